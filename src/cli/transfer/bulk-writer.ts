@@ -20,6 +20,8 @@ export interface BulkOperation {
 const BATCH_MAX = { operations: 1_000, bytes: 1024 * 1024 };
 /** Batches of one lane that are under way at once, where no key comes twice. */
 const AT_ONCE = 4;
+/** Of all lanes together: with more, workers are so busy that their links fall silent. */
+export const UNDER_WAY_MAX = 8;
 const RETRY = { everyMs: 200, forMs: 30_000 };
 
 /** What waits for one partition, or for the one group that there is. */
@@ -39,6 +41,7 @@ export class BulkWriter {
   readonly #client: NodeClient;
   readonly #laneOf: (key: string) => number;
   readonly #lanes = new Map<number, Lane>();
+  readonly #underWay = new Set<Promise<void>>();
   readonly #atOnce: number;
   #failure: unknown;
   /** Operations that have been confirmed. */
@@ -87,7 +90,9 @@ export class BulkWriter {
   async #flush(lane: Lane): Promise<void> {
     // What no node takes, such as a value too large, is refused before much is written.
     const most = () => (this.written === 0 ? 1 : this.#atOnce);
-    while (lane.underWay.size >= most()) await Promise.race(lane.underWay);
+    while (lane.underWay.size >= most() || this.#underWay.size >= UNDER_WAY_MAX) {
+      await Promise.race(this.#underWay);
+    }
     this.#check();
     const { texts } = lane;
     lane.texts = [];
@@ -96,7 +101,11 @@ export class BulkWriter {
       .catch((error: unknown) => {
         this.#failure ??= error;
       })
-      .finally(() => lane.underWay.delete(sent));
+      .finally(() => {
+        lane.underWay.delete(sent);
+        this.#underWay.delete(sent);
+      });
+    this.#underWay.add(sent);
     lane.underWay.add(sent);
   }
 
@@ -126,7 +135,8 @@ export class BulkWriter {
       const reply = await requestAtLeader(this.#client, request, () => {});
       if (reply.ok) return undefined;
       const refusal = refusalOfWrite(reply);
-      return reply.status === 503 ? new CommandError(refusal.message, EXIT.unreachable) : refusal;
+      const passes = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);
+      return passes ? new CommandError(refusal.message, EXIT.unreachable) : refusal;
     } catch (error) {
       if (error instanceof CommandError) return error;
       throw error;
