@@ -39,15 +39,17 @@ export function addDrain(program: Command): void {
 }
 
 async function drain(worker: string, options: DrainOptions): Promise<void> {
-  const cluster = await findPartitioned(new NodeClient(options.node, options.timeout));
-  if (cluster === undefined) {
+  const asked = new NodeClient(options.node, options.timeout);
+  const cluster = await findPartitioned(asked);
+  // The first port of `kvnode cluster --auto-failover` answers for its group as a controller does.
+  if (cluster === undefined && !("workers" in (await asked.get("/status?data=false")))) {
     throw new CommandError(
       `${options.node} belongs to a leader/follower group, where nothing can be drained: name ` +
         "the controller of a partitioned cluster by --node URL.",
       EXIT.usage,
     );
   }
-  const { controller } = cluster;
+  const controller = cluster?.controller ?? asked;
   const reply = await controller.request({
     method: "POST",
     path: "/admin/drain",
@@ -57,6 +59,10 @@ async function drain(worker: string, options: DrainOptions): Promise<void> {
   if (options.undo) {
     if (options.json) return printJson({ worker, draining: false });
     return printLine(`${worker} takes its share again; see kvnode status.`);
+  }
+  if (cluster === undefined) {
+    if (options.json) return printJson({ worker, draining: true });
+    return printLine(`${worker} does not lead and can be stopped; the others keep all its keys.`);
   }
   if (options.detach) {
     if (options.json) return printJson({ worker, draining: true });

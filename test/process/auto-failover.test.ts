@@ -92,6 +92,18 @@ describe("a cluster with --auto-failover", () => {
     // The first port leads to whoever leads.
     expect((await call("PUT", `${cluster.url}/kv/kept`, { value: 2 })).body.node).toBe(line[1]);
   });
+
+  test("moves the lead away from a node that is drained", async () => {
+    const drain = (...args: string[]) => runKvnode(["drain", ...args, "--node", cluster.url]);
+    const look = async () => (await call("GET", `${cluster.url}/status`)).body;
+    const id = (await look()).partitions[0].primary;
+    expect(await drain(id)).toMatchObject({ code: 0, stdout: expect.stringContaining("stopped") });
+    const drained = expect.objectContaining({ id, status: "draining", primaries: 0 });
+    expect((await look()).workers).toContainEqual(drained);
+    expect((await drain(id, "--undo")).code).toBe(0);
+    expect((await look()).workers).toContainEqual(expect.objectContaining({ id, status: "up" }));
+    expect((await drain("nobody")).stderr).toContain("GET /workers lists them");
+  });
 });
 
 describe("the data of a cluster with --auto-failover", () => {

@@ -8,7 +8,10 @@ export type Called = Readonly<Record<string, unknown>>;
 export type ClusterView = Pick<ControllerStatus, "workers" | "partitions">;
 
 /** As `GET /status` of a controller says it. */
-export function clusterView(seen: readonly SeenProcess[]): ClusterView {
+export function clusterView(
+  seen: readonly SeenProcess[],
+  draining: ReadonlySet<string>,
+): ClusterView {
   const leader = leaderAmong(seen);
   const workers = seen.map(({ node: { plan }, status }, slot): WorkerView => {
     const [up, heartbeatAgeMs] =
@@ -18,7 +21,7 @@ export function clusterView(seen: readonly SeenProcess[]): ClusterView {
       id: plan.id,
       address: plan.address,
       slot,
-      status: up,
+      status: up === "up" && draining.has(plan.id) ? "draining" : up,
       heartbeatAgeMs,
       partitions: 1,
       primaries,

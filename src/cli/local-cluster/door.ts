@@ -3,8 +3,11 @@
  * node. It stands where such a cluster once had its controller, and answers what programs asked
  * that one about workers and partitions.
  */
+
 import type { Server } from "bun";
+import { KvError } from "../../base/errors.ts";
 import type { ChildNode } from "./child-node.ts";
+import { drainNode } from "./door-drain.ts";
 import { type Called, clusterView, placeOf } from "./door-view.ts";
 import { lookAtGroup } from "./group-scout.ts";
 
@@ -24,15 +27,20 @@ export interface DoorOptions {
 /** Listens at once; the caller stops the server. */
 export function openDoor(options: DoorOptions): Server<undefined> {
   const { host, port } = options;
+  const draining = new Set<string>();
   return Bun.serve({
     ...{ hostname: host, port, development: false, reusePort: false },
     // Who watches changes hears nothing for a long time.
     idleTimeout: 0,
-    fetch: (request) => answer(request, options),
+    fetch: (request) => answer(request, options, draining),
   });
 }
 
-async function answer(request: Request, options: DoorOptions): Promise<Response> {
+async function answer(
+  request: Request,
+  options: DoorOptions,
+  draining: Set<string>,
+): Promise<Response> {
   const { pathname, searchParams } = new URL(request.url);
   const [, via, id] = /^\/via\/([^/]+)(?=\/)/.exec(pathname) === null ? [] : pathname.split("/");
   const nodes = options.nodes();
@@ -41,17 +49,31 @@ async function answer(request: Request, options: DoorOptions): Promise<Response>
     const named = nodes.filter(({ plan }) => plan.id === id);
     return passOn(request, path.slice(`/via/${id}`.length), named);
   }
+  if (request.method === "POST" && pathname === "/admin/drain")
+    return drain(request, nodes, draining);
   const leader = options.leader();
   const first = nodes.toSorted((a, b) => rank(a, leader) - rank(b, leader));
   if (request.method !== "GET" || !["/status", "/workers", "/map"].includes(pathname)) {
     return passOn(request, path, first);
   }
-  const view = clusterView(await lookAtGroup(nodes));
+  const view = clusterView(await lookAtGroup(nodes), draining);
   if (pathname === "/workers") return Response.json({ workers: view.workers });
   if (pathname === "/map") return Response.json(placeOf(view, searchParams.get("key")));
   const own = await passOn(request, path, first);
   if (!own.ok) return own;
   return Response.json({ ...((await own.json()) as Called), ...view });
+}
+
+async function drain(request: Request, nodes: readonly ChildNode[], draining: Set<string>) {
+  try {
+    const drained = await drainNode(request, await lookAtGroup(nodes), draining);
+    const { workers } = clusterView(await lookAtGroup(nodes), draining);
+    return Response.json(workers.find(({ id }) => id === drained));
+  } catch (error) {
+    if (!(error instanceof KvError)) throw error;
+    const { code, message, outcome, status } = error;
+    return Response.json({ error: code, message, outcome }, { status });
+  }
 }
 
 /** The leader first, and last those that can't answer. */
