@@ -3,6 +3,7 @@ import type { Runnable } from "./runner/question.ts";
 
 /** Each loads what it needs alone. */
 const QUESTIONS: Record<string, () => Promise<Runnable<unknown>>> = {
+  backup: async () => (await import("./backup/backup.ts")).backup,
   disk: async () => (await import("./disk/disk.ts")).disk,
   durability: async () => (await import("./durability/durability.ts")).durability,
   growth: async () => (await import("./growth/growth.ts")).growth,

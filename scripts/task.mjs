@@ -63,6 +63,7 @@ const TASKS = {
   "bench:limit": (args) => runMeasurement("limit", args),
   "bench:peers": (args) => runMeasurement("peers", args),
   "bench:watchers": (args) => runMeasurement("watchers", args),
+  "bench:backup": (args) => runMeasurement("backup", args),
   simulate: (args) => runInForeground(BUN, ["test/simulation/main.ts", ...args]),
   stories: (args) => runInForeground(BUN, ["test/simulation/stories/main.ts", ...args]),
   async fuzz(args) {
