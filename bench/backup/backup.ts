@@ -41,7 +41,7 @@ export const backup = defineQuestion({
   command: "bench:backup",
   about:
     "Fills a group and a partitioned cluster, both in memory, and writes at each before, during " +
-    "and after `kvnode backup`. About eight minutes.",
+    "and after `kvnode backup`. About twenty minutes.",
   options: {
     keys: option("--keys <count>", "in the store", wholeNumber(1, 1e7), { usual: 1_000_000 }),
     rounds: common.rounds("backups of each store", 3, 1),

@@ -16,6 +16,8 @@ const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NOT_S
 
 /** While others ask for something, a page is followed by a pause so many times as long. */
 const REST = { times: 20, msMax: 250 };
+/** Most of the work for a cluster's page is done before it is asked for, and by other workers. */
+const CLUSTER_REST = { times: 80, msMax: 1_000 };
 
 const encoder = new TextEncoder();
 
@@ -32,7 +34,8 @@ export function backup({ service, connections }: HttpParts) {
         }
         connections?.spare(request);
         request.signal.addEventListener("abort", () => moment.close());
-        const text = new BackupText(moment, () => connections?.busy ?? false);
+        const rest = service.partitioned === undefined ? REST : CLUSTER_REST;
+        const text = new BackupText(moment, () => (connections?.busy ? rest : undefined));
         return new Response(text.stream(), { headers: HEADERS });
       },
       { detail: BACKUP_DOC },
@@ -62,15 +65,16 @@ class BackupText {
   readonly #moment: Watch;
   readonly #sum = createHash("sha256");
   readonly #beganAtMs = performance.now();
-  readonly #busy: () => boolean;
+  /** Undefined while nobody else asks for anything. */
+  readonly #restNow: () => typeof REST | undefined;
   #entries = 0;
   #resets = 0;
   /** What the last page took of the node's time. */
   #pageMs = 0;
 
-  constructor(moment: Watch, busy: () => boolean) {
+  constructor(moment: Watch, restNow: () => typeof REST | undefined) {
     this.#moment = moment;
-    this.#busy = busy;
+    this.#restNow = restNow;
   }
 
   /** Breaks off without a last line where the node can't go on. */
@@ -101,8 +105,9 @@ class BackupText {
 
   /** Leaves most of the node's time to those who write and read. */
   async #rest(): Promise<void> {
-    if (!this.#busy()) return othersFirst();
-    const restMs = Math.min(REST.msMax, REST.times * this.#pageMs);
+    const rest = this.#restNow();
+    if (rest === undefined) return othersFirst();
+    const restMs = Math.min(rest.msMax, rest.times * this.#pageMs);
     await new Promise((resolve) => setTimeout(resolve, restMs));
   }
 
