@@ -159,11 +159,17 @@ module.exports = {
       to: [inside("worker", "replication", "api", "entries", "base")],
     }),
     ...only({
+      name: "security-knows-no-door",
+      comment: "src/security decides who gets in, by whichever door: it knows api and base",
+      from: { path: inside("security") },
+      to: [inside("security", "api", "base"), ...OUTSIDE],
+    }),
+    ...only({
       name: "http-knows-the-service",
       comment: "src/http puts the services of src/api on the network, whoever implements them",
       from: { path: inside("http") },
       to: [
-        inside("http", "api", "entries", "base"),
+        inside("http", "security", "api", "entries", "base"),
         // The page's styles go out as they are, and its script as a bundle (page-script.ts).
         "^src/ui/.+\\.(css|svg)$",
         ...OUTSIDE,

@@ -3,7 +3,8 @@
 import type { HearLinkRules } from "./api/link-rules.ts";
 import { EXIT } from "./base/exit-code.ts";
 import { countingLogger } from "./base/log.ts";
-import { createLogger } from "./base/log-output.ts";
+import { createLogger, writeLine } from "./base/log-output.ts";
+import { withHttps } from "./base/loopback.ts";
 import { runProgram } from "./cli/program.ts";
 import { isSettingOfDetail } from "./config/describe.ts";
 import type { ReadSettings } from "./config/read-settings.ts";
@@ -16,7 +17,9 @@ import { storedMembers } from "./storage/stored-members.ts";
 /** Runs one real node from its settings until it is told to stop. */
 async function serve(read: ReadSettings, hearLinkRules?: HearLinkRules): Promise<void> {
   const { settings } = read;
-  const logger = countingLogger(createLogger({ ...settings, isDetail: isSettingOfDetail }));
+  const hasTls = settings.security.tls.TLS_CERT !== undefined;
+  const write = (line: string) => writeLine(hasTls ? withHttps(line) : line);
+  const logger = countingLogger(createLogger({ ...settings, isDetail: isSettingOfDetail }, write));
   for (const reason of read.ignored) logger.warn("settings.ignored", { reason });
   const { misleading: reason, described, given } = read;
   if (reason !== undefined) logger.warn("address.misleading", { reason });

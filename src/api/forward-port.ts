@@ -18,6 +18,9 @@ import type {
 import type { DoubtfulRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { CopiesWatch, CopiesWatchOptions } from "./watch.ts";
 
+/** Where a node takes links, and the handshake of other nodes. */
+export const PEER_PATH = "/peer";
+
 /** Marks a request that another node has sent on; its value is the sender's id. */
 export const FORWARDED_HEADER = "x-kvnode-forwarded";
 

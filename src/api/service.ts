@@ -169,6 +169,13 @@ export interface KvService {
   readonly partitioned?: PartitionedService;
 }
 
+/** The calls that change keys. */
+export type Writes = Pick<KvService, "write" | "remove" | "transact">;
+
+/** The calls on keys: what a token can be limited in. */
+export type KeyService = Writes &
+  Pick<KvService, "readLocal" | "readLinearizable" | "holds" | "list" | "watch" | "settle">;
+
 /** What only a worker of a partitioned cluster can do: it has many groups, and others have more. */
 export interface PartitionedService {
   /** The half of the service that sends nothing on: for what another worker has sent here. */

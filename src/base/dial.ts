@@ -6,11 +6,16 @@
  * they are tried one at a time, with longer and longer pauses. The name is looked up for each,
  * since a node may have moved: the runtime's own `fetch` and `WebSocket` keep an address for 30 s.
  */
+
 import { connect, type Socket } from "node:net";
+import { type ConnectionOptions, connect as connectTls } from "node:tls";
+import { hostnameOf } from "./loopback.ts";
 import { type Random, systemRandom } from "./random.ts";
+import { tlsFailureOf } from "./tls-failure.ts";
 
 /** Most connects under way at once to an address that answers. */
 export const DIALS_MAX = 16;
+const PROBE_MS = 500;
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 500;
 
@@ -25,19 +30,56 @@ export function takeDetour(next: Detour): void {
   detour = next;
 }
 
+/** Makes one connection to the node, with TLS where its options are given. */
+export type Connect = (tls: ConnectionOptions | undefined) => Promise<Socket>;
+
+/** What a connection to another node goes through before it is used. */
+export interface Dialler {
+  open(address: string, connect: Connect, signal: AbortSignal): Promise<Socket>;
+  /** Undefined where this node can check no certificate. */
+  tlsFor(address: string): ConnectionOptions | undefined;
+}
+
+/** The other node is there, and one end does not admit the other: half a sentence on what to do. */
+export class DialError extends Error {}
+
+let dialler: Dialler = { open: (_, connect) => connect(undefined), tlsFor: () => undefined };
+
+/** From here on every connection of this process to another node is opened by it. */
+export function useDialler(next: Dialler): void {
+  dialler = next;
+}
+
+/** For clients that connect by themselves to what `locate` has found. */
+export function tlsFor(address: string): ConnectionOptions | undefined {
+  return dialler.tlsFor(address);
+}
+
 /**
  * Resolves with an open connection to the host and port of this URL; a failed one leaves nothing
  * open.
  */
-export async function dial(address: string, signal: AbortSignal): Promise<Socket> {
-  return dialDirectly(detour === undefined ? address : await detour(address, signal), signal);
+export function dial(address: string, signal: AbortSignal): Promise<Socket> {
+  const connect: Connect = async (tls) =>
+    connectTo(detour === undefined ? address : await detour(address, signal), signal, tls);
+  return dialler.open(address, connect, signal);
 }
 
 /** As `dial`, whatever detour there is. */
 export function dialDirectly(address: string, signal: AbortSignal): Promise<Socket> {
+  return dialler.open(address, (tls) => connectTo(address, signal, tls), signal);
+}
+
+/** A bare connection, on which nothing has been said. */
+export function connectTo(
+  address: string,
+  signal: AbortSignal,
+  tls?: ConnectionOptions,
+): Promise<Socket> {
+  if (signal.aborted) return Promise.reject(signal.reason);
   const { promise, resolve, reject } = Promise.withResolvers<Socket>();
-  const { hostname, port } = new URL(address);
-  const socket = connect({ host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || 80) });
+  const place = { host: hostnameOf(address), port: Number(new URL(address).port || 80) };
+  const socket = tls === undefined ? connect(place) : connectTls({ ...tls, ...place });
   const giveUp = () => {
     socket.destroy();
     reject(signal.reason);
@@ -45,7 +87,7 @@ export function dialDirectly(address: string, signal: AbortSignal): Promise<Sock
   signal.addEventListener("abort", giveUp, { once: true });
   // It stays when the socket has another owner: an error without a listener would end the process.
   socket.on("error", reject);
-  socket.once("connect", () => {
+  socket.once(tls === undefined ? "connect" : "secureConnect", () => {
     socket.setNoDelay(true);
     resolve(socket);
   });
@@ -56,12 +98,40 @@ export function dialDirectly(address: string, signal: AbortSignal): Promise<Sock
  * The node's URL with an IP address that takes connections now in place of the name, for clients
  * that dial by themselves.
  */
-export async function locate(url: string, signal: AbortSignal, dialNode = dial): Promise<string> {
-  const socket = await dialNode(url, signal);
+export async function locate(url: string, signal: AbortSignal): Promise<string> {
+  const socket = await dial(url, signal);
   const { remoteAddress = "", remoteFamily, remotePort } = socket;
   socket.destroy();
   const host = remoteFamily === "IPv6" ? `[${remoteAddress}]` : remoteAddress;
-  return `http://${host}:${remotePort}`;
+  return `${overTls(socket) ? "https" : "http"}://${host}:${remotePort}`;
+}
+
+/** Whether the connection is encrypted. */
+export function overTls(socket: Socket): boolean {
+  return (socket as { encrypted?: boolean }).encrypted === true;
+}
+
+/** Whether the port of this URL answers a TLS handshake. Nothing else is sent to it. */
+export async function speaksTls(url: string): Promise<boolean> {
+  try {
+    (await connectTo(url, AbortSignal.timeout(PROBE_MS), {})).destroy();
+    return true;
+  } catch (error) {
+    return (tlsFailureOf(error) ?? "plain") !== "plain";
+  }
+}
+
+/** Why a node closed a new connection without a word; a DialError where TLS may be the cause. */
+export async function whyClosed(address: string, socket?: Socket): Promise<Error> {
+  const { host } = new URL(address);
+  if (!(await speaksTls(address))) return new Error(`${host} closed the connection`);
+  const triedTls = socket === undefined ? tlsFor(address) !== undefined : overTls(socket);
+  return new DialError(
+    triedTls
+      ? `${host} closed the connection: if it has TLS_CLIENT_CA, give this node a certificate ` +
+          "with clientAuth from the nodes' authority"
+      : `${host} speaks TLS, and this node plain HTTP: set TLS_CA, TLS_CERT and TLS_KEY here`,
+  );
 }
 
 /** All connects of this process to one node: they share what is known of its failures. */
@@ -72,6 +142,8 @@ export class Way {
   /** Failed connects in a row. */
   #failures = 0;
   #pauseEndsMs = 0;
+  /** Why the last connect has failed, where a person has to mend that. */
+  refusal: DialError | undefined;
   #located: Promise<string | undefined> | undefined;
 
   constructor(address: string, random: Random = systemRandom) {
@@ -116,8 +188,10 @@ export class Way {
     try {
       const connected = await connecting;
       this.#failures = 0;
+      this.refusal = undefined;
       return connected;
-    } catch {
+    } catch (error) {
+      this.refusal = error instanceof DialError ? error : undefined;
       // Connects that fail together count once.
       this.#failures = failures + 1;
       const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** failures);

@@ -13,6 +13,8 @@ export type Outcome = "refused" | "indeterminate";
 export const ERROR_STATUS = {
   invalid_request: 400,
   many_partitions: 400,
+  unauthenticated: 401,
+  forbidden: 403,
   not_leader: 403,
   not_follower: 403,
   foreign_page: 403,

@@ -6,7 +6,9 @@
  * whether the first one was carried out. Here a request is sent at most once: it is `unsent`, or it
  * gets an answer, or it is `lost`.
  */
+
 import type { Socket } from "node:net";
+import { Chunks } from "./http-chunks.ts";
 
 /** What became of one request. */
 export type Exchange =
@@ -40,6 +42,32 @@ export function requestTo(to: string, { method, path, headers, body }: HttpReque
   return encoder.encode(`${lines.join("\r\n")}\r\n\r\n${body ?? ""}`);
 }
 
+const SIGNERS = new WeakMap<Socket, () => string>();
+
+/** From here on each request on this socket has the header line that `sign` gives. */
+export function signRequests(socket: Socket, sign: () => string): void {
+  SIGNERS.set(socket, sign);
+}
+
+/** Sends a whole request, signed where the socket's are. */
+export function writeRequest(socket: Socket, request: Uint8Array): void {
+  const sign = SIGNERS.get(socket);
+  if (sign === undefined) {
+    socket.write(request);
+    return;
+  }
+  const second = request.indexOf(LINE_FEED) + 1;
+  const line = Buffer.from(`${sign()}\r\n`);
+  socket.write(Buffer.concat([request.subarray(0, second), line, request.subarray(second)]));
+}
+
+/** The value of a header in the lines before an answer's body. */
+export function headerIn(head: string, name: string): string | undefined {
+  return new RegExp(`\r\n${name}: *(.*?) *\r\n`, "i").exec(head)?.[1];
+}
+
+const LINE_FEED = 0x0a;
+const CHUNKED = /\r\ntransfer-encoding: *chunked/i;
 const HEAD_END = Buffer.from("\r\n\r\n");
 const STATUS_LINE = /^HTTP\/1\.1 (\d{3})/;
 const CONTENT_LENGTH = /\r\ncontent-length: *(\d+)/i;
@@ -53,6 +81,8 @@ interface Head {
   readonly bodyStart: number;
   readonly bodyBytes: number;
   readonly last: boolean;
+  /** Of a body whose length was not said, what has come so far. */
+  readonly chunked: { readonly chunks: Chunks; readonly body: Buffer[] } | undefined;
 }
 
 interface UnderWay {
@@ -67,15 +97,25 @@ export class HttpConnection {
   #receivedBytes = 0;
   #head: Head | undefined;
   #closed = false;
+  readonly #listeners = {
+    data: (bytes: Buffer) => this.#take(bytes),
+    end: () => this.close(),
+    close: () => this.#end(),
+  };
   /** When its last answer had come, by `performance.now()`. */
   idleSinceMs = performance.now();
 
   /** Takes over an open socket. */
   constructor(socket: Socket) {
     this.#socket = socket;
-    socket.on("data", (bytes) => this.#take(bytes));
-    socket.on("end", () => this.close());
-    socket.on("close", () => this.#end());
+    for (const [event, listener] of Object.entries(this.#listeners)) socket.on(event, listener);
+  }
+
+  /** Leaves the open socket to its next owner. */
+  release(): void {
+    this.#closed = true;
+    for (const [event, listener] of Object.entries(this.#listeners))
+      this.#socket.off(event, listener);
   }
 
   get usable(): boolean {
@@ -91,7 +131,7 @@ export class HttpConnection {
     const { promise, resolve: settle } = Promise.withResolvers<Exchange>();
     const timer = setTimeout(() => this.close(), timeoutMs);
     this.#underWay = { settle, timer };
-    this.#socket.write(request);
+    writeRequest(this.#socket, request);
     return promise;
   }
 
@@ -106,6 +146,10 @@ export class HttpConnection {
       this.close();
       return;
     }
+    if (this.#head?.chunked !== undefined) {
+      this.#takeChunks(this.#head, this.#head.chunked, bytes);
+      return;
+    }
     this.#received.push(bytes);
     this.#receivedBytes += bytes.length;
     this.#head ??= this.#readHead();
@@ -114,6 +158,10 @@ export class HttpConnection {
       return;
     }
     const whole = this.#whole();
+    if (head.chunked !== undefined) {
+      this.#takeChunks(head, head.chunked, whole.subarray(head.bodyStart));
+      return;
+    }
     const { status, text, bodyStart, bodyBytes, last } = head;
     const body = whole.toString("utf8", bodyStart, bodyStart + bodyBytes);
     const isExact = this.#receivedBytes === bodyStart + bodyBytes;
@@ -127,6 +175,19 @@ export class HttpConnection {
     }
   }
 
+  /** Such an answer is the connection's last: trailers might follow it. */
+  #takeChunks(head: Head, { chunks, body }: NonNullable<Head["chunked"]>, bytes: Buffer): void {
+    try {
+      body.push(chunks.take(bytes));
+      if (!chunks.ended) return;
+      const { status, text } = head;
+      this.#settle({ kind: "answer", status, head: text, body: Buffer.concat(body).toString() });
+    } catch {
+      // No node answers like that, so the request is lost.
+    }
+    this.close();
+  }
+
   #readHead(): Head | undefined {
     const whole = this.#whole();
     const end = whole.indexOf(HEAD_END);
@@ -136,14 +197,16 @@ export class HttpConnection {
     const text = whole.toString("latin1", 0, end + 2);
     const status = Number(STATUS_LINE.exec(text)?.[1] ?? 0);
     const length = CONTENT_LENGTH.exec(text)?.[1];
-    if (status < 200 || (length === undefined && !BODILESS.has(status))) {
+    const isOpenEnded = length === undefined && !BODILESS.has(status);
+    if (status < 200 || (isOpenEnded && !CHUNKED.test(text))) {
       // No node answers like that.
       this.close();
       return undefined;
     }
     const bodyStart = end + HEAD_END.length;
     const bodyBytes = Number(length ?? 0);
-    return { status, text, bodyStart, bodyBytes, last: CLOSES.test(text) };
+    const chunked = isOpenEnded ? { chunks: new Chunks(), body: [] } : undefined;
+    return { status, text, bodyStart, bodyBytes, chunked, last: CLOSES.test(text) };
   }
 
   #whole(): Buffer {

@@ -1,5 +1,5 @@
 /** Connections to other nodes' HTTP ports that are kept for the next request. */
-import { Way } from "./dial.ts";
+import { type DialError, Way } from "./dial.ts";
 import { type Exchange, HttpConnection } from "./http-connection.ts";
 
 /** Most requests under way to one node; the others wait for their turn. */
@@ -48,6 +48,11 @@ export class HttpPool {
     const exchange = await connection.exchange(request, timeoutMs);
     this.#giveBack(peer, connection);
     return exchange;
+  }
+
+  /** Why no connection to that node came about, where a person has to mend that. */
+  refusalOf(address: string): DialError | undefined {
+    return this.#peers.get(address)?.way.refusal;
   }
 
   /** Ends the pool and closes its idle connections. */
@@ -103,7 +108,8 @@ export class HttpPool {
     if (peer.mayOpen) {
       takeFirst(waiting)?.("open one");
     }
-    return new HttpConnection(socket);
+    // A request under way has its timer; an idle connection must not keep the process alive.
+    return new HttpConnection(socket.unref());
   }
 
   #giveBack(peer: Peer, connection: HttpConnection): void {

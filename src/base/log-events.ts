@@ -21,6 +21,20 @@ const OF_ALL = {
     "Its disk is full or fails: nothing is acknowledged until that is mended, which it notices.",
   "storage.recovered": "Its disk works again.",
   "connections.crowded": "More connections than MAX_CONNECTIONS: idle ones were closed.",
+  "access.open": "Its settings leave a way in to strangers: `reason` says how to close it.",
+  "access.denied":
+    "A wrong token or proof came from this address, for the `tries`-th time in a row.",
+  audit:
+    "Members, leader, tokens, quorum or a drain were to be changed: by `who`, `from` where, " +
+    "`what`, and the `outcome`. Written at every LOG_LEVEL but silent.",
+  "tokens.unusable": "TOKENS_FILE can't be used: `reason` says why, and what holds meanwhile.",
+  "certificate.renewed": "The files of TLS have changed, and new connections use them.",
+  "certificate.unusable":
+    "The files of TLS have changed and can't be used: the old ones hold, and `reason` says why.",
+  "certificate.expiring": "Its certificate ends soon, or has: replace TLS_CERT and TLS_KEY.",
+  "peer.untrusted":
+    "TLS or the secret does not fit between this node and one that it dials: `reason` says what " +
+    "to do.",
   "http.failed": "A fault in kvnode itself ended a request: please report it, with `stack`.",
 } as const;
 

@@ -35,8 +35,11 @@ export function createLogger(options: LoggerOptions, write = writeLine): Logger 
   const colors = picocolors.createColors(Boolean(process.stdout.isTTY) && !process.env.NO_COLOR);
   const toLine = logFormat === "json" ? toJson(nodeId) : toText(hides, colors);
   const at = (level: Level) => {
-    if (LEVELS[level] < least) return () => {};
-    return (event: string, fields: LogFields = {}) => write(toLine({ level, event, fields }));
+    const isShown = LEVELS[level] >= least;
+    return (event: string, fields: LogFields = {}) => {
+      const isAudit = event === "audit" && logLevel in LEVELS;
+      if (isShown || isAudit) write(toLine({ level, event, fields }));
+    };
   };
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }

@@ -26,3 +26,18 @@ export function seenFrom(ip: string, url: string): string {
   const machine = `http://${host.includes(":") ? `[${host}]` : host}`;
   return isLoopback(machine) ? url : url.replace(LOOPBACK, machine);
 }
+
+/** The host of a URL as sockets want it: an IPv6 address without its brackets. */
+export function hostnameOf(url: string): string {
+  return new URL(url).hostname.replace(/^\[|\]$/g, "");
+}
+
+/** A text in which nodes are named as those who speak TLS call them. */
+export function withHttps(text: string): string {
+  return text.replace(/\bhttp:(?=\/\/(?:\[[\da-f:.]+\]|[\w.-]+):\d)/g, "https:");
+}
+
+/** The name by which nodes know the one at this URL, whether it speaks TLS or not. */
+export function withoutHttps(url: string): string {
+  return url.replace(/^https:/i, "http:");
+}

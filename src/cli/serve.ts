@@ -1,7 +1,9 @@
 /** `kvnode serve`, also plain `kvnode`: runs one node by its settings. */
+
 import { type Command, Option } from "commander";
 import type { HearLinkRules } from "../api/link-rules.ts";
 import { type ReadSettings, readSettings } from "../config/read-settings.ts";
+import { SettingError } from "../config/setting.ts";
 import { flagOf, SETTINGS, type SettingName, settingNames, variablesOf } from "../config/table.ts";
 import { exampleHelp } from "./client-options.ts";
 import { hearParent } from "./local-cluster/parent.ts";
@@ -52,9 +54,18 @@ Exit codes:
 }
 
 function addSetting(command: Command, name: SettingName): void {
-  const { aliases, placeholder, meaning, defaultText } = SETTINGS[name];
+  const { aliases, placeholder, meaning, defaultText, secret } = SETTINGS[name];
   const variables = [name, ...aliases].join(", ");
   const text = `${meaning} (${variables}; default: ${defaultText})`;
+  if (secret) {
+    command.addHelpText("after", `\n${name}: ${meaning}`);
+    // The parser's own error would repeat the secret.
+    command.addOption(new Option(`${flagOf(name)} [${placeholder}]`).hideHelp());
+    command.on(`option:${flagOf(name).slice(2)}`, () => {
+      throw new SettingError(`A flag shows in the list of processes: set ${name} or ${name}_FILE.`);
+    });
+    return;
+  }
   command.addOption(new Option(`${flagOf(name)} <${placeholder}>`, text));
   for (const alias of aliases) {
     command.addOption(new Option(`${flagOf(alias)} <${placeholder}>`).hideHelp());

@@ -1,4 +1,4 @@
-/** Addresses of nodes: always `http://host:port`, whatever was written. */
+/** Addresses of nodes: always `http://host:port`, whatever was written, also with TLS. */
 import { isLoopback } from "../base/loopback.ts";
 import { withoutQuotes } from "./as-meant.ts";
 import { NotAllowed, quoteGiven } from "./setting.ts";
@@ -42,7 +42,8 @@ export function parseAddress(text: string): string {
  */
 export function whyNoAddress(scheme: string | undefined, authority: string, rest: string): string {
   const [, host = authority] = /^(.*):\d*$/s.exec(authority) ?? [];
-  if (scheme !== undefined && scheme !== "http") return `; nodes speak http, not ${scheme}`;
+  if (scheme !== undefined && !/^https?$/.test(scheme))
+    return `; nodes speak http or https, not ${scheme}`;
   if (authority.includes("@")) return "; nodes know no users and passwords";
   if (/^https?:?$/i.test(authority)) return "; http:// stands before the host";
   if (!/^\/?[?#]?$/.test(rest)) return `; leave out ${quoteGiven(rest)}`;

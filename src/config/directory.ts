@@ -59,13 +59,13 @@ export function parseDirectory(text: string, env: Environment): string {
  * Without quotes around it, and without a comment behind them, which is certainly no part of the
  * name.
  */
-function unquote(text: string): string {
+export function unquote(text: string): string {
   const quoted = /^((["'])[^"']*\2)\s+#/.exec(text)?.[1];
   return trimAll(withoutQuotes(quoted ?? text));
 }
 
 /** `~`, `$HOME`, `${HOME}` and `%USERPROFILE%` as a shell reads them; unknown ones stay. */
-function expand(path: string, env: Environment): string {
+export function expand(path: string, env: Environment): string {
   const home = env.HOME || env.USERPROFILE;
   return path
     .replace(/^~(?=$|[\\/])/, (tilde) => home || tilde)

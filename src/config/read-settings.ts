@@ -49,6 +49,7 @@ export function readSettings(sources: SettingSources): ReadSettings {
     const found = parseOne(name, sources, parsed);
     if (found !== undefined) given.set(name, found);
   }
+  if (parsed.TLS_CERT === undefined) refuseHttps(given);
   const settled = settle(parsed, sources.terminal ?? false);
   const { role } = settled.settings;
   const ignored = [...given]
@@ -61,6 +62,17 @@ export function readSettings(sources: SettingSources): ReadSettings {
     ignored: [...ignored, ...misspeltVariables(sources.env)],
     misleading: whyMisleading(settled.settings, toldOf(settled.settings)),
   };
+}
+
+/** Addresses lose their scheme when they are read: who wrote https must not get plain HTTP. */
+function refuseHttps(given: ReadonlyMap<SettingName, Given>): void {
+  for (const name of ["ADDRESS", "FOLLOWERS", "MEMBERS", "CONTROLLER", "WORKERS"] as const) {
+    const one = given.get(name);
+    if (one === undefined || !/https:\/\//i.test(asMeant(one.text))) continue;
+    throw new SettingError(
+      `${showGiven(one)} is not allowed: for https set TLS_CERT and TLS_KEY, or write http.`,
+    );
+  }
 }
 
 /** URLs of the nodes that this one is told to work with. */
@@ -119,7 +131,8 @@ function parseGiven(name: SettingName, given: Given, env: Environment): unknown 
   } catch (error) {
     if (!(error instanceof NotAllowed)) throw error;
     const sign = row.asWritten ? "" : oddSign(text);
-    throw new SettingError(`${showGiven(given)} is not allowed: ${error.message}${sign}.`);
+    const shown = row.unquotable ? given.label : showGiven(given);
+    throw new SettingError(`${shown} is not allowed: ${error.message}${sign}.`);
   }
 }
 

@@ -37,6 +37,20 @@ export interface CommonSettings {
   readonly idleTimeoutMs: number;
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat;
+  readonly security: SecuritySettings;
+}
+
+/** Who gets in. */
+export interface SecuritySettings {
+  /** Paths of the files that are named. */
+  readonly tls: Partial<Record<"TLS_CERT" | "TLS_KEY" | "TLS_CA" | "TLS_CLIENT_CA", string>>;
+  /** Whether the nodes that this one dials must speak TLS. */
+  readonly requiresTls: boolean;
+  readonly tokensFile: string | undefined;
+  /** One or two; an empty one admits nodes that have none. */
+  readonly peerSecrets: readonly string[] | undefined;
+  /** Where they were read from. */
+  readonly peerSecretFile: string | undefined;
 }
 
 /** What every node that keeps a replica is told. */

@@ -1,8 +1,10 @@
 /** Defaults, and what no setting can check alone. */
+
 import { join, resolve } from "node:path";
 import { formatDuration } from "../base/duration.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import { defaultAddress } from "./address.ts";
+import { settleSecurity } from "./security.ts";
 import { SettingError } from "./setting.ts";
 import type {
   CommonSettings,
@@ -55,6 +57,7 @@ function settleCommon(role: Role, parsed: Parsed, terminal: boolean): CommonSett
     idleTimeoutMs: parsed.IDLE_TIMEOUT ?? 30_000,
     logLevel: parsed.LOG_LEVEL ?? "info",
     logFormat: parsed.LOG_FORMAT ?? (terminal ? "pretty" : "json"),
+    security: settleSecurity(parsed),
   };
 }
 

@@ -2,6 +2,7 @@
  * The one table of settings: the parser, the help and docs/settings.md come from it. A setting is
  * an environment variable or the flag of the same name (`WRITE_QUORUM`, `--write-quorum`).
  */
+
 import {
   FOLLOWERS_MAX,
   parseAddress,
@@ -10,6 +11,7 @@ import {
   WORKERS_MAX,
 } from "./address.ts";
 import { parseDirectory } from "./directory.ts";
+import { parseFile, parseSecrets } from "./secret.ts";
 import {
   type Environment,
   parseChoice,
@@ -44,11 +46,21 @@ export interface Setting<T> {
   readonly emptyAllowed?: boolean;
   /** Quotes and comments are left in the text: `parse` knows better what they are. */
   readonly asWritten?: boolean;
+  /** No error repeats its text: it is a secret, or one may have been put there by mistake. */
+  readonly unquotable?: boolean;
+  /** It has no flag, which the list of processes would show. */
+  readonly secret?: boolean;
 }
 
 /** Keeps T where the table is written down; most rows have no aliases. */
 function setting<T>(row: Omit<Setting<T>, "aliases"> & Partial<Setting<T>>): Setting<T> {
   return { aliases: [], ...row };
+}
+
+/** A setting that names a file. */
+function file(defaultText: string, meaning: string): Setting<string> {
+  const read = { parse: parseFile, asWritten: true, unquotable: true };
+  return setting({ placeholder: "file", defaultText, meaning, ...read });
 }
 
 const KIB = 1024;
@@ -267,6 +279,39 @@ export const SETTINGS = {
     meaning: "Nodes of another cluster's name are refused.",
     parse: parseName,
   }),
+  TLS_CERT: file(
+    "none: plain HTTP",
+    "This node's certificate and its chain, in PEM: the port speaks TLS alone. The files of TLS " +
+      "are read again when they change.",
+  ),
+  TLS_KEY: file("none", "The private key of TLS_CERT, in PEM."),
+  TLS_CA: file("none", "The private authorities whose certificates other nodes must have."),
+  TLS_CLIENT_CA: file(
+    "none",
+    "Every client must show a certificate of these authorities or of TLS_CA, also for /health.",
+  ),
+  TLS_LINKS: setting({
+    placeholder: "mode",
+    defaultText: "required with TLS_CERT",
+    meaning:
+      "required or optional: whether the nodes that this one dials must speak TLS. optional is " +
+      "for turning TLS on node by node.",
+    parse: parseChoice(["required", "optional"]),
+  }),
+  TOKENS_FILE: file(
+    "none: everybody gets in",
+    "The tokens that clients need, as kvnode token create writes them; read again when it changes.",
+  ),
+  PEER_SECRET: setting({
+    placeholder: "secret",
+    defaultText: "none",
+    meaning:
+      "What nodes prove to one another; it has no flag. NEW,OLD admits both while it is changed, " +
+      "and NEW, also nodes without one.",
+    parse: parseSecrets,
+    ...{ asWritten: true, unquotable: true, secret: true },
+  }),
+  PEER_SECRET_FILE: file("none", "A file that holds PEER_SECRET."),
   MAX_VALUE_BYTES: setting({
     placeholder: "size",
     defaultText: "1MiB",

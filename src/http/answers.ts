@@ -110,6 +110,9 @@ export function errorAnswer(error: KvError): Response {
   const allow = error.details.allow;
   // A client that kept this connection for its next call would find it closed.
   if (error.code === "stopping") answer.headers.set("connection", "close");
+  if (error.code === "unauthenticated") {
+    answer.headers.set("www-authenticate", 'Basic realm="kvnode", Bearer realm="kvnode"');
+  }
   if (error.code === "method_not_allowed" && Array.isArray(allow)) {
     answer.headers.set("allow", allow.join(", "));
   }

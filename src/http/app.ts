@@ -5,7 +5,6 @@ import { backup } from "./backup.ts";
 import { BodyBudget } from "./body-budget.ts";
 import { composeApp } from "./compose-app.ts";
 import { config } from "./config.ts";
-import type { Connections } from "./connections.ts";
 import { contents } from "./contents.ts";
 import { health } from "./health.ts";
 import { hold } from "./hold.ts";
@@ -36,8 +35,6 @@ import { countWrites } from "./writes.ts";
 export interface NodeAppOptions extends AppOptions<KvService, Metrics> {
   /** Where others reach this node. */
   readonly address?: string;
-  /** Of the server that this app answers for. */
-  readonly connections?: Connections;
 }
 
 /** Composes the app; it does not listen. */
@@ -79,10 +76,10 @@ export function createApp(options: NodeAppOptions) {
       : [watchCopies(parts, partitioned), hold(parts, partitioned), report004(parts, partitioned)]),
   ];
   const app = composeApp({
+    ...options,
     features,
     around: (routed) => keysFirst(calls, logger, routed),
     requests: metrics,
-    logger,
     docs: {
       version: options.version,
       description: "A replicated key-value store, and a lab for learning replication.",

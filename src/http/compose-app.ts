@@ -2,22 +2,27 @@
  * What every app is made of, whatever it answers: its features, each a named Elysia instance, and
  * what all of them share: errors as JSON, the count of requests, and the page that describes them.
  */
+
 import { type AnyElysia, Elysia } from "elysia";
-import type { Logger } from "../base/log.ts";
+import { invariant } from "../base/invariant.ts";
+import { Audit } from "./access/audit.ts";
+import { guard } from "./access/guard.ts";
 import { errorAnswer, toKvError } from "./answers.ts";
 import { type DocsOptions, docs } from "./docs.ts";
 import { refuseConditionalWrites } from "./entity-tags.ts";
 import { refuseForeignPages } from "./foreign-pages.ts";
+import { showHttps } from "./https-addresses.ts";
 import { createNoRoute, type Elsewhere } from "./not-found.ts";
+import type { AppOptions } from "./parts.ts";
 import type { RequestCounter } from "./process-metrics.ts";
 import { countRequests, type Fetch } from "./requests.ts";
 
-export interface ComposeOptions {
+export interface ComposeOptions
+  extends Pick<AppOptions<unknown, unknown>, "logger" | "access" | "connections" | "overTls"> {
   readonly features: readonly AnyElysia[];
   /** Takes the calls that are not to wait for the router. */
   readonly around?: (routed: Fetch) => Fetch;
   readonly requests: RequestCounter;
-  readonly logger: Logger;
   readonly docs: DocsOptions;
   readonly elsewhere?: Elsewhere;
 }
@@ -35,13 +40,17 @@ export function composeApp(options: ComposeOptions): App {
     logger,
     docs: about,
     elsewhere,
+    access,
+    connections,
+    overTls = false,
     around = (routed) => routed,
   } = options;
   let noRoute: (path: string, method: string) => Response;
   const app = new Elysia({
     name: "kvnode",
     strictPath: true,
-    handler: { standardHostname: false },
+    // Where it begins to look for the path: behind `http://`, or three letters behind `https://`.
+    handler: { standardHostname: overTls },
   }).onError(({ code, error, request, path }) => {
     if (code === "NOT_FOUND") return noRoute(path, request.method);
     return errorAnswer(toKvError(error, logger, request));
@@ -50,8 +59,12 @@ export function composeApp(options: ComposeOptions): App {
   app.use(docs(app.routes, about));
   noRoute = createNoRoute(app.routes, elsewhere);
   // Around it and not as its own wrappers, which it would make anew for each request.
-  return {
-    fetch: countRequests(requests, refuseForeignPages(refuseConditionalWrites(around(app.fetch)))),
-    routes: app.routes,
-  };
+  const audit = new Audit(options);
+  const calls = refuseConditionalWrites(around(audit.around(app.fetch)));
+  let fetch = refuseForeignPages(overTls ? showHttps(calls) : calls);
+  if (access !== undefined) {
+    invariant(connections !== undefined, "a guard knows where requests come from");
+    fetch = guard({ access, connections, audit, noRoute }, fetch);
+  }
+  return { fetch: countRequests(requests, fetch), routes: app.routes };
 }

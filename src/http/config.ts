@@ -1,7 +1,9 @@
 /** `GET` and `PATCH /config`: what can be turned at run time, at the leader. */
+
 import { Elysia } from "elysia";
 import type { LabConfig } from "../api/service.ts";
 import { durationMs, formatDuration, readDuration } from "../base/duration.ts";
+import { noteAsked } from "./access/audit.ts";
 import { jsonOf } from "./answers.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "./body.ts";
 import { describeRoute } from "./openapi.ts";
@@ -57,6 +59,7 @@ export function config(parts: HttpParts) {
         strictQuery(request.url, []);
         const fields = parseFields(await readBody(request, parts));
         const { change, force } = readChange(fields);
+        noteAsked(request, { ...change, force });
         const { service: asked } = partsFor(request, parts);
         return answer(await asked.configure(change, { force }));
       },

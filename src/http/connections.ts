@@ -13,8 +13,10 @@
  * closed; and links of other nodes are neither counted nor refused for it, and have a bound of
  * their own.
  */
+
 import type { Server } from "bun";
 import { type KvError, refusal } from "../base/errors.ts";
+import type { Listeners } from "../base/listeners.ts";
 import type { Logger } from "../base/log.ts";
 import { errorAnswer } from "./answers.ts";
 import { countOpenFiles, openFilesMax } from "./open-files.ts";
@@ -34,11 +36,8 @@ export interface ConnectionCounts {
   readonly refused: number;
 }
 
-/** The part of the runtime's server that this looks at. */
-type Watched = Pick<
-  Server<unknown>,
-  "pendingRequests" | "pendingWebSockets" | "closeIdleConnections" | "timeout"
->;
+/** The servers of the port: more than one for a while after a certificate was replaced. */
+type Watched = Pick<Listeners<Server<unknown>>, "all" | "newest">;
 
 /** More nodes than a group can have, each of them connected twice. */
 export const LINKS_MAX = 64;
@@ -55,7 +54,9 @@ const ALWAYS_ANSWERED = /^\w+:\/\/[^/]+\/(?:health|ready|metrics)(?:\?|$)/;
 export class Connections {
   readonly #openMax: number;
   readonly #logger: Logger;
-  #server: Watched | undefined;
+  #servers: Watched | undefined;
+  /** The runtime knows the connection only of requests that it has made itself. */
+  readonly #originals = new WeakMap<Request, Request>();
   #filesAtStart = 0;
   #open: number | undefined;
   #closed = 0;
@@ -71,8 +72,8 @@ export class Connections {
   }
 
   /** Begins to look after a server, until `stop`. */
-  watch(server: Watched): void {
-    this.#server = server;
+  watch(servers: Watched): void {
+    this.#servers = servers;
     void countOpenFiles().then((files) => {
       this.#filesAtStart = files ?? 0;
     });
@@ -86,17 +87,35 @@ export class Connections {
 
   /** Whether other requests are under way than that of the one who asks. */
   get busy(): boolean {
-    return (this.#server?.pendingRequests ?? 0) > 1;
+    return this.#underWay() > 1;
   }
 
   /** This request may be silent for as long as it likes. */
   spare(request: Request): void {
-    this.#server?.timeout(request, 0);
+    this.#servers?.newest.timeout(this.#originals.get(request) ?? request, 0);
+  }
+
+  /** The same request with another URL, still known by its connection. */
+  withUrl(request: Request, url: string): Request {
+    const copy = new Request(url, request);
+    this.#originals.set(copy, request);
+    return copy;
+  }
+
+  /** The IP address that a request comes from. */
+  addressOf(request: Request): string {
+    return this.#farEndOf(request)?.address.replace(/^::ffff:(?=\d+\.)/, "") ?? "unknown";
+  }
+
+  /** Tells the request's connection from all others that are open. */
+  nameOf(request: Request): string {
+    const end = this.#farEndOf(request);
+    return `${end?.address} ${end?.port}`;
   }
 
   /** The refusal of a client's request, or undefined where it may go on. */
   refuseRequest(request: Request): Response | undefined {
-    const underWay = this.#server?.pendingRequests ?? 0;
+    const underWay = this.#underWay();
     if (underWay <= this.#openMax || ALWAYS_ANSWERED.test(request.url)) return undefined;
     this.#refused += 1;
     return closing(
@@ -110,7 +129,7 @@ export class Connections {
 
   /** The refusal of another node's link, or undefined where there is room for it. */
   refuseLink(): Response | undefined {
-    if ((this.#server?.pendingWebSockets ?? 0) < LINKS_MAX) return undefined;
+    if (this.#links() < LINKS_MAX) return undefined;
     this.#refused += 1;
     return closing(
       refusal(
@@ -124,20 +143,39 @@ export class Connections {
     return {
       open: this.#open,
       openMax: this.#openMax,
-      underWay: this.#server?.pendingRequests ?? 0,
-      links: this.#server?.pendingWebSockets ?? 0,
+      underWay: this.#underWay(),
+      links: this.#links(),
       closed: this.#closed,
       refused: this.#refused,
     };
   }
 
+  #farEndOf(request: Request) {
+    return this.#servers?.newest.requestIP(this.#originals.get(request) ?? request);
+  }
+
+  #underWay(): number {
+    const servers = this.#servers;
+    if (servers?.all.size === 1) return servers.newest.pendingRequests;
+    return this.#sum((server) => server.pendingRequests);
+  }
+
+  #links(): number {
+    return this.#sum((server) => server.pendingWebSockets);
+  }
+
+  #sum(count: (server: Server<unknown>) => number): number {
+    let sum = 0;
+    for (const server of this.#servers?.all ?? []) sum += count(server);
+    return sum;
+  }
+
   async #look(): Promise<void> {
     const files = await countOpenFiles();
-    const server = this.#server;
-    if (files === undefined || server === undefined) return;
-    this.#open = Math.max(0, files - this.#filesAtStart - server.pendingWebSockets);
+    if (files === undefined) return;
+    this.#open = Math.max(0, files - this.#filesAtStart - this.#links());
     if (this.#open <= this.#openMax) return;
-    const closed = server.closeIdleConnections();
+    const closed = this.#sum((server) => server.closeIdleConnections());
     this.#closed += closed;
     this.#warn(this.#open, closed);
   }

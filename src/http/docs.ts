@@ -2,11 +2,13 @@
  * `GET /swagger`: every route as OpenAPI, and a page to read and try them. The page's script comes
  * from this executable, and all that would ask or tell another host is off.
  */
+
 import { resolve } from "node:path";
 import { promisify } from "node:util";
 import { brotliDecompress } from "node:zlib";
 import { swagger } from "@elysiajs/swagger";
 import { type DocumentDecoration, Elysia } from "elysia";
+import { SECURITY_SCHEMES, withAccess } from "./access/describe.ts";
 import { ASKED_AGAIN } from "./answers.ts";
 import { tagOf, unchanged } from "./entity-tags.ts";
 import { ERROR_SCHEMA } from "./error-docs.ts";
@@ -44,7 +46,7 @@ let scalar: Promise<Buffer> | undefined;
 interface DescribedRoute {
   readonly method: string;
   readonly path: string;
-  readonly hooks: { readonly detail?: DocumentDecoration };
+  readonly hooks: { detail?: DocumentDecoration };
 }
 
 /** What stands above the routes. */
@@ -61,6 +63,9 @@ export interface DocsOptions {
 /** The page, its script, and `/swagger/json`, which describes the given routes. */
 export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
   const { version, description, tags, templates = {} } = options;
+  for (const { method, path, hooks } of routes) {
+    if (hooks.detail !== undefined) hooks.detail = withAccess(method, path, hooks.detail);
+  }
   const used = new Set(routes.flatMap(({ hooks }) => hooks.detail?.tags ?? []));
   return new Elysia({ name: "docs" })
     .onBeforeHandle(({ set }) => {
@@ -81,7 +86,7 @@ export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
             description,
           },
           tags: tags.filter(({ name }) => used.has(name)),
-          components: { schemas: { Error: ERROR_SCHEMA } },
+          components: { schemas: { Error: ERROR_SCHEMA }, securitySchemes: SECURITY_SCHEMES },
           paths: wildcardPaths(routes, templates),
         },
       }),

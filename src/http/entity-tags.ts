@@ -47,5 +47,5 @@ export function refuseConditionalWrites(handle: Fetch): Fetch {
 }
 
 /** Behind the scheme's slashes. */
-const ORIGIN_MIN = "http://".length;
+const ORIGIN_MIN = "https://".length;
 const CONDITIONS = ["If-Match", "If-None-Match"];

@@ -35,6 +35,11 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     "refused",
     { keys: ["a", "b"] },
   ],
+  unauthenticated: [
+    "The token is unknown here or was revoked; send a valid one as Authorization: Bearer TOKEN.",
+    "refused",
+  ],
+  forbidden: ["The token shop has the role read; use one with write.", "refused"],
   not_leader: [
     "This node is a follower; ask the leader at http://127.0.0.1:5000.",
     "refused",

@@ -30,6 +30,19 @@ export function refuseForeignPages(handle: Fetch): Fetch {
   };
 }
 
+/**
+ * Throws where another site's page has the browser read with a person's password: as a script or a
+ * frame it would learn whether a key is there. A link that the person follows is let through.
+ */
+export function refuseForeignRead({ headers }: Request): void {
+  const site = headers.get("sec-fetch-site");
+  const isForeign = site === "cross-site" || site === "same-site";
+  if (!isForeign || headers.get("sec-fetch-dest") === "document") return;
+  throw foreignPage(
+    `${nameOf(headers.get("origin"))} asked for this; use kvnode's own page or command instead.`,
+  );
+}
+
 /** The refusal of a link that a page wants to open; nodes name no origin when they open one. */
 export function refuseLinkOfPage({ headers }: Request): Response | undefined {
   const origin = headers.get("origin");

@@ -6,7 +6,7 @@ import { formatVersion } from "../entries/version.ts";
 import { quote, writtenText } from "./answers.ts";
 import { readBody, valueOfBody } from "./body.ts";
 import { keyOfPath } from "./keys.ts";
-import { type HttpParts, partsFor } from "./parts.ts";
+import { type HttpParts, keysFor } from "./parts.ts";
 import { strictQuery } from "./query.ts";
 import { isRaw, putRaw } from "./raw.ts";
 import { hasTerms } from "./terms.ts";
@@ -38,7 +38,7 @@ export function createKeyWrites(parts: HttpParts) {
       const ends = ttl === undefined ? {} : { ttlMs: ttlOfJson(ttl) };
       return writeOnTerms(request, parts, { do: "put", key, value, ...ends });
     }
-    const { writes } = partsFor(request, parts);
+    const { writes } = keysFor(request, parts);
     const { entry, acks, required, node } = await writes.write(key, value);
     return writtenText(
       `{"key":${quote(key)},"version":"${formatVersion(entry)}","acks":${acks},` +
@@ -51,7 +51,7 @@ export function createKeyWrites(parts: HttpParts) {
     if (url.includes("?")) strictQuery(url, PARAMETERS);
     const key = keyOfPath(url, PREFIX);
     if (hasTerms(request)) return writeOnTerms(request, parts, { do: "delete", key });
-    const { writes } = partsFor(request, parts);
+    const { writes } = keysFor(request, parts);
     const { entry, existed, acks, required, node } = await writes.remove(key);
     const version = entry === undefined ? "null" : `"${formatVersion(entry)}"`;
     return writtenText(

@@ -11,7 +11,7 @@ import { createLeaderRead } from "./forward.ts";
 import { createKeyWrites } from "./key-writes.ts";
 import { keyOfPath } from "./keys.ts";
 import { DELETE_DOC, GET_DOC, PUT_DOC } from "./kv-docs.ts";
-import { type HttpParts, partsFor } from "./parts.ts";
+import { type HttpParts, keysFor } from "./parts.ts";
 import { strictQuery } from "./query.ts";
 import { isRaw, rawAnswer } from "./raw.ts";
 import type { Fetch } from "./requests.ts";
@@ -22,7 +22,7 @@ const PREFIX = "/kv/";
 const READ_PARAMETERS = ["key", "level", "raw", "atleast", "wait"];
 
 /** No path begins before. */
-const ORIGIN_MIN = "http://".length;
+const ORIGIN_MIN = "https://".length;
 
 /** The calls on one key, by their method. */
 export type KeyCalls = Readonly<Record<"GET" | "PUT" | "DELETE", Fetch>>;
@@ -43,7 +43,7 @@ export function keyCalls(parts: HttpParts): KeyCalls {
     if (query !== undefined && isLater(query)) return getLater(request, key, query);
     const level = query === undefined ? levelByDefault : levelOf(query, levelByDefault);
     if (level === "linearizable") return getLinearizable(request, key);
-    const found = partsFor(request, parts).service.readLocal(key);
+    const found = keysFor(request, parts).service.readLocal(key);
     if (found instanceof Promise) {
       return found.then((entry) => answerRead(request, key, entry, nameOf(entry?.node)));
     }
@@ -53,7 +53,7 @@ export function keyCalls(parts: HttpParts): KeyCalls {
   async function getLinearizable(request: Request, key: string): Promise<Response> {
     let entry: FoundEntry | undefined;
     try {
-      entry = await partsFor(request, parts).service.readLinearizable(key);
+      entry = await keysFor(request, parts).service.readLinearizable(key);
     } catch (error) {
       if (!(error instanceof KvError) || error.code !== "not_leader") throw error;
       return readAtLeader(request, key);
@@ -67,7 +67,7 @@ export function keyCalls(parts: HttpParts): KeyCalls {
     key: string,
     query: ReadonlyMap<string, string>,
   ): Promise<Response> {
-    const entry = await readLater(request, partsFor(request, parts), { key, query });
+    const entry = await readLater(request, keysFor(request, parts), { key, query });
     return answerRead(
       request,
       key,

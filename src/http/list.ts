@@ -1,11 +1,11 @@
 /** `GET /kv?prefix=&after=&limit=`: live keys in order, a page at a time. */
 import { Elysia } from "elysia";
-import type { KvService, ListPage } from "../api/service.ts";
+import type { KeyService, ListPage } from "../api/service.ts";
 import { formatVersion } from "../entries/version.ts";
 import { jsonText, quote } from "./answers.ts";
 import { invalidRequest } from "./body.ts";
 import { LIST_DOC } from "./kv-docs.ts";
-import { type HttpParts, partsFor } from "./parts.ts";
+import { type HttpParts, keysFor } from "./parts.ts";
 import { strictQuery } from "./query.ts";
 import { ttlField, valueField } from "./transaction-text.ts";
 
@@ -20,14 +20,14 @@ export function list(parts: HttpParts) {
   return new Elysia({ name: "list" }).get(
     "/kv",
     ({ request }) => {
-      const page = readPage(partsFor(request, parts).service, request.url);
+      const page = readPage(keysFor(request, parts).service, request.url);
       return page instanceof Promise ? page.then(answerPage) : answerPage(page);
     },
     { detail: LIST_DOC },
   );
 }
 
-function readPage(service: KvService, url: string): ListPage | Promise<ListPage> {
+function readPage(service: KeyService, url: string): ListPage | Promise<ListPage> {
   const parameters = strictQuery(url, ["prefix", "after", "limit"]);
   return service.list({
     prefix: parameters.get("prefix") ?? "",

@@ -1,13 +1,17 @@
 /** What apps are made from, and what their features are given. */
+
 import type { ControllerService } from "../api/controller-service.ts";
 import { FORWARDED_HEADER } from "../api/forward-port.ts";
-import type { KvService } from "../api/service.ts";
+import type { KeyService, KvService, Writes } from "../api/service.ts";
 import type { Logger } from "../base/log.ts";
+import type { Access } from "../security/access.ts";
+import { scopeService, scopeWrites } from "../security/scope.ts";
+import type { Token } from "../security/tokens.ts";
+import { tokenOf } from "./access/caller.ts";
 import type { BodyLimits } from "./body.ts";
 import type { Connections } from "./connections.ts";
 import type { ControllerMetrics } from "./controller/metrics.ts";
 import type { Metrics } from "./metrics.ts";
-import type { Writes } from "./writes.ts";
 
 export interface AppOptions<Service, Measures> {
   readonly service: Service;
@@ -21,6 +25,12 @@ export interface AppOptions<Service, Measures> {
   /** Of the executable, for the description of the API. */
   readonly version: string;
   readonly metrics?: Measures;
+  /** Of the server that this app answers for; undefined where none listens. */
+  readonly connections?: Connections;
+  /** Undefined where everybody gets in. */
+  readonly access?: Access | undefined;
+  /** Whether that server speaks TLS. */
+  readonly overTls?: boolean;
 }
 
 interface Parts<Service, Measures> extends AppOptions<Service, Measures>, BodyLimits {
@@ -35,8 +45,6 @@ export interface HttpParts extends Parts<KvService, Metrics> {
   readonly writes: Writes;
   /** Where others reach this node; undefined where nobody can. */
   readonly address?: string;
-  /** Undefined where no server listens. */
-  readonly connections?: Connections;
   /** Where calls are sent on: for the requests that another one has sent on. */
   readonly sentHere?: HttpParts;
 }
@@ -48,6 +56,30 @@ export interface HttpParts extends Parts<KvService, Metrics> {
 export function partsFor(request: Request, parts: HttpParts): HttpParts {
   const { sentHere } = parts;
   return sentHere !== undefined && request.headers.has(FORWARDED_HEADER) ? sentHere : parts;
+}
+
+/** What calls on keys need. */
+export interface KeyParts extends Pick<HttpParts, "writes" | "connections"> {
+  readonly service: KeyService;
+}
+
+const SCOPED = new WeakMap<Token, KeyParts>();
+
+/** As `partsFor`, and limited to the keys of the caller's token. */
+export function keysFor(request: Request, parts: HttpParts): KeyParts {
+  const token = parts.access && tokenOf(request);
+  if (token === undefined) return partsFor(request, parts);
+  let scoped = SCOPED.get(token);
+  if (scoped === undefined) {
+    const { service, writes } = parts;
+    scoped = {
+      ...parts,
+      service: scopeService(service, token),
+      writes: scopeWrites(writes, token),
+    };
+    SCOPED.set(token, scoped);
+  }
+  return scoped;
 }
 
 /** The same parts, with `sentHere` where calls are sent on. Who was asked first counts writes. */

@@ -1,5 +1,5 @@
 /** Passes a person's call on to another node, body and answer byte for byte. */
-import { Way } from "../base/dial.ts";
+import { tlsFor, Way } from "../base/dial.ts";
 import { KvError } from "../base/errors.ts";
 import { NOT_STORED } from "./answers.ts";
 
@@ -7,7 +7,8 @@ const CONNECT_MS_MAX = 1_000;
 
 const REQUEST_HEADERS = [
   ...["content-type", "content-encoding", "if-none-match", "accept"],
-  "idempotency-key",
+  // The other node checks the token itself: this one lends the call none of its own rights.
+  ...["idempotency-key", "authorization"],
 ];
 const ANSWER_HEADERS = ["content-type", "etag", "allow", "cache-control"];
 
@@ -59,6 +60,7 @@ export function createPassOn(forwardTimeoutMs: number): PassOn {
         // one closes under it: it might be carried out twice.
         keepalive: false,
         signal: abort.signal,
+        tls: (tlsFor(target.address) ?? {}) as BunFetchRequestInitTLS,
       });
       clearTimeout(timer);
       return new Response(

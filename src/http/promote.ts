@@ -1,6 +1,8 @@
 /** `POST /admin/promote`: this node takes over its group. */
+
 import { Elysia } from "elysia";
 import { generationOf } from "../entries/epoch.ts";
+import { noteAsked } from "./access/audit.ts";
 import { jsonOf } from "./answers.ts";
 import { onlyFields, parseFields, readBody } from "./body.ts";
 import { readForce } from "./config.ts";
@@ -15,7 +17,8 @@ export function promote(parts: HttpParts) {
     "/admin/promote",
     async ({ request }) => {
       strictQuery(request.url, []);
-      await service.promote({ force: readForced(await readBody(request, parts)) });
+      const force = readForced(await readBody(request, parts));
+      await service.promote(noteAsked(request, { force }));
       const { node, role, epoch, leader } = service.status();
       return jsonOf({ node, role, epoch: generationOf(epoch), leader });
     },

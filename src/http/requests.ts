@@ -5,6 +5,13 @@ import type { RequestCounter } from "./process-metrics.ts";
 /** Answers requests. */
 export type Fetch = (request: Request) => Response | Promise<Response>;
 
+/** The path of a request's URL as routers match it: with its escapes, without the query. */
+export function pathOf(url: string): string {
+  const start = url.indexOf("/", "https://".length);
+  const query = url.indexOf("?", start);
+  return query === -1 ? url.slice(start) : url.slice(start, query);
+}
+
 /** First segments that are counted by name; all else is `other`, or strangers could fill memory. */
 const COUNTED_SEGMENTS = [
   ...["kv", "status", "config", "digest", "dump", "health", "ready", "metrics", "swagger"],

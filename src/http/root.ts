@@ -1,7 +1,9 @@
 /** `GET /`: what answers here, as a page for a browser and as a few lines for everybody else. */
+
 import { Elysia } from "elysia";
 import type { ControllerService } from "../api/controller-service.ts";
 import type { KvService } from "../api/service.ts";
+import { tokenOf } from "./access/caller.ts";
 import { NOT_STORED } from "./answers.ts";
 import { describeRoute } from "./openapi.ts";
 import type { ControllerParts, HttpParts } from "./parts.ts";
@@ -24,8 +26,10 @@ export function controllerRoot({ service }: ControllerParts) {
 function front(kind: PageKind, shows: string, lines: () => readonly string[]) {
   return new Elysia({ name: "root" }).get(
     "/",
-    ({ request }) =>
-      pageFor(request, kind) ?? new Response(`${lines().join("\n")}\n`, { headers: TEXT_HEADERS }),
+    ({ request }) => {
+      const said = tokenOf(request)?.prefix ? WITHOUT_FIGURES : lines().join("\n");
+      return pageFor(request, kind) ?? new Response(`${said}\n`, { headers: TEXT_HEADERS });
+    },
     {
       detail: describeRoute({
         tag: "operation",
@@ -44,6 +48,9 @@ function front(kind: PageKind, shows: string, lines: () => readonly string[]) {
     },
   );
 }
+
+/** A token with a prefix is told nothing about the whole store. */
+const WITHOUT_FIGURES = "kvnode: a replicated key-value store. GET /swagger shows every call.";
 
 const TEXT_HEADERS = {
   "content-type": "text/plain; charset=utf-8",

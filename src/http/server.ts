@@ -1,12 +1,17 @@
 /** The node's one port: HTTP for clients, and the links of other nodes. */
+
 import type { BunRequest, Server, WebSocketHandler } from "bun";
+import { PEER_PATH } from "../api/forward-port.ts";
+import { Listeners } from "../base/listeners.ts";
+import type { Access } from "../security/access.ts";
+import type { Certificates, ServerTls } from "../security/certificates.ts";
+import { gatePeer } from "./access/peer-gate.ts";
 import { refuseMisread, routesBySegments } from "./as-sent.ts";
 import type { Connections } from "./connections.ts";
 import { refuseLinkOfPage } from "./foreign-pages.ts";
 
 /** Takes over the requests that become links between nodes. */
 export interface PeerSockets<Data> {
-  readonly path: string;
   readonly handlers: WebSocketHandler<Data>;
   /** True if the request has become a link. */
   upgrade(request: Request, server: Server<Data>): boolean;
@@ -22,6 +27,9 @@ export interface ListenOptions<Data> {
   readonly connections: Connections;
   /** Undefined where no links are taken: at a controller. */
   readonly peers?: PeerSockets<Data>;
+  readonly certificates?: Certificates;
+  /** Undefined where everybody gets in. */
+  readonly access?: Access | undefined;
   readonly fetch: (request: Request) => Response | Promise<Response>;
 }
 
@@ -46,48 +54,80 @@ const IDLE_MARGIN_MS = 10_000;
 const REQUEST_BYTES_MAX = Number.MAX_SAFE_INTEGER;
 
 /** No request becomes a socket; a page that asks for one is told the same as elsewhere. */
-const NO_SOCKETS = { path: "/peer", handlers: { message() {} }, upgrade: () => false };
+const NO_SOCKETS = { handlers: { message() {} }, upgrade: () => false };
 
 /** Starts to listen; throws PortError if it can't. */
-export function listen<Data>(options: ListenOptions<Data>): Server<Data> {
-  const { host, port, peers = NO_SOCKETS, connections, fetch } = options;
+export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Data>> {
+  const { host, peers = NO_SOCKETS, connections, certificates, access, fetch } = options;
+  const withHost = certificates?.server === undefined ? withAnyHost : withLongHost;
 
   function answer(received: Request, server: Server<Data>) {
-    const request = withHost(received);
+    const request = withHost(received, connections);
     // Before anything else: however many clients there are, nodes must find each other.
-    if (isPath(request.url, peers.path) && request.headers.has("upgrade")) {
-      const refusal = refuseLinkOfPage(request) ?? connections.refuseLink();
-      if (refusal !== undefined) return refusal;
-      if (peers.upgrade(received, server)) return undefined;
+    if (isPath(request.url, PEER_PATH)) {
+      const wantsLink = request.headers.has("upgrade");
+      const answered =
+        (wantsLink ? refuseLinkOfPage(request) : undefined) ??
+        (access && gatePeer(request, access, connections)) ??
+        (wantsLink ? connections.refuseLink() : undefined);
+      if (answered !== undefined) return answered;
+      if (wantsLink && peers.upgrade(received, server)) return undefined;
     }
     const { params } = received as Partial<BunRequest>;
-    return connections.refuseRequest(request) ?? refuseMisread(request, params) ?? fetch(request);
+    const answered =
+      connections.refuseRequest(request) ?? refuseMisread(request, params) ?? fetch(request);
+    return server === servers.newest ? answered : asLast(answered);
   }
 
-  try {
-    const server = Bun.serve<Data>({
-      hostname: host,
-      port,
-      development: false,
-      // Else a second node on this port would take half of the connections without a word.
-      reusePort: false,
-      idleTimeout: idleSeconds(options),
-      maxRequestBodySize: REQUEST_BYTES_MAX,
-      websocket: peers.handlers,
-      routes: routesBySegments(answer),
-      fetch: answer,
-    });
-    connections.watch(server);
-    return server;
-  } catch (error) {
-    throw new PortError(host, port, error);
+  function open(port: number, tls: ServerTls | undefined, reusePort: boolean): Server<Data> {
+    try {
+      return Bun.serve<Data>({
+        ...{ hostname: host, port, reusePort, ...(tls && { tls }) },
+        development: false,
+        idleTimeout: idleSeconds(options),
+        maxRequestBodySize: REQUEST_BYTES_MAX,
+        websocket: peers.handlers,
+        routes: routesBySegments(answer),
+        fetch: answer,
+      });
+    } catch (error) {
+      throw new PortError(host, port, error);
+    }
   }
+
+  // Not shared: a second node on this port would take half of the connections without a word.
+  const servers = new Listeners(open(options.port, certificates?.server, false));
+  connections.watch(servers);
+  // By then each connection has had its last answer, or was closed for being idle.
+  const drainMs = 1000 * (idleSeconds(options) || IDLE_SECONDS_MAX) + IDLE_MARGIN_MS;
+  certificates?.onRenewal((tls) => {
+    servers.replace((shared) => open(servers.port, tls, shared), drainMs);
+  });
+  return servers;
+}
+
+/** Tells the client to connect anew for its next request, and so to meet the new certificate. */
+async function asLast(answer: Response | Promise<Response>): Promise<Response> {
+  const response = await answer;
+  response.headers.set("connection", "close");
+  return response;
 }
 
 /** A request without a usable Host header has a URL without a host, which routers can't read. */
-function withHost(request: Request): Request {
-  if (!request.url.startsWith("/")) return request;
-  return new Request(`http://localhost${request.url}`, request);
+function withAnyHost(request: Request, connections: Connections): Request {
+  const { url } = request;
+  return url.startsWith("/") ? connections.withUrl(request, `http://localhost${url}`) : request;
+}
+
+/**
+ * The same with TLS, where Elysia takes a host to have three letters at least. Behind a shorter one
+ * it would read another path than the guard has let through.
+ */
+function withLongHost(request: Request, connections: Connections): Request {
+  const { url } = request;
+  const start = url.startsWith("/") ? 0 : url.indexOf("/", "https://".length);
+  if (start >= "https://abc".length) return request;
+  return connections.withUrl(request, `https://localhost${url.slice(start)}`);
 }
 
 /** 0, for never, where a request may take longer than the server can count. */

@@ -7,7 +7,7 @@ import { quote, writtenText } from "./answers.ts";
 import { readBatch, wholeNumber } from "./batch-body.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "./body.ts";
 import { checkKey, keyOfPath } from "./keys.ts";
-import { type HttpParts, partsFor } from "./parts.ts";
+import { type HttpParts, keysFor } from "./parts.ts";
 import { strictQuery } from "./query.ts";
 import { checkIdempotencyKey, conditionsOf, hasTerms, onceOf } from "./terms.ts";
 import { BATCH_DOC, PATCH_DOC, SETTLE_DOC } from "./transaction-docs.ts";
@@ -31,7 +31,7 @@ async function transactOne(
 ): Promise<TransactionAnswer> {
   const conditions = conditionsOf(request, operation.key);
   const transaction = onceOf(request, { conditions, operations: [operation] });
-  return await partsFor(request, parts).writes.transact(transaction);
+  return await keysFor(request, parts).writes.transact(transaction);
 }
 
 /** Writes one value, on the terms that the request's headers name, if any. */
@@ -41,7 +41,7 @@ export async function writeItem(
   { key, value }: { readonly key: string; readonly value: string },
 ): Promise<{ readonly version: Version; readonly acks: number }> {
   if (!hasTerms(request)) {
-    const { entry, acks } = await parts.writes.write(key, value);
+    const { entry, acks } = await keysFor(request, parts).writes.write(key, value);
     return { version: entry, acks };
   }
   const { version, acks } = await transactOne(request, parts, { do: "put", key, value });
@@ -87,7 +87,7 @@ export function transactions(parts: HttpParts) {
     strictQuery(request.url, []);
     const limits = { ...parts, maxValueBytes: BATCH_BYTES_MAX };
     const asked = readBatch(await readBody(request, limits), parts.maxValueBytes);
-    const { writes } = partsFor(request, parts);
+    const { writes } = keysFor(request, parts);
     const answer = await writes.transact(onceOf(request, asked));
     return writtenText(
       `{"version":${versionText(answer.version)},` +
@@ -101,7 +101,7 @@ export function transactions(parts: HttpParts) {
     const fields = parseFields(await readBody(request, parts));
     onlyFields(fields, ["idempotencyKey", "key", "age"]);
     const age = fields.get("age");
-    const settled = await partsFor(request, parts).service.settle({
+    const settled = await keysFor(request, parts).service.settle({
       idempotencyKey: checkIdempotencyKey(textOf(fields, "idempotencyKey")),
       key: checkKey(textOf(fields, "key")),
       ...(age === undefined ? {} : { ageMs: ttlOf(textOf(fields, "age")) }),

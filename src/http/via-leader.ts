@@ -2,8 +2,12 @@
  * `/via/leader/kv/{key}`: passes a person's write on to the leader, for the page of a follower: a
  * browser lets it ask no other node, and may not reach the leader's address at all.
  */
+
 import { Elysia } from "elysia";
 import { refusal } from "../base/errors.ts";
+import { checkScope } from "../security/scope.ts";
+import { tokenOf } from "./access/caller.ts";
+import { keyOfPath } from "./keys.ts";
 import { describeRoute } from "./openapi.ts";
 import type { HttpParts } from "./parts.ts";
 import { createPassOn } from "./pass-on.ts";
@@ -15,6 +19,8 @@ const ROUTE = `${PREFIX}kv/*`;
 export function viaLeader({ service, forwardTimeoutMs }: HttpParts) {
   const passOn = createPassOn(forwardTimeoutMs);
   const pass = ({ request }: { request: Request }) => {
+    const token = tokenOf(request);
+    if (token !== undefined) checkScope(token, keyOfPath(request.url, `${PREFIX}kv/`));
     const { leader } = service.status();
     if (leader === null) {
       throw refusal("recovering", "No leader is known here at the moment; try again soon.");

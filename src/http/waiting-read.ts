@@ -6,7 +6,7 @@ import type { FoundEntry } from "../api/service.ts";
 import { formatVersion, type Version } from "../entries/version.ts";
 import { invalidRequest } from "./body.ts";
 import { namesTag } from "./entity-tags.ts";
-import type { HttpParts } from "./parts.ts";
+import type { KeyParts } from "./parts.ts";
 import { ttlOf } from "./ttl.ts";
 
 /** Ten minutes: proxies and clients seldom wait for longer. */
@@ -20,7 +20,7 @@ export function isLater(query: ReadonlyMap<string, string>): boolean {
 /** What stands at the key when the wait is over. */
 export async function readLater(
   request: Request,
-  parts: HttpParts,
+  parts: KeyParts,
   { key, query }: { readonly key: string; readonly query: ReadonlyMap<string, string> },
 ): Promise<FoundEntry | undefined> {
   const { service } = parts;
@@ -58,7 +58,7 @@ function readWait(text: string): number {
  */
 async function readChanged(
   request: Request,
-  { service, connections }: HttpParts,
+  { service, connections }: KeyParts,
   wanted: { key: string; waitMs: number; isKnown(version: string): boolean },
 ): Promise<FoundEntry | undefined> {
   const { key, waitMs, isKnown } = wanted;

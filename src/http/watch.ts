@@ -5,7 +5,7 @@ import type { ReadEntry } from "../entries/sealed-value.ts";
 import { formatVersion } from "../entries/version.ts";
 import { NOT_STORED, quote } from "./answers.ts";
 import { describeRoute } from "./openapi.ts";
-import type { HttpParts } from "./parts.ts";
+import { type HttpParts, keysFor } from "./parts.ts";
 import { strictQuery } from "./query.ts";
 import { ttlField, valueField } from "./transaction-text.ts";
 import { streamOf } from "./watch-stream.ts";
@@ -23,7 +23,7 @@ const HEADERS = {
 const encoder = new TextEncoder();
 
 /** Watching keys. */
-export function watch({ service, connections }: HttpParts) {
+export function watch(parts: HttpParts) {
   const encoded = new Encoded();
   return new Elysia({ name: "watch" }).get(
     "/watch",
@@ -31,6 +31,7 @@ export function watch({ service, connections }: HttpParts) {
       const query = strictQuery(request.url, ["prefix", "after"]);
       // A browser's EventSource repeats its URL, and says here how far it has come since.
       const after = request.headers.get("last-event-id") ?? query.get("after");
+      const { service, connections } = keysFor(request, parts);
       const watching = service.watch({ prefix: query.get("prefix") ?? "", after });
       if (request.method === "HEAD") {
         watching.close();

@@ -1,16 +1,9 @@
 /** The service's two writes, with what they took and how they ended counted. */
 
-import type { KvService, RemoveAnswer, WriteAnswer } from "../api/service.ts";
-import type { Transaction, TransactionAnswer } from "../api/transaction.ts";
+import type { KvService, Writes } from "../api/service.ts";
 import { KvError } from "../base/errors.ts";
 import { withOutcome } from "./answers.ts";
 import type { Metrics } from "./metrics.ts";
-
-export interface Writes {
-  transact(transaction: Transaction): Promise<TransactionAnswer>;
-  write(key: string, value: string): Promise<WriteAnswer>;
-  remove(key: string): Promise<RemoveAnswer>;
-}
 
 /** Every HTTP route that writes goes through here, whatever its dialect. */
 export function countWrites(service: KvService, metrics: Metrics): Writes {

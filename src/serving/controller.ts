@@ -22,7 +22,7 @@ export function serveController(
   return serveProcess({
     ...options,
     requestMsMax: asked.replicationTimeoutMs,
-    start({ closeLast }) {
+    start({ connections, security, closeLast }) {
       const controller = orRefuse(() => {
         const store = openControllerStore({ directory: asked.dataDirectory, nodeId: asked.nodeId });
         closeLast(store);
@@ -38,6 +38,9 @@ export function serveController(
         pendingBytes: asked.pendingBytes,
         forwardTimeoutMs: asked.replicationTimeoutMs,
         version,
+        connections,
+        access: security.access,
+        overTls: security.certificates.server !== undefined,
         metrics: createControllerMetrics(logger.counts),
       });
       return { fetch, end: () => controller.stop() };

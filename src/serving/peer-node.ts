@@ -21,7 +21,6 @@ import {
   createPeerSockets,
   createWebSocketNetwork,
   type LinkMeter,
-  PEER_PATH,
 } from "../transport/web-socket-network.ts";
 import { faultsBy } from "./faults.ts";
 import { type Asked, orRefuse, serveProcess } from "./process.ts";
@@ -64,8 +63,8 @@ export function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
   const peers = createPeerSockets((link) => served.accept(link), meter, faults);
   return serveProcess({
     ...{ asked, described, logger, requestMsMax },
-    peers: { ...peers, path: PEER_PATH },
-    start({ port, connections, closeLast }) {
+    peers,
+    start({ port, connections, security, closeLast }) {
       const storage = orRefuse(() => openStorage(asked));
       closeLast(storage);
       const settings = withListeningPort(asked, port);
@@ -80,6 +79,8 @@ export function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
         pendingBytes: settings.pendingBytes,
         metrics,
         connections,
+        access: security.access,
+        overTls: security.certificates.server !== undefined,
         forwardTimeoutMs: settings.replicationTimeoutMs,
         version,
       });

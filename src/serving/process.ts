@@ -1,8 +1,10 @@
 /** What every serving process shares: its port, its signals, and the order in which it ends. */
+
 import type { Server } from "bun";
 import { version } from "../../package.json";
 import { StorageError } from "../api/storage.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import type { Listeners } from "../base/listeners.ts";
 import type { CountingLogger } from "../base/log.ts";
 import { stopSignals } from "../base/stop-signals.ts";
 import type { ReadSettings } from "../config/read-settings.ts";
@@ -10,7 +12,9 @@ import type { CommonSettings } from "../config/settings.ts";
 import { ClusterSettingError } from "../controller/identity.ts";
 import { Connections } from "../http/connections.ts";
 import { listen, type PeerSockets, PortError } from "../http/server.ts";
+import { CertificateError } from "../security/certificates.ts";
 import { OtherClusterError } from "../worker/other-cluster.ts";
+import { type Security, startSecurity } from "./security.ts";
 
 /** Time for the last answers; connections that clients keep open are closed after it. */
 const LAST_ANSWERS_MS = 100;
@@ -38,6 +42,7 @@ export interface ServeOptions<Link> extends Asked<CommonSettings> {
   start(parts: {
     readonly port: number;
     readonly connections: Connections;
+    readonly security: Security;
     /** Takes what is to be closed when the server has ended, however that comes. */
     closeLast(store: { close(): void }): void;
   }): Answering;
@@ -50,17 +55,21 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   const connections = new Connections({ connectionsMax: maxConnections, logger });
   let answering: Answering;
   const fetch = (request: Request) => answering.fetch(request);
+  using security = orRefuse(() => startSecurity(asked, logger, (): number => server.port));
+  const { certificates, access } = security;
   const server = orRefuse(() =>
-    listen({ ...others, host, port, idleTimeoutMs, connections, fetch }),
+    listen({ ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch }),
   );
   const stores: { close(): void }[] = [];
   try {
     answering = start({
-      port: server.port ?? port,
+      port: server.port,
+      security,
       connections,
       closeLast: (store) => stores.push(store),
     });
-    logger.info("node.started", { version, url: server.url.href, ...described });
+    logger.info("node.started", { version, url: server.newest.url.href, ...described });
+    security.warn();
     const signal = await nextStopSignal();
     logger.info("node.stopping", { signal });
     await answering.end();
@@ -76,9 +85,13 @@ export function orRefuse<T>(start: () => T): T {
   try {
     return start();
   } catch (error) {
-    const theirs = [PortError, StorageError, ClusterSettingError, OtherClusterError].some(
-      (kind) => error instanceof kind,
-    );
+    const theirs = [
+      PortError,
+      CertificateError,
+      StorageError,
+      ClusterSettingError,
+      OtherClusterError,
+    ].some((kind) => error instanceof kind);
     if (theirs) throw new CommandError((error as Error).message, EXIT.usage);
     throw error;
   }
@@ -91,7 +104,10 @@ function nextStopSignal(): Promise<NodeJS.Signals> {
 }
 
 /** Lets the last answers out, and closes what is still open then. */
-export async function endServer<D>(server: Server<D>, connections: Connections): Promise<void> {
+export async function endServer<D>(
+  server: Listeners<Server<D>>,
+  connections: Connections,
+): Promise<void> {
   connections.stop();
   await Promise.race([server.stop(), Bun.sleep(LAST_ANSWERS_MS)]);
   await server.stop(true);

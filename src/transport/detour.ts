@@ -4,7 +4,7 @@
  * under way when a link is cut waits as it would in a network.
  */
 import { createServer, type Socket as TcpSocket } from "node:net";
-import { type Detour, dialDirectly } from "../base/dial.ts";
+import { connectTo, type Detour } from "../base/dial.ts";
 import type { LinkFaults } from "./link-faults.ts";
 import type { Socket } from "./socket.ts";
 
@@ -46,7 +46,7 @@ class Relay {
    * that has ended must hear of it before anything is sent.
    */
   async lead(signal: AbortSignal): Promise<string> {
-    this.#open.push(await dialDirectly(this.#address, signal));
+    this.#open.push(await connectTo(this.#address, signal));
     return this.#url;
   }
 
@@ -64,7 +64,7 @@ class Relay {
   #connection(): Promise<TcpSocket | undefined> {
     const open = this.#open.find(({ writable }) => writable);
     this.#open.splice(0, open === undefined ? this.#open.length : this.#open.indexOf(open) + 1);
-    const dialling = open ?? dialDirectly(this.#address, AbortSignal.timeout(DIAL_MS));
+    const dialling = open ?? connectTo(this.#address, AbortSignal.timeout(DIAL_MS));
     return Promise.resolve(dialling).catch(() => undefined);
   }
 }

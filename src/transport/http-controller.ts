@@ -1,8 +1,10 @@
 /** The controller as a worker reaches it: one HTTP call a heartbeat. */
 
 import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../api/heartbeat.ts";
-import { Way } from "../base/dial.ts";
+import { DialError, whyClosed } from "../base/dial.ts";
 import { errorIn } from "../base/errors.ts";
+import { requestTo } from "../base/http-connection.ts";
+import { HttpPool } from "../base/http-pool.ts";
 
 export interface HttpControllerOptions {
   /** Its URL, without a slash at the end. */
@@ -16,14 +18,12 @@ export function createHttpController({
   address,
   timeoutMs,
 }: HttpControllerOptions): ControllerPort {
-  const way = new Way(address);
-  /** Where it answered last, so that its name is looked up again once it does not. */
-  let location: string | undefined;
+  const pool = new HttpPool();
 
   return {
     async heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer> {
       const response = await post("/heartbeat", JSON.stringify(heartbeat));
-      const answer = parse(response.text);
+      const answer = parse(response.body);
       if (response.status !== 200) {
         throw errorIn(answer) ?? strangeAnswer(address, `HTTP ${response.status}`);
       }
@@ -35,24 +35,16 @@ export function createHttpController({
   };
 
   async function post(path: string, body: string) {
-    const signal = AbortSignal.timeout(timeoutMs);
-    location ??= await way.locate(timeoutMs);
-    if (location === undefined) {
-      throw silent("at all");
-    }
-    try {
-      const response = await fetch(location + path, {
-        method: "POST",
-        body,
-        headers: { "content-type": "application/json", host: new URL(address).host },
-        signal,
-        redirect: "manual",
-      });
-      return { status: response.status, text: await response.text() };
-    } catch (error) {
-      location = undefined;
-      throw silent(error instanceof Error && error.name === "TimeoutError" ? "in time" : "at all");
-    }
+    const beganAtMs = performance.now();
+    const request = requestTo(address, { method: "POST", path, headers: [], body });
+    const exchange = await pool.exchange(address, request, timeoutMs);
+    if (exchange.kind === "answer") return exchange;
+    const isLost = exchange.kind === "lost";
+    // Timers count whole milliseconds.
+    if (isLost && performance.now() - beganAtMs > timeoutMs - 1) throw silent("in time");
+    const why = isLost ? await whyClosed(address) : pool.refusalOf(address);
+    if (!(why instanceof DialError)) throw silent("at all");
+    throw new Error(`The controller can't be asked, since ${why.message}.`);
   }
 
   function silent(how: "in time" | "at all"): Error {

@@ -10,7 +10,6 @@ import type {
   WriteAnswer,
 } from "../api/service.ts";
 import type { Settled } from "../api/transaction.ts";
-import { locate } from "../base/dial.ts";
 import { durationMs, formatDuration, readDuration } from "../base/duration.ts";
 import { errorIn, refusal } from "../base/errors.ts";
 import { type HttpRequest, requestTo } from "../base/http-connection.ts";
@@ -85,7 +84,8 @@ export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): Le
       send(to, { method: "DELETE", path: pathOf(key) }, (body) => readRemoveAnswer(key, body)),
     read: async (to, key, level) => readSent(key, await sendRead(to, key, level)),
     list: (to, options) => send(to, { method: "GET", path: listPath(options) }, readListPage),
-    dump: (to, partition) => fetchDump(to, partition),
+    dump: (to, partition) =>
+      send(to, { method: "GET", path: `/dump?partition=${partition}` }, readDump),
     hold: async (to, call) => {
       const body = JSON.stringify(call);
       return knowsCall(await send(to, { method: "POST", path: "/hold", body }, JSON.parse), to);
@@ -93,19 +93,6 @@ export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): Le
     watch: (to, options) => watchOverHttp(to, options, { mark, timeoutMs }),
     close: () => pool.close(),
   };
-
-  /** Streamed, and never harmful: the runtime's own client will do. */
-  async function fetchDump(to: string, partition: number): Promise<Sent<readonly Entry[]>> {
-    try {
-      const signal = AbortSignal.timeout(timeoutMs);
-      const url = `${await locate(to, signal)}/dump?partition=${partition}`;
-      const headers = { host: new URL(to).host };
-      const response = await fetch(url, { headers, signal, redirect: "manual" });
-      return judge({ status: response.status, body: await response.text() }, readDump);
-    } catch {
-      return { kind: "lost" };
-    }
-  }
 
   function sendRead(to: string, key: string, level: ReadLevel) {
     const path = `${pathOf(key)}&level=${level}`;

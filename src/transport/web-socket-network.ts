@@ -2,8 +2,9 @@
  * Links over WebSockets: a leader dials the follower's one port, at PEER_PATH; the follower's
  * server takes the connection over. Every message is one binary frame.
  */
+
 import type { Server, ServerWebSocket } from "bun";
-import { dialDirectly, locate } from "../base/dial.ts";
+import { DialError, dialDirectly, whyClosed } from "../base/dial.ts";
 import { seenFrom } from "../base/loopback.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "../replication/links/network.ts";
 import type { PeerMessage } from "../replication/messages.ts";
@@ -12,9 +13,7 @@ import { bundleFrames, unbundleFrames } from "./frame-bundle.ts";
 import { decodeFrame, FrameEncoder } from "./frames.ts";
 import type { LinkFaults } from "./link-faults.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
-
-/** Where a node takes links. */
-export const PEER_PATH = "/peer";
+import { WebSocketClient } from "./web-socket-client.ts";
 
 /** The WebSocket's code for "what you sent breaks the protocol". */
 const CLOSE_PROTOCOL_ERROR = 1002;
@@ -183,20 +182,6 @@ function cutToFit(reason: string): string {
 export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: LinkFaults): Network {
   const encoder = new FrameEncoder();
 
-  /** `at` is the same node by the address that its name has now. */
-  function openSocket(at: string, address: string, link: SocketLink): WebSocket {
-    const socket = new WebSocket(`${at.replace(/^http/, "ws")}${PEER_PATH}`, {
-      headers: { host: new URL(address).host },
-      // Without compression: what answers there could unfold a megabyte to a gigabyte.
-      perMessageDeflate: false,
-    });
-    socket.binaryType = "nodebuffer";
-    socket.onmessage = (event) => link.received(event.data);
-    socket.onerror = (event) => link.gone(whyNoLink(event));
-    socket.onclose = (event) => link.gone(event.reason || `closed with code ${event.code}`);
-    return socket;
-  }
-
   return {
     together,
     connect(address, events) {
@@ -204,18 +189,24 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
       const link = new SocketLink(searching(search), encoder, meter);
       link.events = events;
       // Links have their faults in their own sockets.
-      const find = () => locate(address, search.signal, dialDirectly);
-      const found = faults?.canDial(address, search.signal).then(find) ?? find();
-      found.then(
-        (at) => {
-          if (!search.signal.aborted) {
-            const socket = openSocket(at, address, link);
-            socket.onopen = () => events.opened(link);
-            link.found(faults?.around(socket, address) ?? socket);
-          }
-        },
-        (error) => link.gone(whyNotFound(error)),
-      );
+      const dial = () => dialDirectly(address, search.signal);
+      const dialled = faults?.canDial(address, search.signal).then(dial) ?? dial();
+      const fail = (error: Error) => link.gone(whyNoLink(error));
+      dialled.then((connection) => {
+        if (search.signal.aborted) {
+          connection.destroy();
+          return;
+        }
+        const socket = new WebSocketClient(connection, address, {
+          opened: () => events.opened(link),
+          message: (bytes) => link.received(bytes),
+          closed(reason) {
+            if (reason === undefined) void whyClosed(address, connection).then(fail);
+            else link.gone(reason);
+          },
+        });
+        link.found(faults?.around(socket, address) ?? socket);
+      }, fail);
       return link;
     },
   };
@@ -232,14 +223,9 @@ function searching(search: AbortController): Socket {
 }
 
 /** A person who reads the log must know whether to start a node or to mend FOLLOWERS. */
-function whyNotFound(error: { readonly code?: unknown }): string {
-  return error.code === "ENOTFOUND" ? "no host of that name; check FOLLOWERS" : "nobody answers";
-}
-
-function whyNoLink({ message = "" }: Partial<ErrorEvent>): string {
-  return message.includes("101")
-    ? "what answers there is no kvnode node; check FOLLOWERS"
-    : "nobody answers";
+function whyNoLink(error: NodeJS.ErrnoException): string {
+  if (error.code === "ENOTFOUND") return "no host of that name; check FOLLOWERS";
+  return error instanceof DialError ? error.message : "nobody answers";
 }
 
 /**

@@ -11,6 +11,7 @@ import type { ForwardPort, Sent } from "../api/forward-port.ts";
 import { partitionIn } from "../api/placement.ts";
 import type { Clock } from "../base/clock.ts";
 import { KvError, refusal } from "../base/errors.ts";
+import { withoutHttps } from "../base/loopback.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { Version } from "../entries/version.ts";
@@ -70,7 +71,7 @@ function copyFor({ node, map }: PullOptions, key: string) {
 
 /** Only workers of this cluster are asked: else anybody could have this node call anything. */
 function addressOf({ map, node }: PullOptions, source: string): string {
-  const wanted = source.replace(/\/+$/, "");
+  const wanted = withoutHttps(source).replace(/\/+$/, "");
   for (const { members, learners, retained } of map.assignments.values()) {
     for (const { worker, address } of [...members, ...learners, ...retained]) {
       if ((worker === wanted || address === wanted) && worker !== node.settings.nodeId) {

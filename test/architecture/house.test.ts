@@ -13,7 +13,7 @@ const TOP_LEVEL = [
   ...[".dependency-cruiser.cjs", ".dockerignore", ".editorconfig", ".gitignore", "biome.jsonc"],
   ...["bunfig.toml", "Dockerfile", "docker-compose.yml", "docker-compose.partitioned.yml"],
   ...["package.json", "package-lock.json"],
-  ...["tsconfig.json", "CONTRIBUTING.md", "LICENSE", "README.md"],
+  ...["tsconfig.json", "CONTRIBUTING.md", "LICENSE", "README.md", "SECURITY.md"],
 ];
 
 /** Ways out of a pure function that are no name of their own, so that the linter lets them pass. */

@@ -30,6 +30,11 @@ export async function call(
     headers,
     ...(payload === undefined ? {} : { body: payload }),
   });
+  return answerOf(response);
+}
+
+/** Reads an answer as `call` does. */
+export async function answerOf(response: Response): Promise<Answer> {
   const isEndless = response.headers.get("content-type")?.startsWith("text/event-stream") === true;
   if (isEndless) await response.body?.cancel();
   const text = isEndless ? "" : await response.text();

@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import { call } from "./call.ts";
 
 /** Calls that can't fail by a client's fault or the node's state. */
-const NEVER_FAIL = new Set(["GET /", "GET /health", "GET /ping", "GET /metrics", "GET /stories"]);
+const NEVER_FAIL = new Set(["GET /health"]);
 
 /** Routes that are no calls of the API, or stand for a missing key. */
 const NOT_DESCRIBED = new Set([
@@ -64,7 +64,11 @@ export async function expectDescribed(
       for (const content of Object.values(answer.content ?? {})) {
         expect([route, status, content.schema]).toEqual([route, status, expect.any(Object)]);
         const shows = content.example !== undefined || content.examples !== undefined;
-        expect([route, status, shows]).toEqual([route, status, !PAGES.has(path)]);
+        expect([route, status, shows]).toEqual([
+          route,
+          status,
+          !PAGES.has(path) || status !== "200",
+        ]);
       }
     }
     if (path.endsWith("{key}")) {

@@ -4,7 +4,7 @@ import { Connections } from "../../src/http/connections.ts";
 import { listen } from "../../src/http/server.ts";
 import type { AcceptLink } from "../../src/replication/links/network.ts";
 import { endServer } from "../../src/serving/process.ts";
-import { createPeerSockets, PEER_PATH } from "../../src/transport/web-socket-network.ts";
+import { createPeerSockets } from "../../src/transport/web-socket-network.ts";
 
 /** What `createApp` and `createControllerApp` give. */
 interface App {
@@ -29,7 +29,7 @@ export class HttpServer {
 
   /** `accept` gets the links of other nodes; a controller takes none. */
   constructor(requestMsMax: number, accept?: AcceptLink) {
-    const peers = accept && { ...createPeerSockets(accept), path: PEER_PATH };
+    const peers = accept && createPeerSockets(accept);
     this.#server = listen({
       host: "127.0.0.1",
       port: 0,
@@ -39,7 +39,7 @@ export class HttpServer {
       ...(peers && { peers }),
       fetch: (request) => (this.app as App).fetch(request),
     });
-    this.port = this.#server.port ?? 0;
+    this.port = this.#server.port;
     this.url = `http://127.0.0.1:${this.port}`;
   }
 

@@ -19,7 +19,7 @@ import { workers } from "./workers.ts";
 
 /** Composes the app; it does not listen. */
 export function createControllerApp(options: AppOptions<ControllerService, ControllerMetrics>) {
-  const { logger, metrics = createControllerMetrics() } = options;
+  const { metrics = createControllerMetrics() } = options;
   const parts = { ...options, metrics, bodies: new BodyBudget(options.pendingBytes) };
   const features = [
     controllerRoot(parts),
@@ -35,9 +35,9 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
     controllerMetricsRoute(parts),
   ];
   return composeApp({
+    ...options,
     features,
     requests: metrics,
-    logger,
     elsewhere: KEYS_ELSEWHERE,
     docs: {
       version: options.version,

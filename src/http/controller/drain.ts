@@ -1,5 +1,7 @@
 /** `POST /admin/drain`: what `kvnode drain` calls. */
+
 import { Elysia } from "elysia";
+import { noteAsked } from "../access/audit.ts";
 import { jsonOf } from "../answers.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../body.ts";
 import { describeRoute } from "../openapi.ts";
@@ -16,7 +18,9 @@ export function drain(parts: ControllerParts) {
       const fields = parseFields(await readBody(request, parts));
       onlyFields(fields, ["worker", "undo"]);
       const undo = fields.has("undo") && readBoolean(fields, "undo");
-      return jsonOf(await parts.service.drain(readText(fields, "worker"), !undo));
+      const worker = readText(fields, "worker");
+      noteAsked(request, { worker: worker.slice(0, 64), undo });
+      return jsonOf(await parts.service.drain(worker, !undo));
     },
     { parse: "none", detail: DOC },
   );

@@ -2,6 +2,7 @@
  * A heartbeat as it comes: from a worker of this program, whole and strict; or as report 004 has
  * it, an id and an address, where all else gets a default. Fields that nobody knows are ignored.
  */
+
 import {
   type CopyReport,
   type FollowerReport,
@@ -9,6 +10,7 @@ import {
   type Heartbeat,
   type LeadReport,
 } from "../../api/heartbeat.ts";
+import { withoutHttps } from "../../base/loopback.ts";
 import { invalidRequest } from "../body.ts";
 
 /** The settings of a worker whose heartbeat names none: those that a worker has by default. */
@@ -71,7 +73,7 @@ function nameIn(fields: Fields, name: string): string {
 /** `http://host:port` as workers write it of themselves. */
 function addressIn(fields: Fields): string {
   const value = fields.address;
-  const text = typeof value === "string" ? value.replace(/\/$/, "") : "";
+  const text = typeof value === "string" ? withoutHttps(value).replace(/\/$/, "") : "";
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const bare =
     url?.protocol === "http:" &&

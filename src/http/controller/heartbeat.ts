@@ -1,6 +1,8 @@
 /** `POST /heartbeat`: how workers register, say that they live, and hear what is decided. */
+
 import { Elysia } from "elysia";
 import { KvError } from "../../base/errors.ts";
+import { noteAsked } from "../access/audit.ts";
 import { jsonOf } from "../answers.ts";
 import { type BodyLimits, invalidRequest, readBody } from "../body.ts";
 import { describeRoute, schemaOf } from "../openapi.ts";
@@ -17,7 +19,12 @@ export function heartbeat(parts: ControllerParts) {
     "/heartbeat",
     async ({ request }) => {
       const text = await readLarge(request, { maxValueBytes: HEARTBEAT_BYTES_MAX, bodies });
-      const answer = await service.heartbeat(readHeartbeat(text));
+      const heard = readHeartbeat(text);
+      const { id: worker, address } = heard;
+      const joinsOrMoves = service.addressOf(worker) !== address;
+      const answer = await service.heartbeat(heard);
+      // One that is refused comes again each second: `heartbeat.refused` tells of it once.
+      if (joinsOrMoves) noteAsked(request, { worker, address });
       return jsonOf({ status: "ok", ...answer });
     },
     { parse: "none", detail: DOC },

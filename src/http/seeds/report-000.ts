@@ -8,7 +8,7 @@ import { formatVersion } from "../../entries/version.ts";
 import { errorFields, jsonOf, jsonText, quote } from "../answers.ts";
 import { keyOfPath } from "../keys.ts";
 import { answerLike, describeRoute, KEY_IN_PATH } from "../openapi.ts";
-import type { HttpParts } from "../parts.ts";
+import { type HttpParts, keysFor } from "../parts.ts";
 import type { StatusExtra } from "../status.ts";
 import { writeItem } from "../transactions.ts";
 import {
@@ -41,7 +41,7 @@ export function report000(parts: HttpParts) {
 
   const get = answering(parts, getError, async (request) => {
     const key = keyOfPath(request.url, "/get/");
-    const entry = await service.readLocal(key);
+    const entry = await keysFor(request, parts).service.readLocal(key);
     if (entry?.value === undefined) {
       return jsonOf(noSuchKey(key), 404);
     }

@@ -6,7 +6,7 @@ import { Elysia } from "elysia";
 import { errorFields, jsonOf, jsonText, quote } from "../answers.ts";
 import { checkKey } from "../keys.ts";
 import { answerLike, describeRoute } from "../openapi.ts";
-import type { HttpParts } from "../parts.ts";
+import { type HttpParts, keysFor } from "../parts.ts";
 import { queryOf } from "../query.ts";
 import { writeItem } from "../transactions.ts";
 import {
@@ -36,7 +36,7 @@ export function report001(parts: HttpParts) {
 
   const read = answering(parts, toError, async (request) => {
     const key = checkKey(requiredParameter(queryOf(request.url, ["key"]), "key"));
-    const entry = await service.readLocal(key);
+    const entry = await keysFor(request, parts).service.readLocal(key);
     if (entry?.value === undefined) {
       return jsonOf(noSuchKey(key), 404);
     }

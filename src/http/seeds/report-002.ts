@@ -2,9 +2,11 @@
  * Report 002: `PUT` or `POST /put/{key}`, `POST /admin/set_quorum`, `GET /admin/store`; its
  * `GET /get/{key}` stands in report-000.ts.
  */
+
 import { Elysia } from "elysia";
 import type { KvService } from "../../api/service.ts";
 import { formatVersion } from "../../entries/version.ts";
+import { noteAsked } from "../access/audit.ts";
 import { errorFields, jsonOf, jsonText, quote } from "../answers.ts";
 import { invalidRequest, parseFields, readBody } from "../body.ts";
 import { readQuorum } from "../config.ts";
@@ -44,7 +46,7 @@ export function report002(parts: HttpParts) {
       throw invalidRequest('The field "quorum" is missing in the body.', { field: "quorum" });
     }
     const quorum = readQuorum(text, "quorum");
-    const { writeQuorum } = await service.configure({ writeQuorum: quorum });
+    const { writeQuorum } = await service.configure(noteAsked(request, { writeQuorum: quorum }));
     return jsonOf({ status: "ok", quorum: writeQuorum });
   });
 

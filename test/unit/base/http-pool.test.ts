@@ -128,7 +128,7 @@ describe("a request to another node", () => {
   test("is lost where what comes back is no answer of a node", async () => {
     for (const rubbish of [
       "SSH-2.0-OpenSSH_9\r\n\r\n",
-      "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\n",
+      "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\nno length\r\n\r\n",
       "HTTP/1.1 100 Continue\r\n\r\n",
     ]) {
       const { ask } = serve((socket) => void socket.write(rubbish));

@@ -85,7 +85,7 @@ describe("a node's address on the command line", () => {
   });
 
   test.each([
-    ["ftp://leader:5000", "nodes speak http, not ftp"],
+    ["ftp://leader:5000", "nodes speak http or https, not ftp"],
     ["http://leader:5000/?x=1", 'leave out "?x=1"'],
     ["http:/leader:5000", "http:// stands before the host"],
     ["http//leader:5000", "http:// stands before the host"],

@@ -91,7 +91,7 @@ describe("a setting that is refused says what is in the way", () => {
     ["ADDRESS", "::1:5000", "stands in brackets"],
     ["ADDRESS", "[fe80::1%eth0]:5000", "an address with a zone"],
     ["ADDRESS", "http://a:5000/kv", 'leave out "/kv"'],
-    ["ADDRESS", "https://a:5000", "nodes speak http, not https"],
+    ["ADDRESS", "https://a:5000", "for https set TLS_CERT"],
     ["ADDRESS", "http://u:p@a:5000", "nodes know no users and passwords"],
     ["ADDRESS", "5000", "write 127.0.0.1:5000"],
     ["ADDRESS", "http:/a:5000", "http:// stands before the host"],

@@ -63,7 +63,7 @@ const REFUSED: readonly (readonly [string, Texts, string])[] = [
   ["a host with a path", { HOST: "0.0.0.0/x" }, "allowed is a host name or an IP address"],
   ["an address without a port", { ADDRESS: "http://leader" }, "the port is missing"],
   ["an address with a path", { ADDRESS: "http://leader:5000/kv" }, ADDRESS],
-  ["an address of another scheme", { ADDRESS: "https://leader:5000" }, ADDRESS],
+  ["an address of another scheme", { ADDRESS: "ftp://leader:5000" }, ADDRESS],
   ["an address with a password", { ADDRESS: "http://a:b@leader:5000" }, ADDRESS],
   ["a follower without a port", { FOLLOWERS: "f1" }, 'in "f1": the port is missing'],
   ["a follower on a port too high", { FOLLOWERS: "f1:70000" }, `in "f1:70000": ${ADDRESS}`],
@@ -132,6 +132,13 @@ describe("a setting that is refused", () => {
 describe("the settings", () => {
   test("have defaults that work", () => {
     expect(settingsOf({})).toEqual({
+      security: {
+        tls: {},
+        requiresTls: false,
+        tokensFile: undefined,
+        peerSecrets: undefined,
+        peerSecretFile: undefined,
+      },
       role: "leader",
       nodeId: "leader",
       host: "0.0.0.0",

@@ -1,7 +1,9 @@
 /** The WebSocket network on real servers, and what only it can be sent. */
+
 import { afterAll, describe, expect, test } from "bun:test";
 import { connect } from "node:net";
 import type { ServerWebSocket } from "bun";
+import { PEER_PATH } from "../../../src/api/forward-port.ts";
 import type { AcceptLink } from "../../../src/replication/links/network.ts";
 import { FrameEncoder } from "../../../src/transport/frames.ts";
 import { FRAME_BYTES_MAX } from "../../../src/transport/socket.ts";
@@ -9,7 +11,6 @@ import {
   createPeerSockets,
   createWebSocketNetwork,
   type LinkMeter,
-  PEER_PATH,
   type PeerSocketData,
 } from "../../../src/transport/web-socket-network.ts";
 import { rawServer } from "../../fuzz/raw-server.ts";

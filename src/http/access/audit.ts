@@ -1,0 +1,63 @@
+/** A line in the log for each call that changes who leads, who belongs or what a write needs. */
+import { FORWARDED_HEADER } from "../../api/forward-port.ts";
+import type { LogFields, Logger } from "../../base/log.ts";
+import type { Connections } from "../connections.ts";
+import { type Fetch, pathOf } from "../requests.ts";
+import { callerOf } from "./caller.ts";
+import { ruleOf } from "./rules.ts";
+
+const TEXT_MAX = 128;
+
+const ASKED = new WeakMap<Request, LogFields>();
+
+/** Notes for the line what a request asks for, as its handler has understood it. */
+export function noteAsked<T extends LogFields>(request: Request, asked: T): T {
+  ASKED.set(request, asked);
+  return asked;
+}
+
+export class Audit {
+  readonly #logger: Logger;
+  readonly #connections: Connections | undefined;
+
+  constructor(parts: { logger: Logger; connections?: Connections | undefined }) {
+    this.#logger = parts.logger;
+    this.#connections = parts.connections;
+  }
+
+  /** `outcome` is `done`, or the code of an error. */
+  write(request: Request, { from, outcome }: { from: string | undefined; outcome: string }): void {
+    const what = `${request.method} ${pathOf(request.url).slice(0, TEXT_MAX)}`;
+    const asked = ASKED.get(request);
+    this.#logger.info("audit", { who: nameOfCaller(request), from, what, asked, outcome });
+  }
+
+  /** Writes the line for calls that are always audited, and others that have noted something. */
+  around(handle: Fetch): Fetch {
+    return (request) => {
+      const rule = ruleOf(request.method, pathOf(request.url));
+      if (!rule?.audited && rule?.needs !== "node") return handle(request);
+      // Asked first: a client may be gone before its answer is there.
+      const from = this.#connections?.addressOf(request);
+      return Promise.resolve(handle(request)).then(async (answer) => {
+        if (rule.audited || ASKED.has(request)) {
+          this.write(request, { from, outcome: await outcomeOf(answer) });
+        }
+        return answer;
+      });
+    };
+  }
+}
+
+function nameOfCaller(request: Request): string {
+  const caller = callerOf(request);
+  if (caller !== "node") return caller?.name ?? "(anonymous)";
+  const node = request.headers.get(FORWARDED_HEADER)?.slice(0, TEXT_MAX);
+  return node === undefined ? "(node)" : `(node ${node})`;
+}
+
+async function outcomeOf(answer: Response): Promise<string> {
+  if (answer.ok) return "done";
+  const text = await answer.clone().text();
+  return /"(?:error|code)":"(\w+)"/.exec(text)?.[1] ?? String(answer.status);
+}

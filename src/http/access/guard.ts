@@ -1,0 +1,100 @@
+/** Finds out who asks, and lets through what rules.ts allows that one. */
+import { FORWARDED_HEADER } from "../../api/forward-port.ts";
+import { KvError, refusal } from "../../base/errors.ts";
+import type { Access } from "../../security/access.ts";
+import { PROOF_HEADER } from "../../security/peer-proof.ts";
+import { notProved } from "../../security/peer-sessions.ts";
+import { beyondPrefix, checkRole } from "../../security/scope.ts";
+import type { Token } from "../../security/tokens.ts";
+import { errorAnswer } from "../answers.ts";
+import type { Connections } from "../connections.ts";
+import { refuseForeignRead } from "../foreign-pages.ts";
+import { type Fetch, pathOf } from "../requests.ts";
+import type { Audit } from "./audit.ts";
+import { setCaller } from "./caller.ts";
+import { createTokenFinder } from "./credentials.ts";
+import { type Rule, ruleOf } from "./rules.ts";
+
+/** That there is no such call is told to those who may make any. */
+const NO_CALL: Rule = { needs: "read", withPrefix: true };
+
+export interface GuardOptions {
+  readonly access: Access;
+  readonly connections: Connections;
+  readonly audit: Audit;
+  noRoute(path: string, method: string): Response;
+}
+
+/** Stands before everything else that looks at a request. */
+export function guard(options: GuardOptions, handle: Fetch): Fetch {
+  const { access, connections, audit, noRoute } = options;
+  const { tokens, peers, wrongTries } = access;
+  const findToken = tokens && createTokenFinder(tokens);
+  const trustsMarks = tokens === undefined && !peers.required;
+
+  function admit(request: Request, rule: Rule): void {
+    const { headers } = request;
+    const header = findToken === undefined ? null : headers.get("authorization");
+    const token = header === null ? undefined : findToken?.(header);
+    const proof = token === undefined ? headers.get(PROOF_HEADER) : null;
+    if (proof !== null) {
+      if (!peers.proves(connections.nameOf(request), proof)) throw notProved();
+      setCaller(request, "node");
+      return;
+    }
+    if (!trustsMarks && headers.has(FORWARDED_HEADER)) headers.delete(FORWARDED_HEADER);
+    setCaller(request, token);
+    const isForNodes = rule.needs === "node" || (rule.needs === "admin or node" && !tokens);
+    if (isForNodes && peers.required) throw notProved();
+    if (tokens === undefined) return;
+    if (token === undefined) throw header === null ? noToken() : wrongToken();
+    // Browsers add Basic by themselves, also for a page of another site; Bearer they never do.
+    if (!header?.startsWith("Bearer")) refuseForeignRead(request);
+    checkRule(token, rule);
+  }
+
+  async function refuse(request: Request, rule: Rule, error: KvError): Promise<Response> {
+    const { headers } = request;
+    const from = connections.addressOf(request);
+    if (rule.audited) audit.write(request, { from, outcome: error.code });
+    // A browser first asks without a token: that is no wrong try.
+    const hasTried =
+      rule.needs === "node" || headers.has("authorization") || headers.has(PROOF_HEADER);
+    if (error.code === "unauthenticated" && hasTried) await wrongTries.refuse(from, error.message);
+    return errorAnswer(error);
+  }
+
+  return (request) => {
+    const { method } = request;
+    const path = pathOf(request.url);
+    // Load balancers ask so whether a node lives; the answer is the same at every node.
+    if (method === "OPTIONS") return noRoute(path, method);
+    const rule = ruleOf(method, path);
+    try {
+      if (rule?.needs !== "nothing") admit(request, rule ?? NO_CALL);
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error;
+      return refuse(request, rule ?? NO_CALL, error);
+    }
+    return rule === undefined ? noRoute(path, method) : handle(request);
+  };
+}
+
+function checkRule(token: Token, { needs, withPrefix }: Rule): void {
+  checkRole(token, needs === "read" || needs === "write" ? needs : "admin");
+  if (token.prefix !== "" && !withPrefix) throw beyondPrefix(token);
+}
+
+function noToken(): KvError {
+  return refusal(
+    "unauthenticated",
+    "This call needs a token; send it in the header Authorization: Bearer TOKEN, never in the URL.",
+  );
+}
+
+function wrongToken(): KvError {
+  return refusal(
+    "unauthenticated",
+    "The token is unknown here or was revoked; send a valid one as Authorization: Bearer TOKEN.",
+  );
+}

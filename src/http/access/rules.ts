@@ -1,0 +1,79 @@
+/**
+ * Who may make which call: the one table for the guard, `/swagger` and docs/roles.md. Where access
+ * is limited, a call that is not in it reaches no handler.
+ */
+import type { TokenRole } from "../../security/tokens-file.ts";
+
+export interface Rule {
+  /** `node`: the proof of PEER_SECRET. */
+  readonly needs: "nothing" | TokenRole | "admin or node" | "node";
+  /** A token with a prefix may make it: its handler asks `keysFor`, or tells of no keys. */
+  readonly withPrefix?: true;
+  readonly audited?: true;
+  /** Its answer has addresses of nodes in it. */
+  readonly namesNodes?: true;
+}
+
+/** `*` at the end of a path stands for all that follows; `GET` includes `HEAD`. */
+const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
+  [{ needs: "nothing", withPrefix: true, namesNodes: true }, "GET /health", "GET /ready"],
+  [
+    { needs: "read", withPrefix: true },
+    ...["GET /kv/*", "GET /kv", "GET /watch", "GET /get/*", "GET /read", "GET /ping"],
+    ...["GET /ui/*", "GET /stories", "GET /swagger", "GET /swagger/*"],
+  ],
+  [{ needs: "read", withPrefix: true, namesNodes: true }, "GET /"],
+  [
+    { needs: "read", namesNodes: true },
+    ...["GET /status", "GET /lab/write", "GET /map", "GET /workers", "GET /events"],
+  ],
+  [
+    { needs: "read" },
+    ...["GET /config", "GET /metrics", "GET /digest", "GET /dump", "GET /keys"],
+    ...["GET /admin/store", "GET /via/*"],
+  ],
+  [{ needs: "read", audited: true }, "GET /backup"],
+  [
+    { needs: "write", withPrefix: true },
+    ...["PUT /kv/*", "PATCH /kv/*", "DELETE /kv/*", "PUT /kv", "DELETE /kv"],
+    ...["POST /batch", "POST /settle", "POST /set", "POST /write", "PUT /put/*", "POST /put/*"],
+    ...["PUT /via/leader/kv/*", "DELETE /via/leader/kv/*"],
+  ],
+  [{ needs: "write" }, "PUT /via/*", "DELETE /via/*"],
+  [
+    { needs: "admin", audited: true, namesNodes: true },
+    ...["PATCH /config", "POST /admin/set_quorum", "POST /admin/promote", "POST /admin/drain"],
+    ...["POST /restore", "POST /via/*"],
+  ],
+  [{ needs: "admin or node" }, "POST /replicate", "POST /replicate/*", "POST /pull"],
+  [{ needs: "node" }, "GET /peer", "POST /heartbeat", "POST /hold", "POST /watch"],
+];
+
+/** Every call with its rule; of two that fit a request the first counts. */
+export const RULES = TABLE.flatMap(([rule, ...calls]) =>
+  calls.map((call) => {
+    const [method = "", path = ""] = call.split(" ");
+    return { method, path, stem: path.endsWith("*") ? path.slice(0, -1) : undefined, rule };
+  }),
+);
+
+const BY_METHOD = Map.groupBy(RULES, ({ method }) => method);
+
+/** Undefined where there is no such call. */
+export function ruleOf(method: string, path: string): Rule | undefined {
+  for (const each of BY_METHOD.get(method === "HEAD" ? "GET" : method) ?? []) {
+    if (each.stem === undefined ? path === each.path : path.startsWith(each.stem)) return each.rule;
+  }
+  return undefined;
+}
+
+/** The table of calls in docs/roles.md. */
+export function rulesTable(): string {
+  const kinds = Map.groupBy(RULES, ({ rule }) => {
+    return `${rule.needs} | ${rule.withPrefix ? "yes" : "no"} | ${rule.audited ? "yes" : "no"}`;
+  });
+  const rows = [...kinds].map(([kind, calls]) => {
+    return `| ${kind} | ${calls.map(({ method, path }) => `\`${method} ${path}\``).join(", ")} |`;
+  });
+  return ["| needs | with a prefix | audited | calls |", "|---|---|---|---|", ...rows].join("\n");
+}

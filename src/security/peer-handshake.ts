@@ -1,0 +1,54 @@
+/** The handshake at the node that dials. */
+import { randomUUID } from "node:crypto";
+import type { Socket } from "node:net";
+import { PEER_PATH } from "../api/forward-port.ts";
+import { DialError, overTls, whyClosed } from "../base/dial.ts";
+import { HttpConnection, headerIn, requestTo, signRequests } from "../base/http-connection.ts";
+import { derive, HANDSHAKE_HEADER, isSameProof, mac, PROOF_HEADER } from "./peer-proof.ts";
+
+/** Callers give up sooner, by closing the socket. */
+const STEP_MS_MAX = 10_000;
+
+/**
+ * Resolves when both ends have proved a common secret; requests on this socket carry the proof from
+ * then on. Rejects with DialError where the other end is refused, or refuses.
+ */
+export async function shakeHands(
+  socket: Socket,
+  target: string,
+  secrets: readonly string[],
+): Promise<void> {
+  const connection = new HttpConnection(socket);
+  const { host } = new URL(target);
+  async function say(words: string) {
+    const call = { method: "GET", path: PEER_PATH, headers: [`${HANDSHAKE_HEADER}: ${words}`] };
+    const exchange = await connection.exchange(requestTo(target, call), STEP_MS_MAX);
+    if (exchange.kind !== "answer") throw await whyClosed(target, socket);
+    return { words: headerIn(exchange.head, HANDSHAKE_HEADER), body: exchange.body };
+  }
+
+  const { words: challenge } = await say("hello");
+  if (challenge === undefined) {
+    if (secrets.includes("")) return connection.release();
+    throw new DialError(
+      `${host} has no PEER_SECRET: give it this node's, or end this node's with a comma until then`,
+    );
+  }
+  const transcript = { challenge, nonce: randomUUID(), target, overTls: overTls(socket) };
+  const proofs = secrets.map((secret) => derive(secret, "dialler", transcript));
+  const { words = "", body } = await say(
+    [challenge, transcript.nonce, target, ...proofs].join(" "),
+  );
+  const secret = secrets.find((each) => isSameProof(words, derive(each, "listener", transcript)));
+  if (secret === undefined) {
+    throw new DialError(
+      body.includes("ADDRESS")
+        ? `the node at ${host} does not know itself by that address: set its ADDRESS to it`
+        : `${host} and this node have no PEER_SECRET in common: give all nodes the same`,
+    );
+  }
+  const key = derive(secret, "requests", transcript);
+  let number = 0;
+  signRequests(socket, () => `${PROOF_HEADER}: ${++number} ${mac(key, String(number))}`);
+  connection.release();
+}

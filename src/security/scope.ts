@@ -1,0 +1,90 @@
+/**
+ * The calls on keys as one token may make them. Keys are checked here, below the doors, as the
+ * store gets them: however a door has decoded one, the checked key is the used key.
+ */
+import { hash } from "node:crypto";
+import type { KeyService, Writes } from "../api/service.ts";
+import type { Watch } from "../api/watch.ts";
+import { type KvError, refusal } from "../base/errors.ts";
+import type { Token } from "./tokens.ts";
+import { includesRole, type TokenRole } from "./tokens-file.ts";
+
+/** Throws `forbidden` unless the token has this role or a higher one. */
+export function checkRole({ name, role }: Token, needed: TokenRole): void {
+  if (includesRole(role, needed)) return;
+  throw refusal("forbidden", `The token ${name} has the role ${role}; use one with ${needed}.`);
+}
+
+/** Gives the key back if it is one of the token's; else throws `forbidden`. */
+export function checkScope(token: Token, key: string): string {
+  if (token.revoked.aborted) {
+    throw refusal("unauthenticated", `The token ${token.name} was revoked; use another one.`);
+  }
+  if (key.startsWith(token.prefix)) return key;
+  throw beyondPrefix(token);
+}
+
+/** The refusal of what concerns other keys than the token's. */
+export function beyondPrefix({ name, prefix }: Token): KvError {
+  return refusal(
+    "forbidden",
+    `The token ${name} is only for keys that begin with ${JSON.stringify(prefix)}; use another ` +
+      "one for this.",
+  );
+}
+
+/** Writes of the token's keys alone; its role is the door's to check. */
+export function scopeWrites(writes: Writes, token: Token): Writes {
+  return {
+    write: (key, value) => writes.write(checkScope(token, key), value),
+    remove: (key) => writes.remove(checkScope(token, key)),
+    transact(transaction) {
+      const { conditions, operations, once } = transaction;
+      for (const { key } of [...conditions, ...operations]) checkScope(token, key);
+      return writes.transact(once ? { ...transaction, once: ownedBy(token, once) } : transaction);
+    },
+  };
+}
+
+/** As `scopeWrites`, with reads, lists and watches. */
+export function scopeService(service: KeyService, token: Token): KeyService {
+  const narrowed = (prefix: string) =>
+    checkScope(token, token.prefix.startsWith(prefix) ? token.prefix : prefix);
+  return {
+    ...scopeWrites(service, token),
+    readLocal: (key) => service.readLocal(checkScope(token, key)),
+    readLinearizable: (key) => service.readLinearizable(checkScope(token, key)),
+    holds: (key, version) => service.holds(checkScope(token, key), version),
+    list: (options) => service.list({ ...options, prefix: narrowed(options.prefix) }),
+    settle(doubtful) {
+      checkScope(token, doubtful.key);
+      return service.settle(ownedBy(token, doubtful));
+    },
+    watch(options) {
+      const prefix = options.exact ? checkScope(token, options.prefix) : narrowed(options.prefix);
+      return until(token.revoked, service.watch({ ...options, prefix }));
+    },
+  };
+}
+
+/** An idempotency key belongs to a token's name: no other gets its answer, or makes it void. */
+function ownedBy<T extends { readonly idempotencyKey: string }>({ name }: Token, request: T): T {
+  const idempotencyKey = hash("sha256", `${name} ${request.idempotencyKey}`, "base64url");
+  return { ...request, idempotencyKey };
+}
+
+function until(revoked: AbortSignal, watch: Watch): Watch {
+  const close = () => {
+    revoked.removeEventListener("abort", close);
+    watch.close();
+  };
+  revoked.addEventListener("abort", close);
+  return {
+    close,
+    async next() {
+      const events = await watch.next();
+      if (events.length === 0) close();
+      return events;
+    },
+  };
+}

@@ -1,0 +1,97 @@
+/** The tokens that a node admits, as the last good state of TOKENS_FILE has them. */
+import type { Logger } from "../base/log.ts";
+import { type FileText, followFiles } from "./followed-files.ts";
+import {
+  formatTokenLine,
+  hashOfToken,
+  parseTokens,
+  type TokenLine,
+  TokensFileError,
+} from "./tokens-file.ts";
+
+/** The same object for as long as its line stands unchanged. */
+export interface Token extends TokenLine {
+  /** Ends when the line is changed or taken out. */
+  readonly revoked: AbortSignal;
+}
+
+interface Admitted {
+  readonly token: Token;
+  readonly revocation: AbortController;
+}
+
+export class Tokens implements Disposable {
+  readonly #path: string;
+  readonly #logger: Logger;
+  readonly #following: Disposable;
+  /** By hash; undefined until the file has been good once. */
+  #admitted: ReadonlyMap<string, Admitted> | undefined;
+
+  constructor(path: string, logger: Logger) {
+    this.#path = path;
+    this.#logger = logger;
+    this.#following = followFiles([path], ([text = ""]) => this.#take(text));
+  }
+
+  /** Hashes are compared, so the time that it takes tells nothing of any token. */
+  find(presented: string): Token | undefined {
+    return this.#admitted?.get(hashOfToken(presented))?.token;
+  }
+
+  [Symbol.dispose](): void {
+    this.#following[Symbol.dispose]();
+  }
+
+  #take(text: FileText): void {
+    try {
+      this.#admit(linesOf(text));
+    } catch (error) {
+      if (!(error instanceof TokensFileError)) throw error;
+      const holds = this.#admitted === undefined ? "nobody gets in" : "its last good state holds";
+      const reason = `${this.#path}: ${error.message}; until then ${holds}.`;
+      this.#logger.error("tokens.unusable", { reason });
+    }
+  }
+
+  #admit(lines: readonly TokenLine[]): void {
+    const gone = new Map(this.#admitted);
+    const admitted = new Map<string, Admitted>();
+    const added: string[] = [];
+    for (const line of lines) {
+      const before = gone.get(line.hash);
+      if (before !== undefined && formatTokenLine(before.token) === formatTokenLine(line)) {
+        admitted.set(line.hash, before);
+        gone.delete(line.hash);
+      } else {
+        const revocation = new AbortController();
+        admitted.set(line.hash, { token: { ...line, revoked: revocation.signal }, revocation });
+        added.push(describe(line));
+      }
+    }
+    this.#admitted = admitted;
+    for (const { revocation } of gone.values()) revocation.abort();
+    const removed = [...gone.values()].map(({ token }) => describe(token));
+    if (added.length + removed.length === 0) return;
+    this.#logger.info("audit", {
+      ...{ who: "TOKENS_FILE", from: this.#path, what: "tokens" },
+      ...{ asked: { added, removed }, outcome: "done" },
+    });
+  }
+}
+
+function linesOf(text: FileText): TokenLine[] {
+  if (typeof text !== "string") {
+    throw new TokensFileError(
+      `it can't be read (${text.unreadable}): make it with kvnode token create, and let this ` +
+        "user read it",
+    );
+  }
+  if (text === "") {
+    throw new TokensFileError("it is empty, as if half written: leave a # in it to admit nobody");
+  }
+  return parseTokens(text);
+}
+
+function describe({ name, role, prefix }: TokenLine): string {
+  return `${name} (${role}${prefix === "" ? "" : `, ${prefix}`})`;
+}

@@ -1,0 +1,176 @@
+/**
+ * The dialler's end of a WebSocket (RFC 6455), on a connection that is open already. The runtime's
+ * own client dials by itself, so the secret could not be proved on its connection first.
+ *
+ * Frames have the mask 0, which changes no byte: masks protect caches from pages in browsers.
+ */
+import { hash, randomBytes } from "node:crypto";
+import type { Socket as TcpSocket } from "node:net";
+import { PEER_PATH } from "../api/forward-port.ts";
+import { headerIn, requestTo, writeRequest } from "../base/http-connection.ts";
+import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
+
+const ACCEPT_SUFFIX = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
+const HEAD_BYTES_MAX = 16 * 1024;
+const OPCODE = { continuation: 0, binary: 2, close: 8, ping: 9, pong: 10 } as const;
+const FINAL = 0x80;
+const MASKED = 0x80;
+const MASK_BYTES = 4;
+/** From this size on a second call of the system costs less than a copy behind the head. */
+const COPIED_BYTES_MAX = 32 * 1024;
+/** How long the other end has to take a close frame. */
+const CLOSE_MS = 1_000;
+
+export interface WebSocketEvents {
+  opened(): void;
+  message(bytes: Buffer): void;
+  /** May come more than once. Undefined: the connection ended before anything was answered. */
+  closed(reason: string | undefined): void;
+}
+
+export class WebSocketClient implements Socket {
+  readyState: number = WebSocket.CONNECTING;
+  readonly #socket: TcpSocket;
+  readonly #events: WebSocketEvents;
+  readonly #key = randomBytes(16).toString("base64");
+  /** What has come of the next frame, and how many bytes of it are worth another look. */
+  #pieces: Buffer[] = [];
+  #piecesBytes = 0;
+  #wantedBytes = 0;
+  /** Frames of a message that a proxy has divided. */
+  #fragments: Buffer[] = [];
+  #fragmentsBytes = 0;
+
+  /** Asks the node at `address` for a link. */
+  constructor(socket: TcpSocket, address: string, events: WebSocketEvents) {
+    this.#socket = socket;
+    this.#events = events;
+    socket.on("data", (bytes: Buffer) => this.#take(bytes));
+    socket.on("end", () => socket.destroy());
+    socket.on("close", () => {
+      const wasAnswered = this.readyState !== WebSocket.CONNECTING;
+      this.#end(wasAnswered ? "the connection was closed" : undefined);
+    });
+    const headers = [
+      ...["Connection: Upgrade", "Upgrade: websocket"],
+      ...["Sec-WebSocket-Version: 13", `Sec-WebSocket-Key: ${this.#key}`],
+    ];
+    writeRequest(socket, requestTo(address, { method: "GET", path: PEER_PATH, headers }));
+  }
+
+  send(bytes: Uint8Array): void {
+    this.#write(OPCODE.binary, bytes);
+  }
+
+  close(code: number, reason: string): void {
+    const payload = Buffer.from(`\0\0${reason}`);
+    payload.writeUInt16BE(code);
+    this.#write(OPCODE.close, payload);
+    this.readyState = WebSocket.CLOSING;
+    setTimeout(() => this.terminate(), CLOSE_MS).unref();
+  }
+
+  terminate(): void {
+    this.readyState = WebSocket.CLOSED;
+    this.#socket.destroy();
+  }
+
+  #end(reason: string | undefined): void {
+    this.terminate();
+    this.#events.closed(reason);
+  }
+
+  #write(opcode: number, payload: Uint8Array): void {
+    if (this.readyState !== WebSocket.OPEN) return;
+    const { length } = payload;
+    const lengthBytes = length < 126 ? 0 : length < 65_536 ? 2 : 8;
+    const start = 2 + lengthBytes + MASK_BYTES;
+    const copies = length <= COPIED_BYTES_MAX;
+    const frame = Buffer.allocUnsafe(copies ? start + length : start);
+    frame[0] = FINAL | opcode;
+    frame[1] = MASKED | (lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127);
+    if (lengthBytes === 2) frame.writeUInt16BE(length, 2);
+    if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(length), 2);
+    frame.writeUInt32BE(0, start - MASK_BYTES);
+    if (copies) frame.set(payload, start);
+    this.#socket.write(frame);
+    if (!copies) this.#socket.write(payload);
+  }
+
+  #take(piece: Buffer): void {
+    let bytes = piece;
+    if (this.#piecesBytes > 0) {
+      this.#pieces.push(piece);
+      this.#piecesBytes += piece.length;
+      if (this.#piecesBytes < this.#wantedBytes) return;
+      bytes = Buffer.concat(this.#pieces.splice(0));
+    }
+    this.#wantedBytes = 0;
+    let at = this.readyState === WebSocket.CONNECTING ? this.#readHead(bytes) : 0;
+    while (at < bytes.length && this.readyState === WebSocket.OPEN) {
+      const end = this.#readFrame(bytes, at);
+      if (end === at) break;
+      at = end;
+    }
+    this.#piecesBytes = this.readyState > WebSocket.OPEN ? 0 : bytes.length - at;
+    if (this.#piecesBytes > 0) this.#pieces.push(bytes.subarray(at));
+  }
+
+  /** Gives where frames begin; 0 while the answer is not whole. */
+  #readHead(bytes: Buffer): number {
+    const end = bytes.indexOf("\r\n\r\n");
+    if (end < 0 && bytes.length <= HEAD_BYTES_MAX) return 0;
+    const head = bytes.toString("latin1", 0, end + 2);
+    const accept = hash("sha1", this.#key + ACCEPT_SUFFIX, "base64");
+    if (head.startsWith("HTTP/1.1 101") && headerIn(head, "sec-websocket-accept") === accept) {
+      this.readyState = WebSocket.OPEN;
+      this.#events.opened();
+    } else if (head.startsWith("HTTP/1.1 401")) {
+      this.#end("it admits only nodes with its secret; give all nodes the same PEER_SECRET");
+    } else {
+      this.#end("what answers there is no kvnode node; check FOLLOWERS");
+    }
+    return end + 4;
+  }
+
+  /** Gives where the next frame begins; `at` while this one is not whole. */
+  #readFrame(bytes: Buffer, at: number): number {
+    const short = bytes[at + 1] ?? 0;
+    const start = at + (short === 127 ? 10 : short === 126 ? 4 : 2);
+    if (start > bytes.length) return at;
+    let length = short;
+    if (short === 126) length = bytes.readUInt16BE(at + 2);
+    if (short === 127) length = Number(bytes.readBigUInt64BE(at + 2));
+    if (short >= MASKED || this.#fragmentsBytes + length > FRAME_BYTES_MAX) {
+      this.#end("unreadable frame: masked, or too large");
+      return at;
+    }
+    if (start + length > bytes.length) {
+      this.#wantedBytes = start + length - at;
+      return at;
+    }
+    this.#heard(bytes[at] ?? 0, bytes.subarray(start, start + length));
+    return start + length;
+  }
+
+  #heard(first: number, payload: Buffer): void {
+    const expected = this.#fragments.length === 0 ? OPCODE.binary : OPCODE.continuation;
+    if (first === (FINAL | expected)) {
+      const whole = expected === OPCODE.binary;
+      this.#fragmentsBytes = 0;
+      this.#events.message(
+        whole ? payload : Buffer.concat([...this.#fragments.splice(0), payload]),
+      );
+    } else if (first === expected) {
+      this.#fragments.push(payload);
+      // Small ones count as a kilobyte, or empty ones could fill the memory.
+      this.#fragmentsBytes += Math.max(payload.length, 1_024);
+    } else if (first === (FINAL | OPCODE.ping) && payload.length < 126) {
+      if (!this.#socket.writableNeedDrain) this.#write(OPCODE.pong, payload);
+    } else if (first === (FINAL | OPCODE.close)) {
+      this.#end(payload.toString("utf8", 2, 125) || "the connection was closed");
+    } else if (first !== (FINAL | OPCODE.pong)) {
+      this.#end("unreadable frame: no bytes, where bytes were expected");
+    }
+  }
+}

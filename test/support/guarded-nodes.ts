@@ -1,0 +1,109 @@
+/** Real nodes with TLS, tokens or a secret, and calls to them as one holder or another. */
+import { type Answer, answerOf } from "./call.ts";
+import type { Credentials, Holder } from "./credentials.ts";
+import { freePorts } from "./free-port.ts";
+import { type GroupNode, startNode } from "./kvnode-process.ts";
+import { waitUntil } from "./wait-until.ts";
+
+type Texts = Readonly<Record<string, string>>;
+
+export interface Asking {
+  readonly as?: Holder | undefined;
+  readonly body?: unknown;
+  readonly headers?: Texts;
+}
+
+/** Kills its nodes when it is disposed of. */
+export class GuardedNodes implements AsyncDisposable {
+  readonly credentials: Credentials;
+  readonly #started: GroupNode[] = [];
+
+  constructor(credentials: Credentials) {
+    this.credentials = credentials;
+  }
+
+  /** One node with these settings and no other credentials. */
+  start(env: Texts): GroupNode {
+    const node = startNode({ HOST: "127.0.0.1", PORT: String(freePorts(1)[0]), ...env });
+    this.#started.push(node);
+    return "TLS_CERT" in env ? { ...node, url: node.url.replace("http", "https") } : node;
+  }
+
+  /** Three nodes that heal themselves, the first leader first; resolves when all are ready. */
+  async group(env: Texts | ((index: number) => Texts) = this.credentials.env) {
+    const ports = freePorts(3);
+    const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
+    const nodes = ports.map((port, index) => {
+      const own = typeof env === "function" ? env(index) : env;
+      return this.start({ PORT: String(port), MEMBERS, FAILOVER_TIMEOUT: "5s", ...own });
+    });
+    await this.ready(...nodes);
+    return nodes as [GroupNode, GroupNode, GroupNode];
+  }
+
+  /** A controller that keeps its data in `directory`, and the workers w1 to w3. */
+  async cluster(directory: string, env = this.credentials.env, ofWorker = (): Texts => ({})) {
+    const ports = freePorts(3);
+    const shared = { PARTITIONS: "6", REPLICAS: "2", HEARTBEAT_INTERVAL: "100ms", ...env };
+    const WORKERS = ports.map((port) => `127.0.0.1:${port}`).join();
+    const controller = this.start({ ...shared, ROLE: "controller", DATA_DIR: directory, WORKERS });
+    const workers = ports.map((port, index) => {
+      const own = { NODE_ID: `w${index + 1}`, PORT: String(port), CONTROLLER: controller.url };
+      return this.start({ ...shared, ...own, ...ofWorker() });
+    }) as [GroupNode, GroupNode, GroupNode];
+    await this.ready(...workers);
+    const isPlaced = async () => {
+      const { body } = await this.ask(controller, "GET /map", { as: "read" });
+      return body.partitions.every(({ state }: { state: string }) => state === "ok");
+    };
+    await waitUntil(isPlaced, { what: "all partitions to be placed" });
+    return { controller, workers };
+  }
+
+  async ready(...nodes: readonly GroupNode[]): Promise<void> {
+    for (const node of nodes) {
+      const isReady = async () => {
+        const answer = await this.ask(node, "GET /ready").catch(() => undefined);
+        if (answer?.status === 200) return true;
+        throw new Error(`${answer?.text} ${node.stderr()}${node.stdout()}`);
+      };
+      await waitUntil(isReady, { what: `${node.url} to be ready`, timeoutMs: 30_000 });
+    }
+  }
+
+  /** `call` is a method and a path: `GET /status`. */
+  async ask(node: GroupNode, call: string, asking: Asking = {}): Promise<Answer> {
+    return answerOf(await this.open(node, call, asking));
+  }
+
+  /** As `ask`, for an answer that goes on. */
+  open({ url }: GroupNode, call: string, { as, body, headers }: Asking = {}): Promise<Response> {
+    const [method = "", path] = call.split(" ");
+    return fetch(url + path, {
+      method,
+      headers: { ...(as && this.credentials.as(as)), ...headers },
+      body: body === undefined ? null : JSON.stringify(body),
+      tls: { ca: this.credentials.authority.cert },
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const node of this.#started) node.kill("SIGKILL");
+    await Promise.all(this.#started.map((node) => node.finished));
+  }
+}
+
+/** The lines of a node's log that name this event, so far. */
+export function logged(node: GroupNode, event: string): Record<string, unknown>[] {
+  const lines = node.stdout().split("\n").slice(0, -1);
+  return lines.map((line) => JSON.parse(line)).filter(({ msg }) => msg === event);
+}
+
+/** Resolves when a node's log has this text. */
+export async function untilLogged(node: GroupNode, text: string): Promise<void> {
+  const says = () => {
+    if (node.stdout().includes(text)) return true;
+    throw new Error(node.stderr() + node.stdout());
+  };
+  await waitUntil(says, { what: `the log to say "${text}"` });
+}
