@@ -1,0 +1,218 @@
+/** Every route with every token, at real nodes with TLS, tokens and a secret. */
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { RULES, ruleOf, rulesTable } from "../../src/http/access/rules.ts";
+import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
+import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+
+setDefaultTimeout(60_000);
+
+const makeDirectory = temporaryDirectories();
+const nodes = new GuardedNodes(new Credentials(makeDirectory()));
+const at = {} as Record<"leader" | "follower" | "worker" | "controller", GroupNode>;
+
+beforeAll(async () => {
+  const [group, cluster] = await Promise.all([nodes.group(), nodes.cluster(makeDirectory())]);
+  [at.leader, at.follower] = group;
+  [at.controller, at.worker] = [cluster.controller, cluster.workers[0]];
+});
+afterAll(() => nodes[Symbol.asyncDispose]());
+
+const REFUSALS = new Set(["unauthenticated", "forbidden"]);
+
+/** Who gets through, said a second time and in other words than the table's. */
+function admitted(call: string): readonly (Holder | undefined)[] {
+  if (/^GET \/(health|ready)$/.test(call)) return [undefined, ...HOLDER_NAMES];
+  if (/^POST \/(heartbeat|hold|watch)$|\/peer$/.test(call)) return [];
+  if (/^(POST|PATCH) \/(admin|config|restore|replicate|pull|via)/.test(call)) return ["admin"];
+  const onKeys = / \/(kv|via\/leader|watch|batch|settle|get|set|put|read|write)\b/.test(call);
+  const harmless = / \/($|ui|swagger|stories|ping)/.test(call);
+  return [
+    ...(call.startsWith("GET") ? (["read"] as const) : []),
+    ...(["write", "admin"] as const),
+    ...(onKeys || harmless ? (["app", "appAdmin"] as const) : []),
+  ];
+}
+
+test("docs/roles.md has the table of rules", async () => {
+  const page = await Bun.file(`${import.meta.dir}/../../docs/roles.md`).text();
+  expect(page).toContain(`-->\n${rulesTable()}\n<!--`);
+});
+
+describe.each(["follower", "worker", "controller"] as const)("a %s", (kind) => {
+  test("lets through each call for those who may make it, and for nobody else", async () => {
+    const holders = [undefined, ...HOLDER_NAMES];
+    const tries = RULES.map(async ({ method, path }) => {
+      const call = `${method} ${path.replace("*", "app/k")}`;
+      // No call takes this body, so nothing changes.
+      const body = method === "GET" ? undefined : [];
+      const answers = await Promise.all(
+        holders.map((as) => nodes.ask(at[kind], call, { as, body })),
+      );
+      const through = holders.filter((_, index) => !REFUSALS.has(answers[index]!.body.error));
+      expect({ call, through }).toEqual({ call, through: [...admitted(call)] });
+    });
+    await Promise.all(tries);
+  });
+
+  test("has a rule for each route, and says it in /swagger", async () => {
+    const { body } = await nodes.ask(at[kind], "GET /swagger/json", { as: "read" });
+    expect(Object.keys(body.paths).length).toBeGreaterThan(10);
+    for (const [path, operations] of Object.entries<object>(body.paths)) {
+      for (const [method, operation] of Object.entries(operations)) {
+        const needs = ruleOf(method.toUpperCase(), path)?.needs ?? "a rule";
+        expect([method, path, operation["x-kvnode-role"]]).toEqual([method, path, needs]);
+      }
+    }
+  });
+
+  test("names nodes with https, and no secret anywhere", async () => {
+    const { text } = await nodes.ask(at[kind], "GET /status", { as: "read" });
+    expect(text).toContain("https://127.0.0.1");
+    const { tokens, access } = nodes.credentials;
+    for (const hidden of ["http://", access.PEER_SECRET, ...Object.values(tokens)]) {
+      expect(text + at[kind].stdout()).not.toContain(hidden);
+    }
+  });
+});
+
+describe.each(["leader", "follower", "worker"] as const)(
+  "a token with a prefix at a %s",
+  (kind) => {
+    const ask = (call: string, body?: unknown, headers = {}) =>
+      nodes.ask(at[kind], call, { as: "app", body, headers });
+    const put = (key: string, value: unknown) => ({ put: key, value });
+
+    beforeAll(async () => {
+      for (const key of ["app", "app/mine", "app0", "secret"]) {
+        const { body } = await nodes.ask(at[kind], `PUT /kv/${key}`, {
+          as: "write",
+          body: { value: key },
+        });
+        await nodes.ask(at[kind], `GET /kv/${key}?atleast=${body.version}`, { as: "read" });
+      }
+    });
+
+    test("gets no other key, however that is named", async () => {
+      const item = { key: "secret", value: 1 };
+      const edges = ["app", "app0", "APP/x", "app%252Fx", "%2Fapp/x", "app%5Cx", "app%EF%BC%8Fx"];
+      const calls: [string, unknown?][] = [
+        ...edges.map((key): [string] => [`GET /kv/${key}`]),
+        ...["", "?raw", "?level=linearizable", "?wait=1s", "?atleast=1.1"].map(
+          (query): [string] => [`GET /kv/secret${query}`],
+        ),
+        ["HEAD /kv/secret"],
+        ["GET /kv/?key=secret"],
+        ["GET /kv/app?wait=1s"],
+        ["GET /get/secret"],
+        ["GET /read?key=secret"],
+        ["GET /kv?prefix=s"],
+        ["GET /watch?prefix=s"],
+        ["DELETE /kv/secret"],
+        ["PUT /kv/secret", { value: 1 }],
+        ["PUT /kv/secret?raw", 1],
+        ["PATCH /kv/secret", { ttl: "1s" }],
+        ["POST /set", item],
+        ["POST /write", item],
+        ["POST /write?key=secret&value=1", { ...item, key: "app/x" }],
+        ["PUT /put/secret", item],
+        ["POST /settle", { key: "secret", idempotencyKey: "a" }],
+        ["POST /batch", { do: [put("app/x", 1), { get: "secret" }] }],
+        ["POST /batch", { if: [{ key: "secret", exists: false }], do: [put("app/x", 1)] }],
+      ];
+      for (const [call, body] of calls) {
+        const { status } = await ask(call, body, { "x-kvnode-forwarded": "node1" });
+        expect([call, status]).toEqual([call, 403]);
+      }
+      expect((await ask("GET /kv/?key=app/x&key=secret")).status).toBe(400);
+      expect((await ask("GET /kv/app/x?key=secret")).status).toBe(400);
+      expect((await ask("GET /kv/app%2F..%2Fsecret")).status).toBe(404);
+      expect((await ask("GET /kv/%61pp%2fmine?level=linearizable")).body.value).toBe("app/mine");
+      expect((await ask("GET /")).text).not.toMatch(/\d keys/);
+    });
+
+    test("lists its keys alone", async () => {
+      for (const query of ["", "?prefix=ap", "?after=a", "?prefix=app/m"]) {
+        const { body } = await ask(`GET /kv${query}`);
+        expect(body.items).toContainEqual(expect.objectContaining({ key: "app/mine" }));
+        for (const { key } of body.items) expect(key).toStartWith("app/");
+      }
+    });
+
+    test("watches its keys alone, also of a batch", async () => {
+      const { body } = await nodes.open(at[kind], "GET /watch", { as: "app" });
+      const batch = { do: [put("secret{a}", 1), put("app/{a}", `for ${kind}`)] };
+      let [told, sent] = ["", false];
+      for await (const bytes of body!) {
+        told += Buffer.from(bytes);
+        if (told.includes(`for ${kind}`)) break;
+        if (sent || !told.includes("caught-up")) continue;
+        sent = true;
+        await nodes.ask(at[kind], "POST /batch", { as: "write", body: batch });
+      }
+      expect(told).toContain("app/mine");
+      expect(told).not.toMatch(/"key":"(?!app\/)/);
+    });
+
+    test("has idempotency keys of its own", async () => {
+      const [key, headers] = [`app/count-${kind}`, { "idempotency-key": kind }];
+      const add = async (as: Holder) =>
+        (await nodes.ask(at[kind], `PATCH /kv/${key}`, { as, headers, body: { add: 1 } })).body
+          .value;
+      const doubt = { key, idempotencyKey: kind };
+      const settled = await nodes.ask(at[kind], "POST /settle", { as: "admin", body: doubt });
+      expect(settled.body.outcome).toBe("void");
+      expect([await add("app"), await add("write"), await add("app")]).toEqual([1, 2, 1]);
+      expect((await ask("POST /settle", doubt)).body.outcome).toBe("applied");
+    });
+  },
+);
+
+test("a short Host header leads to no other call than was allowed", async () => {
+  for (const host of ["a", "ab", "abc", "a/kv", "a?"]) {
+    const answer = await fetch(`${at.leader.url}/ui/dump`, {
+      headers: { host, ...nodes.credentials.as("app") },
+      tls: { rejectUnauthorized: false },
+    });
+    expect([host, answer.ok]).toEqual([host, false]);
+  }
+});
+
+test("addresses in values stay as they were written", async () => {
+  const value = "http://db1:5000";
+  await nodes.ask(at.leader, "PUT /kv/url", { as: "write", body: { value } });
+  expect((await nodes.ask(at.leader, "GET /status", { as: "read" })).body.data.url).toBe(value);
+});
+
+test("calls that are passed on keep the rights of their token", async () => {
+  const put = async (node: GroupNode, path: string, as: Holder) =>
+    (await nodes.ask(node, `PUT /via/${path}`, { as, body: { value: 1 } })).status;
+  expect(await put(at.follower, "leader/kv/app/a", "app")).toBe(200);
+  expect(await put(at.follower, "leader/kv/secret", "app")).toBe(403);
+  expect(await put(at.controller, "w2/kv/a", "write")).toBe(200);
+});
+
+test("workers back up and pull with the proof of the secret", async () => {
+  expect((await nodes.ask(at.worker, "GET /backup", { as: "read" })).text).toContain("sha256");
+  const pulled = await nodes.ask(at.worker, "POST /pull", { as: "admin", body: { source: "w2" } });
+  expect(pulled.body.success).toBe(true);
+});
+
+test("the audit line says who, from where, what and the outcome", async () => {
+  await nodes.ask(at.leader, "PATCH /config", { as: "write", body: { writeQuorum: 0 } });
+  await nodes.ask(at.leader, "POST /admin/set_quorum", { as: "admin", body: { quorum: 9 } });
+  await nodes.ask(at.leader, "PATCH /config", { as: "admin", body: { writeQuorum: 2 } });
+  await nodes.ask(at.leader, "POST /admin/promote", { as: "admin" });
+  await untilLogged(at.leader, "/admin/promote");
+  expect(logged(at.leader, "audit").slice(-4)).toMatchObject([
+    { who: "write", from: "127.0.0.1", what: "PATCH /config", outcome: "forbidden" },
+    { who: "admin", asked: { writeQuorum: 9 }, outcome: "invalid_request" },
+    { who: "admin", asked: { writeQuorum: 2 }, outcome: "done" },
+    { who: "admin", what: "POST /admin/promote", outcome: "done" },
+  ]);
+  await nodes.ask(at.controller, "POST /admin/drain", { as: "admin", body: { worker: "w3" } });
+  await untilLogged(at.controller, '"asked":{"worker":"w3","undo":false},"outcome":"done"');
+  const joined = logged(at.controller, "audit").filter(({ what }) => what === "POST /heartbeat");
+  expect(joined).toMatchObject(Array(3).fill({ who: "(node)", outcome: "done" }));
+});

@@ -1,0 +1,152 @@
+/** PEER_SECRET at real nodes: strangers, recordings, relays, and a change node by node. */
+import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { HANDSHAKE_HEADER } from "../../src/security/peer-proof.ts";
+import { openingRequest } from "../fuzz/web-socket-bytes.ts";
+import { Credentials } from "../support/credentials.ts";
+import { freePort } from "../support/free-port.ts";
+import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { statusOf } from "../support/raw-http.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+setDefaultTimeout(120_000);
+
+const makeDirectory = temporaryDirectories();
+const credentials = new Credentials(makeDirectory());
+const { PEER_SECRET } = credentials.access;
+let nodes: GuardedNodes;
+
+beforeEach(() => {
+  nodes = new GuardedNodes(credentials);
+});
+afterEach(() => nodes[Symbol.asyncDispose]());
+
+async function startFollower(env: Record<string, string>): Promise<GroupNode> {
+  const follower = nodes.start({ ROLE: "follower", ...env });
+  await untilLogged(follower, "node.started");
+  return follower;
+}
+
+/** Passes connections on to a node, and records what they send. */
+function relay(port: number, to: GroupNode) {
+  const sent: Buffer[] = [];
+  const server = createServer((near) => {
+    const far = connect(Number(to.env.PORT), "127.0.0.1");
+    near.on("data", (bytes: Buffer) => sent.push(bytes));
+    near.on("error", () => far.destroy()).pipe(far);
+    far.on("error", () => near.destroy()).pipe(near);
+  }).listen(port, "127.0.0.1");
+  return { sent, [Symbol.dispose]: () => void server.close() };
+}
+
+/** The statuses that requests get, one after the other on one connection. */
+async function statusesOf(node: GroupNode, requests: readonly (Buffer | string)[]) {
+  const socket = connect(Number(node.env.PORT), "127.0.0.1");
+  const statuses: number[] = [];
+  for (const request of requests) {
+    socket.write(request);
+    statuses.push(statusOf(String(await once(socket, "data"))));
+  }
+  socket.destroy();
+  return statuses;
+}
+
+test("a stranger learns nothing from the calls of nodes; clients need no secret", async () => {
+  const { controller, workers } = await nodes.cluster(makeDirectory(), { PEER_SECRET });
+  const [worker] = workers;
+  const body = { id: "w9", address: "http://127.0.0.1:1", source: "w2" };
+  const answers = await Promise.all([
+    nodes.ask(worker, "GET /peer"),
+    ...["heartbeat", "via/w1/pull"].map((path) => nodes.ask(controller, `POST /${path}`, { body })),
+    ...["pull", "hold", "watch", "replicate"].map((path) =>
+      nodes.ask(worker, `POST /${path}`, { body }),
+    ),
+  ]);
+  expect(answers[0]?.body.error).toBe("unauthenticated");
+  expect(new Set(answers.map(({ text }) => text)).size).toBe(1);
+  expect(await statusesOf(worker, [openingRequest()])).toEqual([401]);
+  for (const each of workers) {
+    // Where the mark counted, those that do not lead would refuse.
+    const asking = { body: { value: 1 }, headers: { "x-kvnode-forwarded": "w2" } };
+    expect((await nodes.ask(each, "PUT /kv/a", asking)).status).toBe(200);
+  }
+  const wrong = nodes.start({ CONTROLLER: controller.url, PEER_SECRET: "another" });
+  await untilLogged(wrong, "no PEER_SECRET in common");
+});
+
+test("both ends have to prove it", async () => {
+  const [none, other] = await Promise.all([startFollower({}), startFollower({ PEER_SECRET: "x" })]);
+  let links = 0;
+  using mirror = Bun.serve({
+    ...{ hostname: "127.0.0.1", port: 0 },
+    fetch({ headers }) {
+      if (headers.has("upgrade")) links += 1;
+      const last = headers.get(HANDSHAKE_HEADER)?.split(" ").at(-1) ?? "";
+      return new Response("", { headers: { [HANDSHAKE_HEADER]: last } });
+    },
+  });
+  const leader = nodes.start({ PEER_SECRET, FOLLOWERS: [none.url, other.url, mirror.url].join() });
+  await untilLogged(nodes.start({ FOLLOWERS: other.url }), "admits only nodes with its secret");
+  await untilLogged(leader, `${none.env.PORT} has no PEER_SECRET`);
+  await untilLogged(leader, `${other.env.PORT} and this node have no PEER_SECRET in common`);
+  await untilLogged(leader, `${mirror.port} and this node have no PEER_SECRET in common`);
+  expect([links, ...logged(none, "peer.connected"), ...logged(other, "peer.connected")]).toEqual([
+    0,
+  ]);
+});
+
+test("a recording has no secret in it, and opens no link", async () => {
+  const port = freePort();
+  const follower = await startFollower({ PEER_SECRET, ADDRESS: `127.0.0.1:${port}` });
+  using recorder = relay(port, follower);
+  await nodes.ready(nodes.start({ PEER_SECRET, FOLLOWERS: `127.0.0.1:${port}` }));
+  expect(Buffer.concat(recorder.sent).includes(PEER_SECRET)).toBe(false);
+  expect(await statusesOf(follower, recorder.sent.slice(0, 3))).toEqual([204, 401, 401]);
+});
+
+test("a handshake that is relayed to another node opens no link", async () => {
+  const port = freePort();
+  const follower = await startFollower({ PEER_SECRET });
+  using _ = relay(port, follower);
+  const leader = nodes.start({ PEER_SECRET, FOLLOWERS: `127.0.0.1:${port}` });
+  await untilLogged(leader, "does not know itself by that address");
+  expect(logged(follower, "peer.connected")).toEqual([]);
+});
+
+test("a running group gets TLS, a secret, another secret and tokens, node by node", async () => {
+  const { tls, access } = credentials;
+  const group: GroupNode[] = await nodes.group(() => ({ DATA_DIR: makeDirectory() }));
+  const plain = group.map(({ env }) => env);
+  const steps = [
+    { TLS_CA: tls.TLS_CA, PEER_SECRET: "old," },
+    { ...tls, TLS_LINKS: "optional", PEER_SECRET: "old" },
+    { ...tls, PEER_SECRET: `${PEER_SECRET},old` },
+    { ...tls, ...access },
+  ];
+  const isWhole = async () => {
+    const all = await Promise.all(
+      group.map((node) => nodes.ask(node, "GET /status", { as: "read" })),
+    );
+    const followers: { synced: boolean; connected: boolean }[] = all.flatMap(
+      ({ body }) => body.followers,
+    );
+    return followers.filter(({ synced, connected }) => synced && connected).length === 2;
+  };
+  let count = 0;
+  for (const step of steps) {
+    for (const [index, node] of group.entries()) {
+      node.kill("SIGTERM");
+      await node.finished;
+      group[index] = nodes.start({ ...plain[index], ...step });
+      await nodes.ready(...group);
+      await waitUntil(isWhole, { what: "the group to be whole" });
+      for (const each of group) {
+        const { body } = await nodes.ask(each, "PATCH /kv/n", { as: "write", body: { add: 1 } });
+        expect(body).toMatchObject({ value: ++count });
+      }
+    }
+  }
+});

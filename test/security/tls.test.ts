@@ -1,0 +1,144 @@
+/** TLS at real nodes: renewal under load, client certificates, and what does not fit. */
+import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import type { TLSSocket } from "node:tls";
+import { connectTo } from "../../src/base/dial.ts";
+import { HttpConnection, requestTo } from "../../src/base/http-connection.ts";
+import { Credentials } from "../support/credentials.ts";
+import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+setDefaultTimeout(60_000);
+
+const makeDirectory = temporaryDirectories();
+const EXPIRED = { notAfter: new Date(Date.now() - 1_000) };
+let credentials: Credentials;
+let nodes: GuardedNodes;
+
+beforeEach(() => {
+  credentials = new Credentials(makeDirectory());
+  nodes = new GuardedNodes(credentials);
+});
+afterEach(() => nodes[Symbol.asyncDispose]());
+
+/** A connection that never sends a request twice, and the name in the certificate that it met. */
+async function connect(url: string) {
+  const socket = await connectTo(url, AbortSignal.timeout(10_000), {
+    ca: credentials.authority.cert,
+  });
+  const name = (socket as TLSSocket).getPeerCertificate().subject.CN;
+  return { name, connection: new HttpConnection(socket) };
+}
+
+test.skipIf(process.platform !== "linux")(
+  "certificates are replaced without a lost request",
+  async () => {
+    const [leader, follower] = await nodes.group();
+    const headers = [`authorization: ${credentials.as("write").authorization}`];
+    const put = requestTo(follower.url, {
+      method: "PUT",
+      path: "/kv/a",
+      headers,
+      body: '{"value":1}',
+    });
+    const met: unknown[] = Array(8).fill("none");
+    let stopped = false;
+    const writers = Promise.all(
+      met.map(async (_, writer) => {
+        while (!stopped) {
+          const { name, connection } = await connect(follower.url);
+          // Every second writer keeps its connection for as long as it may.
+          do {
+            expect(await connection.exchange(put, 10_000)).toMatchObject({ status: 200 });
+            met[writer] = name;
+          } while (writer % 2 === 0 && connection.usable && !stopped);
+          connection.close();
+        }
+      }),
+    );
+    for (const name of ["second", "third", "fourth"]) {
+      credentials.renew({ name });
+      const all = waitUntil(() => met.every((one) => one === name), {
+        what: `all to meet ${name}`,
+      });
+      await Promise.race([all, writers]);
+    }
+    stopped = true;
+    await writers;
+    expect(logged(leader, "follower.lost")).toEqual([]);
+    expect((await nodes.start(follower.env).finished).stderr).toContain("is taken");
+    follower.kill("SIGTERM");
+    expect((await follower.finished).code).toBe(0);
+  },
+);
+
+test("files that do not fit change nothing at a running node, and stop a start", async () => {
+  const node = nodes.start(credentials.tls);
+  await nodes.ready(node);
+  const { TLS_CERT, TLS_KEY } = credentials.tls;
+  const mistakes = {
+    "is not the key of": () => writeFileSync(TLS_KEY, credentials.issue().key),
+    "whole certificates in PEM": () =>
+      writeFileSync(TLS_CERT, credentials.issue().cert.slice(0, 200)),
+    "has expired on": () => credentials.renew({ name: "old", ...EXPIRED }),
+  };
+  for (const [sentence, make] of Object.entries(mistakes)) {
+    make();
+    const refused = await nodes.start(credentials.tls).finished;
+    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining(sentence) });
+    await untilLogged(node, sentence);
+    expect((await connect(node.url)).name).toBe("node");
+  }
+  credentials.renew({ notAfter: new Date(Date.now() + 600_000) });
+  await untilLogged(node, "certificate.expiring");
+});
+
+test("a node says why it does not trust another, and sends it nothing", async () => {
+  const others = {
+    "has expired": { tls: credentials.issue(EXPIRED) },
+    "is not for the name 127.0.0.1": { tls: credentials.issue({ hosts: ["db9"] }) },
+    "is signed by an unknown authority": { tls: new Credentials(makeDirectory()).issue() },
+    "speaks plain HTTP": {},
+  };
+  let requests = 0;
+  const fetch = () => new Response(String(++requests));
+  using stack = new DisposableStack();
+  const hosts = Object.values(others).map((other) => {
+    return stack.use(Bun.serve({ hostname: "127.0.0.1", port: 0, fetch, ...other })).url.host;
+  });
+  const leader = nodes.start({ ...credentials.tls, FOLLOWERS: hosts.join() });
+  for (const [index, sentence] of Object.keys(others).entries()) {
+    await untilLogged(leader, `${hosts[index]} ${sentence}`);
+  }
+  expect(requests).toBe(0);
+});
+
+test("a leader and a worker without TLS say that the other one speaks it", async () => {
+  const other = nodes.start({ ...credentials.tls, ROLE: "follower" });
+  await untilLogged(other, "node.started");
+  const { host } = new URL(other.url);
+  for (const plain of [nodes.start({ FOLLOWERS: host }), nodes.start({ CONTROLLER: host })]) {
+    await untilLogged(plain, `${host} speaks TLS, and this node plain HTTP`);
+  }
+});
+
+test("with TLS_CLIENT_CA only clients with a certificate and nodes get in", async () => {
+  const clients = new Credentials(makeDirectory());
+  const env = { ...credentials.tls, TLS_CLIENT_CA: clients.tls.TLS_CA };
+  const follower = nodes.start({ ...env, ROLE: "follower" });
+  nodes.start({ ...env, FOLLOWERS: follower.url });
+  const ask = (own: object, path = "/health", init = {}) =>
+    fetch(follower.url + path, { ...init, tls: { ca: credentials.authority.cert, ...own } }).then(
+      ({ status }) => status,
+      () => "closed",
+    );
+  const own = clients.issue({ hosts: [] });
+  const put = { method: "PUT", body: '{"value":1}' };
+  await waitUntil(async () => (await ask(own, "/via/leader/kv/a", put)) === 200, {
+    what: "a write",
+  });
+  expect(await ask({})).toBe("closed");
+  expect(await ask(clients.issue(EXPIRED))).toBe("closed");
+  expect(await ask(new Credentials(makeDirectory()).issue())).toBe("closed");
+});

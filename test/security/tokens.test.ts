@@ -1,0 +1,88 @@
+/** Tokens at a real node: how they may come, and a file that changes. */
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { Credentials } from "../support/credentials.ts";
+import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+
+setDefaultTimeout(60_000);
+
+const makeDirectory = temporaryDirectories();
+const credentials = new Credentials(makeDirectory());
+const nodes = new GuardedNodes(credentials);
+const { TOKENS_FILE } = credentials.access;
+const { write: token } = credentials.tokens;
+let node: GroupNode;
+
+beforeAll(async () => {
+  [, node] = await nodes.group({ TOKENS_FILE, LOG_LEVEL: "warn" });
+});
+afterAll(() => nodes[Symbol.asyncDispose]());
+
+const put = async (headers: Record<string, string>, query = "") =>
+  (await nodes.ask(node, `PUT /kv/a${query}`, { headers, body: { value: 1 } })).status;
+
+test("a token comes as Bearer or as Basic's password, in any case of letters", async () => {
+  expect(await put({ AUTHORIZATION: `bEaReR  ${token}` })).toBe(200);
+  expect(await put({ authorization: `Basic ${btoa(`anybody:${token}`)}` })).toBe(200);
+  expect(await put({ authorization: `basic ${btoa(`:${token}`)}` })).toBe(200);
+});
+
+test("nothing else stands for a token", async () => {
+  const [hash] = /sha256:\w+/.exec(readFileSync(TOKENS_FILE, "utf8")) ?? [];
+  const wrong = [token, "Bearer", `Bearer ${hash}`, `Bearer ${token}x`, `Basic ${token}`];
+  const statuses = await Promise.all([
+    ...wrong.map((authorization) => put({ authorization })),
+    put({}, `?token=${token}&access_token=${token}`),
+    put({ cookie: `token=${token}` }),
+    put({ "x-kvnode-forwarded": "node1" }),
+    put({ "x-kvnode-forwarded": "node1", "x-kvnode-proof": "1 x" }),
+  ]);
+  expect(new Set(statuses)).toEqual(new Set([401]));
+  await untilLogged(node, '"from":"127.0.0.1","tries":6');
+  const { text } = await nodes.ask(node, "GET /metrics", { as: "read" });
+  expect(text).toContain('kvnode_events_total{event="access.denied"} 6');
+  expect(node.stdout()).not.toContain(token);
+});
+
+test("another site's page gets nothing with a person's password", async () => {
+  const headers = { authorization: `Basic ${btoa(`:${token}`)}`, "sec-fetch-site": "cross-site" };
+  const followed = { ...headers, "sec-fetch-dest": "document" };
+  expect([await put(headers), await put(followed)]).toEqual([403, 403]);
+  expect((await nodes.ask(node, "GET /kv/a", { headers })).body.error).toBe("foreign_page");
+  expect((await nodes.ask(node, "GET /", { headers: followed })).status).toBe(200);
+});
+
+test("without a secret the start says once that /peer is open", () => {
+  expect(logged(node, "access.open")).toMatchObject([{ reason: expect.stringContaining("/peer") }]);
+});
+
+test("of a half-written file the last good state holds", async () => {
+  writeFileSync(TOKENS_FILE, readFileSync(TOKENS_FILE).subarray(0, 100));
+  await untilLogged(node, "line 2 must end in sha256");
+  writeFileSync(TOKENS_FILE, "");
+  await untilLogged(node, "it is empty");
+  expect(await put(credentials.as("write"))).toBe(200);
+});
+
+test("a revoked token is refused, and its watch ends", async () => {
+  const watch = await nodes.open(node, "GET /watch", { as: "write" });
+  credentials.admit(["read", "admin", "app", "appAdmin"]);
+  expect(await watch.text()).toContain("caught-up");
+  expect(await put(credentials.as("write"))).toBe(401);
+  expect(await put(credentials.as("admin"))).toBe(200);
+  await untilLogged(node, '"asked":{"added":[],"removed":["write (write)"]}');
+});
+
+test("where there never was a good file nobody gets in, until there is one", async () => {
+  rmSync(TOKENS_FILE);
+  const alone = nodes.start({ TOKENS_FILE });
+  await nodes.ready(alone);
+  await untilLogged(alone, "nobody gets in");
+  expect((await nodes.ask(alone, "GET /kv", { as: "admin" })).status).toBe(401);
+  expect((await nodes.ask(alone, "GET /kv")).status).toBe(401);
+  credentials.admit(["admin"]);
+  await untilLogged(alone, "audit");
+  expect((await nodes.ask(alone, "GET /kv", { as: "admin" })).status).toBe(200);
+});
