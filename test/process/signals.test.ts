@@ -1,9 +1,10 @@
 /** What ends a process and what does not: signals from the first moment, closed terminals. */
+
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { freePort, freePorts } from "../support/free-port.ts";
-import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
+import { KVNODE_COMMAND, startGroup } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: process.env.HOME ?? "" };
@@ -91,4 +92,14 @@ describe.skipIf(!canBeFirst)("process 1 of a container", () => {
     process.kill(Number(pid), signal);
     expect(await parent.exited).toBe(code);
   });
+});
+
+test("a follower that is told to stop ends without waiting for FAILOVER_TIMEOUT", async () => {
+  const { leader, followers } = await startGroup({
+    followers: 1,
+    env: { FAILOVER_TIMEOUT: "600s" },
+  });
+  followers[0]?.kill("SIGTERM");
+  expect((await followers[0]?.finished)?.code).toBe(0);
+  leader.kill("SIGKILL");
 });

@@ -80,6 +80,7 @@ export class Succession {
   }
 
   stop(): void {
+    this.#vigil?.stop();
     this.#stopped = true;
     this.#state.leader?.end("stops");
     this.#dropCandidate();
@@ -184,10 +185,8 @@ export class Succession {
   /** The leader that it followed spoke last at this time; see Vigil.lost. */
   leaderLost(lastHeardMs: number): void {
     const vigil = this.#vigil;
-    if (vigil !== undefined) {
-      vigil.lost(lastHeardMs);
-      this.#options.clock.after(vigil.leftMs, () => this.#considerLeading());
-    }
+    vigil?.lost(lastHeardMs);
+    vigil?.whenDue(() => this.#considerLeading());
   }
 
   /** The leader that it follows, unless a controller has begun a later generation. */

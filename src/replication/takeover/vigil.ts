@@ -3,7 +3,7 @@
  * heard no leader for FAILOVER_TIMEOUT, and a leader that was short of its quorum for so long gives
  * the lead up. This file only keeps the time; whether a takeover is safe is decided elsewhere.
  */
-import type { Clock } from "../../base/clock.ts";
+import type { Cancel, Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
 
 /**
@@ -17,6 +17,8 @@ export class Vigil {
   readonly #clock: Clock;
   readonly #random: Random;
   #standsAtMs = 0;
+  #cancel: Cancel = () => {};
+  #stopped = false;
   /** Since when the leader has been short of its quorum; undefined while it is not. */
   #shortSinceMs: number | undefined;
 
@@ -42,6 +44,18 @@ export class Vigil {
   /** How long this node still waits before it stands; 0: no longer. */
   get leftMs(): number {
     return Math.max(0, this.#standsAtMs - this.#clock.nowMs());
+  }
+
+  /** Calls back when that wait is over, in the place of whoever asked before. */
+  whenDue(stand: () => void): void {
+    this.#cancel();
+    if (!this.#stopped) this.#cancel = this.#clock.after(this.leftMs, stand);
+  }
+
+  /** A timer that is left would keep a stopped node's process alive for FAILOVER_TIMEOUT. */
+  stop(): void {
+    this.#stopped = true;
+    this.#cancel();
   }
 
   /** A leader says now and then whether enough followers hear it; true: it should give up. */
