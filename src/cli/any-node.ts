@@ -13,6 +13,8 @@ const LEARN_MS = 1_000;
 export class AnyNode {
   /** The one to ask comes first. */
   #clients: readonly NodeClient[];
+  /** URLs of those that have shut this command out since one last let it in. */
+  readonly #shut = new Set<string>();
 
   constructor(first: NodeClient) {
     this.#clients = [first];
@@ -29,6 +31,16 @@ export class AnyNode {
   skip(): void {
     const [first, ...others] = this.#clients;
     if (first !== undefined) this.#clients = [...others, first];
+  }
+
+  /** The node to ask has let this command in. */
+  admitted(): void {
+    this.#shut.clear();
+  }
+
+  /** Notes that the node to ask has shut this command out; true once every known one has. */
+  shutOut(): boolean {
+    return this.#shut.add(this.client.url).size >= this.#clients.length;
   }
 
   /** Asks who else is there; does nothing where the node does not say. */

@@ -33,11 +33,21 @@ export function isAssignment(arg: string): boolean {
   return /^[A-Z_]+=/.test(arg);
 }
 
+/** The text without what was typed as a secret, or as the password in a URL. */
+export function withoutSecretArguments(text: string): string {
+  return text
+    .replace(/(--token|--peer-secret|KVNODE_TOKEN|PEER_SECRET)=[^\s']+/g, "$1=…")
+    .replace(/(:\/\/[^\s:/]*:)\S+@/g, "$1…@");
+}
+
 /** Commands whose arguments are any text. */
 const OF_KEYS = new Set(["get", "put", "delete", "add", "settle", "watch"]);
 
 /** What was probably meant by arguments that are refused, in brackets; else an empty text. */
 export function adviceFor(error: CommanderError, args: readonly string[]): string {
+  if (error.code === "commander.unknownOption" && /'--token(-file)?['=]/.test(error.message)) {
+    return " (a token has no flag: set KVNODE_TOKEN or KVNODE_TOKEN_FILE)";
+  }
   const dashed = args.find((arg) => /^[\u2010-\u2015\u2212]+\w/.test(arg));
   if (dashed !== undefined) {
     const meant = dashed.replace(/^[^\w]+(\w+).*/s, "--$1");
@@ -53,7 +63,9 @@ export function adviceFor(error: CommanderError, args: readonly string[]): strin
   }
   if (error.code !== "commander.excessArguments") return "";
   const variable = args.find(isAssignment);
-  if (!ofKeys && variable !== undefined) return ` (${variable} stands before kvnode)`;
+  if (!ofKeys && variable !== undefined) {
+    return ` (${withoutSecretArguments(variable)} stands before kvnode)`;
+  }
   const end = args.indexOf("--");
   if (end >= 0 && args.slice(end + 1).some((arg) => arg.startsWith("--"))) {
     return " (options stand before --)";

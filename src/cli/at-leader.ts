@@ -1,5 +1,6 @@
 /** Calls that only a leader answers: the commands follow it, whichever node they ask. */
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { isShutOut } from "./call-errors.ts";
 import { type ClientOptions, clientOf } from "./client-options.ts";
 import {
   type NodeClient,
@@ -38,6 +39,7 @@ export async function requestAtLeader(
 
 /** The error for a leader that does not answer: a follower names the last one that it heard. */
 function leaderAway(error: unknown, leader: NodeClient, asked: NodeClient): unknown {
+  if (isShutOut(error)) return error;
   if (!(error instanceof CommandError) || error.exitCode !== EXIT.unreachable) return error;
   return new CommandError(
     `The leader at ${leader.url} does not answer: start it, or let another node take over; ` +

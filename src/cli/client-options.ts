@@ -4,10 +4,12 @@ import { formatDuration } from "../base/duration.ts";
 import { EXIT_HELP } from "../base/exit-code.ts";
 import { asMeant, oddSign } from "../config/as-meant.ts";
 import { NotAllowed, parseTimeout, parseWhole } from "../config/setting.ts";
+import { addTlsOptions, readTls, readToken, type TlsFlags } from "./access/credentials.ts";
+import { ClientTransport, useTransport } from "./access/transport.ts";
 import { NodeClient } from "./node-client.ts";
 import { DEFAULT_NODE, parseNode, refuseCallAsNode } from "./node-url.ts";
 
-export interface ClientOptions {
+export interface ClientOptions extends TlsFlags {
   readonly node: string;
   readonly timeout: number;
   readonly json?: boolean;
@@ -26,19 +28,19 @@ export function addClientOptions(
   return addExamples(command, examples);
 }
 
-/** Adds --node and --timeout alone. */
+/** Adds --node, --timeout and the options of TLS. */
 export function addNodeOptions(
   command: Command,
   timeoutMs = 10_000,
   defaultNode = DEFAULT_NODE,
 ): Command {
-  return command
-    .addOption(nodeOption().default(defaultNode))
-    .addOption(timeoutOption(timeoutMs))
-    .hook("preAction", () => {
-      const options = command.opts<ClientOptions>();
-      return refuseCallAsNode(options.node, options.timeout);
-    });
+  command.addOption(nodeOption().default(defaultNode)).addOption(timeoutOption(timeoutMs));
+  return addTlsOptions(command).hook("preAction", () => {
+    const options = command.opts<ClientOptions>();
+    const [token, tls] = [readToken(process.env), readTls(options, process.env)];
+    useTransport(new ClientTransport({ node: options.node, token, tls }));
+    return refuseCallAsNode(options.node, options.timeout);
+  });
 }
 
 /** Adds the examples and the meaning of the exit codes to the help. */

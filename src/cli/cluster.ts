@@ -10,6 +10,7 @@ import { PARTITIONS_MAX, REPLICAS_MAX, variablesOf } from "../config/table.ts";
 import { addExamples, parseCount } from "./client-options.ts";
 import { ClusterLab } from "./lab/cluster-lab.ts";
 import { type LabPage, serveLab } from "./lab/serve-lab.ts";
+import { secureCluster } from "./local-cluster/cluster-security.ts";
 import { controllerScout } from "./local-cluster/controller-scout.ts";
 import { FailoverWatch } from "./local-cluster/failover-watch.ts";
 import { runHealing } from "./local-cluster/healing-cluster.ts";
@@ -77,7 +78,8 @@ export function addCluster(program: Command, parts: ClusterParts): void {
         "--auto-failover: a group of six that finds another leader by itself when the leader is " +
         "gone; how long nobody could write is measured and printed. The first port leads to " +
         "whoever leads, and any node takes any call. A --data-dir of such a cluster with a " +
-        "controller goes on with that.",
+        "controller goes on with that.\n\n" +
+        "TLS_*, TOKENS_FILE and PEER_SECRET in the environment hold for all nodes.",
     )
     .option("--partitioned", "a controller and its workers")
     .addOption(
@@ -168,19 +170,21 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   const plan = planGroup(flags, parts.storedMembers);
   const nodes = [plan.leader, ...plan.followers];
   refuseTakenPorts(nodes, host);
+  const { guarded } = secureCluster(plan.settings.security);
   sayOtherKind("leader", plan.leader);
   const running = new RunningCluster({
     nodes,
     // A leader that finds its followers listening is ready a moment sooner.
     last: plan.leader,
     awaited: [plan.leader],
-    breakable: true,
+    breakable: !guarded,
     readyTimeoutMs: READY_TIMEOUT_MS,
     verbose: flags.verbose ?? false,
   });
   const lab = serveLab(new ClusterLab(running, { partitioned: false }), {
     above: plan.leader.port,
     page: parts.labPage,
+    guarded,
     keepsData: plan.settings.dataDirectory !== undefined,
   });
   try {
@@ -227,12 +231,13 @@ async function partitionedCluster(flags: ClusterFlags, parts: ClusterParts): Pro
   );
   const nodes = [plan.controller, ...plan.workers];
   refuseTakenPorts(nodes, host);
+  const { guarded } = secureCluster(plan.settings.security);
   if (!lab) sayOtherKind("controller", plan.workers[0] ?? plan.controller);
   const refusal = refusalWatch(plan);
   const running: RunningCluster = new RunningCluster({
     nodes,
     awaited: plan.workers,
-    breakable: true,
+    breakable: !guarded,
     readyTimeoutMs: READY_TIMEOUT_MS + plan.settings.heartbeatTimeoutMs,
     showLine: showPartitionedLine,
     hopeless: async () => {
@@ -244,6 +249,7 @@ async function partitionedCluster(flags: ClusterFlags, parts: ClusterParts): Pro
   const faults = serveLab(new ClusterLab(running, { partitioned: true }), {
     above: port,
     page: parts.labPage,
+    guarded,
     keepsData: plan.worker.dataDirectory !== undefined,
   });
   try {

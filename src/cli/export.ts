@@ -1,12 +1,14 @@
 /** `kvnode export`: every key and value in a file for people and other programs. */
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { ForbiddenError } from "./call-errors.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { count, printJson, printNote } from "./output.ts";
 import { BackupCheck } from "./transfer/backup-check.ts";
 import { type BackupEntry, RESET, readBackupEntry, ttlAt } from "./transfer/backup-entry.ts";
 import { type Form, formOfName, formOption } from "./transfer/forms.ts";
 import { linesOf } from "./transfer/lines.ts";
+import { listedEntries } from "./transfer/listed-entries.ts";
 import { checkedBackup, openBackup } from "./transfer/open-backup.ts";
 import type { StoredEntry } from "./transfer/put-text.ts";
 import { saveAs } from "./transfer/save-as.ts";
@@ -46,7 +48,12 @@ async function exportAll(file: string, options: ExportOptions): Promise<void> {
       EXIT.usage,
     );
   }
-  const entries = await readAll(options);
+  const entries = await readAll(options).catch(async (error: unknown) => {
+    if (!(error instanceof ForbiddenError)) throw error;
+    const listed = await Array.fromAsync(listedEntries(clientOf(options), options.prefix));
+    printNote("The token has a prefix: its keys were read page by page, not at one moment.");
+    return listed;
+  });
   await saveAs(file, encoded(writeEntries(form, entries)));
   if (options.json && file !== "-") printJson({ file, entries: entries.length });
   else printNote(`Exported ${count(entries.length, "entry", "entries")}.`);

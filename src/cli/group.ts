@@ -3,7 +3,8 @@
 import type { FollowerStatus, StatusAnswer } from "../api/status.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { isLoopback } from "../base/loopback.ts";
-import { NodeClient, UnknownHostError } from "./node-client.ts";
+import { UnknownHostError } from "./call-errors.ts";
+import { NodeClient } from "./node-client.ts";
 import { reachNode } from "./reach.ts";
 
 /** One node of the group: what it says itself, and what its leader says of it. */

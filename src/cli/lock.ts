@@ -137,7 +137,7 @@ async function runHeld(child: ChildCommand, held: HeldLock, name: string): Promi
   if (!(await kept)) return EXIT.indeterminate;
   const released = await held.release();
   if (released === undefined) {
-    printNote(`${lock} stays taken until its time is over: no node answers.`);
+    printNote(`${lock} stays taken until its time is over: no node answers, or takes the token.`);
   }
   if (released !== false) return code;
   printNote(`kvnode: ${lock} was lost before the command ended: somebody else may have had it.`);

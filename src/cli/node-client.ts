@@ -1,5 +1,13 @@
 /** Talks to one node by the canonical HTTP surface and turns what can go wrong into sentences. */
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { transport } from "./access/transport.ts";
+import {
+  DeniedError,
+  ForbiddenError,
+  isShutOut,
+  NeverSentError,
+  UnknownHostError,
+} from "./call-errors.ts";
 
 /** A node's answer, whatever its status. */
 export interface Reply {
@@ -25,16 +33,6 @@ const NEVER_SENT = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH"]);
 const NO_SUCH_HOST = new Set(["ENOTFOUND", "EAI_AGAIN"]);
 
 const LOOK_EVERY_MS = 100;
-
-/** There was no connection, so that nothing was sent. */
-export class NeverSentError extends CommandError {
-  constructor(message: string) {
-    super(message, EXIT.unreachable);
-  }
-}
-
-/** A host's name is unknown here; where the nodes run it may mean one of them. */
-export class UnknownHostError extends NeverSentError {}
 
 /** A client of the node at `url`; every request ends within `timeoutMs`. */
 export class NodeClient {
@@ -92,11 +90,8 @@ export class NodeClient {
 
   #send(request: NodeRequest, signal: AbortSignal): Promise<Response> {
     const { method = "GET", path, body, headers } = request;
-    return fetch(this.url + path, {
+    return transport().send(this.url + path, {
       method,
-      redirect: "manual",
-      // The runtime would send a write again by itself when a used connection closes under it.
-      keepalive: false,
       signal,
       headers: { ...(body === undefined ? {} : { "content-type": typeOf(body) }), ...headers },
       ...(body === undefined ? {} : { body }),
@@ -136,13 +131,6 @@ export class NodeClient {
         `No node answers at ${this.url}${portless}: start it, or name another by --node URL.`,
       );
     }
-    if (code === "EPROTO") {
-      return new CommandError(`${this.url} speaks no https: write http://.`, EXIT.unreachable);
-    }
-    if (/CERT|_SIGNATURE/.test(String(code))) {
-      const why = `the certificate of ${this.url} is not trusted here (${code})`;
-      return new CommandError(`Nothing was sent: ${why}.`, EXIT.unreachable);
-    }
     const late = name === "TimeoutError";
     const what = late
       ? `${this.url} did not answer within ${this.timeoutMs} ms`
@@ -178,7 +166,7 @@ export async function lookUntil<T>(
 
 function mayAnswerLater(error: unknown): boolean {
   const isSilent = error instanceof CommandError && error.exitCode === EXIT.unreachable;
-  return isSilent && !(error instanceof UnknownHostError);
+  return isSilent && !(error instanceof UnknownHostError) && !isShutOut(error);
 }
 
 /** Sends a call about keys; throws CommandError where the node is a controller, which has none. */
@@ -192,7 +180,10 @@ export async function requestKeys(client: NodeClient, request: NodeRequest): Pro
 export async function refuseController(client: NodeClient, reply: Reply): Promise<void> {
   // A node that has keys names the one that is not there.
   if (reply.body.error !== "not_found" || reply.body.key !== undefined) return;
-  const { role, workers } = await client.get("/status");
+  const { role, workers } = await client.get("/status").catch((error: unknown) => {
+    if (error instanceof ForbiddenError) return client.get("/health");
+    throw error;
+  });
   if (role !== "controller") return;
   const [first] = (Array.isArray(workers) ? workers : []) as { address?: unknown }[];
   const example = typeof first?.address === "string" ? `, such as --node ${first.address}` : "";
@@ -207,8 +198,21 @@ export function refusal(reply: Reply): CommandError {
   const { error, message, outcome } = reply.body;
   const sentence =
     typeof message === "string" ? message : `The node answered ${reply.status} ${error ?? ""}.`;
+  if (error === "forbidden") return new ForbiddenError(sentence);
+  if (error === "unauthenticated") {
+    return new DeniedError(
+      transport().hasToken
+        ? "The token is unknown at this node or was revoked: set KVNODE_TOKEN to a valid one."
+        : "This node wants a token: set KVNODE_TOKEN, or KVNODE_TOKEN_FILE to a file with it.",
+    );
+  }
   if (outcome === "indeterminate") return new CommandError(sentence, EXIT.indeterminate);
   return new CommandError(sentence, error === "invalid_request" ? EXIT.usage : EXIT.no);
+}
+
+/** Whether the node has refused the token, or missed one. */
+export function isDenial({ body }: Reply): boolean {
+  return body.error === "unauthenticated" || body.error === "forbidden";
 }
 
 /** The path that names a key; a key that is a dot segment can't stand in a path at all. */

@@ -3,7 +3,7 @@
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { whyNoAddress } from "../config/address.ts";
 import { NotAllowed, quoteGiven } from "../config/setting.ts";
-import { NodeClient } from "./node-client.ts";
+import { isDenial, NodeClient } from "./node-client.ts";
 
 export const DEFAULT_NODE = "http://127.0.0.1:5000";
 
@@ -28,7 +28,9 @@ export function parseNode(typed: string): string {
 export async function refuseCallAsNode(node: string, timeoutMs: number): Promise<void> {
   const path = new URL(node).pathname;
   if (path === "/") return;
-  const { body } = await new NodeClient(node, timeoutMs).request({ path: "/status?data=false" });
+  const client = new NodeClient(node, timeoutMs);
+  const status = await client.request({ path: "/status?data=false" });
+  const { body } = isDenial(status) ? await client.request({ path: "/health" }) : status;
   if (typeof body.role === "string") return;
   throw new CommandError(`${node} is no node's URL: leave out ${quoteGiven(path)}.`, EXIT.usage);
 }

@@ -16,9 +16,9 @@ export function printLine(text: string): void {
   stdout.write(`${text}\n`);
 }
 
-/** A remark that is not part of the answer. */
+/** A remark that is not part of the answer. It repeats no token that was typed in a wrong place. */
 export function printNote(text: string): void {
-  process.stderr.write(`${printable(text)}\n`);
+  process.stderr.write(`${printable(text).replace(/kvn_[\w-]{20,}/g, "kvn_…")}\n`);
 }
 
 /** An answer for programs: one JSON text on one line. */

@@ -4,10 +4,12 @@ import packageJson from "../../package.json" with { type: "json" };
 import { KvError } from "../base/errors.ts";
 import { CommandEnd, CommandError, EXIT, EXIT_HELP } from "../base/exit-code.ts";
 import { SettingError } from "../config/setting.ts";
+import { addRolesToHelp } from "./access/roles.ts";
 import { addAdd } from "./add.ts";
-import { adviceFor, isAssignment, refuseLostBytes } from "./arguments.ts";
+import { adviceFor, isAssignment, refuseLostBytes, withoutSecretArguments } from "./arguments.ts";
 import { addBackup } from "./backup.ts";
 import { addBatch } from "./batch.ts";
+import { addCertificates } from "./certificates.ts";
 import { addCheck } from "./check.ts";
 import { addCluster } from "./cluster.ts";
 import { addDelete } from "./delete.ts";
@@ -29,6 +31,7 @@ import { addRestore } from "./restore.ts";
 import { addServe, type Serve } from "./serve.ts";
 import { addSettle } from "./settle.ts";
 import { addStatus } from "./status.ts";
+import { addToken } from "./token.ts";
 import { addWatch } from "./watch.ts";
 
 /** What the commands need of the rest of the program. */
@@ -79,6 +82,9 @@ export function createProgram(parts: ProgramParts): Command {
   addPromote(program);
   addDrain(program);
   addHealth(program);
+  addToken(program);
+  addCertificates(program);
+  addRolesToHelp(program);
   return program;
 }
 
@@ -105,7 +111,11 @@ function explain(error: unknown, program: Command, args: readonly string[]): num
   if (error instanceof CommandEnd) return error.exitCode;
   if (error instanceof CommanderError) {
     if (error.exitCode === 0) return EXIT.ok;
-    const sentence = error.message.replace(/^error: /, "").replaceAll("\n", " ");
+    // Its help has been printed in place of a sentence.
+    if (error.code === "commander.help") return EXIT.usage;
+    const sentence = withoutSecretArguments(error.message)
+      .replace(/^error: /, "")
+      .replaceAll("\n", " ");
     const command = program.commands.find((each) => each.name() === args[0]);
     const help = command === undefined ? "--help" : `${command.name()} --help`;
     const advice = adviceFor(error, args) || ` (see kvnode ${help})`;

@@ -6,6 +6,7 @@ import { CommandEnd, CommandError, EXIT } from "../base/exit-code.ts";
 import { stopSignals } from "../base/stop-signals.ts";
 import { duration, list } from "../base/words.ts";
 import { parseTimeout } from "../config/setting.ts";
+import { transport } from "./access/transport.ts";
 import {
   addExamples,
   addNodeOptions,
@@ -14,6 +15,7 @@ import {
   clientOf,
 } from "./client-options.ts";
 import { codeOfSignal } from "./lock/child-command.ts";
+import { isDenial, refusal } from "./node-client.ts";
 import { parseNode } from "./node-url.ts";
 import { goOnUnheard, printLine, printNote, printTable } from "./output.ts";
 import { type FaultCommands, handOf } from "./prove/fault-commands.ts";
@@ -21,7 +23,7 @@ import type { Hand } from "./prove/faults.ts";
 import { figuresOf, longestGap } from "./prove/figures.ts";
 import { labHandOf } from "./prove/lab-hand.ts";
 import { reportOf } from "./prove/report/report.ts";
-import { findNodes } from "./prove/tested-nodes.ts";
+import { findNodes, type TestedNodes } from "./prove/tested-nodes.ts";
 import { runTrial, type Trial } from "./prove/trial.ts";
 import { missingOf } from "./prove/whole.ts";
 import { incidentText, judgementOf } from "./prove/words.ts";
@@ -52,7 +54,8 @@ What is put there consists of letters, digits and ._:- and needs no quotes.
 
 One node at a time is broken, and the next one only when all are up to date again.
 A node in memory is killed only where the write quorum can spare what it held. Where the
-leader of a group without a controller is gone, this command promotes another one.
+leader of a group without a controller is gone, this command promotes another one;
+where nodes have tokens, that needs the role admin.
 
 The exit code is 1 where a promise was broken or a node could not be mended, and 4 where
 nothing could be shown.`;
@@ -97,6 +100,7 @@ export function addProve(program: Command): void {
 async function prove(options: ProveOptions): Promise<void> {
   const hand = await handFor(options);
   const nodes = await findNodes(clientOf(options).within(PATIENCE_MS));
+  await refuseReadOnly(nodes);
   for (const node of nodes.all) hand?.check(node);
   const missing = hand === undefined ? undefined : await missingOf(nodes);
   if (missing !== undefined) {
@@ -136,6 +140,13 @@ async function handFor(options: ProveOptions): Promise<Hand | undefined> {
   if (options.lab === undefined) return byCommands;
   if (byCommands === undefined) return labHandOf(clientOf(options).at(options.lab).within(LAB_MS));
   throw new CommandError("--lab makes all faults itself: leave out the commands.", EXIT.usage);
+}
+
+/** An empty batch changes nothing, and a node looks at the token before it looks at the body. */
+async function refuseReadOnly({ all: [node] }: TestedNodes): Promise<void> {
+  if (node === undefined || !transport().hasToken) return;
+  const reply = await node.client.request({ method: "POST", path: "/batch", body: "{}" });
+  if (isDenial(reply)) throw refusal(reply);
 }
 
 /** Better before the run than behind it. */

@@ -6,7 +6,8 @@
 
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { isLoopback } from "../base/loopback.ts";
-import { type NodeClient, UnknownHostError } from "./node-client.ts";
+import { ForbiddenError, UnknownHostError } from "./call-errors.ts";
+import type { NodeClient } from "./node-client.ts";
 
 /** A node that answers, and what it says of itself. */
 export interface ReachedNode {
@@ -47,7 +48,14 @@ export async function reachNode(
 export async function clientOfNamed(asked: NodeClient, address: string): Promise<NodeClient> {
   const ways = waysTo(address, asked.url);
   const isClear = ways.length === 1 && ways[0] === address;
-  return isClear ? asked.at(address) : (await reachNode(asked, address)).client;
+  if (isClear) return asked.at(address);
+  try {
+    return (await reachNode(asked, address)).client;
+  } catch (error) {
+    // A token with a prefix may not ask who answers, so only the node's own address will do.
+    if (error instanceof ForbiddenError) return asked.at(address);
+    throw error;
+  }
 }
 
 /**

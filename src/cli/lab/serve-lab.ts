@@ -24,15 +24,25 @@ export interface LabOptions {
   readonly page: LabPage;
   /** The nodes keep their data on disk. */
   readonly keepsData: boolean;
+  /** The nodes have TLS, tokens or a secret; the page has none of them. */
+  readonly guarded: boolean;
 }
 
 export interface ServedLab {
-  /** Undefined where no port was free: the cluster runs without the page. */
+  /** Undefined where the cluster runs without the page. */
   readonly url: string | undefined;
   stop(): Promise<void>;
 }
 
-export function serveLab(lab: LocalLab, { above, page, keepsData }: LabOptions): ServedLab {
+export function serveLab(lab: LocalLab, options: LabOptions): ServedLab {
+  const { above, page, keepsData, guarded } = options;
+  if (guarded) {
+    printNote(
+      "kvnode cluster: the page of faults is off, since it would be a way around TLS, tokens " +
+        "and the secret; start without them to get it.",
+    );
+    return { url: undefined, stop: async () => {} };
+  }
   const ended = new AbortController();
   const fetch = page([labApi(lab), lessonsApi(lab, { keepsData, ended: ended.signal })]);
   const server = listen(above + lab.nodes.length, fetch);

@@ -3,17 +3,20 @@
  * emptied: a drained node gives up the lead, and can then be stopped without a pause in writes.
  */
 import { refusal } from "../../base/errors.ts";
-import { NodeClient } from "../node-client.ts";
+import type { ChildNode } from "./child-node.ts";
 import { leaderAmong, type SeenProcess } from "./group-scout.ts";
 
-const PROMOTE_MS = 10_000;
+export interface DrainedGroup {
+  readonly seen: readonly SeenProcess[];
+  /** Ids of the nodes that are not to lead. */
+  readonly draining: Set<string>;
+  /** Asks a node to lead, in the name of who has asked for the drain. */
+  readonly promote: (node: ChildNode) => Promise<Response>;
+}
 
 /** Notes the order in `draining` and gives the node's id; throws KvError where it can't be done. */
-export async function drainNode(
-  request: Request,
-  seen: readonly SeenProcess[],
-  draining: Set<string>,
-): Promise<string> {
+export async function drainNode(request: Request, group: DrainedGroup): Promise<string> {
+  const { seen, draining } = group;
   if (request.headers.has("origin")) {
     throw refusal("foreign_page", "A page asked for this; use kvnode drain instead.");
   }
@@ -26,21 +29,19 @@ export async function drainNode(
     draining.delete(id);
     return id;
   }
-  if (leaderAmong(seen)?.node.plan.id === id) await moveLead(seen, draining);
+  if (leaderAmong(seen)?.node.plan.id === id) await moveLead(group);
   draining.add(id);
   return id;
 }
 
-async function moveLead(seen: readonly SeenProcess[], draining: Set<string>): Promise<void> {
+async function moveLead({ seen, draining, promote }: DrainedGroup): Promise<void> {
   const next = seen.find(({ node, status }) => {
     return status?.role === "follower" && status.synced && !draining.has(node.plan.id);
   });
   if (next === undefined) {
     throw refusal("unsafe", "No other node can lead now; start one, or undo the drain of one.");
   }
-  const client = new NodeClient(next.node.plan.address, PROMOTE_MS);
-  const { ok, body } = await client
-    .request({ method: "POST", path: "/admin/promote" })
-    .catch(({ message }: Error) => ({ ok: false, body: { message } }));
-  if (!ok) throw refusal("unsafe", String(body.message));
+  const reply = await promote(next.node);
+  const { message } = (await reply.json()) as { message?: unknown };
+  if (!reply.ok) throw refusal("unsafe", String(message));
 }

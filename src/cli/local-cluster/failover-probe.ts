@@ -1,4 +1,5 @@
 /** Measures how long nobody can write: it tries one key again and again until one try succeeds. */
+import { transport } from "../access/transport.ts";
 
 /** How often the probe tries. */
 export const PROBE_EVERY_MS = 20;
@@ -46,7 +47,7 @@ export async function probeWrites(
 
 async function tryOnce(address: string, value: number, signal: AbortSignal): Promise<boolean> {
   try {
-    const reply = await fetch(`${address}/kv/${PROBE_KEY}`, {
+    const reply = await transport().send(`${address}/kv/${PROBE_KEY}`, {
       method: "PUT",
       headers: { "content-type": "application/json" },
       body: JSON.stringify({ value }),

@@ -1,5 +1,6 @@
 /** Who leads a local group, as its nodes say. */
 import type { StatusAnswer } from "../../api/status.ts";
+import { transport } from "../access/transport.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { Scout } from "./failover-watch.ts";
 
@@ -44,7 +45,7 @@ async function statusOf({ running, plan }: ChildNode): Promise<StatusAnswer | un
   if (!running) return undefined;
   try {
     const signal = AbortSignal.timeout(ASK_TIMEOUT_MS);
-    const answer = await fetch(`${plan.address}/status?data=false`, { signal });
+    const answer = await transport().send(`${plan.address}/status?data=false`, { signal });
     return answer.ok ? ((await answer.json()) as StatusAnswer) : undefined;
   } catch {
     return undefined;

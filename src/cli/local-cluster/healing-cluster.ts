@@ -2,6 +2,7 @@
 
 import { ClusterLab } from "../lab/cluster-lab.ts";
 import { type LabPage, serveLab } from "../lab/serve-lab.ts";
+import { secureCluster } from "./cluster-security.ts";
 import { openDoor } from "./door.ts";
 import { FailoverWatch } from "./failover-watch.ts";
 import { groupScout } from "./group-scout.ts";
@@ -18,17 +19,20 @@ export interface HealingParts {
 /** Resolves when every node has been stopped as asked. */
 export async function runHealing(plan: HealingPlan, parts: HealingParts): Promise<void> {
   const { nodes, host, port } = plan;
-  const running = new RunningCluster({ nodes, awaited: nodes, breakable: true, ...parts });
+  const security = secureCluster(plan.settings.security);
+  const { guarded } = security;
+  const running = new RunningCluster({ nodes, awaited: nodes, breakable: !guarded, ...parts });
   const processes = () => running.nodes;
   const watch = new FailoverWatch({
     scout: groupScout(processes),
     nodes: processes,
     stopped: () => running.stopping,
   });
-  const door = openDoor({ host, port, nodes: processes, leader: () => watch.leader });
+  const door = openDoor({ host, port, security, nodes: processes, leader: () => watch.leader });
   const lab = serveLab(new ClusterLab(running, { partitioned: false }), {
     above: port + 1,
     page: parts.labPage,
+    guarded,
     keepsData: plan.directory !== undefined,
   });
   try {

@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { invariant } from "../../base/invariant.ts";
+import { withHttps } from "../../base/loopback.ts";
 import { defaultAddress } from "../../config/address.ts";
 import { readDirectory, readSettings } from "../../config/read-settings.ts";
 import type { Role, Settings } from "../../config/settings.ts";
@@ -37,7 +38,13 @@ export function planNode(
   // An empty one is left for the settings to refuse.
   const data = directory?.trim() ? { DATA_DIR: join(readDirectory(directory, common), id) } : {};
   const env = { ...common, ...own, ...data };
-  return { id, host, port, address: defaultAddress(host, port), env };
+  return { id, host, port, address: addressOf(place, common), env };
+}
+
+/** The URL by which clients call a port of a cluster with this environment. */
+export function addressOf(place: { host: string; port: number }, env: Environment): string {
+  const address = defaultAddress(place.host, place.port);
+  return env.TLS_CERT === undefined ? address : withHttps(address);
 }
 
 /**
@@ -61,6 +68,9 @@ export function sharedEnvironment(
     }
     if (flag !== undefined) shared[name] = flag;
   }
+  // A client's own: no node needs them.
+  delete shared.KVNODE_TOKEN;
+  delete shared.KVNODE_TOKEN_FILE;
   shared.LOG_FORMAT = "json";
   return shared;
 }
@@ -93,7 +103,10 @@ export function settingsOf({ env }: NodePlan): string {
   const others = settingNames().filter((name) => ![...names, ...needless].includes(name));
   return [...names, ...others]
     .filter((name) => env[name] !== undefined && env[name] !== "")
-    .map((name) => `${name}=${quoteForShell(env[name] ?? "")}`)
+    .map((name) => {
+      // The shell that has started the cluster knows the secret.
+      return `${name}=${name === "PEER_SECRET" ? `"$${name}"` : quoteForShell(env[name] ?? "")}`;
+    })
     .join(" ");
 }
 

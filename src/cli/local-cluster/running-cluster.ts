@@ -4,6 +4,8 @@ import type { LinkRule } from "../../api/link-rules.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { invariant } from "../../base/invariant.ts";
 import { stopSignals } from "../../base/stop-signals.ts";
+import { transport } from "../access/transport.ts";
+import { UntrustedError } from "../call-errors.ts";
 import { colors, printNote } from "../output.ts";
 import { type ChildEnd, ChildNode } from "./child-node.ts";
 import { showLogLine } from "./log-lines.ts";
@@ -236,10 +238,10 @@ function showEnd({ code, signal }: ChildEnd): string {
 async function whyNotReady({ address }: NodePlan): Promise<string | undefined> {
   try {
     const signal = AbortSignal.timeout(ASK_TIMEOUT_MS);
-    const reply = await fetch(`${address}/ready`, { signal });
+    const reply = await transport().send(`${address}/ready`, { signal });
     if (reply.ok) return undefined;
     return String(((await reply.json()) as { reason?: unknown }).reason ?? reply.status);
-  } catch {
-    return "it does not answer";
+  } catch (error) {
+    return error instanceof UntrustedError ? error.message : "it does not answer";
   }
 }

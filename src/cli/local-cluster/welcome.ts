@@ -3,10 +3,10 @@
 import { dirname } from "node:path";
 import type { ControllerStatus } from "../../api/status.ts";
 import { formatDuration } from "../../base/duration.ts";
-import { defaultAddress } from "../../config/address.ts";
-import type { ControllerSettings } from "../../config/settings.ts";
-import { colors, count, printLine, printTable } from "../output.ts";
+import type { CommonSettings, ControllerSettings } from "../../config/settings.ts";
+import { colors, count, printLine, printTable, shellWord } from "../output.ts";
 import type { ChildNode } from "./child-node.ts";
+import { addressOf } from "./node-plan.ts";
 import type { ClusterPlan } from "./plan.ts";
 import type { HealingPlan } from "./plan-healing.ts";
 import type { PartitionedPlan } from "./plan-partitioned.ts";
@@ -28,18 +28,19 @@ export function welcomeToGroup(
   const { leader, settings } = plan;
   const { writeQuorum, minDelayMs, maxDelayMs, followers, dataDirectory } = settings;
   const program = nameForPeople();
-  const at = leader.port === 5000 ? "" : ` --node ${leader.address}`;
+  const at = /^http:.*:5000$/.test(leader.address) ? "" : ` --node ${leader.address}`;
   const other = nodes[2] ?? nodes[1] ?? nodes[0];
   printLine(
     `${colors.bold("kvnode cluster")}: write quorum ${writeQuorum} of ${followers.length}, delay ` +
       `${formatDuration(minDelayMs)} to ${formatDuration(maxDelayMs)}, ${keptIn(dataDirectory)}\n`,
   );
   printNodes(nodes);
-  const put = `curl -X PUT ${leader.address}/kv/greeting -H 'content-type: application/json'`;
+  const curl = curlFor(settings);
+  const put = `${curl} -X PUT ${leader.address}/kv/greeting -H 'content-type: application/json'`;
   printLine(`
-Try from another terminal:
+Try from another terminal${clientNeeds(settings)}:
   ${put} -d '{"value":"hello"}'
-  curl ${other?.plan.address}/kv/greeting
+  ${curl} ${other?.plan.address}/kv/greeting
   ${program} status${at}
   kill ${other?.pid}    # stops ${other?.plan.id}; the others go on
   ${program} check${at}
@@ -69,7 +70,7 @@ export function welcomeToPartitioned(
   printLine(`
 The page: ${colors.bold(`${controller.address}/`)}
 ${showFaults(faults)}\
-Try from another terminal:
+Try from another terminal${clientNeeds(settings)}:
   ${program} put greeting hello --node ${first?.address}
   ${program} get greeting --node ${last?.address}    # any worker takes any key
   ${program} status${at}
@@ -85,7 +86,7 @@ export function welcomeToHealing(
   nodes: readonly ChildNode[],
   { leader, lab }: { readonly leader: string; readonly lab: string | undefined },
 ): void {
-  const { settings, directory, host, port } = plan;
+  const { settings, directory } = plan;
   const program = nameForPeople();
   const { writeQuorum, minDelayMs, maxDelayMs, failoverMs = 0, followers } = settings;
   printLine(
@@ -104,9 +105,9 @@ export function welcomeToHealing(
   const other = nodes.find(({ plan: { id } }) => id !== leader)?.plan;
   const after = `${formatDuration(failoverMs)} to ${formatDuration(failoverMs * 1.5)}`;
   printLine(`
-The page: ${colors.bold(`${defaultAddress(host, port)}/`)}
+The page: ${colors.bold(`${addressOf(plan, settings.security.tls)}/`)}
 ${lab === undefined ? "" : `Break it by hand: ${colors.bold(lab)}\n`}\
-Try from another terminal:
+Try from another terminal${clientNeeds(settings)}:
   ${program} put greeting hello --node ${other?.address}
   kill -9 ${leading?.pid}    # the leader is gone; after ${after} another leads
   ${program} get greeting --node ${other?.address}
@@ -140,7 +141,7 @@ export function welcomeToLab(
   printLine(`
 The page: ${colors.bold(`${controller.address}/`)}
 ${showFaults(faults)}\
-Try from another terminal:
+Try from another terminal${clientNeeds(settings)}:
   ${program} put greeting hello --node ${other?.address}
   kill -9 ${leading?.pid}    # the leader is gone; after ${downAfter(settings)} another leads
   ${program} get greeting --node ${other?.address}
@@ -151,6 +152,25 @@ Ctrl-C stops all nodes.`);
 /** The address of the page of faults as a line, where there is one. */
 function showFaults(url: string | undefined): string {
   return url === undefined ? "" : `Break it by hand: ${colors.bold(url)}\n`;
+}
+
+/** The variables without which the examples would be refused. */
+function clientNeeds({ security: { tls, tokensFile } }: CommonSettings): string {
+  const needs = [
+    tls.TLS_CERT && `KVNODE_CA=${shellWord(tls.TLS_CA ?? "")}`,
+    tls.TLS_CLIENT_CA && "KVNODE_CERT, KVNODE_KEY",
+    tokensFile && "KVNODE_TOKEN",
+  ].filter(Boolean);
+  return needs.length === 0 ? "" : `, with ${needs.join(", ")} exported`;
+}
+
+function curlFor({ security: { tls, tokensFile } }: CommonSettings): string {
+  const words = [
+    tls.TLS_CERT && '--cacert "$KVNODE_CA"',
+    tls.TLS_CLIENT_CA && '--cert "$KVNODE_CERT" --key "$KVNODE_KEY"',
+    tokensFile && '-H "Authorization: Bearer $KVNODE_TOKEN"',
+  ];
+  return ["curl", ...words.filter(Boolean)].join(" ");
 }
 
 function printNodes(nodes: readonly ChildNode[]): void {

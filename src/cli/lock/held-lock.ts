@@ -6,7 +6,7 @@
  * stands for longer than is reckoned here, whatever the clocks say.
  */
 import { randomUUID } from "node:crypto";
-import { type NodeRequest, pathOfKey } from "../node-client.ts";
+import { isDenial, type NodeRequest, pathOfKey, type Reply } from "../node-client.ts";
 import { pause } from "../pause.ts";
 import { headersOf, ttlText } from "../terms.ts";
 import { askUntil, type LockTerms } from "./lock-terms.ts";
@@ -43,14 +43,15 @@ export class HeldLock {
       if (ended.aborted) return undefined;
       const renewed = await this.#renew(ended);
       if (ended.aborted) return undefined;
-      if (renewed === false) return "its key was removed, or has run out";
       if (renewed === undefined) return "no node has renewed it in time";
+      if (isDenial(renewed)) return "the nodes no longer take KVNODE_TOKEN for it";
+      if (!renewed.ok) return "its key was removed, or has run out";
     }
   }
 
   /** Whether it is held now with most of its time: the answer that gave it may have come late. */
   async isFresh(ended: AbortSignal): Promise<boolean> {
-    return this.#msUntil(RENEWED_AFTER) > 0 || (await this.#renew(ended)) === true;
+    return this.#msUntil(RENEWED_AFTER) > 0 || (await this.#renew(ended))?.ok === true;
   }
 
   /** Gives it back; false where it was somebody else's by then, undefined where nobody answers. */
@@ -62,11 +63,12 @@ export class HeldLock {
       headers: headersOf({ ifVersion: this.version, idempotencyKey: randomUUID() }),
     };
     const patienceMs = Math.min(this.leftMs, RELEASE_MS_MAX);
-    return (await askUntil(this.#terms, request, AbortSignal.timeout(atLeast0(patienceMs))))?.ok;
+    const reply = await askUntil(this.#terms, request, AbortSignal.timeout(atLeast0(patienceMs)));
+    return reply === undefined || isDenial(reply) ? undefined : reply.ok;
   }
 
-  /** False where it is gone; undefined where nobody has answered as long as it was sure. */
-  async #renew(ended: AbortSignal): Promise<boolean | undefined> {
+  /** Undefined where nobody has answered as long as it was sure. */
+  async #renew(ended: AbortSignal): Promise<Reply | undefined> {
     const { name, ttlMs } = this.#terms;
     const request: NodeRequest = {
       method: "PATCH",
@@ -77,7 +79,7 @@ export class HeldLock {
     const late = AbortSignal.timeout(atLeast0(this.#msUntil(SURE_UNTIL)));
     const reply = await askUntil(this.#terms, request, AbortSignal.any([ended, late]));
     if (reply?.ok) this.#renewedMs = reply.askedMs;
-    return reply?.ok;
+    return reply;
   }
 
   /** How long until this part of its time to live is over. */

@@ -22,7 +22,7 @@ export type FinalReply = Reply & { readonly askedMs: number };
 /** Refusals that have nothing to do with the node that says them, nor with the moment. */
 const FINAL: ReadonlySet<unknown> = new Set([
   ...["condition_failed", "not_found", "method_not_allowed", "invalid_request", "upgrade_first"],
-  ...["key_reused", "settled_void", "too_large", "many_partitions"],
+  ...["key_reused", "settled_void", "too_large", "many_partitions", "unauthenticated", "forbidden"],
 ]);
 
 const RETRY_MS = 100;

@@ -4,6 +4,8 @@
  */
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
+import { DeniedError } from "../call-errors.ts";
+import { isDenial, refusal } from "../node-client.ts";
 import { pause } from "../pause.ts";
 import type { TestedNode, TestedNodes } from "./tested-nodes.ts";
 import { missingOf, spares } from "./whole.ts";
@@ -107,13 +109,14 @@ async function promoteAnother({ nodes, onIncident }: FaultOptions, gone: TestedN
       const client = node.client.within(PROMOTE_MS);
       const body = JSON.stringify({ force: false });
       const reply = await client.request({ method: "POST", path: "/admin/promote", body });
+      if (isDenial(reply)) throw refusal(reply);
       if (!reply.ok) continue;
       nodes.leads(node);
       const atMs = performance.now();
       onIncident({ node: node.id, what: "promoted", fromMs: atMs, untilMs: atMs });
       return;
     } catch (error) {
-      if (!(error instanceof CommandError)) throw error;
+      if (!(error instanceof CommandError) || error instanceof DeniedError) throw error;
     }
   }
 }

@@ -8,7 +8,8 @@ import { CommandError } from "../../base/exit-code.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import { type Answer, type Question, toOperation } from "../../linearizability/answered-call.ts";
 import type { Operation } from "../../linearizability/history.ts";
-import { NeverSentError, type NodeRequest, pathOfKey, type Reply } from "../node-client.ts";
+import { NeverSentError } from "../call-errors.ts";
+import { type NodeRequest, pathOfKey, type Reply } from "../node-client.ts";
 import { pause } from "../pause.ts";
 import type { TestedNode, TestedNodes } from "./tested-nodes.ts";
 

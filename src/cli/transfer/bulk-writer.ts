@@ -7,6 +7,7 @@ import { partitionIn } from "../../api/placement.ts";
 import type { WorkerStatus } from "../../api/status.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { refusalOfWrite, requestAtLeader } from "../at-leader.ts";
+import { ForbiddenError, isShutOut } from "../call-errors.ts";
 import type { NodeClient } from "../node-client.ts";
 import { pause } from "../pause.ts";
 
@@ -31,6 +32,8 @@ interface Lane {
   /** Batches that have not been confirmed. */
   readonly underWay: Set<Promise<void>>;
 }
+
+class ManyPartitionsError extends CommandError {}
 
 export interface BulkOptions {
   /** No key comes twice, so that batches need no order among each other. */
@@ -59,7 +62,10 @@ export class BulkWriter {
 
   /** Asks the node whether its keys are partitioned: a batch has those of one partition. */
   static async at(client: NodeClient, options: BulkOptions): Promise<BulkWriter> {
-    const { cluster } = (await client.get("/status?data=false")) as Partial<WorkerStatus>;
+    const { cluster } = (await client.get("/status?data=false").catch((error: unknown) => {
+      if (error instanceof ForbiddenError) return {};
+      throw error;
+    })) as Partial<WorkerStatus>;
     return new BulkWriter(client, (key) => (cluster ? partitionIn(cluster, key) : 0), options);
   }
 
@@ -121,12 +127,21 @@ export class BulkWriter {
     for (;;) {
       const failure = await this.#try(request);
       if (failure === undefined) break;
+      if (failure instanceof ManyPartitionsError) return this.#sendSingly(texts);
       const mayPass =
         failure.exitCode === EXIT.indeterminate || failure.exitCode === EXIT.unreachable;
-      if (!mayPass || performance.now() > deadlineMs) throw failure;
+      if (!mayPass || isShutOut(failure) || performance.now() > deadlineMs) throw failure;
       await pause(RETRY.everyMs);
     }
     this.written += texts.length;
+  }
+
+  /** For a token with a prefix, which is not told how keys are partitioned. */
+  async #sendSingly(texts: readonly string[]): Promise<void> {
+    for (let at = 0; at < texts.length; at += this.#atOnce) {
+      this.#check();
+      await Promise.all(texts.slice(at, at + this.#atOnce).map((text) => this.#send([text])));
+    }
   }
 
   /** Why it was not done; `unreachable` stands for everything that may pass. */
@@ -135,6 +150,9 @@ export class BulkWriter {
       const reply = await requestAtLeader(this.#client, request, () => {});
       if (reply.ok) return undefined;
       const refusal = refusalOfWrite(reply);
+      if (reply.body.error === "many_partitions") {
+        return new ManyPartitionsError(refusal.message, refusal.exitCode);
+      }
       const passes = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);
       return passes ? new CommandError(refusal.message, EXIT.unreachable) : refusal;
     } catch (error) {

@@ -3,6 +3,7 @@ import { CommandError } from "../../base/exit-code.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
 import type { AnyNode } from "../any-node.ts";
 import { refusalOfWrite } from "../at-leader.ts";
+import { DeniedError, UntrustedError } from "../call-errors.ts";
 import { type NodeClient, refuseController, withQuery } from "../node-client.ts";
 import { printNote } from "../output.ts";
 import { pause } from "../pause.ts";
@@ -26,7 +27,8 @@ const RETRY_MS = 250;
 
 /**
  * Goes on for ever, after a broken connection behind the last event and at whichever node answers.
- * Throws CommandError where the first node refuses or does not answer.
+ * Throws CommandError where the first node refuses or does not answer, where the token is revoked,
+ * and where no node can be trusted any more.
  */
 export async function* watchChanges({ nodes, prefix, state }: Watched): AsyncGenerator<Change> {
   let after = state ? undefined : "now";
@@ -47,16 +49,19 @@ export async function* watchChanges({ nodes, prefix, state }: Watched): AsyncGen
       printNote(`The connection to ${url} is broken; going on at whichever node answers.`);
     nodes.skip();
     await pause(RETRY_MS);
-    stream = await reopen(nodes.client, prefix, after);
+    stream = await reopen(nodes, prefix, after);
   }
 }
 
 /** Undefined where the node can't go on now. */
-async function reopen(client: NodeClient, prefix: string, after: string | undefined) {
+async function reopen(nodes: AnyNode, prefix: string, after: string | undefined) {
   try {
-    return await open(client, prefix, after);
+    const stream = await open(nodes.client, prefix, after);
+    nodes.admitted();
+    return stream;
   } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
+    if (!(error instanceof CommandError) || error instanceof DeniedError) throw error;
+    if (error instanceof UntrustedError && nodes.shutOut()) throw error;
     return undefined;
   }
 }

@@ -1,0 +1,53 @@
+/** The role that each command needs: the one table for `--help` and docs/roles.md. */
+import type { Command } from "commander";
+import type { TokenRole } from "../../security/tokens-file.ts";
+
+export interface CommandRule {
+  readonly needs: "nothing" | TokenRole;
+  /** A token with a prefix may run it, on its own keys. */
+  readonly withPrefix: boolean;
+  readonly commands: readonly string[];
+}
+
+/** Every command stands in one row. */
+export const COMMAND_RULES: readonly CommandRule[] = [
+  {
+    needs: "nothing",
+    withPrefix: true,
+    commands: ["serve", "cluster", "health", "token", "certificates"],
+  },
+  { needs: "read", withPrefix: true, commands: ["get", "list", "watch", "export"] },
+  { needs: "read", withPrefix: false, commands: ["status", "check", "backup"] },
+  {
+    needs: "write",
+    withPrefix: true,
+    commands: ["put", "delete", "add", "batch", "settle", "lock", "import"],
+  },
+  { needs: "write", withPrefix: false, commands: ["prove"] },
+  { needs: "admin", withPrefix: false, commands: ["restore", "promote", "drain"] },
+];
+
+/** Ends the help of each command with what it needs. */
+export function addRolesToHelp(program: Command): void {
+  for (const command of program.commands) {
+    const rule = COMMAND_RULES.find(({ commands }) => commands.includes(command.name()));
+    if (rule !== undefined) command.addHelpText("after", helpOf(rule));
+  }
+}
+
+function helpOf({ needs, withPrefix }: CommandRule): string {
+  if (needs === "nothing") return "This command needs no token.";
+  return (
+    `Where nodes have tokens, this needs the role ${needs}, ${withPrefix ? "with or " : ""}` +
+    "without a prefix.\nSet KVNODE_TOKEN to the token, or KVNODE_TOKEN_FILE to a file with it."
+  );
+}
+
+/** The table of commands in docs/roles.md. */
+export function commandsTable(): string {
+  const rows = COMMAND_RULES.map(({ needs, withPrefix, commands }) => {
+    const names = commands.map((name) => `\`${name}\``).join(", ");
+    return `| ${needs} | ${withPrefix ? "yes" : "no"} | ${names} |`;
+  });
+  return ["| needs | with a prefix | commands |", "|---|---|---|", ...rows].join("\n");
+}

@@ -1,0 +1,114 @@
+/** The table of roles, held against the program's commands and against real nodes. */
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { COMMAND_RULES, commandsTable } from "../../src/cli/access/roles.ts";
+import { createProgram, type ProgramParts } from "../../src/cli/program.ts";
+import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
+import { GuardedNodes } from "../support/guarded-nodes.ts";
+import { startKvnode } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+setDefaultTimeout(60_000);
+const directory = temporaryDirectories();
+const cwd = directory();
+const credentials = new Credentials(cwd);
+const nodes = new GuardedNodes(credentials);
+const at = { leader: "", follower: "", worker: "", controller: "" };
+const ROWS = Array.from({ length: 12 }, (_, n) => `{"key":"app/r${n + 10}","value":1.50}\n`).join(
+  "",
+);
+
+function start(line: string, as: Holder | undefined, node = at.follower) {
+  const token = as && { KVNODE_TOKEN: credentials.tokens[as] };
+  const env = { KVNODE_URL: node, KVNODE_CA: "ca.pem", ...token };
+  return startKvnode(line.split(" "), { cwd, env });
+}
+
+beforeAll(async () => {
+  const follower = nodes.start({ ...credentials.env, ROLE: "follower" });
+  const leader = nodes.start({ ...credentials.env, FOLLOWERS: follower.url });
+  const { controller, workers } = await nodes.cluster(directory());
+  await nodes.ready(leader, follower);
+  Object.assign(at, { leader: leader.url, follower: follower.url });
+  Object.assign(at, { worker: workers[0].url, controller: controller.url });
+  writeFileSync(join(cwd, "rows.jsonl"), ROWS);
+  writeFileSync(join(cwd, "batch.json"), '{"do":[{"put":"app/b","value":1}]}');
+  await start("backup empty.kvbackup", "read").finished;
+  await start("put app/a 1 --idempotency-key first", "app").finished;
+});
+afterAll(() => nodes[Symbol.asyncDispose]());
+
+test("every command has one row, which its help and the docs repeat", () => {
+  const { commands } = createProgram({} as ProgramParts);
+  const listed = COMMAND_RULES.flatMap((rule) => rule.commands);
+  expect(listed.toSorted()).toEqual(commands.map((each) => each.name()).toSorted());
+  const docs = readFileSync(join(import.meta.dir, "../../docs/roles.md"), "utf8");
+  expect(docs).toContain(commandsTable());
+  for (const command of commands) {
+    const needs = COMMAND_RULES.find((rule) => rule.commands.includes(command.name()))?.needs;
+    const help: string[] = [];
+    command.configureOutput({ writeOut: (text) => help.push(text) }).outputHelp();
+    expect(help.join("")).toContain(needs === "nothing" ? "no token" : `the role ${needs}`);
+  }
+});
+
+const ARGUMENTS: Readonly<Record<string, string>> = {
+  ...{ get: "app/a", put: "app/p 1", delete: "app/p", add: "app/n 1", batch: "batch.json" },
+  ...{ settle: "app/a first", lock: "app/lock -- true", import: "rows.jsonl", prove: "--for 1s" },
+  ...{ backup: "all.kvbackup", restore: "empty.kvbackup", drain: "w1 --undo", check: "--wait 10m" },
+};
+const BELOW = { read: undefined, write: "read", admin: "write" } as const;
+
+async function outcomeOf(name: string, as: Holder | undefined): Promise<string> {
+  const node = { drain: at.controller, restore: at.worker, promote: at.leader }[name];
+  const run = start(`${name} ${ARGUMENTS[name] ?? ""}`.trim(), as, node);
+  if (name === "watch") {
+    await waitUntil(() => run.stderr() !== "", { what: "the watch to begin" });
+    if (run.stderr().startsWith("Watching")) run.kill("SIGKILL");
+  }
+  const { code, stderr } = await run.finished;
+  return code === 0 || stderr.startsWith("Watching") ? "done" : `${code} ${stderr}`;
+}
+
+for (const { needs, withPrefix, commands } of COMMAND_RULES) {
+  if (needs === "nothing") continue;
+  test.each([...commands])(`%s needs ${needs}; with a prefix: ${withPrefix}`, async (name) => {
+    const isPrefixed = withPrefix && needs === "write";
+    const [enough, less, prefixed] = await Promise.all([
+      outcomeOf(name, isPrefixed ? "app" : needs),
+      outcomeOf(name, BELOW[needs]),
+      isPrefixed ? undefined : outcomeOf(name, "appAdmin"),
+    ]);
+    expect(enough).toBe("done");
+    expect(less).toMatch(
+      needs === "read" ? /^1 .*wants a token: set KVNODE_TOKEN/ : /^1 .*the role/,
+    );
+    expect(prefixed ?? enough).toMatch(withPrefix ? /^done$/ : /^1 .*only for keys/);
+  });
+}
+
+test("a token with a prefix imports, exports and locks in a partitioned cluster", async () => {
+  const run = (line: string, node = at.worker) => start(line, "app", node).finished;
+  expect(await run("import rows.jsonl")).toMatchObject({ code: 0 });
+  expect(await run("export")).toMatchObject({ code: 0, stdout: ROWS });
+  expect(await run("lock app/lock -- true")).toMatchObject({ code: 0 });
+  expect((await run("get app/a", at.controller)).stderr).toContain("is a controller");
+});
+
+test("a token with a prefix finds the leader from another name of a plain follower", async () => {
+  const follower = nodes.start({ ...credentials.access, ROLE: "follower" });
+  await nodes.ready(nodes.start({ ...credentials.access, FOLLOWERS: follower.url }), follower);
+  const url = follower.url.replace("127.0.0.1", "localhost");
+  expect(await start("put app/a 1", "app", url).finished).toMatchObject({ code: 0 });
+});
+
+test("a watch and a lock end when their token is revoked", async () => {
+  const watch = start("watch app/held --state", "app");
+  const lock = start("lock app/held --ttl 4s -- sleep 60", "app");
+  await waitUntil(() => watch.stdout().includes("app/held"), { what: "the lock to be taken" });
+  credentials.admit(HOLDER_NAMES.filter((name) => name !== "app"));
+  expect(await watch.finished).toMatchObject({ code: 1, stderr: expect.stringMatching(/revoked/) });
+  expect((await lock.finished).stderr).toContain("no longer take KVNODE_TOKEN");
+});

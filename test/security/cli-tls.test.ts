@@ -1,0 +1,91 @@
+/** What the commands say where TLS or a token does not fit. */
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Credentials } from "../support/credentials.ts";
+import { GuardedNodes } from "../support/guarded-nodes.ts";
+import { runKvnode } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+setDefaultTimeout(60_000);
+const directory = temporaryDirectories();
+const cwd = directory();
+const [ours, theirs] = [new Credentials(cwd), new Credentials(directory())];
+theirs.renew({ hosts: ["db1"] });
+const nodes = new GuardedNodes(ours);
+const plain = nodes.start({});
+const mutual = nodes.start({ ...ours.env, TLS_CLIENT_CA: ours.tls.TLS_CA });
+const misnamed = nodes.start(theirs.tls);
+const token = ours.tokens.write;
+const GOOD = {
+  ...{ KVNODE_URL: mutual.url, KVNODE_TOKEN: token, TLS_CA: "ca.pem" },
+  ...{ KVNODE_CERT: "node.pem", KVNODE_KEY: "node.key" },
+};
+const run = (line: string, env = {}) =>
+  runKvnode(line.split(" "), { cwd, env: { ...GOOD, ...env } });
+
+// Each in its own environment, as a container's health check runs.
+beforeAll(async () => {
+  for (const { env, url } of [plain, mutual, misnamed]) {
+    const isReady = async () => (await runKvnode(["health", "--ready"], { env })).code === 0;
+    await waitUntil(isReady, { what: `kvnode health to find ${url} ready` });
+  }
+});
+afterAll(() => nodes[Symbol.asyncDispose]());
+
+test("health needs no authority for its own node, but for a named one", async () => {
+  const env = { ...misnamed.env, TLS_CA: "" };
+  expect(await runKvnode(["health"], { env })).toMatchObject({ code: 0 });
+  expect(await runKvnode(["health", "--node", misnamed.url], { env })).toMatchObject({ code: 1 });
+});
+
+test("flags win over variables, and a token may come from a file", async () => {
+  writeFileSync(join(cwd, "token"), `\ufeff${token}\r\n`);
+  const env = { KVNODE_TOKEN: "", KVNODE_TOKEN_FILE: "token", KVNODE_CA: "x", KVNODE_KEY: "x" };
+  expect(await run("put a 1 --ca ca.pem --key node.key", env)).toMatchObject({ code: 0 });
+});
+
+test.concurrent.each([
+  ["unknown authority", 3, { KVNODE_URL: misnamed.url }],
+  ["not for the name", 3, { KVNODE_URL: misnamed.url, KVNODE_CA: theirs.tls.TLS_CA }],
+  ["wants a client certificate", 3, { KVNODE_CERT: "" }],
+  [
+    "TLS_CLIENT_CA has signed",
+    3,
+    { KVNODE_CERT: theirs.tls.TLS_CERT, KVNODE_KEY: theirs.tls.TLS_KEY },
+  ],
+  ["write https://", 3, { KVNODE_URL: mutual.url.replace("https", "http") }],
+  ["write http://", 3, { KVNODE_URL: plain.url.replace("http", "https") }],
+  ["unknown at this node", 1, { KVNODE_TOKEN: `${token}x` }],
+  ["one token and nothing else", 2, { KVNODE_TOKEN: `${token}\nx` }],
+  ["not what is in it", 2, { KVNODE_TOKEN: "", KVNODE_TOKEN_FILE: token }],
+  ["the private key of KVNODE_CERT", 2, { KVNODE_KEY: theirs.tls.TLS_KEY }],
+])("a write is told: %s", async (words, code, env) => {
+  const end = await run("put a 1", env);
+  expect(end.stderr).not.toContain(token);
+  expect(end).toMatchObject({ code, stderr: expect.stringContaining(words) });
+});
+
+test("nobody waits for an expired certificate", async () => {
+  // A node would not start with it.
+  const tls = ours.issue({ notAfter: new Date(Date.now() - 60_000) });
+  using old = Bun.serve({ hostname: "127.0.0.1", port: 0, tls, fetch: () => Response.json({}) });
+  expect((await run(`check --wait 10m --node ${old.url}`)).stderr).toContain("has expired");
+});
+
+test("a token for https does not follow a leader's address to plain HTTP", async () => {
+  const fetch = () => Response.json({ error: "not_leader", leader: plain.url }, { status: 403 });
+  using proxy = Bun.serve({ hostname: "127.0.0.1", port: 0, tls: ours.issue(), fetch });
+  expect((await run(`put moved 1 --node ${proxy.url}`)).stderr).toContain("was given for https");
+  expect((await nodes.ask(plain, "GET /kv/moved")).status).toBe(404);
+});
+
+test.concurrent.each(["get a --token=", "status KVNODE_TOKEN=", "token revoke "])(
+  "a token behind %s is not repeated",
+  async (line) => {
+    const { code, stderr } = await run(line + token);
+    expect(code).toBe(2);
+    expect(stderr).not.toContain(token.slice(4, 20));
+  },
+);

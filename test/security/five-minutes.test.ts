@@ -1,0 +1,37 @@
+/** Runs "In five minutes" of docs/security.md as it is written, on free ports. */
+import { expect, test } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { shellWord } from "../../src/cli/output.ts";
+import { freePorts } from "../support/free-port.ts";
+import { KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+
+const directory = temporaryDirectories();
+const canRun = Bun.which("bash") !== null && Bun.which("curl") !== null;
+
+test.if(canRun)(
+  "five minutes lead to a closed group (needs bash and curl)",
+  async () => {
+    const page = readFileSync(join(import.meta.dir, "../../docs/security.md"), "utf8");
+    const [, block = ""] = /## In five minutes.*?```sh\n(.*?)```/s.exec(page) ?? [];
+    const ports = freePorts(3);
+    const script = block.replace(/\b630([0-2])\b/g, (_, index) => String(ports[index]));
+    const bin = directory();
+    const launcher = `#!/bin/sh\nexec ${KVNODE_COMMAND.map(shellWord).join(" ")} "$@"\n`;
+    writeFileSync(join(bin, "kvnode"), launcher, { mode: 0o755 });
+    const { code, stdout, stderr } = await runKvnode(
+      [`trap 'kill -9 $(jobs -p)' EXIT\n${script}`],
+      {
+        command: ["bash", "-ec"],
+        cwd: directory(),
+        env: { PATH: `${bin}:${process.env.PATH}` },
+      },
+    );
+    expect(code, stdout + stderr).toBe(0);
+    expect(stdout).toMatch(
+      /All 3 nodes are equal.*"value":"hello".*"forbidden".*"unauthenticated"/s,
+    );
+  },
+  90_000,
+);
