@@ -31,6 +31,8 @@ export function printEntries(entries: readonly ShownEntry[]): void {
 function showValue({ value, base64, version }: ShownEntry): string {
   if (version === null) return "";
   if (base64 !== undefined) return `(${count(Buffer.from(base64, "base64").length, "raw byte")})`;
+  // A batch does not repeat what it has put.
+  if (value === undefined) return "";
   const text = JSON.stringify(value);
   const long = text.length > VALUE_CHARACTERS_SHOWN;
   return printable(long ? `${text.slice(0, VALUE_CHARACTERS_SHOWN)}…` : text);
