@@ -10,6 +10,7 @@ import type {
   Batch,
   BatchAnswer,
   ChangeOptions,
+  Credentials,
   Deleted,
   Entry,
   GetOptions,
@@ -26,7 +27,7 @@ import type {
 import { bodyOf, sentOperation, withBytes } from "./values.ts";
 import { watchKeys } from "./watch.ts";
 
-export interface ConnectOptions {
+export interface ConnectOptions extends Credentials {
   /** Each call ends within this time; default: 10s. */
   readonly timeout?: Duration;
 }
@@ -40,8 +41,11 @@ export class Client {
   readonly #requests: Requests;
   readonly #timeoutMs: number;
 
-  constructor(addresses?: string | readonly string[], { timeout = "10s" }: ConnectOptions = {}) {
-    this.#nodes = new Nodes(addresses);
+  constructor(
+    addresses?: string | readonly string[],
+    { timeout = "10s", ...credentials }: ConnectOptions = {},
+  ) {
+    this.#nodes = new Nodes(addresses, credentials);
     this.#timeoutMs = msOf(timeout);
     this.#requests = new Requests(this.#nodes, this.#timeoutMs);
   }

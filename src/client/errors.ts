@@ -6,6 +6,8 @@ export type ClientErrorCode =
   | ErrorCode
   /** No node has answered. */
   | "unreachable"
+  /** A certificate or the scheme does not fit. */
+  | "tls_failed"
   /** The lock belongs to its holder no more. */
   | "lock_lost";
 
@@ -47,9 +49,20 @@ const PASSING: ReadonlySet<ClientErrorCode> = new Set([
   ...(["not_leader", "not_enough_replicas", "recovering", "overloaded", "storage_failed"] as const),
   ...(["stopping", "quorum_timeout", "quorum_unreachable", "leader_changed"] as const),
   ...(["leader_unreachable", "forward_lost", "worker_unreachable", "unreachable"] as const),
+  "tls_failed",
 ]);
 
 /** Whether another node, or the same one in a moment, may do what was asked for. */
 export function passes({ code }: KvnodeError): boolean {
   return PASSING.has(code);
+}
+
+/** The error with what it says is behind it. */
+export function causesOf(
+  error: unknown,
+): { readonly code?: unknown; readonly message?: unknown }[] {
+  if (typeof error !== "object" || error === null) return [];
+  const { cause, errors } = error as { cause?: unknown; errors?: unknown };
+  const all = [cause, ...(Array.isArray(errors) ? errors : [])];
+  return [error, ...all.flatMap(causesOf)];
 }

@@ -1,6 +1,14 @@
 /** One request to one node: what it answers, or an error that says what became of the request. */
 import type { ErrorCode, Outcome } from "../base/errors.ts";
-import { KvnodeError } from "./errors.ts";
+import { causesOf, KvnodeError } from "./errors.ts";
+import { tlsErrorOf, withTlsHint } from "./tls-errors.ts";
+import type { Transport } from "./transport.ts";
+
+/** A node, and the way to it. */
+export interface Route {
+  readonly node: string;
+  readonly transport: Transport;
+}
 
 /** A request to whichever node takes it. */
 export interface Call {
@@ -25,9 +33,11 @@ const NEVER_SENT = new Set([
 const NEVER_SENT_WORDS = /tcp connect error|dns error/;
 
 /** Asks a node; throws KvnodeError for everything but success. */
-export async function exchange(node: string, call: Call, limitMs: number): Promise<Answer> {
-  const signal = AbortSignal.timeout(Math.max(1, limitMs));
-  const response = await reach(node, call, signal);
+export async function exchange(route: Route, call: Call, limitMs: number): Promise<Answer> {
+  const { node } = route;
+  // Node takes only whole numbers.
+  const signal = AbortSignal.timeout(Math.max(1, Math.ceil(limitMs)));
+  const response = await reach(route, call, signal);
   const answer = await answerOf(response, node, call);
   if (response.ok && answer !== undefined) return answer;
   throw failureOf(response, node, call, answer);
@@ -35,21 +45,26 @@ export async function exchange(node: string, call: Call, limitMs: number): Promi
 
 /** The events of `GET /watch` as they come; throws KvnodeError where there are none. */
 export async function openStream(
-  node: string,
+  route: Route,
   path: string,
   signal: AbortSignal,
 ): Promise<ReadableStream<Uint8Array>> {
+  const { node } = route;
   const call = { method: "GET", path, repeatable: true } as const;
-  const response = await reach(node, call, signal);
+  const response = await reach(route, call, signal);
   const isStream = response.headers.get("content-type")?.startsWith("text/event-stream");
   if (response.ok && isStream && response.body !== null) return response.body;
   throw failureOf(response, node, call, await answerOf(response, node, call));
 }
 
-async function reach(node: string, call: Call, signal: AbortSignal): Promise<Response> {
+async function reach(
+  { node, transport }: Route,
+  call: Call,
+  signal: AbortSignal,
+): Promise<Response> {
   const { method, path, body, idempotencyKey, repeatable } = call;
   try {
-    return await fetch(node + path, {
+    return await transport.send(node, path, {
       method,
       signal,
       headers: {
@@ -61,7 +76,10 @@ async function reach(node: string, call: Call, signal: AbortSignal): Promise<Res
       ...(repeatable ? {} : { keepalive: false }),
     });
   } catch (error) {
-    throw unreachable(node, method, error);
+    const lost = unreachable(node, method, error);
+    if (wasNeverSent(error)) throw lost;
+    const attempt = { node, transport, signal };
+    throw (await tlsErrorOf(error, attempt)) ?? withTlsHint(lost, attempt);
   }
 }
 
@@ -98,10 +116,7 @@ function errorOf({ error, message, outcome, ...details }: Answer): KvnodeError {
 
 /** The error for a node that did not answer, or stopped in the middle. */
 export function unreachable(node: string, method: string, error: unknown): KvnodeError {
-  const never = causesOf(error).some(
-    ({ code, message }) => NEVER_SENT.has(String(code)) || NEVER_SENT_WORDS.test(String(message)),
-  );
-  if (never) {
+  if (wasNeverSent(error)) {
     return new KvnodeError({
       code: "unreachable",
       message: `No node answers at ${node}; start it, or name another one.`,
@@ -119,12 +134,10 @@ export function unreachable(node: string, method: string, error: unknown): Kvnod
   });
 }
 
-/** The error with what it says is behind it. */
-function causesOf(error: unknown): { readonly code?: unknown; readonly message?: unknown }[] {
-  if (typeof error !== "object" || error === null) return [];
-  const { cause, errors } = error as { cause?: unknown; errors?: unknown };
-  const all = [cause, ...(Array.isArray(errors) ? errors : [])];
-  return [error, ...all.flatMap(causesOf)];
+function wasNeverSent(error: unknown): boolean {
+  return causesOf(error).some(
+    ({ code, message }) => NEVER_SENT.has(String(code)) || NEVER_SENT_WORDS.test(String(message)),
+  );
 }
 
 /** A proxy on the way, or another server. */

@@ -1,21 +1,36 @@
 /** The nodes that a client knows, and which of them it asks next. */
 import { invalid, type KvnodeError } from "./errors.ts";
+import type { Route } from "./exchange.ts";
+import { Transport } from "./transport.ts";
+import type { Credentials } from "./types.ts";
 
-const DEFAULT_NODE = "http://127.0.0.1:5000";
+const DEFAULT_NODE = "127.0.0.1:5000";
 
 export class Nodes {
   readonly #given: readonly string[];
   /** A browser lets a page speak to no others. */
   readonly #onlyGiven: boolean;
+  /** The credentials are for https: plain HTTP is spoken only where the caller wrote `http://`. */
+  readonly #wantsTls: boolean;
+  readonly #transport: Transport;
   /** Who took the last change, or is said to lead. */
   #preferred: string | undefined;
 
-  constructor(addresses: string | readonly string[] | undefined) {
+  constructor(addresses: string | readonly string[] | undefined, { token, tls }: Credentials = {}) {
     const page = originOfPage();
     const named = typeof addresses === "string" ? addresses.split(",") : (addresses ?? []);
-    const urls = named.filter((text) => text.trim() !== "").map(urlOf);
-    this.#given = urls.length > 0 ? urls : [page ?? DEFAULT_NODE];
+    const hasHttps = named.some((text) => /^\s*https:/i.test(text));
+    this.#wantsTls = tls !== undefined || (token !== undefined && hasHttps);
+    const scheme = this.#wantsTls ? "https" : "http";
+    const urls = named.filter((text) => text.trim() !== "").map((text) => urlOf(text, scheme));
+    this.#given = urls.length > 0 ? urls : [page ?? urlOf(DEFAULT_NODE, scheme)];
     this.#onlyGiven = page !== undefined;
+    this.#transport = new Transport({ token, tls });
+  }
+
+  /** How a request gets to this node. */
+  routeTo(node: string): Route {
+    return { node, transport: this.#transport };
   }
 
   /** A node that is not among those that were tried; undefined where all were. */
@@ -33,25 +48,31 @@ export class Nodes {
   refused(node: string, { code, details }: KvnodeError): boolean {
     const leader = code === "not_leader" ? details.leader : undefined;
     const mayAsk = !this.#onlyGiven || this.#given.includes(leader as string);
-    if (typeof leader === "string" && mayAsk) {
+    if (typeof leader === "string" && mayAsk && this.#isSafe(leader)) {
       this.#preferred = leader;
     } else if (this.#preferred === node) {
       this.#preferred = undefined;
     }
     return typeof leader !== "string" || mayAsk;
   }
+
+  #isSafe(node: string): boolean {
+    return !this.#wantsTls || node.startsWith("https://") || this.#given.includes(node);
+  }
 }
 
 /** `host:port` or a URL, which may have a path behind a proxy. */
-function urlOf(text: string): string {
+function urlOf(text: string, scheme: string): string {
   const typed = text.trim();
   try {
     const { protocol, origin, pathname } = new URL(
-      /^[a-z][a-z0-9+.-]*:\/\//i.test(typed) ? typed : `http://${typed}`,
+      /^[a-z][a-z0-9+.-]*:\/\//i.test(typed) ? typed : `${scheme}://${typed}`,
     );
     if (/^https?:$/.test(protocol)) return (origin + pathname).replace(/\/+$/, "");
   } catch {}
-  throw invalid(`${JSON.stringify(typed)} is no node's address; write it as ${DEFAULT_NODE}.`);
+  // A token may have been written as its password.
+  const shown = JSON.stringify(typed.replace(/[^/]*@/g, ""));
+  throw invalid(`${shown} is no node's address; write it as ${scheme}://${DEFAULT_NODE}.`);
 }
 
 /** The origin of the page that this runs in; undefined outside of browsers. */

@@ -56,7 +56,13 @@ export class Requests {
       const settled = await this.#settle({ idempotencyKey, key, startedMs }, endMs).catch(() => {});
       if (settled?.outcome === "void") throw asRefused(error);
       // The answer that was lost comes again.
-      if (settled?.outcome === "applied") return await this.#repeat(() => once, endMs);
+      if (settled?.outcome === "applied") {
+        return await this.#repeat(() => once, endMs).catch((last: KvnodeError) => {
+          // That this copy did not get in, as with a token revoked meanwhile, undoes nothing.
+          const wasKeptOut = passes(last) || ["unauthenticated", "forbidden"].includes(last.code);
+          throw wasKeptOut ? asIndeterminate(last) : last;
+        });
+      }
       throw asIndeterminate(error);
     }
   }
@@ -84,7 +90,7 @@ export class Requests {
       const leftMs = endMs - performance.now();
       try {
         const limitMs = call.repeatable ? Math.min(leftMs, this.#timeoutMs * COPY_PART) : leftMs;
-        const answer = await exchange(node, call, limitMs);
+        const answer = await exchange(this.#nodes.routeTo(node), call, limitMs);
         if (call.method !== "GET") this.#nodes.took(node);
         return answer;
       } catch (thrown) {
@@ -93,7 +99,7 @@ export class Requests {
         if (isDoubt) onDoubt?.();
         const isOpen = this.#nodes.refused(node, error) && passes(error);
         const mayRepeat = isOpen && (!isDoubt || call.repeatable);
-        if (!mayRepeat || !(await rounds.goOn(endMs))) throw error;
+        if (!mayRepeat || !(await rounds.goOn(endMs, error))) throw error;
       }
     }
   }
@@ -104,7 +110,11 @@ export class Requests {
     const isUnknownCall = thrown.code === "not_found" && thrown.details.key === undefined;
     if (!isUnknownCall || path.startsWith("/kv")) return thrown;
     const call = { method: "GET", path: "/status", repeatable: true } as const;
-    const { role, leader } = await exchange(node, call, this.#timeoutMs * COPY_PART);
+    const asked = exchange(this.#nodes.routeTo(node), call, this.#timeoutMs * COPY_PART);
+    const { role, leader } = await asked.catch((error: KvnodeError) => {
+      // A token with a prefix may not ask; but who knows tokens is not of the first release.
+      throw error.code === "forbidden" ? thrown : error;
+    });
     if (role === "controller") return thrown;
     if (typeof leader === "string" && role === "follower") {
       const message = `${node} is a follower; ask the leader at ${leader}.`;

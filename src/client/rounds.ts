@@ -1,4 +1,5 @@
 /** Asks one node after another, and pauses longer and longer when all have been asked. */
+import type { KvnodeError } from "./errors.ts";
 import type { Nodes } from "./nodes.ts";
 import { about, pause } from "./time.ts";
 
@@ -9,6 +10,8 @@ export class Rounds {
   readonly #nodes: Nodes;
   readonly #tried = new Set<string>();
   #pauseMs = PAUSE_MS_MIN;
+  /** Whether TLS has failed at every node so far, which no waiting mends. */
+  #onlyTlsFailed = true;
 
   /** `last` is a node that has just failed: the others come first. */
   constructor(nodes: Nodes, last?: string) {
@@ -23,9 +26,11 @@ export class Rounds {
     return node;
   }
 
-  /** Resolves when the next node may be asked; with false where `endMs` comes first. */
-  async goOn(endMs: number): Promise<boolean> {
+  /** Resolves when the next node may be asked; with false where that is too late or of no use. */
+  async goOn(endMs: number, { code }: KvnodeError): Promise<boolean> {
+    this.#onlyTlsFailed &&= code === "tls_failed";
     if (this.#nodes.next(this.#tried) === undefined) {
+      if (this.#onlyTlsFailed) return false;
       this.#tried.clear();
       const waitMs = about(this.#pauseMs);
       // As much again is left to the node: a change that is cut off at once would be a new doubt.

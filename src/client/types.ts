@@ -14,6 +14,23 @@ export type {
   Written,
 } from "../api/answers.ts";
 
+/** The contents of PEM files. */
+export interface TlsOptions {
+  /** The authority that has signed the nodes' certificates. */
+  readonly ca?: string | Uint8Array | undefined;
+  /** The client's own certificate and key, for nodes with TLS_CLIENT_CA. */
+  readonly cert?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
+}
+
+/** What a client shows to nodes, and whom it trusts. */
+export interface Credentials {
+  /** As `kvnode token create` has printed it. */
+  readonly token?: string | undefined;
+  /** Not in browsers, which use the certificates that are installed in them. */
+  readonly tls?: TlsOptions | undefined;
+}
+
 /** What must stand at a key; all that is named must hold. */
 export interface Terms {
   readonly version?: string;

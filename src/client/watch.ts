@@ -4,7 +4,7 @@
  */
 import { KvnodeError, passes } from "./errors.ts";
 import { EventReader, type StreamEvent } from "./event-stream.ts";
-import { openStream, unreachable } from "./exchange.ts";
+import { openStream, type Route, unreachable } from "./exchange.ts";
 import type { Nodes } from "./nodes.ts";
 import { Rounds } from "./rounds.ts";
 import type { Change, WatchEvent, WatchOptions } from "./types.ts";
@@ -31,9 +31,10 @@ export async function* watchKeys<Value>(
   let rounds = new Rounds(nodes);
   while (!signal?.aborted) {
     const node = rounds.next();
+    const route = nodes.routeTo(node);
     const query = new URLSearchParams({ prefix, ...(token !== undefined && { after: token }) });
     try {
-      for await (const event of eventsAt(node, `/watch?${query}`, { ...limits, signal })) {
+      for await (const event of eventsAt(route, `/watch?${query}`, { ...limits, signal })) {
         token = event.id;
         endMs = Number.POSITIVE_INFINITY;
         rounds = new Rounds(nodes, node);
@@ -44,14 +45,14 @@ export async function* watchKeys<Value>(
       if (signal?.aborted) return;
       if (!(error instanceof KvnodeError) || !passes(error)) throw error;
       nodes.refused(node, error);
-      if (!(await rounds.goOn(endMs))) throw error;
+      if (!(await rounds.goOn(endMs, error))) throw error;
     }
   }
 }
 
 /** The events of one node; throws KvnodeError when it has no more. */
 async function* eventsAt(
-  node: string,
+  route: Route,
   path: string,
   { timeoutMs, silenceMs, signal }: WatchLimits & { readonly signal: AbortSignal | undefined },
 ): AsyncGenerator<StreamEvent, void> {
@@ -59,17 +60,17 @@ async function* eventsAt(
   const close = () => connection.abort();
   signal?.addEventListener("abort", close);
   try {
-    const opening = openStream(node, path, connection.signal);
+    const opening = openStream(route, path, connection.signal);
     const body = await within(Math.min(timeoutMs, silenceMs), opening, connection);
     const stream = body.getReader();
     const events = new EventReader();
     for (;;) {
       const { done, value } = await within(silenceMs, stream.read(), connection);
-      if (done) throw unreachable(node, "GET", undefined);
+      if (done) throw unreachable(route.node, "GET", undefined);
       yield* events.read(value);
     }
   } catch (error) {
-    throw error instanceof KvnodeError ? error : unreachable(node, "GET", error);
+    throw error instanceof KvnodeError ? error : unreachable(route.node, "GET", error);
   } finally {
     signal?.removeEventListener("abort", close);
     close();

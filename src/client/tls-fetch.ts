@@ -1,0 +1,59 @@
+/** `fetch` with a private authority or a client certificate: each runtime has its own way. */
+import { invalid } from "./errors.ts";
+import { createNodeFetch, type NodeModules } from "./node-fetch.ts";
+import type { TlsOptions } from "./types.ts";
+
+interface Runtime {
+  readonly Bun?: unknown;
+  readonly Deno?: { createHttpClient(options: object): unknown };
+  readonly process?: { readonly getBuiltinModule?: NodeModules };
+}
+
+type Fetch = (url: string, init: RequestInit) => Promise<Response>;
+
+/** For https addresses; throws KvnodeError where the options can't be used. */
+export function createTlsFetch(options: TlsOptions): Fetch {
+  const tls = pemsOf(options);
+  const { Bun: bun, Deno: deno, process: node } = globalThis as unknown as Runtime;
+  const load = node?.getBuiltinModule;
+  const fetchWith = (more: object): Fetch => {
+    return (url, init) => fetch(url, { ...init, ...more });
+  };
+  try {
+    if (deno !== undefined) {
+      const { ca, ...own } = tls;
+      if (load && own.cert && own.key) checkPair(load, own.cert, own.key);
+      return fetchWith({ client: deno.createHttpClient({ ...own, caCerts: ca ? [ca] : [] }) });
+    }
+    // Throws now what each connection would fail with.
+    load?.("node:tls").createSecureContext(tls);
+  } catch {
+    throw invalid("The option tls can't be used; give whole PEM files, and the key of tls.cert.");
+  }
+  if (bun !== undefined) return fetchWith({ tls });
+  if (load !== undefined) return createNodeFetch(load, tls);
+  throw invalid(
+    "The option tls needs Node 20.16, Bun or Deno 2; in a browser, install the certificates there.",
+  );
+}
+
+/** Deno would end the whole process for a key that is not the certificate's. */
+function checkPair(load: NodeModules, cert: string, key: string): void {
+  const { X509Certificate, createPublicKey } = load("node:crypto");
+  if (!new X509Certificate(cert).publicKey.equals(createPublicKey(key))) throw new Error("no pair");
+}
+
+function pemsOf(options: TlsOptions) {
+  const pems: { ca?: string; cert?: string; key?: string } = {};
+  for (const name of ["ca", "cert", "key"] as const) {
+    const given = options[name];
+    if (given === undefined) continue;
+    const text = given instanceof Uint8Array ? new TextDecoder().decode(given) : given;
+    if (typeof text !== "string" || !text.includes("-----BEGIN ")) {
+      throw invalid(`tls.${name} is not PEM; give the content of the file, not its path.`);
+    }
+    pems[name] = text;
+  }
+  if ("cert" in pems !== "key" in pems) throw invalid("Give tls.cert and tls.key together.");
+  return pems;
+}
