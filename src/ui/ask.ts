@@ -8,7 +8,8 @@ const PATIENCE_MS = 15_000;
 export const ask: Ask = async ({ method = "GET", path, body }) => {
   const startedAt = performance.now();
   try {
-    const response = await fetch(path, {
+    // A bare path would inherit a password in the page's address, which `fetch` refuses.
+    const response = await fetch(location.origin + path, {
       method,
       cache: "no-store",
       signal: AbortSignal.timeout(PATIENCE_MS),

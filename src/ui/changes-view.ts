@@ -7,8 +7,8 @@ import { h, type TreeElement } from "./tree.ts";
 
 const HEADINGS = ["Time", "Key", "Value", "Time left", "Version"];
 
-/** The newest changes, a filter, and a way to hold them still. */
-export function changesCard(changes: Changes): TreeElement {
+/** The newest changes, a filter, and a way to hold them still; `refusal` is why none come. */
+export function changesCard(changes: Changes, refusal?: string): TreeElement {
   const { rows, paused } = changes;
   const prefix = { id: "changes-prefix", name: "prefix", type: "text", autocapitalize: "none" };
   return card(
@@ -31,7 +31,7 @@ export function changesCard(changes: Changes): TreeElement {
         ),
       ),
     ),
-    h("p", { key: "state", class: "hint" }, stateOf(changes)),
+    h("p", { key: "state", class: "hint" }, refusal ?? stateOf(changes)),
     rows.length > 0 &&
       h(
         "div",

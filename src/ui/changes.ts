@@ -96,6 +96,12 @@ export class Changes {
     this.#listen();
   }
 
+  /** Listens no more until it is started again. */
+  end(): void {
+    this.#wanted = false;
+    this.#listen();
+  }
+
   /** A page that nobody sees hears nothing: a browser has few connections to a node. */
   setHidden(hidden: boolean): void {
     this.#hidden = hidden;

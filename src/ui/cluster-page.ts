@@ -5,7 +5,8 @@ import { clusterHeadline } from "./cluster-headline.ts";
 import { type ClusterViewState, eventsCard, movingCard, workersCard } from "./cluster-view.ts";
 import { Confirmation } from "./confirmation.ts";
 import { type ControllerStatus, toControllerStatus } from "./controller-status.ts";
-import { frame } from "./frame.ts";
+import { type Denial, denialOf } from "./denial.ts";
+import { deniedFrame, frame } from "./frame.ts";
 import { KeyForms } from "./key-forms.ts";
 import { keyFormsView } from "./key-forms-view.ts";
 import { Live } from "./live.ts";
@@ -23,6 +24,7 @@ export class ClusterPage implements Page {
   readonly #forms: KeyForms;
   readonly #confirmation: Confirmation;
   #status: ControllerStatus = toControllerStatus({});
+  #denial: Denial | undefined;
   #width = 320;
   #look: number | undefined;
   #lookKey: string | undefined;
@@ -49,8 +51,12 @@ export class ClusterPage implements Page {
 
   async refresh(): Promise<boolean> {
     const reply = await this.#parts.ask({ path: "/status" });
+    const denial = await denialOf(reply, this.#parts.ask);
+    if (!reply.ok && denial === undefined) return false;
+    this.#denial = denial;
     if (reply.ok) this.#status = toControllerStatus(reply.body);
-    return reply.ok;
+    else this.live.pause();
+    return true;
   }
 
   setHidden(hidden: boolean): void {
@@ -75,11 +81,16 @@ export class ClusterPage implements Page {
   }
 
   title(): string {
+    if (this.#denial !== undefined) return `kvnode ${this.#denial.node}`;
     const { tone, title } = clusterHeadline(this.#status);
     return `${tone === "ok" ? "" : `${title} `}kvnode ${this.#status.cluster.name}`;
   }
 
   view(): readonly Tree[] {
+    const shared = { whileSilent: WHILE_SILENT, live: this.live, confirmation: this.#confirmation };
+    if (this.#denial !== undefined) {
+      return deniedFrame(this.#denial, { ...shared, doing: [], seeing: [] });
+    }
     const { cluster, node } = this.#status;
     const state: ClusterViewState = {
       status: this.#status,
@@ -97,9 +108,7 @@ export class ClusterPage implements Page {
         `a write needs ${count(cluster.writeQuorum, "copy", "copies")}`,
       ],
       headline: clusterHeadline(this.#status),
-      whileSilent: WHILE_SILENT,
-      live: this.live,
-      confirmation: this.#confirmation,
+      ...shared,
       doing: keyFormsView(this.#forms),
       seeing: [
         workersCard(state),

@@ -3,6 +3,7 @@
 import { duration } from "../base/words.ts";
 import type { Headline } from "./cluster-headline.ts";
 import type { Confirmation } from "./confirmation.ts";
+import type { Denial } from "./denial.ts";
 import type { Live } from "./live.ts";
 import { type Child, flatten, h, type Tree } from "./tree.ts";
 
@@ -19,6 +20,15 @@ export interface FrameOptions {
   /** The cards beside one another: what one does, and what one sees. */
   readonly doing: readonly Child[];
   readonly seeing: readonly Child[];
+}
+
+/** The page of a person who may not see the status. */
+export function deniedFrame(
+  { node, role, headline, hasKeys }: Denial,
+  options: Omit<FrameOptions, "name" | "facts" | "headline">,
+): Tree[] {
+  const cards = hasKeys ? {} : { doing: [], seeing: [] };
+  return frame({ ...options, ...cards, name: node, facts: [role], headline });
 }
 
 /** The whole page. */

@@ -2,7 +2,8 @@
 import { Changes } from "./changes.ts";
 import { changesCard } from "./changes-view.ts";
 import { Confirmation } from "./confirmation.ts";
-import { frame } from "./frame.ts";
+import { type Denial, denialOf } from "./denial.ts";
+import { deniedFrame, frame } from "./frame.ts";
 import { groupHeadline } from "./group-headline.ts";
 import { followerCard, followersCard, workerCard } from "./group-view.ts";
 import { KeyForms } from "./key-forms.ts";
@@ -32,6 +33,9 @@ export class GroupPage implements Page {
   readonly #changes: Changes;
   readonly #confirmation: Confirmation;
   #status: NodeStatus = UNKNOWN_NODE;
+  #denial: Denial | undefined;
+  /** Why the token may not hear the changes that the filter asks for. */
+  #changesRefusal: string | undefined;
   #width = 320;
   #promoteNote: Note | undefined;
   /** The last promotion was refused, and would not be if it were forced. */
@@ -58,13 +62,21 @@ export class GroupPage implements Page {
       writesBelow: () => (this.#status.role === "follower" ? "/via/leader" : ""),
       defaultLevel: () => (this.#status.role === "worker" ? "linearizable" : "local"),
       confirmedBy: () => (this.#status.role === "worker" ? "replica" : "follower"),
-      onWrite: () => void this.#lab.observe(),
+      onWrite: () => {
+        if (this.#denial === undefined) void this.#lab.observe();
+      },
     });
   }
 
   async refresh(): Promise<boolean> {
     const reply = await this.#parts.ask({ path: "/status?data=false" });
-    if (!reply.ok) return false;
+    const denial = await denialOf(reply, this.#parts.ask);
+    if (!reply.ok && denial === undefined) return false;
+    this.#denial = denial;
+    if (denial !== undefined) {
+      await this.#refreshDenied(denial);
+      return true;
+    }
     this.#status = toNodeStatus(reply.body);
     this.#changes.start();
     if (this.#status.role === "leader") {
@@ -72,6 +84,22 @@ export class GroupPage implements Page {
       if (!this.#lab.busy) await this.#lab.observe();
     }
     return true;
+  }
+
+  async #refreshDenied({ node, role, hasKeys }: Denial): Promise<void> {
+    this.#status = toNodeStatus({ node, role });
+    if (!hasKeys) {
+      // Each further call would have the browser ask for a password again.
+      this.live.pause();
+      this.#changes.end();
+      return;
+    }
+    this.#changes.start();
+    // A browser does not tell why a stream was refused; a list of the same keys does.
+    const { stands, prefix } = this.#changes;
+    const path = `/kv?${new URLSearchParams({ prefix, limit: "1" })}`;
+    const body = stands ? {} : (await this.#parts.ask({ path })).body;
+    this.#changesRefusal = body.error === "forbidden" ? String(body.message) : undefined;
   }
 
   setHidden(hidden: boolean): void {
@@ -97,6 +125,7 @@ export class GroupPage implements Page {
   }
 
   title(): string {
+    if (this.#denial !== undefined) return `kvnode ${this.#denial.node}`;
     const { tone, title } = groupHeadline(this.#status);
     return `${tone === "ok" ? "" : `${title} `}kvnode ${this.#status.node}`;
   }
@@ -105,14 +134,21 @@ export class GroupPage implements Page {
     const status = this.#status;
     const { node, role, epoch, writeQuorum } = status;
     const quorum = writeQuorum === null ? [] : [`write quorum ${writeQuorum}`];
-    return frame({
-      name: node,
-      facts: role === "worker" ? ["worker"] : [role, `epoch ${epoch}`, ...quorum],
-      headline: groupHeadline(status),
+    const shared = {
       whileSilent: WHILE_SILENT[role] ?? "Start it again; the others of its group go on.",
       live: this.live,
       confirmation: this.#confirmation,
       doing: keyFormsView(this.#forms),
+    };
+    if (this.#denial !== undefined) {
+      const seeing = [changesCard(this.#changes, this.#changesRefusal)];
+      return deniedFrame(this.#denial, { ...shared, seeing });
+    }
+    return frame({
+      ...shared,
+      name: node,
+      facts: role === "worker" ? ["worker"] : [role, `epoch ${epoch}`, ...quorum],
+      headline: groupHeadline(status),
       seeing: this.#seeing(status),
     });
   }

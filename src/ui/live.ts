@@ -58,6 +58,11 @@ export class Live {
     else if (!this.#paused) void this.refreshNow();
   }
 
+  /** Asks no more until the person resumes. */
+  pause(): void {
+    if (!this.#paused) this.act("pause", {});
+  }
+
   act(name: string, fields: Fields): void {
     if (name === "pause") {
       this.#paused = !this.#paused;

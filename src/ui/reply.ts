@@ -42,6 +42,7 @@ export function explain(reply: Reply, { isWrite }: { readonly isWrite: boolean }
   const sentence =
     typeof message === "string" ? message : `The server answered with status ${reply.status}.`;
   if (outcome === "indeterminate") return uncertain(sentence);
+  if (error === "forbidden") return { kind: "refused", title: "Not allowed", sentence };
   if (error === "not_found") return { kind: "failed", title: "Not found", sentence };
   if (isWrite && outcome === "refused") return { kind: "refused", title: "Refused", sentence };
   return { kind: "failed", title: "It did not work", sentence };
