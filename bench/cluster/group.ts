@@ -12,6 +12,7 @@ import type { LoadWatch } from "../load/run-load.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { freePorts, HOST, startNode } from "./node-process.ts";
 import { Processes } from "./processes.ts";
+import { fetchOptions, type Security } from "./security.ts";
 
 const READY_MS_MAX = 120_000;
 const CALL_MS_MAX = 1_000;
@@ -31,6 +32,8 @@ export interface GroupOptions {
   readonly dataDirectory?: string | undefined;
   /** What the nodes run; default: as `nodeCommand` says. */
   readonly executable?: string;
+  /** Default: plain HTTP, open to all. */
+  readonly security?: Security | undefined;
   /** Further settings for the first leader alone; they override the others. */
   readonly leaderSettings?: Readonly<Record<string, string>>;
 }
@@ -48,7 +51,8 @@ export class Group {
     this.#options = options;
     this.#ports = freePorts(options.followers + 1);
     this.#processes = new Processes(options.logDirectory);
-    this.addresses = this.#ports.map((port) => `http://${HOST}:${port}`);
+    const scheme = options.security === undefined ? "http" : "https";
+    this.addresses = this.#ports.map((port) => `${scheme}://${HOST}:${port}`);
   }
 
   /** Resolves when the leader is ready and every follower is synced. */
@@ -65,6 +69,10 @@ export class Group {
   /** URL of the first leader. */
   get leader(): string {
     return this.addressOf(0);
+  }
+
+  get security(): Security | undefined {
+    return this.#options.security;
   }
 
   get followers(): readonly string[] {
@@ -89,7 +97,7 @@ export class Group {
   /** Resolves when the node is fit to serve. */
   async ready(slot: number): Promise<void> {
     await this.#until("a node is ready", async () => {
-      return (await ask(this.addressOf(slot), "/ready")) !== undefined;
+      return (await this.#ask(this.addressOf(slot), "/ready")) !== undefined;
     });
   }
 
@@ -107,7 +115,7 @@ export class Group {
     });
     const digests = new Set<string>();
     for (const node of this.addresses) {
-      digests.add(JSON.stringify(await ask(node, "/digest", DIGEST_MS_MAX)));
+      digests.add(JSON.stringify(await this.#ask(node, "/digest", DIGEST_MS_MAX)));
     }
     if (digests.size > 1) throw new BenchError(`The nodes differ: ${[...digests].join(" ")}`);
   }
@@ -162,7 +170,9 @@ export class Group {
   async run(slots: readonly number[]): Promise<void> {
     await this.launch(slots);
     await this.#until("all nodes answer", async () => {
-      const answers = await Promise.all(slots.map((slot) => ask(this.addressOf(slot), "/health")));
+      const answers = await Promise.all(
+        slots.map((slot) => this.#ask(this.addressOf(slot), "/health")),
+      );
       return answers.every((answer) => answer !== undefined);
     });
   }
@@ -190,6 +200,7 @@ export class Group {
     const { writeQuorum, minDelayMs = 0, maxDelayMs = 0, dataDirectory } = this.#options;
     const leads = { ROLE: "leader", FOLLOWERS: this.followers.join(",") };
     return {
+      ...this.security?.settings,
       PORT: String(this.#ports[slot]),
       WRITE_QUORUM: String(writeQuorum),
       MIN_DELAY: `${minDelayMs}ms`,
@@ -202,7 +213,7 @@ export class Group {
   /** Resolves when this is so of every follower, as slot 0 sees them. */
   #untilFollowers(what: string, so: (follower: FollowerStatus) => boolean): Promise<void> {
     return this.#until(`the followers ${what}`, async () => {
-      const status = await ask(this.leader, "/status?data=false");
+      const status = await this.#ask(this.leader, "/status?data=false");
       const { followers = [] } = (status ?? {}) as Partial<NodeStatus>;
       return followers.filter(so).length === this.#options.followers;
     });
@@ -211,14 +222,15 @@ export class Group {
   #until(what: string, so: () => Promise<boolean>): Promise<void> {
     return this.#processes.until(what, so, { msMax: READY_MS_MAX });
   }
-}
 
-/** The JSON that a node answers with status 200; undefined for everything else. */
-async function ask(address: string, path: string, timeoutMs = CALL_MS_MAX): Promise<unknown> {
-  try {
-    const response = await fetch(address + path, { signal: AbortSignal.timeout(timeoutMs) });
-    return response.ok ? await response.json() : undefined;
-  } catch {
-    return undefined;
+  /** The JSON that a node answers with status 200; undefined for everything else. */
+  async #ask(address: string, path: string, timeoutMs = CALL_MS_MAX): Promise<unknown> {
+    try {
+      const signal = AbortSignal.timeout(timeoutMs);
+      const response = await fetch(address + path, { ...fetchOptions(this.security), signal });
+      return response.ok ? await response.json() : undefined;
+    } catch {
+      return undefined;
+    }
   }
 }

@@ -1,5 +1,6 @@
 /** What a node says of itself at /metrics. */
 import { BenchError } from "../runner/bench-error.ts";
+import { fetchOptions, type Security } from "./security.ts";
 
 const CALL_MS_MAX = 20_000;
 
@@ -15,10 +16,10 @@ export class Metrics {
   }
 
   /** Throws BenchError where the node gives no metrics. */
-  static async of(address: string): Promise<Metrics> {
+  static async of(address: string, security?: Security): Promise<Metrics> {
     try {
       const signal = AbortSignal.timeout(CALL_MS_MAX);
-      const response = await fetch(`${address}/metrics`, { signal });
+      const response = await fetch(`${address}/metrics`, { ...fetchOptions(security), signal });
       return new Metrics(await response.text());
     } catch (error) {
       throw new BenchError(`${address} gives no metrics: ${String(error)}`);

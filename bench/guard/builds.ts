@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, symlink } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import type { Security } from "../cluster/security.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
 import type { GuardOptions } from "./point.ts";
 
@@ -19,6 +20,8 @@ export interface Build {
   /** For people: `87d4f5e core: …`. */
   readonly name: string;
   readonly executable: string;
+  /** What its nodes run with; default: none. */
+  readonly security?: Security;
 }
 
 export interface Builds {
@@ -33,18 +36,25 @@ export async function takeBuilds(
 ): Promise<Builds> {
   const { executable, againstExecutable } = options;
   // Checked before the builds, so that a typing error is reported at once.
-  for (const file of [executable, againstExecutable]) {
-    if (file !== undefined && !existsSync(file)) {
-      throw new BenchError(`There is no executable "${file}".`, EXIT_USAGE);
-    }
-  }
+  for (const file of [executable, againstExecutable]) if (file !== undefined) given(file);
   const revision = againstExecutable === undefined ? await revisionOf(options.against) : undefined;
-  const current = executable === undefined ? await buildTree(directory) : given(executable);
+  const current = await takeCurrent(executable, directory);
   if (revision === undefined) return { current, other: given(againstExecutable ?? "") };
   return { current, other: await buildRevision(revision, directory) };
 }
 
+/** The given executable, or else the working tree, built into this directory. */
+export async function takeCurrent(
+  executable: string | undefined,
+  directory: string,
+): Promise<Build> {
+  return executable === undefined ? await buildTree(directory) : given(executable);
+}
+
 function given(executable: string): Build {
+  if (!existsSync(executable)) {
+    throw new BenchError(`There is no executable "${executable}".`, EXIT_USAGE);
+  }
   return { name: executable, executable: resolve(executable) };
 }
 

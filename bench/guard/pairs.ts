@@ -22,6 +22,8 @@ const WARM_TURNS_MAX = 3;
 export interface MeasureOptions {
   readonly options: GuardOptions;
   readonly builds: Builds;
+  /** Tells its logs and disks from those of another comparison. */
+  readonly part: string;
   /** For the nodes' disks. */
   readonly directory: string;
   readonly progress: Progress;
@@ -66,7 +68,7 @@ async function measureRound(
   const { options, builds, signal, progress } = of;
   const clusters: Group[] = [];
   const start = async (build: Build, name: string) => {
-    const cluster = await startGroup(of, { build, name: `${name}-${round + 1}` });
+    const cluster = await startGroup(of, { build, name: `${of.part}-${name}-${round + 1}` });
     clusters.push(cluster);
     return new Subject(build.name, cluster);
   };
@@ -104,7 +106,8 @@ function startGroup(
 ): Promise<Group> {
   const disk = options.disk === undefined ? {} : { dataDirectory: join(directory, name) };
   const logDirectory = join(LOGS, name);
-  return Group.start({ ...GROUP, ...disk, logDirectory, executable: build.executable });
+  const { executable, security } = build;
+  return Group.start({ ...GROUP, ...disk, logDirectory, executable, security });
 }
 
 async function warmUp(of: MeasureOptions, subjects: Subjects, round: number): Promise<void> {

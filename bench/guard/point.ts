@@ -49,6 +49,7 @@ export function describePoint({ kind, connections }: Point): string {
 }
 
 export const OPTIONS = {
+  only: common.only(["builds", "security"] as const),
   against: optional(
     "--against <revision>",
     "what to compare with (default: the last release; without one the last commit, or the " +
@@ -77,8 +78,11 @@ export const OPTIONS = {
   ),
   /** True for the usual place; undefined: in memory. */
   disk: optional<string | true>("--disk [directory]", "nodes on disk, in this directory", asIs),
-  failIfSlower: flag("--fail-if-slower", "exit with 1 where anything is slower"),
-  quick: flag("--quick", "fewer pairs, one start, shorter: about two minutes"),
+  failIfSlower: flag(
+    "--fail-if-slower",
+    "exit with 1 where anything is slower, or security costs over 20 %",
+  ),
+  quick: flag("--quick", "fewer pairs, one start, shorter: about three minutes"),
   seed: common.seed("for the order"),
   out: common.out("where the results go", "bench/out/guard"),
 };

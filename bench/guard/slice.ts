@@ -35,13 +35,14 @@ export class Subject {
 
   constructor(name: string, group: Group) {
     const { host } = new URL(group.leader);
+    const token = group.security?.token;
     const json = JSON.stringify({ value: VALUE });
     const paths = Array.from({ length: KEYS }, (_, key) => `/kv/key-${key}`);
     this.name = name;
     this.#group = group;
     this.#requests = {
-      writes: paths.map((path) => toRequest({ method: "PUT", path, host, json })),
-      reads: paths.map((path) => toRequest({ method: "GET", path, host })),
+      writes: paths.map((path) => toRequest({ method: "PUT", path, host, token, json })),
+      reads: paths.map((path) => toRequest({ method: "GET", path, host, token })),
     };
   }
 
@@ -76,8 +77,9 @@ export class Subject {
    * a second, which five followers' short slices would feel.
    */
   async #processorSeconds(): Promise<{ leader: number; followers: number }> {
-    const { leader, followers } = this.#group;
-    const seconds = async (node: string) => (await Metrics.of(node)).max(PROCESSOR_SECONDS);
+    const { leader, followers, security } = this.#group;
+    const seconds = async (node: string) =>
+      (await Metrics.of(node, security)).max(PROCESSOR_SECONDS);
     const ofFollowers = await Promise.all(followers.map(seconds));
     return {
       leader: await seconds(leader),
@@ -89,6 +91,7 @@ export class Subject {
     const requests = this.#requests[point.kind];
     const record = await runClosedLoop({
       ...{ ...toTarget(this.#group.leader), clients: point.connections, ...until },
+      ca: this.#group.security?.ca,
       request: (index) => requests[index % KEYS] as Uint8Array,
     });
     await this.#group.check();

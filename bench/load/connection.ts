@@ -22,6 +22,8 @@ export interface ConnectionOptions extends Target {
   readonly dialogue?: () => Dialogue;
   /** Of that HTTP; default no. */
   readonly keepBodies?: boolean;
+  /** Speaks TLS, and trusts this authority (PEM). */
+  readonly ca?: string | undefined;
   /** Goes to the leader that a refusal (403 not_leader) names, and stays with it; default yes. */
   readonly followLeader?: boolean;
 }
@@ -96,12 +98,11 @@ export class Connection {
   async #connect(): Promise<boolean> {
     const { hostname, port } = this.#target;
     try {
-      const socket = await Bun.connect<Connection>({
-        hostname,
-        port,
-        data: this,
-        socket: handlers,
-      });
+      const plain = { hostname, port, data: this, socket: handlers };
+      const { ca } = this.#options;
+      const socket = await (ca === undefined
+        ? Bun.connect<Connection>(plain)
+        : connectTls(plain, ca));
       if (this.#over) {
         socket.terminate();
         return false;
@@ -250,6 +251,24 @@ export class Connection {
     this.#underWay = false;
     this.#settled(this, { status, body, failure });
   }
+}
+
+/** Resolves after the handshake, so that no request's latency holds it. */
+function connectTls(plain: Bun.TCPSocketConnectOptions<Connection>, ca: string) {
+  return new Promise<Socket<Connection>>((resolve, reject) => {
+    const socket = {
+      ...handlers,
+      handshake(opened: Socket<Connection>) {
+        if (opened.authorized) resolve(opened);
+        else opened.terminate();
+      },
+      close(closed: Socket<Connection>) {
+        reject(new Error("closed during the TLS handshake"));
+        handlers.close(closed);
+      },
+    };
+    Bun.connect({ ...plain, socket, tls: { ca } }).catch(reject);
+  });
 }
 
 /** Where the leader is, as the body of a `not_leader` says it. */

@@ -14,6 +14,8 @@ export interface LoadOptions extends Target {
   readonly dialogue?: () => Dialogue;
   /** Keeps the bodies of the answers, in that HTTP; default no. */
   readonly keepBodies?: boolean;
+  /** Speaks TLS, and trusts this authority (PEM). */
+  readonly ca?: string | undefined;
   /** Goes to the leader that a refusal (403 not_leader) names; default yes. */
   readonly followLeader?: boolean;
   /** Called some times a second with the number of requests settled so far. */
@@ -54,8 +56,8 @@ export function toConnectionOptions(
   { hostname, port }: Target,
 ): ConnectionOptions {
   const { timeoutMs = TIMEOUT_MS_DEFAULT, keepBodies = false, followLeader = true } = options;
-  const { dialogue } = options;
-  const how = { hostname, port, timeoutMs, keepBodies, followLeader };
+  const { dialogue, ca } = options;
+  const how = { hostname, port, timeoutMs, keepBodies, followLeader, ca };
   return dialogue === undefined ? how : { ...how, dialogue };
 }
 

@@ -10,12 +10,15 @@ export interface RequestParts {
   readonly json?: string;
   /** The version that has to stand there. */
   readonly ifMatch?: string;
+  readonly token?: string | undefined;
 }
 
 /** One HTTP/1.1 request; a connection is kept alive unless the server closes it. */
 export function toRequest(parts: RequestParts): Uint8Array {
   const condition = parts.ifMatch === undefined ? "" : `If-Match: "${parts.ifMatch}"\r\n`;
-  const head = `${parts.method} ${parts.path} HTTP/1.1\r\nHost: ${parts.host}\r\n${condition}`;
+  const bearer = parts.token === undefined ? "" : `Authorization: Bearer ${parts.token}\r\n`;
+  const headers = `Host: ${parts.host}\r\n${condition}${bearer}`;
+  const head = `${parts.method} ${parts.path} HTTP/1.1\r\n${headers}`;
   if (parts.json === undefined) return Buffer.from(`${head}\r\n`);
   const bytes = Buffer.byteLength(parts.json);
   const body = `Content-Type: application/json\r\nContent-Length: ${bytes}\r\n\r\n${parts.json}`;
