@@ -7,6 +7,7 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { runAudit } from "./audit.mjs";
 import { concludeWith, runChecks, runTests } from "./checks.mjs";
 import { BUN, installMissing } from "./install.mjs";
 import { runInForeground, secondsSince } from "./steps.mjs";
@@ -29,7 +30,7 @@ const TASKS = {
     // The tests of whole processes run the executable itself.
     const env = { KVNODE_BINARY: EXECUTABLE };
     if (args.length > 0) return concludeWith([await runTests(args, env)]);
-    return concludeWith([await runChecks(), await runTests([], env)]);
+    return concludeWith([await runChecks(), runAudit(), await runTests([], env)]);
   },
   async check() {
     return concludeWith([await runChecks()]);
