@@ -58,6 +58,7 @@ spec:
             - { name: WRITE_QUORUM, value: "1" }
             - { name: FAILOVER_TIMEOUT, value: 2s }
           # Restarted only where the process hangs: a node that can't serve now mends itself.
+          # With TLS both probes need `scheme: HTTPS`; they need no token.
           livenessProbe: { httpGet: { path: /health, port: http }, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /ready, port: http }, periodSeconds: 2 }
           volumeMounts: [{ name: data, mountPath: /data }]

@@ -41,7 +41,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} does not answer: the next loss stops writes."
-          action: Start it, or replace the machine.
+          action: Start it, or replace the machine. If it runs, check the token and TLS of the scrape.
       - alert: KvnodeFollowerBehind
         expr: kvnode_follower_synced == 0 or kvnode_follower_lag_seconds > 10
         for: 5m
@@ -55,3 +55,31 @@ groups:
         annotations:
           summary: "A fault in kvnode itself ended a request at {{ $labels.instance }}."
           action: Please report it with the stack that the log has.
+      # A node says it once an hour.
+      - alert: KvnodeCertificateExpiring
+        expr: increase(kvnode_events_total{event="certificate.expiring"}[70m]) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} ends soon, or has ended."
+          action: Replace the files of TLS_CERT and TLS_KEY; no restart is needed.
+      - alert: KvnodeCertificateUnusable
+        expr: increase(kvnode_events_total{event="certificate.unusable"}[1m]) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} can't use its new TLS files, and keeps the old ones."
+          action: Mend them before its next start; the log says what is wrong.
+      # A node says it once for each change, so this ends after an hour, mended or not.
+      - alert: KvnodeTokensUnusable
+        expr: increase(kvnode_events_total{event="tokens.unusable"}[1h]) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} could not use its tokens file: revoked tokens may still work."
+          action: Mend it before its next start, or nobody gets in; the log says what is wrong.
+      - alert: KvnodeAccessDenied
+        expr: increase(kvnode_events_total{event="access.denied"}[5m]) > 10
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} keeps getting wrong tokens or proofs."
+          action: The log has their address; give that client a valid token, or shut it out.
