@@ -59,11 +59,9 @@ async function run(command: string, { event, text }: Change): Promise<void> {
   // No variable can hold a zero byte; the standard input has such a key too.
   const name = key.includes("\0") ? undefined : key;
   const about = { KVNODE_EVENT: event, KVNODE_KEY: name, KVNODE_VERSION: version };
-  // KVNODE_KEY may name a client certificate's key, which a kvnode in the command still needs.
-  const { KVNODE_CERT_KEY = process.env.KVNODE_KEY } = process.env;
   const shell = process.platform === "win32" ? ["cmd", "/c"] : ["sh", "-c"];
   const child = Bun.spawn([...shell, command], {
-    env: { ...environmentWithProxies(), KVNODE_CERT_KEY, ...about },
+    env: { ...environmentWithProxies(), ...about },
     stdio: [new Blob([`${text}\n`]), "inherit", "inherit"],
   });
   const code = await child.exited;

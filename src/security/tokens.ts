@@ -9,6 +9,9 @@ import {
   TokensFileError,
 } from "./tokens-file.ts";
 
+/** A file that stays unusable is logged so often, so that an alarm lasts until it is mended. */
+const REMIND_MS = 600_000;
+
 /** The same object for as long as its line stands unchanged. */
 export interface Token extends TokenLine {
   /** Ends when the line is changed or taken out. */
@@ -24,6 +27,7 @@ export class Tokens implements Disposable {
   readonly #path: string;
   readonly #logger: Logger;
   readonly #following: Disposable;
+  #reminder: NodeJS.Timeout | undefined;
   /** By hash; undefined until the file has been good once. */
   #admitted: ReadonlyMap<string, Admitted> | undefined;
 
@@ -39,10 +43,12 @@ export class Tokens implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    clearTimeout(this.#reminder);
     this.#following[Symbol.dispose]();
   }
 
   #take(text: FileText): void {
+    clearTimeout(this.#reminder);
     try {
       this.#admit(linesOf(text));
     } catch (error) {
@@ -50,6 +56,7 @@ export class Tokens implements Disposable {
       const holds = this.#admitted === undefined ? "nobody gets in" : "its last good state holds";
       const reason = `${this.#path}: ${error.message}; until then ${holds}.`;
       this.#logger.error("tokens.unusable", { reason });
+      this.#reminder = setTimeout(() => this.#take(text), REMIND_MS).unref();
     }
   }
 

@@ -20,7 +20,7 @@ const misnamed = nodes.start(theirs.tls);
 const token = ours.tokens.write;
 const GOOD = {
   ...{ KVNODE_URL: mutual.url, KVNODE_TOKEN: token, TLS_CA: "ca.pem" },
-  ...{ KVNODE_CERT: "node.pem", KVNODE_KEY: "node.key" },
+  ...{ KVNODE_CERT: "node.pem", KVNODE_CERT_KEY: "node.key" },
 };
 const run = (line: string, env = {}) =>
   runKvnode(line.split(" "), { cwd, env: { ...GOOD, ...env } });
@@ -42,7 +42,12 @@ test("health needs no authority for its own node, but for a named one", async ()
 
 test("flags win over variables, and a token may come from a file", async () => {
   writeFileSync(join(cwd, "token"), `\ufeff${token}\r\n`);
-  const env = { KVNODE_TOKEN: "", KVNODE_TOKEN_FILE: "token", KVNODE_CA: "x", KVNODE_KEY: "x" };
+  const env = {
+    KVNODE_TOKEN: "",
+    KVNODE_TOKEN_FILE: "token",
+    KVNODE_CA: "x",
+    KVNODE_CERT_KEY: "x",
+  };
   expect(await run("put a 1 --ca ca.pem --key node.key", env)).toMatchObject({ code: 0 });
 });
 
@@ -53,14 +58,14 @@ test.concurrent.each([
   [
     "TLS_CLIENT_CA has signed",
     3,
-    { KVNODE_CERT: theirs.tls.TLS_CERT, KVNODE_KEY: theirs.tls.TLS_KEY },
+    { KVNODE_CERT: theirs.tls.TLS_CERT, KVNODE_CERT_KEY: theirs.tls.TLS_KEY },
   ],
   ["write https://", 3, { KVNODE_URL: mutual.url.replace("https", "http") }],
   ["write http://", 3, { KVNODE_URL: plain.url.replace("http", "https") }],
   ["unknown at this node", 1, { KVNODE_TOKEN: `${token}x` }],
   ["one token and nothing else", 2, { KVNODE_TOKEN: `${token}\nx` }],
   ["not what is in it", 2, { KVNODE_TOKEN: "", KVNODE_TOKEN_FILE: token }],
-  ["the private key of KVNODE_CERT", 2, { KVNODE_KEY: theirs.tls.TLS_KEY }],
+  ["the private key of KVNODE_CERT", 2, { KVNODE_CERT_KEY: theirs.tls.TLS_KEY }],
 ])("a write is told: %s", async (words, code, env) => {
   const end = await run("put a 1", env);
   expect(end.stderr).not.toContain(token);

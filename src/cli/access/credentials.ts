@@ -25,7 +25,7 @@ export function addTlsOptions(command: Command): Command {
   return command
     .option("--ca <file>", "the authority of the nodes' certificates (env: KVNODE_CA, else TLS_CA)")
     .option("--cert <file>", "a client certificate, where nodes want one (env: KVNODE_CERT)")
-    .option("--key <file>", "the private key of --cert (env: KVNODE_KEY)");
+    .option("--key <file>", "the private key of --cert (env: KVNODE_CERT_KEY)");
 }
 
 /** The first that is not empty: scripts hand on what nobody has set. */
@@ -47,18 +47,18 @@ export function readToken({ KVNODE_TOKEN, KVNODE_TOKEN_FILE }: Environment): str
 
 /** Texts in PEM, as far as files are named. */
 export function readTls(flags: TlsFlags, env: Environment): BunFetchRequestInitTLS {
-  const { KVNODE_CA, TLS_CA, KVNODE_CERT, KVNODE_CERT_KEY, KVNODE_KEY } = env;
+  const { KVNODE_CA, TLS_CA, KVNODE_CERT, KVNODE_CERT_KEY } = env;
   const ca = firstGiven({ "--ca": flags.ca, KVNODE_CA, TLS_CA });
   const cert = firstGiven({ "--cert": flags.cert, KVNODE_CERT });
-  // Under `watch --exec` KVNODE_KEY is the key that has changed: it counts last, and never alone.
-  const key = firstGiven({ "--key": flags.key, KVNODE_CERT_KEY, KVNODE_KEY });
+  const key = firstGiven({ "--key": flags.key, KVNODE_CERT_KEY });
   if (key?.label === "--key" && !cert) throw wrong(key, "needs its certificate: add --cert FILE");
   return { ...(ca && { ca: certificateIn(ca) }), ...(cert && readPair(cert, key)) };
 }
 
 /** A certificate and its key, in PEM. */
 export function readPair(cert: Given, key: Given | undefined): { cert: string; key: string } {
-  if (key === undefined) throw wrong(cert, "needs its private key: name it by --key or KVNODE_KEY");
+  if (key === undefined)
+    throw wrong(cert, "needs its private key: name it by --key or KVNODE_CERT_KEY");
   const pair = { cert: certificateIn(cert), key: contentOf(key) };
   if (isPair(pair)) return pair;
   throw wrong(key, `must name the private key of ${cert.label}, in PEM and without a passphrase`);

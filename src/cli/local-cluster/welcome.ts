@@ -158,7 +158,7 @@ function showFaults(url: string | undefined): string {
 function clientNeeds({ security: { tls, tokensFile } }: CommonSettings): string {
   const needs = [
     tls.TLS_CERT && `KVNODE_CA=${shellWord(tls.TLS_CA ?? "")}`,
-    tls.TLS_CLIENT_CA && "KVNODE_CERT, KVNODE_KEY",
+    tls.TLS_CLIENT_CA && "KVNODE_CERT, KVNODE_CERT_KEY",
     tokensFile && "KVNODE_TOKEN",
   ].filter(Boolean);
   return needs.length === 0 ? "" : `, with ${needs.join(", ")} exported`;
@@ -167,7 +167,7 @@ function clientNeeds({ security: { tls, tokensFile } }: CommonSettings): string 
 function curlFor({ security: { tls, tokensFile } }: CommonSettings): string {
   const words = [
     tls.TLS_CERT && '--cacert "$KVNODE_CA"',
-    tls.TLS_CLIENT_CA && '--cert "$KVNODE_CERT" --key "$KVNODE_KEY"',
+    tls.TLS_CLIENT_CA && '--cert "$KVNODE_CERT" --key "$KVNODE_CERT_KEY"',
     tokensFile && '-H "Authorization: Bearer $KVNODE_TOKEN"',
   ];
   return ["curl", ...words.filter(Boolean)].join(" ");
