@@ -34,7 +34,7 @@ function library(name, path) {
 }
 
 /** What pure code may use: it asks for no time, no chance and no I/O. */
-const PURE_BASE = "^src/base/(invariant|errors|hash|utf8)\\.ts$";
+const PURE_BASE = "^src/base/(invariant|errors|hash|utf8|value-bytes)\\.ts$";
 
 /** The rules of replication: each decides from what it is told, so that one number repeats a run. */
 const PURE_REPLICATION =
@@ -163,6 +163,12 @@ module.exports = {
       comment: "src/security decides who gets in, by whichever door: it knows api and base",
       from: { path: inside("security") },
       to: [inside("security", "api", "base"), ...OUTSIDE],
+    }),
+    ...only({
+      name: "redis-knows-the-service",
+      comment: "src/redis is a door as src/http is: it knows the services of src/api, not the node",
+      from: { path: inside("redis") },
+      to: [inside("redis", "security", "api", "entries", "base"), ...OUTSIDE],
     }),
     ...only({
       name: "http-knows-the-service",

@@ -172,6 +172,14 @@ export interface KvService {
 /** The calls that change keys. */
 export type Writes = Pick<KvService, "write" | "remove" | "transact">;
 
+/** Where every door tells what became of its writes. */
+export interface WriteMeter {
+  /** A write was acknowledged after so many milliseconds, with so many acknowledgements. */
+  writeAcknowledged(elapsedMs: number, acks: number): void;
+  /** A write failed after so many milliseconds; what the error says becomes its outcome. */
+  writeFailed(elapsedMs: number, error: unknown): void;
+}
+
 /** The calls on keys: what a token can be limited in. */
 export type KeyService = Writes &
   Pick<KvService, "readLocal" | "readLinearizable" | "holds" | "list" | "watch" | "settle">;
@@ -180,6 +188,8 @@ export type KeyService = Writes &
 export interface PartitionedService {
   /** The half of the service that sends nothing on: for what another worker has sent here. */
   readonly here: KvService;
+  /** Throws `recovering` while it knows no cluster. */
+  partitionOf(key: string): number;
   /** Live keys of every replica that it holds, in key order; safe to consume slowly. */
   keys(): Iterable<string>;
   /** Of its own replica, in steps; `not_member` where it has none, as below. */

@@ -1,9 +1,26 @@
 /**
  * Changes with conditions: what clients ask of a group beyond plain writes. All of a transaction is
- * done or nothing, under one version. Every door (HTTP, the command line, the client) asks for the
- * same.
+ * done or nothing, under one version. Every door (HTTP, the command line, the client, Redis) asks
+ * for the same.
  */
+
+import { type KvError, refusal } from "../base/errors.ts";
+import type { StoredValue } from "../base/value-bytes.ts";
 import type { Version } from "../entries/version.ts";
+
+/** Ten years: whoever asks for more means something else. */
+export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
+
+/** How large the body of a batch may be. */
+export const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Of the values that a lenient transaction reads and writes: the largest fits, and a frame. */
+export const TOUCHED_BYTES_MAX = 80 * 1024 * 1024;
+
+/** The refusal beyond that. */
+export function touchesTooMuch(): KvError {
+  return refusal("too_large", "These values are more than 80 MiB together; ask for fewer at once.");
+}
 
 /** What must hold for a transaction to be done; everything that is named must. */
 export interface Condition {
@@ -18,6 +35,19 @@ export interface Condition {
 /** A time to live in ms; null: without an end. */
 export type TimeToLive = number | null;
 
+/** `sooner` and `later`: it ends before or after `ttlMs` from now; an endless key ends later. */
+export const KEY_STATES = ["absent", "present", "endless", "ending", "sooner", "later"] as const;
+
+/** A question about a key; an absent one is nothing but `absent`. */
+export interface KeyTest {
+  readonly key: string;
+  readonly is: (typeof KEY_STATES)[number];
+  readonly ttlMs?: number;
+}
+
+/** Why an operation of a lenient transaction did nothing. */
+export type Failure = "skipped" | "no number" | "overflow" | "too large";
+
 /** One step of a transaction. Steps apply in order, and a key may occur more than once. */
 export type Operation =
   | {
@@ -27,6 +57,8 @@ export type Operation =
       readonly value: string;
       readonly raw?: true;
       readonly ttlMs?: TimeToLive;
+      /** The time to live stays as it is; only in a lenient transaction. */
+      readonly keepsTtl?: true;
     }
   | { readonly do: "delete" | "get"; readonly key: string }
   /** Adds a whole number; an absent key is 0. Without `ttlMs` the time to live stays. */
@@ -37,7 +69,17 @@ export type Operation =
       readonly ttlMs?: TimeToLive;
     }
   /** Renews the time to live; value and version stay. */
-  | { readonly do: "renew"; readonly key: string; readonly ttlMs: TimeToLive };
+  | { readonly do: "renew"; readonly key: string; readonly ttlMs: TimeToLive }
+  | LenientOperation;
+
+/** Steps of lenient transactions alone. The time to live stays. */
+type LenientOperation =
+  /** Where the answer is no, it and so many steps behind it are skipped. */
+  | ({ readonly do: "test"; readonly guards: number } & KeyTest)
+  /** Adds a number that is written with decimals, and leaves a text. */
+  | { readonly do: "addDecimal"; readonly key: string; readonly by: string }
+  /** Puts bytes behind those that stand there, up to `bytesMax` of JSON text. */
+  | ({ readonly do: "append"; readonly key: string; readonly bytesMax: number } & StoredValue);
 
 /** A request that is carried out once, however often it comes. */
 export interface Once {
@@ -51,6 +93,10 @@ export interface Transaction {
   readonly conditions: readonly Condition[];
   readonly operations: readonly Operation[];
   readonly once?: Once;
+  /** An operation that fails says so in its result, and leaves the others standing. */
+  readonly lenient?: true;
+  /** Of a lenient one: the answer's `acks` are the followers that hold all up to this sequence. */
+  readonly holdersOf?: number;
 }
 
 /** What stands at a key after an operation. */
@@ -65,6 +111,7 @@ export interface Result {
   readonly ttlMs?: number;
   /** Of a `delete`: whether there was something. */
   readonly existed?: boolean;
+  readonly failed?: Failure;
 }
 
 /** An acknowledged transaction. */

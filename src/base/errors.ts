@@ -100,3 +100,15 @@ export function errorIn(answer: unknown): KvError | undefined {
     details,
   });
 }
+
+/**
+ * Gives a failed change its outcome. Where nothing was said of it, it had not come to a write: it
+ * was refused before, or it was the removal of a key that is not here, which is a read. Where such
+ * a read can't be confirmed (504), there may be that key at a newer leader.
+ */
+export function withOutcome(error: KvError): KvError {
+  const { code, message, details, status, outcome } = error;
+  if (outcome !== undefined || status < 500) return error;
+  const becomes = status === 503 ? "refused" : "indeterminate";
+  return new KvError({ code, message, details, outcome: becomes });
+}

@@ -63,3 +63,17 @@ export class Listeners<L extends Listener> {
     if (this.#listening.length > 0) this.#steer();
   }
 }
+
+/** That port is taken, or this machine does not let us: `message` says what to do. */
+export class PortError extends Error {
+  constructor(place: { host: string; port: number; setting: string }, cause: unknown) {
+    const { host, port, setting } = place;
+    const code = (cause as { code?: string } | null)?.code;
+    super(
+      code === "EADDRINUSE"
+        ? `port ${port} is taken by another process; stop it or choose another ${setting}.`
+        : `can't listen on ${host}:${port} (${code ?? String(cause)}); check HOST and ${setting}.`,
+    );
+    this.name = "PortError";
+  }
+}

@@ -43,6 +43,8 @@ const OF_NODES_AND_WORKERS = {
   "possible.loss":
     "More nodes were lost than the write quorum covers, or somebody forced it: `reason` says " +
     "whose writes may be gone.",
+  "redis.failed":
+    "A fault in kvnode itself ended a Redis connection: please report it, with `stack`.",
   "group.founded": "A new group begins here, without data.",
   "takeover.waits": "It wants to lead and can't yet: `reason` says who has to come back.",
   "leader.leads": "It leads now, in this epoch.",

@@ -10,6 +10,7 @@ import { isUtf8 } from "node:buffer";
 export interface TextBytes extends Buffer {
   /** Twice as fast as `write`, which first asks which encoding is meant. */
   utf8Write(text: string, at: number, length: number): number;
+  latin1Slice(start: number, end: number): string;
   utf8Slice(start: number, end: number): string;
 }
 

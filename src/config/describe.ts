@@ -47,6 +47,7 @@ const TEXTS: Readonly<Record<SettingName, (settings: AnySettings) => string>> = 
   NODE_ID: ({ nodeId }) => nodeId,
   HOST: ({ host }) => host,
   PORT: ({ port }) => String(port),
+  REDIS_PORT: ({ redisPort }) => String(redisPort ?? "none"),
   ADDRESS: ({ address }) => address,
   FOLLOWERS: ({ followers }) => followers.join(",") || "none",
   MEMBERS: ({ members }) => members?.join(",") ?? "where they were",

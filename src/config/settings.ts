@@ -61,6 +61,8 @@ export interface CopySettings {
   /** Undefined: in memory. */
   readonly dataDirectory: string | undefined;
   readonly linkQueueBytes: number;
+  /** Undefined: it does not speak the Redis protocol. */
+  readonly redisPort?: number | undefined;
 }
 
 /** A node of a leader/follower group. */

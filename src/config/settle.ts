@@ -19,6 +19,7 @@ import type {
 import type { Parsed, Settled } from "./table.ts";
 
 const MIB = 1024 ** 2;
+const DEFAULT_PORT = 5000;
 /** Followers that confirm a write; in a partitioned cluster replicas, the primary's included. */
 const DEFAULT_QUORUM = 3;
 const DEFAULT_COPY_QUORUM = 2;
@@ -43,7 +44,7 @@ export function settle(parsed: Parsed, terminal: boolean): Settled<Settings> {
 
 function settleCommon(role: Role, parsed: Parsed, terminal: boolean): CommonSettings {
   const host = parsed.HOST ?? "0.0.0.0";
-  const port = parsed.PORT ?? 5000;
+  const port = parsed.PORT ?? DEFAULT_PORT;
   return {
     nodeId: parsed.NODE_ID ?? role,
     host,
@@ -195,6 +196,9 @@ function settleQuorum(
 }
 
 function settleCopies(parsed: Parsed): Settled<CopySettings> {
+  if (parsed.REDIS_PORT === (parsed.PORT ?? DEFAULT_PORT)) {
+    throw new SettingError("REDIS_PORT and PORT are the same: give each a port of its own.");
+  }
   const delay = settleDelay(parsed.MIN_DELAY, parsed.MAX_DELAY);
   return {
     settings: {
@@ -202,6 +206,7 @@ function settleCopies(parsed: Parsed): Settled<CopySettings> {
       maxDelayMs: delay.maxMs,
       dataDirectory: parsed.DATA_DIR,
       linkQueueBytes: parsed.LINK_QUEUE_BYTES ?? 16 * MIB,
+      redisPort: parsed.REDIS_PORT,
     },
     notes: { MAX_DELAY: delay.note },
   };

@@ -108,8 +108,18 @@ export const SETTINGS = {
   PORT: setting({
     placeholder: "port",
     defaultText: "5000",
-    meaning: "The one port for clients and for other nodes; 0 takes a free one.",
+    meaning: "The port for clients and for other nodes; 0 takes a free one.",
     parse: parsePort,
+  }),
+  REDIS_PORT: setting({
+    placeholder: "port",
+    defaultText: "none",
+    meaning:
+      "A second port, for clients of Redis, with this node's HOST, TLS and tokens; 0 is none.",
+    roles: COPIES,
+    // Kubernetes sets REDIS_PORT=tcp://… in every container beside a service named redis.
+    parse: (text) => (/^$|^tcp:\/\//.test(text) ? undefined : parsePort(text) || undefined),
+    emptyAllowed: true,
   }),
   ADDRESS: setting({
     placeholder: "url",

@@ -3,7 +3,7 @@
  * to a change that failed always says what became of it.
  */
 import { FORWARDED_HEADER } from "../api/forward-port.ts";
-import { KvError } from "../base/errors.ts";
+import { KvError, withOutcome } from "../base/errors.ts";
 import { InvariantError } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
 
@@ -60,18 +60,6 @@ export const READS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
  */
 export function changesNothing({ method, headers }: Request): boolean {
   return READS.has(method) || headers.has(FORWARDED_HEADER);
-}
-
-/**
- * Gives a failed change its outcome. Where nothing was said of it, it had not come to a write: it
- * was refused before, or it was the removal of a key that is not here, which is a read. Where such
- * a read can't be confirmed (504), there may be that key at a newer leader.
- */
-export function withOutcome(error: KvError): KvError {
-  const { code, message, details, status, outcome } = error;
-  if (outcome !== undefined || status < 500) return error;
-  const becomes = status === 503 ? "refused" : "indeterminate";
-  return new KvError({ code, message, details, outcome: becomes });
 }
 
 /**

@@ -24,6 +24,7 @@ import { report003 } from "./seeds/report-003.ts";
 import { report004 } from "./seeds/report-004.ts";
 import { status } from "./status.ts";
 import { stories } from "./stories.ts";
+import { transact } from "./transact.ts";
 import { transactions } from "./transactions.ts";
 import { ui } from "./ui.ts";
 import { viaLeader } from "./via-leader.ts";
@@ -53,6 +54,7 @@ export function createApp(options: NodeAppOptions) {
     list(parts),
     kv(calls),
     transactions(parts),
+    transact(parts),
     watch(parts),
     partitioned === undefined
       ? status(parts, report000Status(service))

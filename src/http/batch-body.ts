@@ -1,8 +1,9 @@
 /** The body of `POST /batch` as a transaction: `{"if": […], "do": […]}`. */
+
+import { checkKey } from "../api/keys.ts";
 import type { Condition, Operation, Transaction } from "../api/transaction.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
 import { checkValue, invalidRequest, onlyFields, parseFields } from "./body.ts";
-import { checkKey } from "./keys.ts";
 import { ttlOfJson } from "./ttl.ts";
 
 /** How many operations and conditions a batch may have. */

@@ -2,7 +2,9 @@
  * What a node counts and shows to Prometheus. What happens at every write or request is gathered in
  * plain numbers and handed to the registry when somebody asks; what is a state is read then.
  */
+
 import { Registry } from "prom-client";
+import type { WriteMeter } from "../api/service.ts";
 import { KvError } from "../base/errors.ts";
 import type { EventCounts } from "../base/log.ts";
 import { DurationHistogram } from "./duration-histogram.ts";
@@ -25,11 +27,7 @@ const LATENCY_BUCKETS_SECONDS = [
 
 const WRITE_OUTCOMES = ["acknowledged", "refused", "indeterminate", "failed"] as const;
 
-export interface Metrics extends RequestCounter {
-  /** A write was acknowledged after so many milliseconds, with so many acknowledgements. */
-  writeAcknowledged(elapsedMs: number, acks: number): void;
-  /** A write failed after so many milliseconds; what the error says becomes its outcome. */
-  writeFailed(elapsedMs: number, error: unknown): void;
+export interface Metrics extends RequestCounter, WriteMeter {
   readonly storage: StorageMeter;
   readonly links: LinkMeter;
   /** The whole exposition in Prometheus' text format. */

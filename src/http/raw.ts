@@ -1,5 +1,7 @@
 /** `?raw`: a value as its bytes, without JSON around it. */
+
 import type { FoundEntry } from "../api/service.ts";
+import { toBytes } from "../base/value-bytes.ts";
 import { ASKED_AGAIN } from "./answers.ts";
 import { invalidRequest, readRawBody } from "./body.ts";
 import { keyOfPath } from "./keys.ts";
@@ -32,7 +34,7 @@ export async function putRaw(request: Request, parts: HttpParts): Promise<Respon
 /** The bytes of a raw value, a text without its quotes, any other value as its JSON text. */
 export function rawAnswer({ value = "null", raw }: FoundEntry, etag: string): Response {
   const isText = value.startsWith('"');
-  const body = raw ? Buffer.from(JSON.parse(value), "base64") : isText ? JSON.parse(value) : value;
+  const body = toBytes(value, raw);
   const type = raw ? "application/octet-stream" : isText ? "text/plain" : "application/json";
   // A browser must not take what somebody has stored here for a page.
   const headers = { etag, "cache-control": ASKED_AGAIN, "x-content-type-options": "nosniff" };

@@ -2,7 +2,7 @@
 
 import type { BunRequest, Server, WebSocketHandler } from "bun";
 import { PEER_PATH } from "../api/forward-port.ts";
-import { Listeners } from "../base/listeners.ts";
+import { Listeners, PortError } from "../base/listeners.ts";
 import type { Access } from "../security/access.ts";
 import type { Certificates, ServerTls } from "../security/certificates.ts";
 import { gatePeer } from "./access/peer-gate.ts";
@@ -31,19 +31,6 @@ export interface ListenOptions<Data> {
   /** Undefined where everybody gets in. */
   readonly access?: Access | undefined;
   readonly fetch: (request: Request) => Response | Promise<Response>;
-}
-
-/** Nobody listens on that port yet, or this machine does not let us: `message` says what to do. */
-export class PortError extends Error {
-  constructor(host: string, port: number, cause: unknown) {
-    const code = (cause as { code?: string } | null)?.code;
-    super(
-      code === "EADDRINUSE"
-        ? `port ${port} is taken by another process; stop it or choose another PORT.`
-        : `can't listen on ${host}:${port} (${code ?? String(cause)}); check HOST and PORT.`,
-    );
-    this.name = "PortError";
-  }
 }
 
 /** Bun closes a connection after at most this many seconds without traffic. */
@@ -91,7 +78,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
         fetch: answer,
       });
     } catch (error) {
-      throw new PortError(host, port, error);
+      throw new PortError({ host, port, setting: "PORT" }, error);
     }
   }
 

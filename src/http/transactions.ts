@@ -1,12 +1,15 @@
 /** `PATCH /kv/{key}`, `POST /batch` and `POST /settle`, and conditional writes to one key. */
+
 import { Elysia } from "elysia";
+import { checkKey } from "../api/keys.ts";
 import type { Operation, TransactionAnswer } from "../api/transaction.ts";
+import { BATCH_BYTES_MAX } from "../api/transaction.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Version } from "../entries/version.ts";
 import { quote, writtenText } from "./answers.ts";
 import { readBatch, wholeNumber } from "./batch-body.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "./body.ts";
-import { checkKey, keyOfPath } from "./keys.ts";
+import { keyOfPath } from "./keys.ts";
 import { type HttpParts, keysFor } from "./parts.ts";
 import { strictQuery } from "./query.ts";
 import { checkIdempotencyKey, conditionsOf, hasTerms, onceOf } from "./terms.ts";
@@ -19,9 +22,6 @@ import {
   versionText,
 } from "./transaction-text.ts";
 import { ttlOf, ttlOfJson } from "./ttl.ts";
-
-/** How large the body of a batch may be. */
-const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Does one operation on the key of a request, on the terms that its headers name. */
 async function transactOne(

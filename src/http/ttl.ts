@@ -1,10 +1,9 @@
 /** Times to live as clients write them. */
+
 import type { TimeToLive } from "../api/transaction.ts";
+import { TTL_MS_MAX } from "../api/transaction.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { invalidRequest } from "./body.ts";
-
-/** Ten years: whoever asks for more means something else. */
-const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
 
 /** A time to live from a JSON text: `"30s"`, or null for none. */
 export function ttlOfJson(text: string): TimeToLive {

@@ -1,8 +1,7 @@
 /** The service's two writes, with what they took and how they ended counted. */
 
 import type { KvService, Writes } from "../api/service.ts";
-import { KvError } from "../base/errors.ts";
-import { withOutcome } from "./answers.ts";
+import { KvError, withOutcome } from "../base/errors.ts";
 import type { Metrics } from "./metrics.ts";
 
 /** Every HTTP route that writes goes through here, whatever its dialect. */

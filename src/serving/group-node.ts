@@ -28,19 +28,18 @@ export function serveGroupNode(
     requestMsMax: heals ? replicationTimeoutMs + timeoutMs : replicationTimeoutMs,
     create: (parts) => {
       const node = new Node({ ...parts, clock: systemClock, random: systemRandom, logger });
-      const forward = heals ? createHttpForward({ nodeId, timeoutMs }) : undefined;
+      const forward = createHttpForward({ nodeId, timeoutMs });
+      const anyKey = new AnyNodeService(node, { forward, clock: systemClock });
       return {
         accept: node.accept,
-        service:
-          forward === undefined
-            ? new NodeService(node)
-            : new AnyNodeService(node, { forward, clock: systemClock }),
+        service: heals ? anyKey : new NodeService(node),
+        anyKey,
         start: () => node.start(),
         end: async () => {
           await node.handOver(HAND_OVER_MS);
           await node.drain(DRAIN_MS);
           node.stop();
-          forward?.close();
+          forward.close();
         },
       };
     },

@@ -1,4 +1,5 @@
 /** Serves a node that has links to others and keys of its own: of one group, or a worker. */
+
 import { version } from "../../package.json";
 import type { HearLinkRules } from "../api/link-rules.ts";
 import type { KvService } from "../api/service.ts";
@@ -14,6 +15,7 @@ import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { createApp } from "../http/app.ts";
 import { createMetrics } from "../http/metrics.ts";
 import { measureStorage } from "../http/storage-metrics.ts";
+import { RedisListener } from "../redis/listener.ts";
 import type { AcceptLink, Network } from "../replication/links/network.ts";
 import { createMemoryStorage } from "../storage/memory.ts";
 import { openSqliteStorage } from "../storage/sqlite.ts";
@@ -32,6 +34,8 @@ export const DRAIN_MS = 1_500;
 export interface Served {
   readonly accept: AcceptLink;
   readonly service: KvService;
+  /** For the Redis port: it sends calls on to the leader also where `service` refuses them. */
+  readonly anyKey: KvService;
   start(): void;
   /** It was told to stop: finishes what is under way. */
   end(): Promise<void>;
@@ -84,13 +88,24 @@ export function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
         forwardTimeoutMs: settings.replicationTimeoutMs,
         version,
       });
+      const openRedis = (port: number) =>
+        new RedisListener({
+          ...{ ...settings, ...security, port, logger, version },
+          ...{ service: served.anyKey, meter: metrics, durable: asked.dataDirectory !== undefined },
+          received: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
+        });
+      const { redisPort } = settings;
+      const redis = redisPort === undefined ? undefined : orRefuse(() => openRedis(redisPort));
+      if (redis !== undefined) closeLast(redis);
       served.start();
       return {
         fetch(request) {
           garbage.made(REQUEST_GARBAGE_BYTES);
           return app.fetch(request);
         },
-        end: () => served.end(),
+        async end() {
+          await Promise.all([redis?.drain(), served.end()]);
+        },
       };
     },
   });

@@ -42,6 +42,7 @@ export function serveWorker(
       return {
         accept: worker.accept,
         service: worker.service,
+        anyKey: worker.service,
         start: () => worker.start(),
         end: async () => {
           await worker.leave(LEAVE_MS);

@@ -62,7 +62,11 @@ export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): Le
         readWriteAnswer(key, value, body),
       ),
     transact: async (to, transaction) => {
-      const { once } = transaction;
+      const { once, lenient } = transaction;
+      if (lenient) {
+        const call = { method: "POST", path: "/transact", body: JSON.stringify(transaction) };
+        return knowsCall(await send(to, call, JSON.parse), to);
+      }
       const sent = await send(
         to,
         { method: "POST", path: "/batch", body: batchBody(transaction) },

@@ -56,6 +56,7 @@ export class WorkerService extends LocalService {
     const here = new LocalService(options);
     this.partitioned = {
       here,
+      partitionOf: (key) => this.partitionOf(key),
       keys: () => keysOf(options.node),
       digest: (partition) => here.digestOf(partition),
       entries: (partition) => here.entriesOf(partition),

@@ -24,7 +24,7 @@ const REFUSALS = new Set(["unauthenticated", "forbidden"]);
 /** Who gets through, said a second time and in other words than the table's. */
 function admitted(call: string): readonly (Holder | undefined)[] {
   if (/^GET \/(health|ready)$/.test(call)) return [undefined, ...HOLDER_NAMES];
-  if (/^POST \/(heartbeat|hold|watch)$|\/peer$/.test(call)) return [];
+  if (/^POST \/(heartbeat|hold|watch|transact)$|\/peer$/.test(call)) return [];
   if (/^(POST|PATCH) \/(admin|config|restore|replicate|pull|via)/.test(call)) return ["admin"];
   const onKeys = / \/(kv|via\/leader|watch|batch|settle|get|set|put|read|write)\b/.test(call);
   const harmless = / \/($|ui|swagger|stories|ping)/.test(call);

@@ -46,7 +46,14 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
     ...["POST /restore", "POST /via/*"],
   ],
   [{ needs: "admin or node" }, "POST /replicate", "POST /replicate/*", "POST /pull"],
-  [{ needs: "node" }, "GET /peer", "POST /heartbeat", "POST /hold", "POST /watch"],
+  [
+    { needs: "node" },
+    "GET /peer",
+    "POST /heartbeat",
+    "POST /hold",
+    "POST /watch",
+    "POST /transact",
+  ],
 ];
 
 /** Every call with its rule; of two that fit a request the first counts. */

@@ -1,8 +1,8 @@
 /** `GET /map`: who keeps a key, or every partition. */
 import { Elysia } from "elysia";
+import { checkKey } from "../../api/keys.ts";
 import type { PartitionView } from "../../api/status.ts";
 import { jsonOf } from "../answers.ts";
-import { checkKey } from "../keys.ts";
 import { describeRoute, schemaOf } from "../openapi.ts";
 import type { ControllerParts } from "../parts.ts";
 import { strictQuery } from "../query.ts";

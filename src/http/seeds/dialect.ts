@@ -2,11 +2,12 @@
  * What the reports' dialects share: a dialect reads a request in its report's words, calls the
  * canonical service, and answers (also errors) in its report's words. Unknown fields are ignored.
  */
+
+import { checkKey } from "../../api/keys.ts";
 import { type ErrorCode, KvError } from "../../base/errors.ts";
 import { jsonOf, toKvError } from "../answers.ts";
 import { checkValue, invalidRequest, parseFields, readBody } from "../body.ts";
 import { exampleOf } from "../error-docs.ts";
-import { checkKey } from "../keys.ts";
 import { ANY_VALUE, type AnswerDoc, answerLike, type ParameterDoc } from "../openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { queryOf } from "../query.ts";

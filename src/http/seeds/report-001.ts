@@ -3,8 +3,8 @@
  * the same two calls; its integer `version` stands beside.
  */
 import { Elysia } from "elysia";
+import { checkKey } from "../../api/keys.ts";
 import { errorFields, jsonOf, jsonText, quote } from "../answers.ts";
-import { checkKey } from "../keys.ts";
 import { answerLike, describeRoute } from "../openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { queryOf } from "../query.ts";

@@ -4,10 +4,11 @@
  * what they bring is below everything that the cluster itself has written.
  */
 import { Elysia } from "elysia";
+import { checkKey } from "../../api/keys.ts";
 import type { PartitionedService } from "../../api/service.ts";
 import { errorFields, jsonOf, quote } from "../answers.ts";
 import { invalidRequest, parseFields, readBody } from "../body.ts";
-import { checkKey, keyOfPath } from "../keys.ts";
+import { keyOfPath } from "../keys.ts";
 import { ANY_VALUE, answerLike, describeRoute, KEY_IN_PATH } from "../openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { streamMembers } from "../stream.ts";

@@ -11,6 +11,7 @@ import type {
 } from "../../api/transaction.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
+import { FACTS_KEY } from "../../entries/group-facts.ts";
 import { isSettled } from "../../entries/quorum-entry.ts";
 import { type ReadEntry, readAt } from "../../entries/sealed-value.ts";
 import { Handover } from "../takeover/handover.ts";
@@ -115,7 +116,10 @@ export class Clients {
   async transact(transaction: Transaction): Promise<TransactionAnswer> {
     this.#scheduleSweep();
     const plan = planTransaction(transaction, this.#planParts);
-    return answerOf(await this.#transactions.run(plan, this.#deadlineMs()));
+    const answer = answerOf(await this.#transactions.run(plan, this.#deadlineMs()));
+    const { holdersOf } = transaction;
+    const { leader } = this.#parts;
+    return holdersOf === undefined ? answer : { ...answer, acks: leader.holdersOf(holdersOf) };
   }
 
   /** See GroupLeader. */
@@ -220,9 +224,12 @@ export class Clients {
 
   /** Throws `upgrade_first` where some member is not known to be able to keep what is new. */
   #checkUpgraded(): void {
-    const { links, leader } = this.#parts;
+    const { links, leader, leadership } = this.#parts;
+    // A group with facts has seen all members new: one that is down since must not stop it.
+    const wereNew = leadership.replica.get(FACTS_KEY)?.value !== undefined;
     const old = links.peers.filter(({ address }, index) => {
-      return leader.followers[index]?.removed === false && !links.builds.isNew(address);
+      const mayBeOld = wereNew ? links.builds.isOld(address) : !links.builds.isNew(address);
+      return leader.followers[index]?.removed === false && mayBeOld;
     });
     if (old.length > 0) {
       throw upgradeFirst(old, links.builds);

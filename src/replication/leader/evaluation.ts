@@ -4,19 +4,24 @@
  *
  * A key whose time is over counts as absent, though its entry may still stand.
  */
+
 import { SHORTCUT } from "../../api/shortcut.ts";
 import type {
   Condition,
+  Failure,
   Operation,
   Result,
   Transaction,
   TransactionAnswer,
 } from "../../api/transaction.ts";
+import { TOUCHED_BYTES_MAX, touchesTooMuch } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import { isSameJson } from "../../base/same-json.ts";
+import { utf8Length } from "../../base/utf8.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { seal, unseal } from "../../entries/sealed-value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
+import { ABSENT, apply, type Draft, ends } from "./operations.ts";
 import type { Acknowledged } from "./quorum-race.ts";
 
 /** A transaction that its quorum has confirmed. */
@@ -24,15 +29,6 @@ export interface Decided {
   /** Undefined where nothing was written. */
   readonly written: Acknowledged | undefined;
   readonly evaluation: Evaluation;
-}
-
-/** What stands at a key while operations are applied. */
-interface Draft {
-  readonly value: string | undefined;
-  /** Null: there is nothing. "own": this transaction has written it. */
-  readonly version: Version | null | "own";
-  readonly endsMs?: number;
-  readonly raw?: true;
 }
 
 /** A result whose version is not given yet. */
@@ -48,14 +44,12 @@ export interface Evaluation {
   readonly unseen?: true;
 }
 
-const ABSENT: Draft = { value: undefined, version: null };
-
 /**
  * Throws `condition_failed` or `invalid_request` where nothing may be applied. `standing` gives the
  * entry of a key, `clockMs` is the group's time.
  */
 export function evaluate(
-  { conditions, operations }: Transaction,
+  { conditions, operations, lenient }: Transaction,
   standing: (key: string) => Entry | undefined,
   clockMs: number,
 ): Evaluation {
@@ -80,29 +74,31 @@ export function evaluate(
       throw conditionFailed(condition.key, draft);
     }
   }
-  const results = operations.map((operation) => {
+  let skippedUpTo = -1;
+  let touchedBytes = 0;
+  const results = operations.map((operation, index): DraftResult => {
     const { key } = operation;
     const before = read(key);
-    const after = apply(operation, before, clockMs);
-    if (after !== before) {
-      write(key, after);
+    const after = index <= skippedUpTo ? "skipped" : apply(operation, before, clockMs);
+    if (typeof after === "string") {
+      if (!lenient) {
+        throw notAdded(key, after);
+      }
+      skippedUpTo = Math.max(skippedUpTo, index + (operation.do === "test" ? operation.guards : 0));
+      return { key, value: undefined, version: null, failed: after };
     }
-    const shown = { key, ...shownOf(after, clockMs) };
-    switch (operation.do) {
-      case "put":
-        return { ...shown, value: undefined };
-      case "delete":
-        return { ...shown, existed: before.value !== undefined };
-      default:
-        return shown;
+    touchedBytes += lenient && operation.do !== "test" ? utf8Length(after.value ?? "") : 0;
+    if (touchedBytes > TOUCHED_BYTES_MAX) {
+      throw touchesTooMuch();
     }
+    return resultOf(operation, before, after === before ? after : write(key, after), clockMs);
   });
   return { writes: written, results };
 }
 
 /** The keys whose present entries decide what a transaction does. */
 export function keysRead({ conditions, operations }: Transaction): string[] {
-  const decisive = operations.filter((operation) => operation.do !== "put");
+  const decisive = operations.filter((operation) => operation.do !== "put" || operation.keepsTtl);
   if (SHORTCUT === "decided-on-uncommitted") {
     return [];
   }
@@ -132,10 +128,6 @@ function shownOf({ value, version, endsMs, raw }: Draft, clockMs: number) {
   return { value, version, ...(raw && { raw }), ...left };
 }
 
-function ends(endsMs: number | undefined): Pick<Draft, "endsMs"> {
-  return endsMs === undefined ? {} : { endsMs };
-}
-
 function holds({ version, exists, value }: Condition, draft: Draft): boolean {
   const stands = draft.value !== undefined;
   return (
@@ -145,56 +137,22 @@ function holds({ version, exists, value }: Condition, draft: Draft): boolean {
   );
 }
 
-function apply(operation: Operation, before: Draft, clockMs: number): Draft {
-  const endOf = (ttlMs: number | null | undefined) =>
-    ends(typeof ttlMs === "number" ? Math.ceil(clockMs + ttlMs) : undefined);
-  switch (operation.do) {
-    case "get":
-      return before;
-    case "delete":
-      return before.value === undefined ? before : ABSENT;
-    case "put": {
-      const { value, raw, ttlMs } = operation;
-      return { value, version: "own", ...(raw && { raw }), ...endOf(ttlMs) };
-    }
-    case "add": {
-      const { key, by, ttlMs } = operation;
-      const value = String(sum(key, before, by));
-      const end = ttlMs === undefined ? ends(before.endsMs) : endOf(ttlMs);
-      return { value, version: "own", ...end };
-    }
-    case "renew": {
-      if (before.value === undefined) {
-        throw refusal("not_found", "There is no such key, so it has no time to live to renew.", {
-          key: operation.key,
-        });
-      }
-      const { endsMs: _, ...kept } = before;
-      return { ...kept, ...endOf(operation.ttlMs) };
-    }
+function resultOf({ do: does, key }: Operation, before: Draft, after: Draft, clockMs: number) {
+  const shown = { key, ...shownOf(after, clockMs) };
+  if (does === "delete") {
+    return { ...shown, existed: before.value !== undefined };
   }
+  return does === "put" || does === "test" ? { ...shown, value: undefined } : shown;
 }
 
-const WHOLE = /^-?\d+$/;
-
-function sum(key: string, { value = "0", raw }: Draft, by: number): number {
-  if (raw || !WHOLE.test(value) || !Number.isSafeInteger(Number(value))) {
-    throw refusal(
-      "invalid_request",
-      "What stands at the key is no whole number, so nothing can be added to it; put a number " +
-        "there first.",
-      { key },
-    );
-  }
-  const total = Number(value) + by;
-  if (!Number.isSafeInteger(total)) {
-    throw refusal(
-      "invalid_request",
-      "The sum would be beyond 2^53 and lose digits; nothing was added.",
-      { key },
-    );
-  }
-  return total;
+/** Where a transaction is not lenient, only an `add` can fail. */
+function notAdded(key: string, failure: Failure): KvError {
+  const message =
+    failure === "overflow"
+      ? "The sum would be beyond 2^53 and lose digits; nothing was added."
+      : "What stands at the key is no whole number, so nothing can be added to it; put a number " +
+        "there first.";
+  return refusal("invalid_request", message, { key });
 }
 
 function conditionFailed(key: string, draft: Draft): KvError {

@@ -165,6 +165,11 @@ export class Leader<Waiter> {
     this.#forget(index).remove();
   }
 
+  /** How many followers that count hold everything up to this sequence. */
+  holdersOf(sequence: number): number {
+    return this.#followers.filter((each) => isPresent(each) && each.watermark >= sequence).length;
+  }
+
   isCommitted(entry: Entry): boolean {
     return this.#pending.isCommitted(entry.sequence);
   }

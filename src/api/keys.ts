@@ -1,0 +1,32 @@
+/** What a key may be, by whichever door it comes. */
+
+import { type KvError, refusal } from "../base/errors.ts";
+import { utf8Length } from "../base/utf8.ts";
+import { isInternal } from "../entries/internal-keys.ts";
+
+/** Longest key, in bytes of UTF-8. */
+export const MAX_KEY_BYTES = 1024;
+
+/** Gives the key back if it is 1–1,024 bytes of well-formed UTF-8; else `invalid_request`. */
+export function checkKey(key: string): string {
+  if (key === "") {
+    throw invalidKey("The key is empty; a key has 1 to 1,024 bytes.");
+  }
+  const mayBeTooLong = key.length * 3 > MAX_KEY_BYTES;
+  if (mayBeTooLong && utf8Length(key) > MAX_KEY_BYTES) {
+    throw invalidKey(
+      `The key is longer than ${MAX_KEY_BYTES} bytes of UTF-8; choose a shorter one.`,
+    );
+  }
+  if (isInternal(key)) {
+    throw invalidKey("The key begins with what kvnode keeps for itself; choose another.");
+  }
+  if (!key.isWellFormed()) {
+    throw invalidKey("The key is not well-formed Unicode; send UTF-8.");
+  }
+  return key;
+}
+
+function invalidKey(message: string): KvError {
+  return refusal("invalid_request", message, { field: "key" });
+}

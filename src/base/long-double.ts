@@ -1,0 +1,67 @@
+/**
+ * Sums of decimal numbers as Redis on x86 makes them: with 64 significant bits, written with 17
+ * decimals. With doubles 0.1 and 0.2 would make 0.30000000000000004.
+ */
+
+const DECIMAL = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,4}))?$/i;
+const DIGITS_MAX = 5_000;
+const BITS = 64;
+const DECIMALS = 17;
+/** The first number that is too large. */
+const INFINITE = 1n << 16_384n;
+
+/** The denominator is positive. */
+type Fraction = readonly [numerator: bigint, denominator: bigint];
+
+/** Whether the text is a number that `addDecimals` takes. */
+export function isDecimal(text: string): boolean {
+  return parse(text) !== undefined;
+}
+
+/** Undefined where one is no number, or the sum is too large. */
+export function addDecimals(one: string, other: string): string | undefined {
+  const [first, second] = [parse(one), parse(other)];
+  if (first === undefined || second === undefined) return undefined;
+  const sum = nearest([first[0] * second[1] + second[0] * first[1], first[1] * second[1]]);
+  if (sum === undefined) return undefined;
+  const scaled = rounded([sum[0] * 10n ** BigInt(DECIMALS), sum[1]]);
+  const digits = String(magnitude(scaled)).padStart(DECIMALS + 1, "0");
+  const decimals = `.${digits.slice(-DECIMALS)}`.replace(/\.?0*$/, "");
+  return `${scaled < 0n ? "-" : ""}${digits.slice(0, -DECIMALS)}${decimals}`;
+}
+
+function parse(text: string): Fraction | undefined {
+  const match = text.length > DIGITS_MAX ? null : DECIMAL.exec(text);
+  if (match === null) return undefined;
+  const [, sign, whole, decimals = "", exponent = "0"] = match;
+  const digits = BigInt(`${sign}${whole}${decimals}`);
+  const power = BigInt(Number(exponent) - decimals.length);
+  return nearest(power < 0n ? [digits, 10n ** -power] : [digits * 10n ** power, 1n]);
+}
+
+/** The nearest number of BITS significant bits. */
+function nearest([numerator, denominator]: Fraction): Fraction | undefined {
+  if (magnitude(numerator) / denominator >= INFINITE) return undefined;
+  const shifted = ([top, bottom]: Fraction, bits: number): Fraction =>
+    bits < 0 ? [top, bottom << BigInt(-bits)] : [top << BigInt(bits), bottom];
+  let bits = BITS - bitsOf(numerator) + bitsOf(denominator);
+  const [top, bottom] = shifted([numerator, denominator], bits);
+  if (bitsOf(top / bottom) > BITS) bits -= 1;
+  return shifted([rounded(shifted([numerator, denominator], bits)), 1n], -bits);
+}
+
+/** To the nearest whole number; from the middle to the even one. */
+function rounded([numerator, denominator]: Fraction): bigint {
+  const whole = numerator / denominator;
+  const twiceRest = 2n * magnitude(numerator % denominator);
+  const goesUp = twiceRest > denominator || (twiceRest === denominator && whole % 2n !== 0n);
+  return goesUp ? whole + (numerator < 0n ? -1n : 1n) : whole;
+}
+
+function bitsOf(number: bigint): number {
+  return magnitude(number).toString(2).length;
+}
+
+function magnitude(number: bigint): bigint {
+  return number < 0n ? -number : number;
+}

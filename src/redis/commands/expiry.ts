@@ -1,0 +1,60 @@
+/** Commands on a key's time to live. */
+import type { KeyTest } from "../../api/transaction.ts";
+import type { Command, Commands } from "../client.ts";
+import type { Words } from "../parser.ts";
+import { integer, ReplyError } from "../reply.ts";
+import { type TimeUnit, toInteger, toTtlMs } from "../words.ts";
+import { guarded, reading, renewal, whetherDone, writing } from "./shapes.ts";
+
+/** What each option asks of the key as it stands. */
+const TESTS = new Map<string, KeyTest["is"]>([
+  ["NX", "endless"],
+  ["XX", "ending"],
+  ["GT", "sooner"],
+  ["LT", "later"],
+]);
+
+export const EXPIRY: Commands = {
+  ttl: timeLeft(1_000),
+  pttl: timeLeft(1),
+  expire: expire("expire", "EX"),
+  pexpire: expire("pexpire", "PX"),
+  expireat: expire("expireat", "EXAT"),
+  pexpireat: expire("pexpireat", "PXAT"),
+  persist: writing(2, (key) => ({
+    operations: guarded([{ key, is: "ending" }], [renewal(key, null)]),
+    reply: whetherDone,
+  })),
+};
+
+function timeLeft(unitMs: number): Command {
+  return reading(({ value, ttlMs }) => {
+    if (value === undefined) return integer(-2);
+    return integer(ttlMs === undefined ? -1 : Math.round(Math.floor(ttlMs) / unitMs));
+  });
+}
+
+function expire(name: string, unit: TimeUnit): Command {
+  return writing(-3, (key, [, , time, ...options]) => {
+    const asked = testsOf(options);
+    const ttlMs = toTtlMs(toInteger(time), unit, name);
+    const tests = asked.map((is) => ({ key, is, ttlMs }));
+    return { operations: guarded(tests, [renewal(key, ttlMs)]), reply: whetherDone };
+  });
+}
+
+function testsOf(options: Words): KeyTest["is"][] {
+  const tests = new Set<KeyTest["is"]>();
+  for (const option of options) {
+    const test = TESTS.get(option.toUpperCase());
+    if (test === undefined) throw new ReplyError(`ERR Unsupported option ${option}`);
+    tests.add(test);
+  }
+  if (tests.has("endless") && tests.size > 1) {
+    throw new ReplyError("ERR NX and XX, GT or LT options at the same time are not compatible");
+  }
+  if (tests.has("sooner") && tests.has("later")) {
+    throw new ReplyError("ERR GT and LT options at the same time are not compatible");
+  }
+  return tests.size === 0 ? ["present"] : [...tests];
+}

@@ -1,0 +1,73 @@
+/** Commands about the node. Each calls itself a master, since each takes every write. */
+import type { Client, Commands } from "../client.ts";
+import { compileGlob } from "../glob.ts";
+import type { Words } from "../parser.ts";
+import { array, bulk, map, type Reply, verbatim } from "../reply.ts";
+
+/** The Redis whose replies these are. */
+export const REDIS_VERSION = "7.0.15";
+
+const EVERY_SECTION = ["default", "all", "everything"];
+
+export const INFO: Commands = {
+  info: { arity: -1, needs: "read", run: info },
+  "config|get": { arity: -3, needs: "read", run: config },
+  time: { arity: 1, needs: "read", run: time },
+};
+
+function info(words: Words, client: Client): Reply {
+  const asked = words.slice(1).map((word) => word.toLowerCase());
+  const wantsAll = asked.length === 0 || asked.some((name) => EVERY_SECTION.includes(name));
+  const sections = Object.entries(sectionsOf(client))
+    .filter(([name]) => wantsAll || asked.includes(name.toLowerCase()))
+    .map(([name, fields]) => {
+      const lines = Object.entries(fields).map((field) => `${field.join(":")}\r\n`);
+      return `# ${name}\r\n${lines.join("")}`;
+    });
+  return verbatim(client.protocol, sections.join("\r\n"));
+}
+
+function sectionsOf({ server, token }: Client): Record<string, object> {
+  const { service, clients, counts } = server;
+  const ofHandshakes = {
+    Server: {
+      ...{ redis_version: REDIS_VERSION, redis_mode: "standalone", tcp_port: server.port },
+      ...{ kvnode_version: server.version, uptime_in_seconds: Math.floor(process.uptime()) },
+    },
+    Persistence: { loading: 0, aof_enabled: Number(server.durable) },
+    Replication: { role: "master" },
+    Cluster: { cluster_enabled: 0 },
+  };
+  if (token?.prefix) return ofHandshakes;
+  const { role, keys, followers } = service.status();
+  const connected = followers.filter((follower) => follower.connected).length;
+  const memory = process.memoryUsage.rss();
+  return {
+    ...ofHandshakes,
+    Replication: { role: "master", connected_slaves: connected, kvnode_role: role },
+    Clients: { connected_clients: clients.size, maxclients: server.maxConnections },
+    Memory: { used_memory: memory, used_memory_rss: memory, maxmemory_policy: "noeviction" },
+    Stats: {
+      total_connections_received: counts.connections,
+      total_commands_processed: counts.commands,
+    },
+    Keyspace: keys === 0 ? {} : { db0: `keys=${keys}` },
+  };
+}
+
+function config(words: Words, { server, protocol }: Client): Reply {
+  const settings = {
+    ...{ save: "", appendonly: server.durable ? "yes" : "no", appendfsync: "always" },
+    ...{ databases: 1, timeout: 0, maxmemory: 0, "maxmemory-policy": "noeviction" },
+    ...{ maxclients: server.maxConnections, "proto-max-bulk-len": server.maxValueBytes },
+    ...{ port: server.port, "cluster-enabled": "no", "notify-keyspace-events": "" },
+  };
+  const patterns = words.slice(2).map((word) => compileGlob(word.toLowerCase()));
+  const asked = Object.entries(settings).filter(([name]) => patterns.some((fits) => fits(name)));
+  return map(protocol, Object.fromEntries(asked.map(([name, is]) => [name, bulk(String(is))])));
+}
+
+function time(): Reply {
+  const nowMs = Date.now();
+  return array([Math.floor(nowMs / 1_000), (nowMs % 1_000) * 1_000].map(String).map(bulk));
+}

@@ -1,0 +1,112 @@
+/** MULTI, EXEC and WATCH: one transaction of the store, with the watched keys as its conditions. */
+import type { Condition } from "../../api/transaction.ts";
+import { KvError } from "../../base/errors.ts";
+import type { Client, Command, Commands, Plan, Queue } from "../client.ts";
+import { errorReply } from "../errors.ts";
+import type { Words } from "../parser.ts";
+import { bytesOf, repliesTo } from "../plans.ts";
+import { array, nil, OK, type Reply, ReplyError } from "../reply.ts";
+import { toKey } from "../words.ts";
+
+const AT_ONCE = { arity: 1, needs: "read", atOnce: true } as const;
+
+export const TRANSACTIONS: Commands = {
+  multi: { ...AT_ONCE, run: begin },
+  exec: { ...AT_ONCE, run: execute },
+  discard: { ...AT_ONCE, run: discard },
+  watch: { ...AT_ONCE, arity: -2, keys: [1, -1, 1], run: watch },
+  unwatch: { arity: 1, needs: "read", run: unwatch },
+};
+
+/** Keeps a command for EXEC; throws where too much is kept. */
+export function enqueue(client: Client, command: Command, words: Words): Reply {
+  if (client.queue?.aborted === false) {
+    hold(client, words);
+    client.queue.commands.push({ command, words });
+  }
+  return "+QUEUED\r\n";
+}
+
+function hold(client: Client, words: Words): void {
+  const bytes = client.heldBytes + bytesOf(words);
+  const refusal = client.refuseSize(bytes);
+  if (refusal !== undefined) throw refusal;
+  client.heldBytes = bytes;
+}
+
+function begin(_: Words, client: Client): Reply {
+  if (client.queue !== undefined) throw new ReplyError("ERR MULTI calls can not be nested");
+  client.queue = { commands: [], aborted: false };
+  return OK;
+}
+
+function discard(words: Words, client: Client): Reply {
+  if (client.queue === undefined) throw new ReplyError("ERR DISCARD without MULTI");
+  return unwatch(words, client);
+}
+
+function unwatch(_: Words, client: Client): Reply {
+  client.discard();
+  return OK;
+}
+
+async function watch(words: Words, client: Client): Promise<Reply> {
+  const { queue, watched, keyspace } = client;
+  if (queue !== undefined) throw new ReplyError("ERR WATCH inside MULTI is not allowed");
+  const keys = words
+    .slice(1)
+    .map((word) => toKey(word))
+    .filter((key) => !watched.has(key));
+  hold(client, keys);
+  // A WATCH can fail here, unlike in Redis: an EXEC that was sent behind it must not run unguarded.
+  for (const key of keys) watched.set(key, { key, version: NEVER_GIVEN });
+  for (const condition of await keyspace.watch(keys)) watched.set(condition.key, condition);
+  return OK;
+}
+
+const NEVER_GIVEN = "0.0";
+
+async function execute(_: Words, client: Client): Promise<Reply> {
+  const { queue } = client;
+  if (queue === undefined) throw new ReplyError("ERR EXEC without MULTI");
+  const conditions = [...client.watched.values()];
+  client.discard();
+  if (queue.aborted) {
+    throw new ReplyError("EXECABORT Transaction discarded because of previous errors.");
+  }
+  const plans = queue.commands.map((queued) => planOf(queued, client));
+  const results = await transact(plans, conditions, client);
+  if (results === undefined) return nil(client.protocol, "*");
+  const replies = repliesTo(plans, results, client);
+  for (const [index, { command, words }] of queue.commands.entries()) {
+    const run = command.runInMulti ?? command.run;
+    if (run !== undefined) replies[index] = await Promise.try(run, words, client).catch(afterwards);
+  }
+  return array(replies);
+}
+
+/** The transaction is done by now, so no error of what follows it may ask to send it again. */
+function afterwards(error: unknown): Reply {
+  return errorReply(error instanceof KvError ? new ReplyError(`ERR ${error.message}`) : error);
+}
+
+/** A command with wrong words has its error as its reply, and leaves the others standing. */
+function planOf({ command, words }: Queue["commands"][number], client: Client): Plan {
+  try {
+    return command.plan?.(words, client) ?? { operations: [], reply: () => "" };
+  } catch (error) {
+    return { operations: [], reply: () => errorReply(error) };
+  }
+}
+
+/** Undefined where a watched key has changed. */
+async function transact(plans: readonly Plan[], conditions: readonly Condition[], client: Client) {
+  const operations = plans.flatMap((plan) => plan.operations);
+  if (operations.length + conditions.length === 0) return [];
+  try {
+    return await client.keyspace.run(operations, conditions);
+  } catch (error) {
+    if (error instanceof KvError && error.code === "condition_failed") return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,147 @@
+/** Commands about the connection itself: what client libraries say when they connect. */
+import type { Client, Commands } from "../client.ts";
+import { syntaxError, wrongArity } from "../errors.ts";
+import type { Words } from "../parser.ts";
+import {
+  array,
+  bulk,
+  echoed,
+  integer,
+  map,
+  nil,
+  OK,
+  type Reply,
+  ReplyError,
+  verbatim,
+} from "../reply.ts";
+import { toInteger } from "../words.ts";
+import { REDIS_VERSION } from "./info.ts";
+
+const needs = "read";
+
+export const SESSION: Commands = {
+  hello: { arity: -1, needs: "nothing", run: hello },
+  auth: { arity: -2, needs: "nothing", run: auth },
+  quit: { arity: -1, needs: "nothing", atOnce: true, run: quit },
+  reset: { arity: 1, needs: "nothing", atOnce: true, run: reset },
+  ping: { arity: -1, needs, run: ping },
+  echo: { arity: 2, needs, run: ([, word = ""]) => echoed(word) },
+  select: { arity: 2, needs, run: select },
+  "client|id": { arity: 2, needs, run: (_, { id }) => integer(id) },
+  "client|setname": { arity: 3, needs, run: ([, , name], client) => label(client, "name", name) },
+  "client|getname": {
+    ...{ arity: 2, needs },
+    run: (_, { labels: { name }, protocol }) => (name === "" ? nil(protocol) : bulk(name)),
+  },
+  "client|setinfo": { arity: 4, needs, run: setInfo },
+  "client|info": { arity: 2, needs, run: (_, client) => verbatim(client.protocol, lineOf(client)) },
+  "client|list": { arity: 2, needs, run: list },
+};
+
+async function hello([, version, ...options]: Words, client: Client): Promise<Reply> {
+  const protocol =
+    version === undefined
+      ? client.protocol
+      : toInteger(version, "ERR Protocol version is not an integer or out of range");
+  if (protocol !== 2 && protocol !== 3)
+    throw new ReplyError("NOPROTO unsupported protocol version");
+  let [password, name]: (string | undefined)[] = [];
+  for (let option = options.shift(); option !== undefined; option = options.shift()) {
+    if (/^auth$/i.test(option) && options.length >= 2) [, password] = options.splice(0, 2);
+    else if (/^setname$/i.test(option) && options.length >= 1) name = options.shift();
+    else throw new ReplyError(`ERR Syntax error in HELLO option '${option}'`);
+  }
+  if (password !== undefined) await logIn(client, password);
+  if (!client.admitted) {
+    throw new ReplyError(
+      "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO " +
+        "AUTH <user> <pass> option can be used to authenticate the client and select the RESP " +
+        "protocol version at the same time",
+    );
+  }
+  if (name !== undefined) label(client, "name", name);
+  client.protocol = protocol;
+  return map(protocol, {
+    ...{ server: bulk("redis"), version: bulk(REDIS_VERSION), proto: integer(protocol) },
+    ...{ id: integer(client.id), mode: bulk("standalone"), role: bulk("master") },
+    modules: array([]),
+  });
+}
+
+async function auth(words: Words, client: Client): Promise<Reply> {
+  if (words.length > 3) throw syntaxError();
+  if (words.length === 2 && client.server.access?.tokens === undefined) {
+    throw new ReplyError(
+      "ERR AUTH <password> called without any password configured for the default user. Are you " +
+        "sure your configuration is correct?",
+    );
+  }
+  await logIn(client, words.at(-1) ?? "");
+  return OK;
+}
+
+/** The password is a token, whatever the user's name. */
+async function logIn(client: Client, password: string): Promise<void> {
+  const { access } = client.server;
+  if (access?.tokens === undefined) return;
+  const token = access.tokens.find(password);
+  if (token !== undefined) return client.useToken(token);
+  await access.wrongTries.refuse(client.ip, "AUTH came with a token that is unknown here.");
+  throw new ReplyError("WRONGPASS invalid username-password pair or user is disabled.");
+}
+
+function quit(_: Words, client: Client): Reply {
+  client.quits = true;
+  return OK;
+}
+
+function reset(_: Words, client: Client): Reply {
+  client.discard();
+  client.useToken(undefined);
+  client.protocol = 2;
+  client.labels.name = "";
+  return "+RESET\r\n";
+}
+
+function ping(words: Words): Reply {
+  if (words.length > 2) throw wrongArity("ping");
+  return words[1] === undefined ? "+PONG\r\n" : echoed(words[1]);
+}
+
+function select([, index]: Words): Reply {
+  if (toInteger(index) === 0) return OK;
+  throw new ReplyError("ERR DB index is out of range");
+}
+
+function setInfo([, , attribute = "", text]: Words, client: Client): Reply {
+  const name = attribute.toLowerCase();
+  if (name === "lib-name" || name === "lib-ver") return label(client, name, text);
+  throw new ReplyError(`ERR Unrecognized option '${attribute}'`);
+}
+
+function label(client: Client, name: keyof Client["labels"], text = ""): Reply {
+  if (!/^[!-~]{0,1024}$/.test(text)) {
+    const what = name === "name" ? "Client names" : name;
+    throw new ReplyError(`ERR ${what} cannot contain spaces, newlines or special characters.`);
+  }
+  client.labels[name] = text;
+  return OK;
+}
+
+/** A token sees its own connections, and an admin of the whole store all. */
+function list(_: Words, { server, token, protocol }: Client): Reply {
+  const seesAll = token?.role === "admin" && token.prefix === "";
+  const shown = [...server.clients].filter((other) => seesAll || other.token === token);
+  return verbatim(protocol, shown.map(lineOf).join(""));
+}
+
+function lineOf({ id, ip, port, labels, queue, token, protocol, connectedAtMs }: Client): string {
+  const fields = {
+    ...{ id, addr: `${ip}:${port}`, age: Math.floor((performance.now() - connectedAtMs) / 1_000) },
+    ...{ flags: queue ? "x" : "N", db: 0, multi: queue?.commands.length ?? -1 },
+    ...{ user: token?.name ?? "default", resp: protocol, ...labels },
+  };
+  return `${Object.entries(fields)
+    .map((field) => field.join("="))
+    .join(" ")}\n`;
+}

@@ -1,0 +1,72 @@
+/** What commands on keys have in common. */
+import type { KeyTest, Operation } from "../../api/transaction.ts";
+import { toBytes } from "../../base/value-bytes.ts";
+import type { Client, Command, Plan } from "../client.ts";
+import type { Found } from "../keyspace.ts";
+import type { Words } from "../parser.ts";
+import { bulk, integer, nil, type Reply } from "../reply.ts";
+import { toKey } from "../words.ts";
+
+const ONE_KEY = [1, 1, 1] as const;
+
+/** A command that reads one key. */
+export function reading(replyTo: (found: Found, client: Client) => Reply): Command {
+  const reply: Plan["reply"] = (results, client) => replyTo(results[0] ?? {}, client);
+  const plan = (words: Words): Plan => ({
+    operations: [{ do: "get", key: toKey(words[1]) }],
+    reply,
+  });
+  return { arity: 2, needs: "read", keys: ONE_KEY, plan };
+}
+
+/** A command that changes one key. */
+export function writing(
+  arity: number,
+  plan: (key: string, words: Words, client: Client) => Plan,
+): Command {
+  return {
+    arity,
+    needs: "write",
+    keys: ONE_KEY,
+    plan: (words, client) => plan(toKey(words[1]), words, client),
+  };
+}
+
+/** A command that does the same to each of its keys. */
+export function forEachKey(does: "get" | "delete", reply: Plan["reply"]): Command {
+  return {
+    ...{ arity: -2, needs: does === "get" ? "read" : "write", keys: [1, -1, 1], divisible: true },
+    plan: (words) => ({
+      operations: words.slice(1).map((word) => ({ do: does, key: toKey(word) })),
+      reply,
+    }),
+  };
+}
+
+/** Operations that are done only where all tests pass. */
+export function guarded(tests: readonly KeyTest[], operations: readonly Operation[]): Operation[] {
+  const last = tests.length + operations.length - 1;
+  return [
+    ...tests.map((test, at) => ({ do: "test" as const, ...test, guards: last - at })),
+    ...operations,
+  ];
+}
+
+/** 1 where guarded operations were done, else 0. */
+export function whetherDone(results: readonly Found[]): Reply {
+  return integer(results.at(-1)?.failed === undefined);
+}
+
+export function valueOrNil({ value, raw }: Found, { protocol }: Client): Reply {
+  return value === undefined ? nil(protocol) : bulk(toBytes(value, raw));
+}
+
+/** What the first operation has found. */
+export function firstValue(results: readonly Found[], client: Client): Reply {
+  return valueOrNil(results[0] ?? {}, client);
+}
+
+/** Another time to live; with none left the key goes. */
+export function renewal(key: string, ttlMs: number | null): Operation {
+  return ttlMs === 0 ? { do: "delete", key } : { do: "renew", key, ttlMs };
+}

@@ -1,0 +1,159 @@
+/** Commands that read and write whole values. */
+import type { Operation } from "../../api/transaction.ts";
+import { toBytes } from "../../base/value-bytes.ts";
+import type { Client, Command, Commands, Plan } from "../client.ts";
+import { syntaxError, wrongArity } from "../errors.ts";
+import type { Found } from "../keyspace.ts";
+import type { Words } from "../parser.ts";
+import { array, integer, nil, OK, type Reply } from "../reply.ts";
+import {
+  invalidExpiry,
+  TIME_UNITS,
+  type TimeUnit,
+  toInteger,
+  toKey,
+  toTtlMs,
+  toValue,
+  valueTooLarge,
+} from "../words.ts";
+import {
+  firstValue,
+  forEachKey,
+  guarded,
+  reading,
+  renewal,
+  valueOrNil,
+  whetherDone,
+  writing,
+} from "./shapes.ts";
+
+const done = () => OK;
+const remove = forEachKey("delete", (all) => integer(all.filter(({ existed }) => existed).length));
+
+export const STRINGS: Commands = {
+  get: reading(valueOrNil),
+  mget: forEachKey("get", (all, client) => array(all.map((one) => valueOrNil(one, client)))),
+  exists: forEachKey("get", (all) =>
+    integer(all.filter(({ value }) => value !== undefined).length),
+  ),
+  type: reading(({ value }) => (value === undefined ? "+none\r\n" : "+string\r\n")),
+  strlen: reading(lengthOf),
+  set: writing(-3, set),
+  setnx: writing(3, (key, [, , value], client) => ifAbsent([put(key, value, client)])),
+  setex: setFor("setex", "EX"),
+  psetex: setFor("psetex", "PX"),
+  mset: setMany("mset", (operations) => ({ operations, reply: done })),
+  msetnx: setMany("msetnx", ifAbsent),
+  getset: writing(3, (key, [, , value], client) => getAnd(key, [put(key, value, client)])),
+  getdel: writing(2, (key) => getAnd(key, [{ do: "delete", key }])),
+  getex: writing(-2, getAndRenew),
+  append: writing(3, append),
+  del: remove,
+  unlink: remove,
+};
+
+function put(key: string, word: string | undefined, client: Client): Operation & { do: "put" } {
+  const { value, raw } = toValue(word, client.server.maxValueBytes);
+  return raw ? { do: "put", key, value, raw } : { do: "put", key, value };
+}
+
+function set(key: string, words: Words, client: Client): Plan {
+  const plain = put(key, words[2], client);
+  if (words.length === 3) return { operations: [plain], reply: done };
+  const { flags, time } = readOptions(words.slice(3), ["NX", "XX", "GET", "KEEPTTL"]);
+  const ttlMs = time && lifeOf(time.word, time.unit, "set");
+  const life = flags.has("KEEPTTL") ? { keepsTtl: true as const } : ttlMs ? { ttlMs } : {};
+  const write: Operation = ttlMs === 0 ? { do: "delete", key } : { ...plain, ...life };
+  const is = flags.has("NX") ? "absent" : flags.has("XX") ? "present" : undefined;
+  const operations = guarded(is === undefined ? [] : [{ key, is }], [write]);
+  if (flags.has("GET")) return getAnd(key, operations);
+  return { operations, reply: (results) => (results[0]?.failed ? nil(client.protocol) : OK) };
+}
+
+function setFor(name: string, unit: TimeUnit): Command {
+  return writing(4, (key, [, , time, value], client) => {
+    const ttlMs = lifeOf(time, unit, name);
+    return { operations: [{ ...put(key, value, client), ttlMs }], reply: done };
+  });
+}
+
+function setMany(name: string, planOf: (puts: Operation[]) => Plan): Command {
+  function plan(words: Words, client: Client): Plan {
+    if (words.length % 2 === 0) throw wrongArity(name);
+    const pair = (word: string, at: number) =>
+      at % 2 === 1 ? put(toKey(word), words[at + 1], client) : [];
+    return planOf(words.flatMap(pair));
+  }
+  return { arity: -3, needs: "write", keys: [1, -1, 2], plan };
+}
+
+function ifAbsent(puts: readonly Operation[]): Plan {
+  const tests = puts.map(({ key }) => ({ key, is: "absent" as const }));
+  return { operations: guarded(tests, puts), reply: whetherDone };
+}
+
+function getAnd(key: string, operations: readonly Operation[]): Plan {
+  return { operations: [{ do: "get", key }, ...operations], reply: firstValue };
+}
+
+function getAndRenew(key: string, words: Words): Plan {
+  const { flags, time } = readOptions(words.slice(2), ["PERSIST"]);
+  if (time === undefined) {
+    return getAnd(
+      key,
+      flags.size === 0 ? [] : guarded([{ key, is: "ending" }], [renewal(key, null)]),
+    );
+  }
+  try {
+    const ttlMs = lifeOf(time.word, time.unit, "getex");
+    return getAnd(key, guarded([{ key, is: "present" }], [renewal(key, ttlMs)]));
+  } catch (error) {
+    // Redis looks at the time only where there is such a key.
+    const reply: Plan["reply"] = ([found], { protocol }) => {
+      if (found?.value === undefined) return nil(protocol);
+      throw error;
+    };
+    return { ...getAnd(key, []), reply };
+  }
+}
+
+function append(key: string, words: Words, client: Client): Plan {
+  const bytesMax = client.server.maxValueBytes;
+  return {
+    operations: [{ do: "append", key, ...toValue(words[2], bytesMax), bytesMax }],
+    reply([found = {}]) {
+      if (found.failed) throw valueTooLarge(bytesMax);
+      return lengthOf(found);
+    },
+  };
+}
+
+function lengthOf({ value, raw }: Found): Reply {
+  return integer(value === undefined ? 0 : Buffer.byteLength(toBytes(value, raw)));
+}
+
+/** The options of SET and GETEX: these flags, and a time. */
+function readOptions(words: Words, known: readonly string[]) {
+  const flags = new Set<string>();
+  let time: { readonly unit: TimeUnit; readonly word: string | undefined } | undefined;
+  for (let at = 0; at < words.length; at++) {
+    const option = words[at]?.toUpperCase() ?? "";
+    const unit = TIME_UNITS.find((each) => each === option);
+    if (unit !== undefined && at + 1 < words.length) time = { unit, word: words[++at] };
+    else if (!known.includes(option)) throw syntaxError();
+    flags.add(option);
+  }
+  for (const rivals of [
+    ["NX", "XX"],
+    [...TIME_UNITS, "KEEPTTL", "PERSIST"],
+  ]) {
+    if (rivals.filter((option) => flags.has(option)).length > 1) throw syntaxError();
+  }
+  return { flags, time };
+}
+
+function lifeOf(word: string | undefined, unit: TimeUnit, command: string): number {
+  const amount = toInteger(word);
+  if (amount <= 0) throw invalidExpiry(command);
+  return toTtlMs(amount, unit, command);
+}

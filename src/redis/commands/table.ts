@@ -1,0 +1,107 @@
+/** Every command: the one table for the dispatcher, COMMAND and docs/redis.md. */
+import type { Client, Command, Commands } from "../client.ts";
+import { wrongArity } from "../errors.ts";
+import type { Words } from "../parser.ts";
+import { array, bulk, integer, map, nil, type Reply, ReplyError, set } from "../reply.ts";
+import { COUNTERS } from "./counters.ts";
+import { EXPIRY } from "./expiry.ts";
+import { INFO } from "./info.ts";
+import { TRANSACTIONS } from "./multi.ts";
+import { SCANS } from "./scan.ts";
+import { SESSION } from "./session.ts";
+import { STRINGS } from "./strings.ts";
+import { WAITS } from "./wait.ts";
+
+/** How much of a client's words an error repeats. */
+const QUOTED_MAX = 128;
+
+export const COMMANDS: Commands = {
+  ...{ ...STRINGS, ...COUNTERS, ...EXPIRY, ...SCANS, ...TRANSACTIONS, ...WAITS },
+  ...{ ...SESSION, ...INFO },
+  command: { arity: -1, needs: "read", run: describe },
+  "command|info": { arity: -2, needs: "read", run: describe },
+  "command|count": { arity: 2, needs: "read", run: () => integer(NAMES.length) },
+  "command|list": { arity: 2, needs: "read", run: () => array(NAMES.map(bulk)) },
+  "command|docs": { arity: -2, needs: "read", run: (_, { protocol }) => map(protocol, {}) },
+};
+
+const BY_NAME = new Map(Object.entries(COMMANDS));
+const NAMES = [...new Set(BY_NAME.keys().map((name) => name.replace(/\|.*/, "")))];
+const WITH_SUBCOMMANDS = NAMES.filter((name) =>
+  BY_NAME.keys().some((each) => each.startsWith(`${name}|`)),
+);
+
+/** Commands of one word as clients write them, so that most need no change of case. */
+const AS_WRITTEN = new Map(
+  NAMES.filter((name) => !WITH_SUBCOMMANDS.includes(name)).flatMap((name) =>
+    [name, name.toUpperCase()].map((written) => [written, BY_NAME.get(name)]),
+  ),
+);
+
+/** Throws where there is none, or the number of words is wrong. */
+export function commandOf(words: Words): Command {
+  const command = AS_WRITTEN.get(words[0] ?? "") ?? BY_NAME.get(nameOf(words));
+  if (command !== undefined) {
+    const { arity } = command;
+    if (arity < 0 ? words.length >= -arity : words.length === arity) return command;
+  }
+  throw wrongArity(nameOf(words));
+}
+
+/** The words that are keys. */
+export function keysOf({ keys }: Command, words: Words): Words {
+  if (keys === undefined) return [];
+  const [first, last, step] = keys;
+  const end = (last < 0 ? words.length + last : last) + 1;
+  return words.slice(first, end).filter((_, at) => at % step === 0);
+}
+
+/** The table of docs/redis.md. */
+export function commandsTable(): string {
+  const rows = (["nothing", "read", "write"] as const).map((role) => {
+    const names = [...BY_NAME].flatMap(([name, { needs }]) => (needs === role ? name : []));
+    const shown = names.map((name) => `\`${name.toUpperCase().replace("|", " ")}\``);
+    return `| ${role} | ${shown.join(", ")} |`;
+  });
+  return ["| needs | commands |", "|---|---|", ...rows].join("\n");
+}
+
+function nameOf([first = "", ...others]: Words): string {
+  const name = first.toLowerCase();
+  const [second] = others;
+  if (!NAMES.includes(name)) throw unknown(first, others);
+  if (second === undefined || !WITH_SUBCOMMANDS.includes(name)) return name;
+  const whole = `${name}|${second.toLowerCase()}`;
+  if (BY_NAME.has(whole)) return whole;
+  const shown = second.slice(0, QUOTED_MAX);
+  throw new ReplyError(`ERR unknown subcommand '${shown}'. Try ${name.toUpperCase()} HELP.`);
+}
+
+function unknown(name: string, others: Words): ReplyError {
+  let shown = "";
+  for (const word of others) {
+    if (shown.length < QUOTED_MAX) shown += `'${word.slice(0, QUOTED_MAX - shown.length)}' `;
+  }
+  return new ReplyError(
+    `ERR unknown command '${name.slice(0, QUOTED_MAX)}', with args beginning with: ${shown}`,
+  );
+}
+
+function describe(words: Words, { protocol }: Client): Reply {
+  const names = words.length > 2 ? words.slice(2).map((word) => word.toLowerCase()) : NAMES;
+  const described = names.map((name) => {
+    if (!NAMES.includes(name)) return nil(protocol);
+    const { arity = -2, needs, plan, keys = [0, 0, 0] } = BY_NAME.get(name) ?? {};
+    const flags = plan === undefined ? [] : [needs === "write" ? "+write\r\n" : "+readonly\r\n"];
+    // Categories, tips, specifications of keys and subcommands.
+    const untold = Array<Reply>(4).fill(set(protocol, []));
+    return array([
+      bulk(name),
+      integer(arity),
+      set(protocol, flags),
+      ...keys.map(integer),
+      ...untold,
+    ]);
+  });
+  return array(described);
+}

@@ -1,0 +1,187 @@
+/**
+ * The flow of one connection. Commands are carried out only while their replies can leave, so a
+ * client that never reads costs a bounded amount, and is not cut off.
+ */
+import type { Socket } from "bun";
+import { InvariantError } from "../base/invariant.ts";
+import type { TextBytes } from "../base/utf8.ts";
+import { Client, type Server } from "./client.ts";
+import { dispatch } from "./dispatch.ts";
+import { Parser } from "./parser.ts";
+import type { Reply } from "./reply.ts";
+
+/** Replies leave together up to about this size; then other connections get their turn. */
+const GATHERED_UNITS_MAX = 64 * 1024;
+/** So much may always wait to be carried out. */
+const READ_AHEAD_BYTES = 256 * 1024;
+
+export class Connection {
+  readonly client: Client;
+  readonly #socket: Socket<unknown>;
+  readonly #parser: Parser;
+  readonly #done: () => void;
+  /** Replies that the socket has not been given, and before them those that it has not taken. */
+  #gathered = "";
+  readonly #unsent: Buffer[] = [];
+  #busy = false;
+  #paused = false;
+  #closed = false;
+  #finished = false;
+  /** Its part of the server's `heldBytes`. */
+  #heldBytes = 0;
+
+  /** `done` is called when nothing is left to do. */
+  constructor(socket: Socket<unknown>, server: Server, done: () => void) {
+    this.#socket = socket;
+    this.#done = done;
+    this.client = new Client(server, socket.remoteAddress, socket.remotePort);
+    this.#parser = new Parser((bytes) => this.client.refuseSize(bytes));
+  }
+
+  /** A command is under way. */
+  get busy(): boolean {
+    return this.#busy;
+  }
+
+  received(bytes: Buffer): void {
+    if (this.client.quits) return;
+    this.#parser.push((bytes as TextBytes).latin1Slice(0, bytes.length));
+    this.#goOn();
+  }
+
+  /** The socket takes more. */
+  drained(): void {
+    for (let first = this.#unsent[0]; first !== undefined; first = this.#unsent[0]) {
+      const taken = Math.max(0, this.#socket.write(first));
+      if (taken < first.length) {
+        this.#unsent[0] = first.subarray(taken);
+        return;
+      }
+      this.#unsent.shift();
+    }
+    this.#goOn();
+  }
+
+  /** The client sends nothing more; what it has sent is carried out, as Redis would have by now. */
+  ended(): void {
+    this.client.ended = true;
+    this.#goOn();
+  }
+
+  closed(): void {
+    this.#closed = true;
+    this.#unsent.length = 0;
+    this.ended();
+  }
+
+  /** Ends behind the reply to the command that is under way. */
+  quit(): void {
+    this.client.quits = true;
+    this.ended();
+  }
+
+  #goOn(): void {
+    if (this.#finished) return;
+    const { client } = this;
+    let units = 0;
+    while (!this.#busy && !client.quits && this.#unsent.length === 0) {
+      if (units > GATHERED_UNITS_MAX) {
+        this.#busy = true;
+        setImmediate(this.#answered, "");
+        break;
+      }
+      const reply = this.#next();
+      if (reply === undefined) break;
+      if (reply instanceof Promise) {
+        this.#busy = true;
+        reply.then(this.#answered, this.#failed);
+      } else {
+        units += reply.length;
+        this.#say(reply);
+      }
+    }
+    this.#flush();
+    const isIdle = !this.#busy && this.#unsent.length === 0;
+    if (isIdle && (client.quits || client.ended)) this.#finish();
+    else this.#throttle(isIdle);
+  }
+
+  #next(): Reply | Promise<Reply> | undefined {
+    try {
+      const words = this.#parser.take();
+      return words && dispatch(words, this.client, this.#parser);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  readonly #answered = (reply: Reply): void => {
+    this.#busy = false;
+    this.#say(reply);
+    this.#goOn();
+  };
+
+  /** A fault of kvnode's own. Nobody knows how many replies are due, so the connection ends. */
+  readonly #failed = (error: unknown): void => {
+    if (error instanceof InvariantError) throw error;
+    const stack = error instanceof Error ? error.stack : String(error);
+    this.client.server.logger.error("redis.failed", { stack });
+    this.client.quits = true;
+    this.#answered("-INDETERMINATE Something went wrong inside the node; its log says more.\r\n");
+  };
+
+  #say(reply: Reply): void {
+    if (typeof reply === "string") {
+      this.#gathered += reply;
+    } else {
+      this.#flush();
+      this.#write(reply);
+    }
+  }
+
+  #flush(): void {
+    const text = this.#gathered;
+    this.#gathered = "";
+    if (text !== "") this.#write(text);
+  }
+
+  #write(reply: Reply): void {
+    if (this.#closed) return;
+    const taken = this.#unsent.length > 0 ? 0 : Math.max(0, this.#socket.write(reply));
+    if (taken === Buffer.byteLength(reply) || this.#closed) return;
+    this.#unsent.push((typeof reply === "string" ? Buffer.from(reply) : reply).subarray(taken));
+  }
+
+  /**
+   * Stops reading while enough waits. Many libraries send a whole pipeline before they read a
+   * reply: for those more is read ahead, out of half of what all clients share.
+   */
+  #throttle(isIdle: boolean): void {
+    const { client } = this;
+    const { counts, pendingBytes } = client.server;
+    const waitingBytes = this.#parser.heldBytes;
+    this.#hold(waitingBytes + client.heldBytes);
+    const mayBorrow =
+      this.#unsent.length > 0 && client.admitted && counts.heldBytes < pendingBytes / 2;
+    const pauses = !isIdle && waitingBytes > READ_AHEAD_BYTES && !mayBorrow;
+    if (pauses === this.#paused || this.#closed) return;
+    this.#paused = pauses;
+    if (pauses) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  #hold(bytes: number): void {
+    this.client.server.counts.heldBytes += bytes - this.#heldBytes;
+    this.#heldBytes = bytes;
+  }
+
+  #finish(): void {
+    if (this.#finished) return;
+    this.#finished = true;
+    this.#hold(0);
+    // With unread bytes the system would reset the connection, and the last replies be lost.
+    if (this.#paused) this.#socket.resume();
+    this.#socket.end();
+    this.#done();
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * Carries out the next command of a connection. One thing is under way at a time, so commands take
+ * effect in their order. To spare a pipeline a round to the followers for each, those that stand
+ * behind one another and concern one partition go as one transaction.
+ */
+import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
+import { KvError } from "../base/errors.ts";
+import { checkRole, checkScope } from "../security/scope.ts";
+import { type Client, type Command, notAdmitted, type Plan } from "./client.ts";
+import { enqueue } from "./commands/multi.ts";
+import { commandOf, keysOf } from "./commands/table.ts";
+import { errorReply } from "./errors.ts";
+import { type Parser, ProtocolError, type Words } from "./parser.ts";
+import { bytesOf, repliesTo } from "./plans.ts";
+import { joined, type Reply, ReplyError } from "./reply.ts";
+import { toKey } from "./words.ts";
+
+/** Of what goes as one transaction. */
+const MERGED_MAX = { commands: 1_000, bytes: 256 * 1024 };
+
+/** How a request of HTTP begins or goes on: a web page could put commands into its body. */
+const OF_HTTP = /^(post|host:)$/i;
+
+/** The reply to this command, and to those that it has taken along from `following`. */
+export function dispatch(
+  words: Words | Error,
+  client: Client,
+  following: Parser,
+): Reply | Promise<Reply> {
+  client.server.counts.commands += 1;
+  let command: Command;
+  try {
+    if (words instanceof Error) throw words;
+    command = admit(words, client);
+    if (client.queue !== undefined && !command.atOnce) return enqueue(client, command, words);
+  } catch (error) {
+    return refuse(words, client, error);
+  }
+  try {
+    if (command.plan === undefined) {
+      const reply = command.run?.(words, client) ?? "";
+      return reply instanceof Promise ? reply.catch(errorReply) : reply;
+    }
+    const plan = command.plan(words, client);
+    const found = command.needs === "read" ? client.keyspace.readHere(plan.operations) : undefined;
+    if (found !== undefined) return plan.reply(found, client);
+    const plans = merge(plan, words, client, following);
+    return plans === undefined ? runOne(plan, client, command.divisible) : runMany(plans, client);
+  } catch (error) {
+    return errorReply(error);
+  }
+}
+
+/** Throws where there is no such command, or not for this client. */
+function admit(words: Words, client: Client): Command {
+  const command = commandOf(words);
+  if (command.needs === "nothing") return command;
+  if (!client.admitted) throw notAdmitted();
+  const { token } = client;
+  if (token === undefined) return command;
+  checkRole(token, command.needs);
+  // The store checks them again; here it fails this command alone, and before any part is done.
+  if (token.prefix !== "") for (const key of keysOf(command, words)) checkScope(token, toKey(key));
+  return command;
+}
+
+function refuse(words: Words | Error, client: Client, error: unknown): Reply {
+  const name = words instanceof Error ? "" : (words[0] ?? "");
+  client.quits ||= error instanceof ProtocolError || OF_HTTP.test(name);
+  if (OF_HTTP.test(name)) return "";
+  if (client.queue !== undefined) client.queue.aborted = true;
+  if (name.toLowerCase() !== "exec" || !(error instanceof ReplyError)) return errorReply(error);
+  client.discard();
+  const why = error.message.replace(/^ERR /, "");
+  return errorReply(new ReplyError(`EXECABORT Transaction discarded because of: ${why}`));
+}
+
+/** This plan and those of the commands that can go with it; undefined where none can. */
+function merge(first: Plan, words: Words, client: Client, following: Parser): Plan[] | undefined {
+  let next = planOfNext(client, following);
+  if (next === undefined) return undefined;
+  const { keyspace, server } = client;
+  const partition = keyspace.partitionOf(first.operations[0]?.key ?? "");
+  let [bytes, resultsBytes] = [0, 0];
+  const fits = ({ operations }: Plan, own: Words) => {
+    const reads = operations.filter(({ do: does }) => BRING_VALUES.has(does));
+    resultsBytes += reads.length * server.maxValueBytes;
+    bytes += bytesOf(own);
+    const isSmall = bytes <= MERGED_MAX.bytes && resultsBytes <= TOUCHED_BYTES_MAX / 2;
+    return isSmall && operations.every(({ key }) => keyspace.partitionOf(key) === partition);
+  };
+  if (!fits(first, words)) return undefined;
+  const plans = [first];
+  while (next && plans.length < MERGED_MAX.commands && fits(next.plan, next.words)) {
+    plans.push(next.plan);
+    following.take();
+    next = planOfNext(client, following);
+  }
+  server.counts.commands += plans.length - 1;
+  return plans;
+}
+
+/** Operations whose result may be as large as a value can be. */
+const BRING_VALUES: ReadonlySet<string> = new Set(["get", "append", "renew"]);
+
+function planOfNext(client: Client, following: Parser) {
+  const words = following.peek();
+  if (words === undefined || words instanceof Error) return undefined;
+  try {
+    const plan = admit(words, client).plan?.(words, client);
+    return plan && { plan, words };
+  } catch {
+    // It fails again when its turn has come, and is answered then.
+    return undefined;
+  }
+}
+
+async function runOne({ operations, reply }: Plan, client: Client, apart = false): Promise<Reply> {
+  const { keyspace } = client;
+  try {
+    return reply(await (apart ? keyspace.runApart(operations) : keyspace.run(operations)), client);
+  } catch (error) {
+    return errorReply(error);
+  }
+}
+
+async function runMany(plans: readonly Plan[], client: Client): Promise<Reply> {
+  try {
+    const results = await client.keyspace.run(plans.flatMap(({ operations }) => operations));
+    return joined(repliesTo(plans, results, client));
+  } catch (error) {
+    // Beside older nodes a transaction is refused where plain writes are not.
+    const mayPassAlone = error instanceof KvError && error.status < 500;
+    const replies: Reply[] = [];
+    for (const plan of plans) {
+      replies.push(mayPassAlone ? await runOne(plan, client) : errorReply(error));
+    }
+    return joined(replies);
+  }
+}

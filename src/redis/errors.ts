@@ -1,0 +1,36 @@
+/** The store's errors under Redis's codes. */
+import { type ErrorCode, KvError } from "../base/errors.ts";
+import { type Reply, ReplyError } from "./reply.ts";
+
+/** Libraries send a command again after NOREPLICAS and TRYAGAIN: only for what was refused. */
+const CODES: Partial<Record<ErrorCode, string>> = {
+  unauthenticated: "NOAUTH",
+  forbidden: "NOPERM",
+  not_enough_replicas: "NOREPLICAS",
+  not_leader: "TRYAGAIN",
+};
+
+/** Throws what no client can have caused. */
+export function errorReply(error: unknown): Reply {
+  if (error instanceof ReplyError) return Buffer.from(lineOf(error.message), "latin1");
+  if (!(error instanceof KvError)) throw error;
+  const { code, status, outcome, message } = error;
+  if (outcome === "indeterminate") return lineOf(`INDETERMINATE ${message}`);
+  if (code === "many_partitions") {
+    return lineOf("CROSSSLOT Keys in request don't hash to the same slot");
+  }
+  return lineOf(`${CODES[code] ?? (status > 500 ? "TRYAGAIN" : "ERR")} ${message}`);
+}
+
+export function syntaxError(): ReplyError {
+  return new ReplyError("ERR syntax error");
+}
+
+/** `name` is in small letters; of a subcommand `client|setname`. */
+export function wrongArity(name: string): ReplyError {
+  return new ReplyError(`ERR wrong number of arguments for '${name}' command`);
+}
+
+function lineOf(text: string): string {
+  return `-${text.replace(/[\r\n]/g, " ")}\r\n`;
+}

@@ -1,0 +1,24 @@
+/** A command as people type it: words between spaces, with quotes where they need them. */
+
+const WORD =
+  /([^ \t\r\n"']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?:[ \t\r\n]+|$)/sy;
+
+const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
+
+/** Undefined where a quote is not closed, or a word goes on behind one. */
+export function splitInline(line: string): string[] | undefined {
+  const words: string[] = [];
+  WORD.lastIndex = line.search(/[^ \t\r\n]|$/);
+  while (WORD.lastIndex < line.length) {
+    const [, bare, double = "", single = ""] = WORD.exec(line) ?? [];
+    if (bare === undefined) return undefined;
+    words.push(bare + withoutEscapes(double) + single.replaceAll("\\'", "'"));
+  }
+  return words;
+}
+
+function withoutEscapes(text: string): string {
+  return text.replace(/\\(?:x([\da-fA-F]{2})|(.))/gs, (_, hex: string | undefined, sign: string) =>
+    hex === undefined ? (ESCAPES[sign] ?? sign) : String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+}

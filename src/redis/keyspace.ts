@@ -1,0 +1,215 @@
+/**
+ * The store as one connection sees it: it reads at least what it has written or watched, and WAIT
+ * knows what it has written.
+ */
+import type { KeyService, ListPage } from "../api/service.ts";
+import {
+  type Condition,
+  type Operation,
+  type Result,
+  TOUCHED_BYTES_MAX,
+  type Transaction,
+  type TransactionAnswer,
+  touchesTooMuch,
+} from "../api/transaction.ts";
+import { KvError, refusal, withOutcome } from "../base/errors.ts";
+import { generationOf } from "../entries/epoch.ts";
+import type { ListOptions } from "../entries/replica.ts";
+import { formatVersion, type Version } from "../entries/version.ts";
+import type { RedisParts } from "./parts.ts";
+
+/** What replies are made of. */
+export type Found = Partial<Result>;
+
+const NOTHING: Found = {};
+const PLAIN_RESULTS = [NOTHING];
+
+interface Written extends Version {
+  readonly key: string;
+}
+
+export class Keyspace {
+  /** Limited to the keys of the connection's token, where it has one. */
+  service: KeyService;
+  readonly #parts: RedisParts;
+  readonly #readsLocally: boolean;
+  /** By partition, its last write there. */
+  readonly #written = new Map<number, Written>();
+  #acks: number | undefined;
+  /**
+   * What this node has to hold before it is read again; until then the leader is asked. `unknown`:
+   * the leader has told of something that has no version, such as an absent key.
+   */
+  #awaited: Written | "unknown" | undefined;
+  #awaiting = false;
+
+  constructor(parts: RedisParts) {
+    const { service } = parts;
+    this.#parts = parts;
+    this.service = service;
+    this.#readsLocally = service.partitioned === undefined && service.readLevel !== "linearizable";
+  }
+
+  /** How many followers had confirmed each of its writes at least; undefined before the first. */
+  get acks(): number | undefined {
+    return this.#acks;
+  }
+
+  partitionOf(key: string): number {
+    return this.#parts.service.partitioned?.partitionOf(key) ?? 0;
+  }
+
+  /** From this node's own replica; undefined where the leader has to be asked. */
+  readHere(operations: readonly Operation[]): Found[] | undefined {
+    if (!this.#readsLocally) return undefined;
+    if (this.#awaited !== undefined) {
+      void this.#catchUp();
+      return undefined;
+    }
+    const results: Found[] = [];
+    let units = 0;
+    for (const { key } of operations) {
+      // Only a worker may answer later.
+      const found = (this.service.readLocal(key) as Found | undefined) ?? NOTHING;
+      units += found.value?.length ?? 0;
+      if (units > TOUCHED_BYTES_MAX) throw touchesTooMuch();
+      results.push(found);
+    }
+    return results;
+  }
+
+  /** At the leader, under one version. */
+  run(
+    operations: readonly Operation[],
+    conditions?: readonly Condition[],
+  ): Promise<readonly Found[]> {
+    const only = operations.length === 1 && conditions === undefined ? operations[0] : undefined;
+    if (only?.do === "put" && !only.raw && !only.keepsTtl && only.ttlMs === undefined) {
+      return this.#put(only.key, only.value);
+    }
+    const changes = operations.some(({ do: does }) => does !== "get" && does !== "test");
+    if (changes) return this.#change(operations, conditions);
+    return this.#look({ operations, conditions: conditions ?? [] }).then(({ results }) => results);
+  }
+
+  /** As `run`, in each partition by itself. */
+  async runApart(operations: readonly Operation[]): Promise<readonly Found[]> {
+    const results: Found[] = [];
+    const shares = Map.groupBy(operations.entries(), ([, { key }]) => this.partitionOf(key));
+    const ends = await Promise.allSettled(
+      [...shares.values()].map(async (share) => {
+        const found = await this.run(share.map(([, operation]) => operation));
+        for (const [index, [place]] of share.entries()) results[place] = found[index] ?? NOTHING;
+      }),
+    );
+    const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
+    if (errors.length === 0) return results;
+    const error = errors.find(({ outcome }) => outcome !== "refused") ?? errors[0];
+    if (!(error instanceof KvError) || !results.some(({ existed }) => existed)) throw error;
+    const message = `Only some of the keys were removed: ${error.message}`;
+    throw new KvError({ code: error.code, message, outcome: "indeterminate" });
+  }
+
+  /** The conditions that hold for as long as these keys stay as they are. */
+  async watch(keys: readonly string[]): Promise<Condition[]> {
+    this.#awaited = "unknown";
+    const found = await this.runApart(keys.map((key) => ({ do: "get", key })));
+    return keys.map((key, index) => {
+      const version = found[index]?.version;
+      return version ? { key, version: formatVersion(version) } : { key, exists: false };
+    });
+  }
+
+  /** Resolves when this node's own replica has the connection's writes. */
+  async caughtUp(): Promise<void> {
+    const last = this.#parts.service.partitioned === undefined && this.#written.get(0);
+    if (last) await this.#holds(last);
+  }
+
+  async list(options: ListOptions): Promise<ListPage> {
+    await this.caughtUp();
+    return this.service.list(options);
+  }
+
+  /** How many followers hold all its writes now. */
+  async countHolders(): Promise<number> {
+    const written = this.#written.size > 0 ? [...this.#written.values()] : [ANYWHERE];
+    const counts = written.map(async ({ key, sequence: holdersOf }) => {
+      const operations = [{ do: "test", key, is: "present", guards: 0 } as const];
+      // Not as the token: it may have another one by now, and nothing of the key is told.
+      return (await this.#look({ conditions: [], operations, holdersOf }, this.#parts.service))
+        .acks;
+    });
+    return Math.min(...(await Promise.all(counts)));
+  }
+
+  async #put(key: string, value: string): Promise<readonly Found[]> {
+    const beganAtMs = performance.now();
+    try {
+      const { entry, acks, node } = await this.service.write(key, value);
+      this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, acks);
+      this.#wrote({ key, epoch: entry.epoch, sequence: entry.sequence }, acks, node);
+      return PLAIN_RESULTS;
+    } catch (error) {
+      throw this.#failed(error, beganAtMs);
+    }
+  }
+
+  async #change(operations: readonly Operation[], conditions: readonly Condition[] = []) {
+    const beganAtMs = performance.now();
+    try {
+      const answer = await this.service.transact({ conditions, operations, lenient: true });
+      const { version, acks, node, results } = answer;
+      this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, acks);
+      if (version !== null) this.#wrote({ key: results[0]?.key ?? "", ...version }, acks, node);
+      else this.#awaited = node === undefined ? undefined : "unknown";
+      return results;
+    } catch (error) {
+      throw this.#failed(error, beganAtMs);
+    }
+  }
+
+  async #look(transaction: Transaction, service = this.service): Promise<TransactionAnswer> {
+    try {
+      const answer = await service.transact({ ...transaction, lenient: true });
+      if (answer.node === undefined) this.#awaited = undefined;
+      return answer;
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error;
+      const isLost = error.outcome === "indeterminate";
+      throw refusal(error.code, isLost ? "The leader did not answer; read again." : error.message);
+    }
+  }
+
+  /** `node` names the leader where that is another one. */
+  #wrote(written: Written, acks: number, node: string | undefined): void {
+    this.#written.set(this.partitionOf(written.key), written);
+    this.#acks = Math.min(acks, this.#acks ?? acks);
+    this.#awaited = node === undefined ? undefined : written;
+  }
+
+  #failed(thrown: unknown, beganAtMs: number): unknown {
+    const error = thrown instanceof KvError ? withOutcome(thrown) : thrown;
+    this.#parts.meter.writeFailed(performance.now() - beganAtMs, error);
+    return error;
+  }
+
+  async #catchUp(): Promise<void> {
+    const awaited = this.#awaited;
+    if (this.#awaiting || typeof awaited !== "object") return;
+    this.#awaiting = true;
+    const isHeld = await this.#holds(awaited).then(
+      () => true,
+      () => false,
+    );
+    this.#awaiting = false;
+    if (isHeld && this.#awaited === awaited) this.#awaited = undefined;
+  }
+
+  #holds({ key, epoch, sequence }: Written): Promise<void> {
+    return this.#parts.service.holds(key, { epoch: generationOf(epoch), sequence });
+  }
+}
+
+/** Before its first write any follower that is up to date counts. */
+const ANYWHERE = { key: "wait", sequence: 0 };

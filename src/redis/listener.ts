@@ -1,0 +1,113 @@
+/** The node's second port, for the Redis protocol. */
+import type { Socket, SocketHandler, TCPSocketListener } from "bun";
+import { Listeners, PortError } from "../base/listeners.ts";
+import type { Certificates, ServerTls } from "../security/certificates.ts";
+import type { Server } from "./client.ts";
+import { Connection } from "./connection.ts";
+import { Cursors } from "./cursors.ts";
+import type { RedisParts } from "./parts.ts";
+
+/** How long a listener with an old certificate stays, for handshakes that have begun. */
+const DRAIN_MS = 10_000;
+/** Idle connections stay, as in Redis; after so long the system asks whether the client lives. */
+const KEEP_ALIVE_MS = 60_000;
+const LOOK_EVERY_MS = 5;
+
+type Data = Connection | undefined;
+
+export interface RedisListenerOptions extends RedisParts {
+  readonly host: string;
+  readonly certificates: Certificates;
+  /** How long a connection may stay without a TLS handshake or a token, where it needs one. */
+  readonly idleTimeoutMs: number;
+  /** Told of all bytes that come. */
+  received(bytes: number): void;
+}
+
+export class RedisListener {
+  readonly #options: RedisListenerOptions;
+  readonly #server: Server;
+  readonly #listeners: Listeners<TCPSocketListener<Data>>;
+  readonly #connections = new Set<Connection>();
+
+  /** Listens at once; throws PortError if it can't. */
+  constructor(options: RedisListenerOptions) {
+    const { certificates } = options;
+    const counts = { connections: 0, commands: 0, heldBytes: 0 };
+    this.#options = options;
+    this.#server = { ...options, counts, cursors: new Cursors(), clients: new Set() };
+    this.#listeners = new Listeners(this.#listen(certificates.server, false));
+    certificates.onRenewal((tls) => {
+      this.#listeners.replace((shared) => this.#listen(tls, shared), DRAIN_MS);
+    });
+  }
+
+  /** Takes no further command, and resolves when those under way are answered. */
+  async drain(): Promise<void> {
+    await this.#listeners.stop();
+    for (const connection of this.#connections) connection.quit();
+    while (this.#connections.values().some(({ busy }) => busy)) await Bun.sleep(LOOK_EVERY_MS);
+  }
+
+  close(): void {
+    void this.#listeners.stop(true);
+  }
+
+  #listen(tls: ServerTls | undefined, reusePort: boolean): TCPSocketListener<Data> {
+    const { host: hostname, port, received } = this.#options;
+    const socket: SocketHandler<Data> = {
+      open: (opened) => this.#accept(opened, tls === undefined),
+      handshake(opened, succeeded, error) {
+        if (!succeeded || (tls?.requestCert && error)) opened.terminate();
+        else if (opened.data === undefined) opened.end(FULL);
+        else if (opened.data.client.admitted) opened.timeout(0);
+      },
+      data({ data: connection }, bytes) {
+        received(bytes.length);
+        connection?.received(bytes);
+      },
+      timeout(silent) {
+        if (silent.data?.client.token === undefined) silent.terminate();
+      },
+      drain: ({ data }) => data?.drained(),
+      end: ({ data }) => data?.ended(),
+      close: ({ data }) => data?.closed(),
+    };
+    try {
+      const sharing = { reusePort, exclusive: !reusePort };
+      return Bun.listen({
+        hostname,
+        port,
+        socket,
+        allowHalfOpen: true,
+        ...sharing,
+        ...(tls && { tls }),
+      });
+    } catch (error) {
+      throw new PortError({ host: hostname, port, setting: "REDIS_PORT" }, error);
+    }
+  }
+
+  #accept(socket: Socket<Data>, isPlain: boolean): void {
+    const { clients, maxConnections } = this.#server;
+    // A client that reads nothing must not keep a stopped node's process alive.
+    socket.unref();
+    socket.timeout(Math.ceil(this.#options.idleTimeoutMs / 1_000));
+    if (clients.size >= maxConnections) {
+      if (isPlain) socket.end(FULL);
+      return;
+    }
+    socket.setNoDelay(true);
+    socket.setKeepAlive(true, KEEP_ALIVE_MS);
+    const connection = new Connection(socket, this.#server, () => {
+      this.#connections.delete(connection);
+      clients.delete(connection.client);
+    });
+    socket.data = connection;
+    this.#connections.add(connection);
+    clients.add(connection.client);
+    if (isPlain && connection.client.admitted) socket.timeout(0);
+  }
+}
+
+const FULL = "-ERR max number of clients reached\r\n";

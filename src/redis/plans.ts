@@ -1,0 +1,29 @@
+/** Several commands as one transaction: those of a MULTI, and neighbours in a pipeline. */
+import type { Client, Plan } from "./client.ts";
+import { errorReply } from "./errors.ts";
+import type { Found } from "./keyspace.ts";
+import { WORD_OVERHEAD_BYTES, type Words } from "./parser.ts";
+import type { Reply } from "./reply.ts";
+
+/** A reply for each plan, from the results of all their operations. */
+export function repliesTo(
+  plans: readonly Plan[],
+  results: readonly Found[],
+  client: Client,
+): Reply[] {
+  let end = 0;
+  return plans.map(({ operations, reply }) => {
+    const start = end;
+    end += operations.length;
+    try {
+      return reply(results.slice(start, end), client);
+    } catch (error) {
+      return errorReply(error);
+    }
+  });
+}
+
+/** About what a command takes of memory. */
+export function bytesOf(words: Words): number {
+  return words.reduce((sum, { length }) => sum + length + WORD_OVERHEAD_BYTES, 0);
+}

@@ -1,0 +1,54 @@
+/** Replies in RESP 2 and 3 (https://redis.io/docs/latest/develop/reference/protocol-spec). */
+
+/** Encoded already. A string stands for its UTF-8: nearly all replies need no buffer. */
+export type Reply = string | Buffer;
+
+export type Protocol = 2 | 3;
+
+export const OK = "+OK\r\n";
+
+/** Ends a command with this error: its code, then a text with a unit for each byte. */
+export class ReplyError extends Error {}
+
+export function integer(number: number | boolean): Reply {
+  return `:${Number(number)}\r\n`;
+}
+
+export function bulk(bytes: string | Buffer): Reply {
+  if (typeof bytes === "string") return `$${Buffer.byteLength(bytes)}\r\n${bytes}\r\n`;
+  return joined([`$${bytes.length}\r\n`, bytes, "\r\n"]);
+}
+
+/** A word of a command, sent back. */
+export function echoed(word: string): Reply {
+  return bulk(Buffer.from(word, "latin1"));
+}
+
+/** In the place of a string, or of an array. */
+export function nil(protocol: Protocol, of: "$" | "*" = "$"): Reply {
+  return protocol === 3 ? "_\r\n" : `${of}-1\r\n`;
+}
+
+export function array(items: readonly Reply[]): Reply {
+  return joined([`*${items.length}\r\n`, ...items]);
+}
+
+export function set(protocol: Protocol, items: readonly Reply[]): Reply {
+  return protocol === 3 ? joined([`~${items.length}\r\n`, ...items]) : array(items);
+}
+
+export function map(protocol: Protocol, fields: Readonly<Record<string, Reply>>): Reply {
+  const items = Object.entries(fields).flatMap(([name, value]) => [bulk(name), value]);
+  return protocol === 3 ? joined([`%${items.length / 2}\r\n`, ...items]) : array(items);
+}
+
+/** Lines for people. */
+export function verbatim(protocol: Protocol, text: string): Reply {
+  return protocol === 3 ? `=${Buffer.byteLength(text) + 4}\r\ntxt:${text}\r\n` : bulk(text);
+}
+
+/** One behind the other. */
+export function joined(replies: readonly Reply[]): Reply {
+  if (replies.every((reply) => typeof reply === "string")) return replies.join("");
+  return Buffer.concat(replies.map((one) => (typeof one === "string" ? Buffer.from(one) : one)));
+}

@@ -1,0 +1,64 @@
+/** The words of commands as keys, values, numbers and times. */
+import { isUtf8 } from "node:buffer";
+import { checkKey } from "../api/keys.ts";
+import { TTL_MS_MAX } from "../api/transaction.ts";
+import { fromBytes, type StoredValue } from "../base/value-bytes.ts";
+import { ReplyError } from "./reply.ts";
+
+const NOT_ASCII = /[\x80-\xff]/;
+/** What can't stand between the quotes of a JSON string as it is. */
+const NOT_PLAIN = /[^ !#-[\]-~]/;
+/** Above this length the runtime's encoder is quicker than a regular expression. */
+const MATCHED_MAX = 256;
+const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
+
+export const NO_INTEGER = "ERR value is not an integer or out of range";
+
+export function toKey(word = ""): string {
+  if (!NOT_ASCII.test(word)) return checkKey(word);
+  const bytes = Buffer.from(word, "latin1");
+  if (isUtf8(bytes)) return checkKey(bytes.toString());
+  throw new ReplyError("ERR The key is not UTF-8; encode binary keys, as hex or base64.");
+}
+
+export function toValue(word: string | undefined = "", bytesMax: number): StoredValue {
+  if (word.length <= MATCHED_MAX && word.length + 2 <= bytesMax && !NOT_PLAIN.test(word)) {
+    return { value: `"${word}"` };
+  }
+  const isAscii = Buffer.byteLength(word) === word.length;
+  const stored = isAscii ? { value: JSON.stringify(word) } : fromBytes(Buffer.from(word, "latin1"));
+  if (Buffer.byteLength(stored.value) <= bytesMax) return stored;
+  throw valueTooLarge(bytesMax);
+}
+
+export function valueTooLarge(bytesMax: number): ReplyError {
+  return new ReplyError(
+    `ERR The value would take more than ${bytesMax} bytes; shorten it, or raise MAX_VALUE_BYTES.`,
+  );
+}
+
+/** One of 64 bits; beyond 2^53 it is not exact. */
+export function toInteger(word = "", complaint = NO_INTEGER): number {
+  const isInteger =
+    INTEGER.test(word) && (word.length < 19 || BigInt.asIntN(64, BigInt(word)) === BigInt(word));
+  if (isInteger) return Number(word);
+  throw new ReplyError(complaint);
+}
+
+/** Seconds or milliseconds, from now or since 1970. */
+export const TIME_UNITS = ["EX", "PX", "EXAT", "PXAT"] as const;
+
+export type TimeUnit = (typeof TIME_UNITS)[number];
+
+/** How many milliseconds are left until then, by this machine's clock; 0 where it is over. */
+export function toTtlMs(amount: number, unit: TimeUnit, command: string): number {
+  const ms = unit.startsWith("E") ? amount * 1_000 : amount;
+  if (Math.abs(ms) >= 2 ** 63) throw invalidExpiry(command);
+  const leftMs = unit.endsWith("AT") ? ms - Date.now() : ms;
+  if (leftMs <= TTL_MS_MAX) return Math.max(0, leftMs);
+  throw new ReplyError("ERR A time to live is ten years at most; give a shorter one, or none.");
+}
+
+export function invalidExpiry(command: string): ReplyError {
+  return new ReplyError(`ERR invalid expire time in '${command}' command`);
+}

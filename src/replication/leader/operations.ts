@@ -1,0 +1,98 @@
+/** What one operation of a transaction makes of what stands at its key. Pure. */
+import type { Failure, Operation, TimeToLive } from "../../api/transaction.ts";
+import { refusal } from "../../base/errors.ts";
+import { addDecimals, isDecimal } from "../../base/long-double.ts";
+import { utf8Length } from "../../base/utf8.ts";
+import { concatenated, type StoredValue, toBytes } from "../../base/value-bytes.ts";
+import type { Version } from "../../entries/version.ts";
+
+/** What stands at a key while operations are applied. */
+export interface Draft {
+  readonly value: string | undefined;
+  /** Null: there is nothing. "own": this transaction has written it. */
+  readonly version: Version | null | "own";
+  readonly endsMs?: number;
+  readonly raw?: true;
+}
+
+export const ABSENT: Draft = { value: undefined, version: null };
+
+/** The same draft where nothing changes; a failure changes nothing either. */
+export function apply(operation: Operation, before: Draft, clockMs: number): Draft | Failure {
+  const endOf = (ttlMs: TimeToLive | undefined) =>
+    typeof ttlMs === "number" ? Math.ceil(clockMs + ttlMs) : undefined;
+  switch (operation.do) {
+    case "get":
+      return before;
+    case "test":
+      return passes(operation, before, clockMs) ? before : "skipped";
+    case "delete":
+      return before.value === undefined ? before : ABSENT;
+    case "put":
+      return written(operation, operation.keepsTtl ? before.endsMs : endOf(operation.ttlMs));
+    case "add": {
+      const { by, ttlMs } = operation;
+      return written(sum(before, by), ttlMs === undefined ? before.endsMs : endOf(ttlMs));
+    }
+    case "addDecimal":
+      return written(decimalSum(before, operation.by), before.endsMs);
+    case "append":
+      return written(joined(before, operation), before.endsMs);
+    case "renew": {
+      if (before.value === undefined) {
+        throw refusal("not_found", "There is no such key, so it has no time to live to renew.", {
+          key: operation.key,
+        });
+      }
+      const { endsMs: _, ...kept } = before;
+      return { ...kept, ...ends(endOf(operation.ttlMs)) };
+    }
+  }
+}
+
+/** The field of a draft, where there is an end. */
+export function ends(endsMs: number | undefined): Pick<Draft, "endsMs"> {
+  return endsMs === undefined ? {} : { endsMs };
+}
+
+function written(stored: StoredValue | Failure, endsMs: number | undefined): Draft | Failure {
+  if (typeof stored === "string") return stored;
+  const { value, raw } = stored;
+  return { value, version: "own", ...(raw && { raw }), ...ends(endsMs) };
+}
+
+function passes(test: Operation & { do: "test" }, draft: Draft, clockMs: number): boolean {
+  if (draft.value === undefined) return test.is === "absent";
+  const leftMs = (draft.endsMs ?? Number.POSITIVE_INFINITY) - clockMs;
+  const { ttlMs = 0 } = test;
+  return {
+    absent: false,
+    present: true,
+    endless: draft.endsMs === undefined,
+    ending: draft.endsMs !== undefined,
+    sooner: leftMs < ttlMs,
+    later: leftMs > ttlMs,
+  }[test.is];
+}
+
+/** A number, or a text that is written as one. */
+const WHOLE = /^(?:(-?\d+)|"(0|-?[1-9]\d*)")$/;
+
+function sum({ value = "0", raw }: Draft, by: number): StoredValue | Failure {
+  const [, digits, inQuotes] = WHOLE.exec(value) ?? [];
+  const number = Number(digits ?? inQuotes);
+  if (raw || !Number.isSafeInteger(number)) return "no number";
+  return Number.isSafeInteger(number + by) ? { value: String(number + by) } : "overflow";
+}
+
+function decimalSum({ value = "0", raw }: Draft, by: string): StoredValue | Failure {
+  const text = String(toBytes(value, raw));
+  if (!isDecimal(text)) return "no number";
+  const total = addDecimals(text, by);
+  return total === undefined ? "overflow" : { value: `"${total}"` };
+}
+
+function joined(before: Draft, more: Operation & { do: "append" }): StoredValue | Failure {
+  const stored = concatenated([{ ...before, value: before.value ?? '""' }, more]);
+  return utf8Length(stored.value) > more.bytesMax ? "too large" : stored;
+}
