@@ -34,6 +34,8 @@ export interface GroupOptions {
   readonly executable?: string;
   /** Default: plain HTTP, open to all. */
   readonly security?: Security | undefined;
+  /** Further settings for the node in a slot. */
+  readonly settingsOf?: (slot: number) => Readonly<Record<string, string>>;
   /** Further settings for the first leader alone; they override the others. */
   readonly leaderSettings?: Readonly<Record<string, string>>;
 }
@@ -206,6 +208,7 @@ export class Group {
       MIN_DELAY: `${minDelayMs}ms`,
       MAX_DELAY: `${maxDelayMs}ms`,
       ...(dataDirectory === undefined ? {} : { DATA_DIR: join(dataDirectory, this.#nameOf(slot)) }),
+      ...this.#options.settingsOf?.(slot),
       ...(slot === 0 ? { ...leads, ...this.#options.leaderSettings } : { ROLE: "follower" }),
     };
   }

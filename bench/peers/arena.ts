@@ -6,11 +6,13 @@ import { LoadProcess } from "../load/load-process.ts";
 import type { LoadResult, LoadSpec, ProtocolSpec, WorkloadSpec } from "../load/load-spec.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { type Contestant, STARTS, type System, type Way } from "./contestants.ts";
-import type { Deployment, Target } from "./deployments/deployment.ts";
+import type { Deployment, Place, Target } from "./deployments/deployment.ts";
 import { BASE, type Point } from "./plan.ts";
 
 /** Written in turn, and read; fewer where the values are large. */
 export const KEYS = 10_000;
+/** Of load before each measured one of a warm system, not counted. */
+export const STEADY_SECONDS = 0.25;
 const LARGE_BYTES = 16 * 2 ** 20;
 const FILL_CLIENTS = 100;
 /** The longest time that a fill may take. */
@@ -36,19 +38,25 @@ export interface AskOptions {
 export class Arena {
   readonly #deployments = new Map<System, Deployment>();
   readonly #drivers = new Map<Way, LoadProcess>();
+  readonly #lender: Arena | undefined;
   /** Processor time of each process, in seconds. */
   readonly #seconds = new Map<number, number>();
   /** Systems whose keys all hold values of the base size. */
   readonly #filled = new Set<System>();
   readonly [Symbol.asyncDispose] = () => this.stop();
 
+  /** With `driversOf` it borrows that arena's drivers, which are warm, and leaves them running. */
+  constructor({ driversOf }: { driversOf?: Arena } = {}) {
+    this.#lender = driversOf;
+  }
+
   /** Starts a system in a directory of its own. */
-  async start(system: System, place: { directory: string; logDirectory: string }): Promise<void> {
+  async start(system: System, place: Omit<Place, "quorum">): Promise<void> {
     const directory = join(place.directory, system);
     await mkdir(directory, { recursive: true });
     const { start } = STARTS[system];
     const logDirectory = join(place.logDirectory, system);
-    const deployment = await start({ directory, logDirectory, quorum: BASE.quorum });
+    const deployment = await start({ ...place, directory, logDirectory, quorum: BASE.quorum });
     this.#deployments.set(system, deployment);
   }
 
@@ -131,6 +139,7 @@ export class Arena {
 
   /** One for each way it is asked, over all rounds, so that it need not compile again. */
   #driverOf(way: Way): LoadProcess {
+    if (this.#lender !== undefined) return this.#lender.#driverOf(way);
     const driver = this.#drivers.get(way) ?? new LoadProcess();
     this.#drivers.set(way, driver);
     return driver;

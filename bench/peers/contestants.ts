@@ -1,5 +1,5 @@
 /** Who is measured: each system as it is asked, and the processes that it needs. */
-import { COLORS } from "../plot/style.ts";
+import { COLORS, INK } from "../plot/style.ts";
 import type { Deployment, Place } from "./deployments/deployment.ts";
 import { startEtcd } from "./deployments/etcd.ts";
 import { startKvnode } from "./deployments/kvnode.ts";
@@ -8,9 +8,13 @@ import { startReport } from "./deployments/report.ts";
 import { NEEDS, type Need } from "./packages.ts";
 
 export const SYSTEMS = [
-  ...["kvnode-memory", "kvnode-disk", "redis", "etcd-5", "etcd-3", "report-000", "report-002"],
+  ...["kvnode-resp", "kvnode-memory", "kvnode-disk", "redis"],
+  ...["etcd-5", "etcd-3", "report-000", "report-002"],
 ] as const;
 export type System = (typeof SYSTEMS)[number];
+
+/** Redis, and kvnode in memory over the Redis protocol (RESP) and over HTTP. */
+export const BESIDE_REDIS: readonly System[] = ["kvnode-resp", "kvnode-memory", "redis"];
 
 /** How a system is asked; the names of the driver's protocols. */
 export type Way = "kvnode" | "redis" | "etcd-grpc" | "etcd-gateway" | "report-000" | "report-002";
@@ -31,7 +35,8 @@ const [BLUE, ORANGE, GREEN, PURPLE, RED, SKY, BROWN] = COLORS;
 
 /** In the order in which tables and plots name them. */
 export const CONTESTANTS = [
-  of("kvnode-memory", "kvnode, memory", { system: "kvnode-memory", way: "kvnode", color: BLUE }),
+  of("kvnode-resp", "kvnode, RESP", { system: "kvnode-resp", way: "redis", color: INK }),
+  of("kvnode-memory", "kvnode, HTTP", { system: "kvnode-memory", way: "kvnode", color: BLUE }),
   of("redis", "Redis", { system: "redis", way: "redis", color: RED }),
   of("kvnode-disk", "kvnode, disk", { system: "kvnode-disk", way: "kvnode", color: SKY }),
   of("etcd-5-grpc", "etcd 5, gRPC", { system: "etcd-5", way: "etcd-grpc", color: ORANGE }),
@@ -61,8 +66,18 @@ interface Start {
 
 /** How the processes of each system are started, and what must be installed for it. */
 export const STARTS: Readonly<Record<System, Start>> = {
-  "kvnode-memory": { need: undefined, start: (place) => startKvnode("memory", place) },
-  "kvnode-disk": { need: undefined, start: (place) => startKvnode("disk", place) },
+  "kvnode-resp": {
+    need: undefined,
+    start: (place) => startKvnode({ storage: "memory", protocol: "RESP" }, place),
+  },
+  "kvnode-memory": {
+    need: undefined,
+    start: (place) => startKvnode({ storage: "memory", protocol: "HTTP" }, place),
+  },
+  "kvnode-disk": {
+    need: undefined,
+    start: (place) => startKvnode({ storage: "disk", protocol: "HTTP" }, place),
+  },
   redis: { need: NEEDS.redis, start: startRedis },
   "etcd-5": { need: NEEDS.etcd, start: (place) => startEtcd(5, place) },
   "etcd-3": { need: NEEDS.etcd, start: (place) => startEtcd(3, place) },

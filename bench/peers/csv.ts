@@ -94,3 +94,18 @@ export function memoryRows({ memory }: Results): Rows {
     ]),
   ];
 }
+
+/** `cold.csv` */
+export function coldRows({ cold }: Results): Rows {
+  return [
+    [
+      ...["round", "system", "connections", "ready_seconds", "warm_up_seconds"],
+      ...["cold_writes_per_s", "warm_writes_per_s", "not_served"],
+    ],
+    ...cold.map((each) => [
+      ...[each.round + 1, each.label, each.connections, each.readySeconds.toFixed(3)],
+      ...[each.warmSeconds, each.coldPerSecond.toFixed(1), each.warmPerSecond.toFixed(1)],
+      each.notServed,
+    ]),
+  ];
+}

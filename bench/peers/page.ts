@@ -4,8 +4,9 @@ import { factLines, markdownTable, type Rows, terminalTable } from "../runner/ta
 import { count } from "../runner/words.ts";
 import { CONTESTANTS } from "./contestants.ts";
 import { REPLICAS } from "./deployments/deployment.ts";
-import { describePoint, type Point } from "./plan.ts";
+import { COLD_SECONDS, describePoint, type Point } from "./plan.ts";
 import {
+  coldFigures,
   failuresOf,
   isAtLimit,
   medianAt,
@@ -32,6 +33,7 @@ const COMMAND = ["npm run bench:peers --", ...process.argv.slice(2)].join(" ");
 
 /** The pairs of systems that are compared. */
 export const PAIRS: readonly Pair[] = [
+  { ours: "kvnode-resp", theirs: "redis" },
   { ours: "kvnode-memory", theirs: "redis" },
   { ours: "kvnode-disk", theirs: "etcd-5-grpc" },
   { ours: "kvnode-disk", theirs: "etcd-5-json" },
@@ -49,9 +51,10 @@ function wantedSection(judged: readonly Judged[]): Section {
     rows: judged.map((each) => {
       const { name, bound, aim, ratio, moreIsBetter, atLimit } = each;
       const sign = moreIsBetter ? "≥" : "≤";
-      const verdict = isWithin(each, aim) ? "yes, and the aim" : isWithin(each, bound) ? "yes" : "";
+      const meetsAim = aim !== bound && isWithin(each, aim);
+      const verdict = meetsAim ? "yes, and the aim" : isWithin(each, bound) ? "yes" : "";
       return [
-        ...[name, `${sign} ${short(bound)}`, `${sign} ${short(aim)}`],
+        ...[name, `${sign} ${short(bound)}`, aim === bound ? "–" : `${sign} ${short(aim)}`],
         `${short(ratio.median)}${atLimit ? " (driver’s limit)" : ""}`,
         ...[spread(ratio), verdict || "MISSED"],
       ];
@@ -75,7 +78,7 @@ function ratiosSection(results: Results): Section {
     }),
   );
   return {
-    title: "Ratios: median of the rounds (min–max)",
+    title: "Ratios, warm: median of the rounds (min–max)",
     columns: ["pair", "point", "operations/s", "p99", "processor time per operation"],
     rows,
   };
@@ -86,7 +89,7 @@ function ratesSection(results: Results): Section {
     CONTESTANTS.flatMap(({ name }) => rateRow(results, name, point)),
   );
   return {
-    title: "Everything that was measured: medians of the rounds",
+    title: "Everything that was measured warm: medians of the rounds",
     columns: [
       ...["point", "system", "operations/s", "min–max", "p50", "p99"],
       ...["processor time per operation", "driver’s"],
@@ -119,6 +122,22 @@ function rateRow(results: Results, name: string, point: Point): string[][] {
   ];
 }
 
+function coldSection(results: Results): Section {
+  return {
+    title: `Cold: the first ${COLD_SECONDS} s after ready, medians of the fresh groups`,
+    columns: [
+      ...["system", "connections", "start to ready", "cold writes/s", "warm writes/s"],
+      ...["cold / warm (min–max)", "not served"],
+    ],
+    rows: coldFigures(results).map(({ label, connections, starts, ratio }) => [
+      ...[label, connections, `${median(starts.map((each) => each.readySeconds)).toFixed(2)} s`],
+      count(median(starts.map((each) => each.coldPerSecond))),
+      count(median(starts.map((each) => each.warmPerSecond))),
+      ...[withSpread(ratio), count(sum(starts.map((each) => each.notServed)))],
+    ]),
+  };
+}
+
 function memorySection({ memory }: Results): Section {
   return {
     title: "Memory per key: what resident memory grew by",
@@ -145,6 +164,7 @@ function limitsSection({ limits }: Results): Section {
 export function describeResults(results: Results): string {
   const sections = [
     wantedSection(judge(results)),
+    coldSection(results),
     ratiosSection(results),
     memorySection(results),
     limitsSection(results),
@@ -189,6 +209,18 @@ const NOTES: readonly string[] = [
     "keys and values, one system at a time; points and systems are shuffled in each round, and a " +
     "ratio is always taken within one round. Before each measured load runs a short one that is " +
     "not counted.",
+  "Every figure and plot is warm, of processes that have had load before, unless it says cold. " +
+    `A cold figure is the first ${COLD_SECONDS} s of writes after a fresh group is ready, ` +
+    "divided by the mean of a warm group of the same kind just before and just after, so that " +
+    "both meet the machine at the same speed. The driver is warm for both.",
+  "The ratios to Redis, those over HTTP and the cold ones most of all, depend on the processor " +
+    "and the number of cores: kvnode compiles code and collects garbage on threads that compete " +
+    "with six nodes and the driver where cores are few, and there the processor time of all " +
+    "nodes sets the rate, while with a core for each only the leader’s does. The ratios to etcd " +
+    "depend on the disk as well; memory per key hardly depends on either.",
+  "kvnode-resp (in plots “kvnode, RESP”) is kvnode in memory over the Redis protocol, and gets " +
+    "the same bytes as Redis: SET and WAIT k, and GET. kvnode-memory (“kvnode, HTTP”) is the " +
+    "same over HTTP, and kvnode-disk is asked over HTTP too.",
   "The loop is closed: each connection sends its next request when its answer has come. So a " +
     "latency says how long so many clients wait for one another, not how long somebody would who " +
     "comes while a system stands still.",
@@ -223,6 +255,7 @@ export function summaryMarkdown(results: Results, plots: readonly string[]): str
     "",
     ...[...NOTES, ...idleNote(results)].flatMap((note) => [note, ""]),
     ...markdownOf(wantedSection(judge(results))),
+    ...markdownOf(coldSection(results)),
     ...plots.flatMap((name) => [`![${name}](${name}.png)`, "", PLOT_TEXTS[name] ?? "", ""]),
     ...others.flatMap(markdownOf),
   ].join("\n");

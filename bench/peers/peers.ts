@@ -6,13 +6,14 @@ import { describeEnvironment } from "../runner/environment.ts";
 import { defineQuestion, type Growing } from "../runner/question.ts";
 import { plural } from "../runner/words.ts";
 import { Arena } from "./arena.ts";
-import { STARTS, type System } from "./contestants.ts";
-import { driverRows, figureRows, measurementRows, memoryRows, ratioRows } from "./csv.ts";
+import { measureCold } from "./cold.ts";
+import { BESIDE_REDIS, STARTS, type System } from "./contestants.ts";
+import { coldRows, driverRows, figureRows, measurementRows, memoryRows, ratioRows } from "./csv.ts";
 import { measureLimits } from "./limits.ts";
 import { measureMemory } from "./memory.ts";
 import { installLines, missingOf, NEEDS } from "./packages.ts";
 import { describeResults, summaryMarkdown } from "./page.ts";
-import { BASE, OPTIONS, type PeersOptions, planOf } from "./plan.ts";
+import { BASE, baseConnections, OPTIONS, type PeersOptions, planOf } from "./plan.ts";
 import { PLOTS } from "./plots.ts";
 import { runRounds } from "./rounds.ts";
 import { failuresOf, type Results, type Run } from "./runs.ts";
@@ -34,7 +35,7 @@ export const peers = defineQuestion({
     "Compares kvnode, in memory and on disk, with Redis (SET and WAIT), etcd and two of the " +
     "reports, rebuilt. Starts each of them for real from Debian's packages, loads one at a " +
     "time with the same keys, values and connections, in shuffled rounds, and leaves tables " +
-    "and plots in --out. About fifteen minutes.",
+    "and plots in --out. About fourteen minutes.",
   options: OPTIONS,
   check({ memoryKeys }) {
     if (memoryKeys === 0 || memoryKeys >= MEMORY_KEYS_LEAST) return;
@@ -47,7 +48,7 @@ export const peers = defineQuestion({
   },
   begin: (): Found => ({
     environment: describeEnvironment(nodeCommand().name),
-    ...{ missing: [], limits: [], runs: [], memory: [], failed: [] },
+    ...{ missing: [], limits: [], runs: [], memory: [], cold: [], failed: [] },
   }),
   async measure(found, options, bench) {
     const { seconds, warmUpSeconds, memoryKeys: keys } = options;
@@ -62,12 +63,22 @@ export const peers = defineQuestion({
       found.missing.push(line);
       console.error(`${line}\nIts logs: ${join(LOGS, system)}`);
     };
-    console.error("The driver's own limit first.");
+    if (options.only.includes("cold") && options.loads.includes("writes")) {
+      await measureCold(systems, {
+        ...{ ...place, signal, failed, connections: baseConnections(options.connections) },
+        ...{ rounds: options.coldRounds, warmSeconds: options.coldWarmUpSeconds },
+        measured: (start) => found.cold.push(start),
+      });
+    }
+    if (options.only.every((part) => part === "cold")) return;
+    console.error("The driver's own limit.");
     const connections = options.connections.filter((each) =>
       BASE.connections.some((known) => known === each),
     );
     found.limits = await measureLimits(connections, { seconds: LIMIT_SECONDS, signal });
-    if (keys > 0) found.memory = await measureMemory(systems, { ...place, keys, signal, failed });
+    if (keys > 0 && options.only.includes("warm")) {
+      found.memory = await measureMemory(systems, { ...place, keys, signal, failed });
+    }
     await using arena = new Arena();
     for (const system of systems) {
       if (signal.aborted) return;
@@ -91,7 +102,7 @@ export const peers = defineQuestion({
     await runRounds({ arena, ...of, measured, failed });
   },
   report(found, { out }, bench) {
-    if (found.runs.length + found.memory.length === 0) return undefined;
+    if (found.runs.length + found.memory.length + found.cold.length === 0) return undefined;
     return {
       csv: {
         measurements: measurementRows(found),
@@ -99,6 +110,7 @@ export const peers = defineQuestion({
         figures: figureRows(found),
         driver: driverRows(found),
         memory: memoryRows(found),
+        cold: coldRows(found),
       },
       plots: PLOTS.map((toPlot) => toPlot(found)),
       summary: (plots) => summaryMarkdown(found, plots),
@@ -111,8 +123,9 @@ export const peers = defineQuestion({
 });
 
 /** Each system whose package is missing is left out, with a line. */
-function presentOf({ systems }: PeersOptions, { missing }: Found): System[] {
+function presentOf({ systems, only }: PeersOptions, { missing }: Found): System[] {
   const present = systems.filter((system) => {
+    if (!only.includes("warm") && !BESIDE_REDIS.includes(system)) return false;
     const { need } = STARTS[system];
     if (need === undefined || need.there()) return true;
     missing.push(`${system} is left out: it needs ${need.packages.join(" and ")}.`);

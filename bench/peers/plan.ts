@@ -13,7 +13,7 @@ import {
   wholeNumber,
 } from "../runner/options.ts";
 import { shuffled } from "../runner/shuffled.ts";
-import { CONTESTANTS, type Contestant, SYSTEMS } from "./contestants.ts";
+import { BESIDE_REDIS, CONTESTANTS, type Contestant, SYSTEMS } from "./contestants.ts";
 import { REPLICAS } from "./deployments/deployment.ts";
 
 export const LOADS = ["writes", "conditional", "reads", "spread-reads", "mix"] as const;
@@ -42,7 +42,17 @@ export const BASE = { quorum: 3, valueBytes: 100, connections: [20, 100] } as co
 /** The slow peers are measured with at most this many. */
 const CONNECTIONS_OF_REPORTS_MAX = 100;
 
+/** How long fresh processes are measured. */
+export const COLD_SECONDS = 2;
+const PARTS = ["cold", "warm", "redis"] as const;
+
 export const OPTIONS = {
+  only: option(
+    "--only <list>",
+    "of cold (fresh processes), warm (all else), redis (of warm, what is wanted beside Redis)",
+    nameList(PARTS),
+    { usual: PARTS, shown: "all" },
+  ),
   packages: flag("--packages", "only print what installs the packages that are missing"),
   systems: option("--systems <list>", `of ${SYSTEMS.join(", ")}`, nameList(SYSTEMS), {
     usual: SYSTEMS,
@@ -64,12 +74,12 @@ export const OPTIONS = {
     quick: BASE.connections,
   }),
   values: option("--values <list>", "bytes of a value", numberList(1, 1_000_000), {
-    usual: [16, 100, 1024, 65_536],
+    usual: [100, 1024, 65_536],
     quick: [BASE.valueBytes],
   }),
   rounds: common.rounds("of what the figures are made of", 5, 2),
   axisRounds: option("--axis-rounds <count>", "of everything else", wholeNumber(1, 100), {
-    usual: 3,
+    usual: 2,
     quick: 1,
   }),
   seconds: common.seconds("of each measured load", 2, 1),
@@ -80,6 +90,18 @@ export const OPTIONS = {
     wholeNumber(1, 600),
     { usual: 16, quick: 6 },
   ),
+  coldRounds: option(
+    "--cold-rounds <count>",
+    "fresh groups for each cold figure",
+    wholeNumber(1, 100),
+    { usual: 3, quick: 1 },
+  ),
+  coldWarmUpSeconds: option(
+    "--cold-warm-up-seconds <count>",
+    "of load for the group that fresh ones are compared with",
+    wholeNumber(1, 600),
+    { usual: 30, quick: 6 },
+  ),
   memoryKeys: option(
     "--memory-keys <count>",
     "for the memory of a key; 0 leaves it out",
@@ -87,7 +109,7 @@ export const OPTIONS = {
     { usual: 1_000_000, quick: 100_000 },
   ),
   seed: common.seed("for the order of the rounds"),
-  quick: flag("--quick", "fewer points, rounds, seconds and keys: about three minutes"),
+  quick: flag("--quick", "fewer points, rounds, seconds and keys: about four minutes"),
   disk: common.disk("where the systems' disks lie"),
   out: common.out("where figures and plots go", "bench/out/peers"),
 };
@@ -108,7 +130,8 @@ export function pointsOf({ loads, quorums, connections, values }: PeersOptions):
   }
   for (const load of loads) {
     if (load === "writes") continue;
-    points.push(...base.map((each) => ({ load, quorum, connections: each, valueBytes })));
+    const asked = load === "spread-reads" || load === "mix" ? [few] : base;
+    points.push(...asked.map((each) => ({ load, quorum, connections: each, valueBytes })));
   }
   return points;
 }
@@ -119,12 +142,15 @@ export function describePoint({ load, quorum, valueBytes, connections }: Point):
   return `${load}, quorum ${quorum}, ${valueBytes} bytes, ${connections} ${many}`;
 }
 
-/** Whether figures are made of it. */
-export function isBase({ load, quorum, connections, valueBytes }: Point): boolean {
+/** Whether a wanted figure is made of it: those get more and longer rounds. */
+export function isWanted({ system }: Contestant, point: Point): boolean {
+  const { load, quorum, connections, valueBytes } = point;
   const [few, many] = BASE.connections;
   if (quorum !== BASE.quorum || valueBytes !== BASE.valueBytes) return false;
-  const writes = load === "writes" || load === "conditional";
-  return connections === few ? writes || load === "reads" : connections === many && writes;
+  if (connections !== few && connections !== many) return false;
+  if (load === "reads") return system === "kvnode-resp" || system === "redis";
+  if (load !== "writes") return load === "conditional";
+  return system.startsWith("report") ? connections === few : system !== "etcd-3";
 }
 
 /** Whether a contestant is asked at a point. */
@@ -136,6 +162,7 @@ export function takesPart({ system, way }: Contestant, point: Point): boolean {
   }
   const usual = point.quorum === BASE.quorum && point.valueBytes === BASE.valueBytes;
   switch (system) {
+    case "kvnode-resp":
     case "kvnode-memory":
     case "kvnode-disk":
     case "redis":
@@ -161,18 +188,25 @@ export function planOf(options: PeersOptions): Measurement[] {
   const points = pointsOf(options);
   const plan: Measurement[] = [];
   for (let round = 0; round < Math.max(options.rounds, options.axisRounds); round++) {
-    const due = points.filter(
-      (each) => round < (isBase(each) ? options.rounds : options.axisRounds),
-    );
-    for (const point of shuffled(due, random)) {
-      const asked = contestants.filter((each) => takesPart(each, point));
+    for (const point of shuffled(points, random)) {
+      const asked = contestants.filter((each) => round < roundsOf(each, point, options));
       plan.push(...shuffled(asked, random).map((contestant) => ({ point, contestant, round })));
     }
   }
   return plan;
 }
 
-function baseConnections(connections: readonly number[]): readonly number[] {
+function roundsOf(contestant: Contestant, point: Point, options: PeersOptions): number {
+  const wanted = isWanted(contestant, point);
+  const isAsked =
+    options.only.includes("warm") ||
+    (options.only.includes("redis") && wanted && BESIDE_REDIS.includes(contestant.system));
+  if (!isAsked || !takesPart(contestant, point)) return 0;
+  return wanted ? options.rounds : options.axisRounds;
+}
+
+/** Those of the base point among them, or else the first. */
+export function baseConnections(connections: readonly number[]): readonly number[] {
   const base = connections.filter((each) => BASE.connections.some((known) => known === each));
   return base.length > 0 ? base : connections.slice(0, 1);
 }

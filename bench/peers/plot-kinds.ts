@@ -35,10 +35,10 @@ interface Lines extends Texts {
   readonly names?: readonly Name[];
 }
 
-/** More kinds than the plots' own: there are nine contestants. */
+/** More kinds than the plots' own: there are ten contestants. */
 const SYMBOLS = [
   ...["circle", "rect", "triangle", "diamond", "emptyDiamond"],
-  ...["roundRect", "emptyRect", "emptyTriangle", "emptyCircle"],
+  ...["roundRect", "emptyRect", "emptyTriangle", "emptyCircle", "emptyRoundRect"],
 ];
 
 /** Undefined where no contestant has two places. */

@@ -14,7 +14,7 @@ const WHO =
   ", SET + WAIT. etcd: asked at its leader.";
 
 const WHERE =
-  "All processes and the driver share the machine’s cores. Closed loop; bars: worst–best round.";
+  "Warm. All processes and the driver share the cores. Closed loop; bars: worst–best round.";
 
 export const PLOTS: readonly ((results: Results) => Plot | undefined)[] = [
   ...[throughputPlot, latencyPlot, quorumPlot, valuesPlot, readsPlot, processorPlot, memoryPlot],
@@ -43,7 +43,7 @@ function latencyPlot(results: Results): Plot | undefined {
     title: "How long does a write take?",
     subtitle:
       `${describeConnections(point.connections)}, ${describeBytes(point.valueBytes)}, ` +
-      `${point.quorum} confirm; medians of the rounds.\n${WHO}`,
+      `${point.quorum} confirm; warm, medians of the rounds.\n${WHO}`,
     xName: "Milliseconds (logarithmic)",
     point,
     dots: [
@@ -66,7 +66,7 @@ function quorumPlot(results: Results): Plot | undefined {
     yName: "Writes per second",
     places: placesAlong("quorum", (quorum) => `${quorum} of 5`, results),
     logarithmic: false,
-    names: ["kvnode-memory", "kvnode-disk", "redis"],
+    names: ["kvnode-resp", "kvnode-memory", "kvnode-disk", "redis"],
   });
 }
 
@@ -104,18 +104,20 @@ function readsPlot(results: Results): Plot | undefined {
     }),
   })).filter(({ values }) => values.some((value) => value !== undefined));
   if (series.length === 0) return undefined;
-  return barsPlot({
+  const plot = barsPlot({
     name: "reads",
     title: "How many reads a second?",
     subtitle:
       `${describeConnections(point.connections)}, values of ${describeBytes(point.valueBytes)}; ` +
-      "medians of the rounds. Every read is answered by the node that is asked, from\nwhat it " +
-      "holds (etcd: serializable). All processes and the driver share the machine’s cores.",
+      "warm, medians of the rounds. Every read is answered by the node that is asked,\n" +
+      "from what it holds (etcd: serializable). All processes and the driver share the cores.",
     xName: "",
     yName: "Operations per second",
     groups: groups.map(([, label]) => label),
     series,
   });
+  // Wider than the others, so that the numbers on six bars side by side do not touch.
+  return { ...plot, width: 1200 };
 }
 
 /** What a write costs the processors, all processes of a system together. */
@@ -125,7 +127,7 @@ function processorPlot(results: Results): Plot | undefined {
     name: "processor",
     title: "What does a write cost the processors?",
     subtitle:
-      `User and system time of all processes of a system, the driver’s not included; ` +
+      `User and system time of all processes of a warm system, without the driver; ` +
       `${describeConnections(point.connections)}, ${describeBytes(point.valueBytes)}, ` +
       `${point.quorum} confirm.\n${WHO}`,
     xName: "Microseconds for each write (logarithmic)",

@@ -1,16 +1,14 @@
 /** The rounds: every contestant is warmed up, and then each measurement is made in its turn. */
 import type { Bench } from "../runner/bench.ts";
 import { BenchError } from "../runner/bench-error.ts";
-import type { Arena, Asked } from "./arena.ts";
+import { type Arena, type Asked, STEADY_SECONDS } from "./arena.ts";
 import { CONTESTANTS, type Contestant, type System } from "./contestants.ts";
 import { type DriverLimitSeen, limitAt } from "./limits.ts";
-import { BASE, describePoint, isBase, type Load, type Measurement, type Point } from "./plan.ts";
+import { BASE, describePoint, isWanted, type Load, type Measurement, type Point } from "./plan.ts";
 import type { Run } from "./runs.ts";
 
-/** At points that are not base points a shorter load is enough. */
-const AXIS_SECONDS_MAX = 1.5;
-/** Before each measured load, not counted. */
-const STEADY_SECONDS = 0.25;
+/** Where no wanted figure is made of it, a shorter load is enough. */
+const AXIS_SECONDS_MAX = 1;
 /** For those that do not compile while they run; the driver does, for each protocol. */
 const WARM_UP_SECONDS = 3;
 /** Around a load: connections, counters, now and then a fill. */
@@ -85,7 +83,7 @@ async function askFor(
 function warmUps({ arena, plan, warmUpSeconds }: RoundsOptions): Step[] {
   const asked = CONTESTANTS.filter(({ system }) => arena.systems.includes(system));
   return asked.flatMap((contestant) => {
-    const ours = contestant.way === "kvnode";
+    const ours = contestant.system.startsWith("kvnode");
     const slow = contestant.way.startsWith("report");
     const asks = ({ point, contestant: { name } }: Measurement) =>
       point.load === "conditional" && name === contestant.name;
@@ -109,7 +107,7 @@ function measurements({ plan, seconds }: RoundsOptions): Step[] {
   return plan.map((measurement): Step => {
     const { contestant, point, round } = measurement;
     const label = `round ${round + 1}, ${describePoint(point)}: ${contestant.name}`;
-    const least = isBase(point) ? seconds : Math.min(seconds, AXIS_SECONDS_MAX);
+    const least = isWanted(contestant, point) ? seconds : Math.min(seconds, AXIS_SECONDS_MAX);
     return { contestant, point, seconds: least, label, measurement };
   });
 }

@@ -4,7 +4,7 @@
  */
 import { max, median, min, sum } from "simple-statistics";
 import type { LoadResult } from "../load/load-spec.ts";
-import type { Name } from "./contestants.ts";
+import type { Name, System } from "./contestants.ts";
 import type { DriverLimitSeen } from "./limits.ts";
 import type { Measurement, Point } from "./plan.ts";
 
@@ -35,6 +35,22 @@ export interface KeyMemory {
   readonly after: readonly number[];
 }
 
+/** The first writes of a fresh group, and those of a warm one just before and after. */
+export interface ColdStart {
+  readonly system: System;
+  /** The system's name, and its further settings if it has any. */
+  readonly label: string;
+  readonly connections: number;
+  readonly round: number;
+  /** From the start of the first process until all are ready. */
+  readonly readySeconds: number;
+  /** Of load that the warm group had first. */
+  readonly warmSeconds: number;
+  readonly coldPerSecond: number;
+  readonly warmPerSecond: number;
+  readonly notServed: number;
+}
+
 /** A part that was not asked for, or not come to, is not there. */
 export interface Results {
   /** What was measured and on what, one line each: name and text. */
@@ -44,6 +60,7 @@ export interface Results {
   readonly limits: readonly DriverLimitSeen[];
   readonly runs: readonly Run[];
   readonly memory: readonly KeyMemory[];
+  readonly cold: readonly ColdStart[];
 }
 
 /** From this share of its limit on, the driver may be what was measured. */
@@ -92,7 +109,7 @@ export function isSame(one: Point, other: Point): boolean {
 }
 
 /** Operations that were not served as asked. */
-export function failuresOf({ load }: Run): number {
+export function failuresOf({ load }: Pick<Run, "load">): number {
   return sum(Object.values(load.failures));
 }
 
@@ -152,4 +169,16 @@ function measured(run: Run, measure: Measure): number {
     case "processor":
       return run.systemMicros;
   }
+}
+
+/** The starts of each label and number of connections, with their ratio of cold to warm. */
+export function coldFigures({ cold }: Pick<Results, "cold">) {
+  const groups = Map.groupBy(cold, ({ label, connections }) => `${label} ${connections}`);
+  return [...groups.values()].flatMap((starts) => {
+    const [first] = starts;
+    const ratio = ratioOf(starts.map((each) => each.coldPerSecond / each.warmPerSecond));
+    if (first === undefined || ratio === undefined) return [];
+    const { system, label, connections, warmSeconds } = first;
+    return [{ system, label, connections, warmSeconds, starts, ratio }];
+  });
 }

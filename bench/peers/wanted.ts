@@ -1,6 +1,7 @@
 /** What is wanted of kvnode beside its peers, and whether it is so. */
-import { BASE, type Load, type Point } from "./plan.ts";
+import { BASE, COLD_SECONDS, type Load, type Point } from "./plan.ts";
 import {
+  coldFigures,
   isAtLimit,
   type KeyMemory,
   type Pair,
@@ -33,7 +34,8 @@ interface Compared extends Wanted, Pair {
 }
 
 const [FEW, MANY] = BASE.connections;
-const REDIS = { ours: "kvnode-memory", theirs: "redis" } as const;
+const RESP = { ours: "kvnode-resp", theirs: "redis" } as const;
+const HTTP = { ours: "kvnode-memory", theirs: "redis" } as const;
 const ETCD = { ours: "kvnode-disk", theirs: "etcd-5-grpc" } as const;
 const GATEWAY = { ours: "kvnode-disk", theirs: "etcd-5-json" } as const;
 const REPORT_000 = { ours: "kvnode-memory", theirs: "report-000" } as const;
@@ -41,12 +43,14 @@ const REPORT_002 = { ours: "kvnode-memory", theirs: "report-002" } as const;
 const ETCD_TEXT = "etcd, 5 members, at its leader (gRPC)";
 
 const COMPARED: readonly Compared[] = [
-  writes("writes/s, memory, quorum 3 / Redis SET + WAIT 3, 20 connections", REDIS, FEW, [1, 1.5]),
-  writes("the same, 100 connections", REDIS, MANY, [1, 1.5]),
-  {
-    ...writes("p99 of a write / Redis's, 20 connections", REDIS, FEW, [1.2, 1]),
-    ...{ measure: "p99", moreIsBetter: false },
-  },
+  ...besideRedis("writes/s, Redis protocol / Redis SET + WAIT 3", RESP, [1.5, 1.8]),
+  ...besideRedis("writes/s, HTTP / Redis SET + WAIT 3", HTTP, [1, 1.2]),
+  ...besideRedis("reads/s, Redis protocol / Redis GET", { ...RESP, load: "reads" }, [0.9, 0.9]),
+  ...besideRedis(
+    "p99 of a write, Redis protocol / Redis's",
+    { ...RESP, measure: "p99", moreIsBetter: false },
+    [1, 1],
+  ),
   writes(`writes/s, disk, quorum 3 of 5 / ${ETCD_TEXT}, 20 connections`, ETCD, FEW, [2.5, 5]),
   writes("the same through etcd's JSON gateway", GATEWAY, FEW, [2.5, 5]),
   writes(`writes/s, disk / ${ETCD_TEXT}, 100 connections`, ETCD, MANY, [3, 5]),
@@ -55,11 +59,19 @@ const COMPARED: readonly Compared[] = [
   conditional("the same, 100 connections", MANY),
   writes("writes/s / report 000 rebuilt, 20 connections", REPORT_000, FEW, [200, 300]),
   writes("writes/s / report 002 rebuilt, 20 connections", REPORT_002, FEW, [40, 60]),
-  {
-    ...writes("reads/s at one node / Redis GET, 20 connections", REDIS, FEW, [0.6, 0.8]),
-    load: "reads",
-  },
 ];
+
+/** A figure at few and at many connections, each with a bound that is also its aim. */
+function besideRedis(
+  name: string,
+  what: Pair & Partial<Compared>,
+  [few, many]: readonly [few: number, many: number],
+): Compared[] {
+  return [
+    { ...writes(`${name}, ${FEW} connections`, what, FEW, [few, few]), ...what },
+    { ...writes(`${name}, ${MANY} connections`, what, MANY, [many, many]), ...what },
+  ];
+}
 
 /** Writes a second, of which more is better. */
 function writes(
@@ -77,6 +89,7 @@ function conditional(name: string, connections: number): Compared {
   return { ...writes(name, ETCD, connections, [1, 2.5]), load: "conditional" };
 }
 
+const COLD = { moreIsBetter: true, bound: 0.8, aim: 0.8, atLimit: false } as const;
 const MEMORY = { moreIsBetter: false, bound: 2, aim: 1.2, atLimit: false } as const;
 
 /** Every figure of which both sides were measured. */
@@ -89,7 +102,17 @@ export function judge(results: Results): Judged[] {
     const { name, moreIsBetter, bound, aim } = each;
     return [{ name, moreIsBetter, bound, aim, ratio, atLimit: runs.some(isAtLimit) }];
   });
-  return [...compared, ...judgeMemory(results.memory)];
+  const warm = [...compared, ...judgeMemory(results.memory)];
+  return [...warm.map((each) => ({ ...each, name: `warm: ${each.name}` })), ...judgeCold(results)];
+}
+
+function judgeCold(results: Results): Judged[] {
+  return coldFigures(results)
+    .filter(({ system }) => system !== "redis")
+    .map(({ label, connections, warmSeconds, ratio }) => {
+      const what = `writes/s in the first ${COLD_SECONDS} s / after ${warmSeconds} s`;
+      return { ...COLD, name: `cold: ${what}, ${label}, ${connections} connections`, ratio };
+    });
 }
 
 function judgeMemory(memory: readonly KeyMemory[]): Judged[] {

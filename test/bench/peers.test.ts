@@ -3,7 +3,7 @@ import { CONTESTANTS, type Name } from "../../bench/peers/contestants.ts";
 import { installLines, NEEDS } from "../../bench/peers/packages.ts";
 import { summaryMarkdown } from "../../bench/peers/page.ts";
 import { peers } from "../../bench/peers/peers.ts";
-import { isBase, planOf, pointsOf } from "../../bench/peers/plan.ts";
+import { isWanted, planOf, pointsOf } from "../../bench/peers/plan.ts";
 import { type Results, type Run, ratioAt } from "../../bench/peers/runs.ts";
 import { isWithin, judge } from "../../bench/peers/wanted.ts";
 
@@ -24,7 +24,7 @@ function runOf(name: Name, round: number, perSecond: number, own: Partial<Run> =
 }
 
 function resultsOf(runs: readonly Run[], memory: Results["memory"] = []): Results {
-  return { environment: new Map(), missing: [], limits: [], runs, memory };
+  return { environment: new Map(), missing: [], limits: [], runs, memory, cold: [] };
 }
 
 describe("the plan", () => {
@@ -64,11 +64,26 @@ describe("the plan", () => {
   test("gives the figures' points more rounds than the others", () => {
     const rounds = (base: boolean) => {
       return planOf(options)
-        .filter(({ point }) => isBase(point) === base)
+        .filter(({ contestant, point }) => isWanted(contestant, point) === base)
         .map((each) => each.round);
     };
     expect(Math.max(...rounds(true))).toBe(4);
-    expect(Math.max(...rounds(false))).toBe(2);
+    expect(Math.max(...rounds(false))).toBe(1);
+  });
+
+  const judgedWith = (...args: string[]) => {
+    const runs = planOf(peers.read(args)!).map((each) => runOf("redis", 0, 100, each));
+    return judge(resultsOf(runs));
+  };
+
+  test("has every round for both sides of each wanted figure", () => {
+    expect(judgedWith().map(({ ratio }) => ratio.rounds)).toEqual(Array(16).fill(5));
+  });
+
+  test("can be cut down to what is wanted beside Redis, or to nothing warm", () => {
+    const bounds = judgedWith("--only", "redis").map(({ bound }) => bound);
+    expect(bounds).toEqual([1.5, 1.8, 1, 1.2, 0.9, 0.9, 1, 1]);
+    expect(judgedWith("--only", "cold")).toEqual([]);
   });
 });
 
@@ -97,7 +112,6 @@ describe("a ratio", () => {
     );
     expect(first?.atLimit).toBe(true);
     expect(isWithin(first!, first!.bound)).toBe(true);
-    expect(isWithin(first!, first!.aim)).toBe(false);
   });
 
   test("of a time is met where it is small", () => {
@@ -112,13 +126,24 @@ describe("a ratio", () => {
 });
 
 describe("the page", () => {
+  test("judges each fresh group by its own warm loads, and other settings apart", () => {
+    const start = (label: string, coldPerSecond: number, warmPerSecond: number) => ({
+      ...{ system: "kvnode-resp" as const, label, coldPerSecond, warmPerSecond },
+      ...{ connections: 20, round: 0, readySeconds: 1, warmSeconds: 30, notServed: 0 },
+    });
+    const cold = [start("a", 90, 100), start("a", 100, 200), start("a", 30, 50), start("b", 9, 10)];
+    const page = summaryMarkdown({ ...resultsOf([]), cold }, []);
+    expect(page).toContain("a, 20 connections | ≥ 0.8 | – | 0.6 | 0.5–0.9 | MISSED |");
+    expect(page).toContain("b, 20 connections | ≥ 0.8 | – | 0.9 | 0.9–0.9 | yes |");
+  });
+
   test("says who was left out and what the others took, and shows each table that has rows", () => {
     const runs = [runOf("kvnode-memory", 0, 150, { idleShare: 0.12 }), runOf("redis", 0, 100)];
     const missing = ["etcd-5 is left out: it needs etcd-server."];
     const page = summaryMarkdown({ ...resultsOf(runs), missing }, ["throughput"]);
     expect(page).toContain(`- ${missing[0]}`);
     expect(page).toContain("took, heartbeats and timers, 6 % of one core");
-    expect(page).toContain("| ≥ 1 | ≥ 1.5 | 1.5 | 1.5–1.5 | yes, and the aim |");
+    expect(page).toContain("| ≥ 1 | – | 1.5 | 1.5–1.5 | yes |");
     expect(page).not.toContain("## Memory per key");
   });
 });

@@ -34,6 +34,8 @@ export interface Place {
   readonly logDirectory: string;
   /** To begin with. */
   readonly quorum: number;
+  /** Further settings for every node of kvnode. */
+  readonly settings?: Readonly<Record<string, string>>;
 }
 
 /** Followers or replicas beside the leader. */

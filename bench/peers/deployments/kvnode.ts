@@ -1,25 +1,40 @@
 /** Our own group: one leader and five followers, in memory or on disk, without simulated delay. */
 import { Group } from "../../cluster/group.ts";
-import { nodeCommand } from "../../cluster/node-process.ts";
+import { freePorts, HOST, nodeCommand } from "../../cluster/node-process.ts";
 import { BenchError } from "../../runner/bench-error.ts";
 import { type Deployment, type Place, REPLICAS, type Target } from "./deployment.ts";
 
-/** Resolves when every follower is synced. */
+/** Resolves when every follower is synced and every node says that it is ready. */
 export async function startKvnode(
-  storage: "memory" | "disk",
-  { directory, logDirectory, quorum }: Place,
+  { storage, protocol }: { storage: "memory" | "disk"; protocol: "HTTP" | "RESP" },
+  { directory, logDirectory, quorum, settings }: Place,
 ): Promise<Deployment> {
+  const redisPorts = protocol === "RESP" ? freePorts(REPLICAS + 1) : undefined;
   const group = await Group.start({
     ...{ followers: REPLICAS, writeQuorum: quorum, logDirectory },
     dataDirectory: storage === "disk" ? directory : undefined,
+    settingsOf: (slot) => ({
+      ...settings,
+      ...(redisPorts && { REDIS_PORT: String(redisPorts[slot]) }),
+    }),
   });
-  const leader = targetOf(group.leader);
-  const all = group.addresses.map(targetOf);
+  try {
+    await Promise.all(group.running.map((slot) => group.ready(slot)));
+  } catch (error) {
+    await group.stop();
+    throw error;
+  }
+  const targetOf = (slot: number): Target => ({
+    host: HOST,
+    port: redisPorts?.[slot] ?? Number(new URL(group.addressOf(slot)).port),
+  });
+  const leader = targetOf(0);
+  const all = group.running.map(targetOf);
   let held = quorum;
   return {
     description:
       `kvnode (${nodeCommand().name}), ${storage === "disk" ? "on disk" : "in memory"}, ` +
-      `1 leader, ${REPLICAS} followers`,
+      `1 leader, ${REPLICAS} followers, asked over ${protocol}`,
     processIds: () => group.processIds,
     targets: async () => ({ leader, all }),
     async setQuorum(wanted) {
@@ -37,9 +52,4 @@ export async function startKvnode(
     check: () => group.check(),
     stop: () => group.stop(),
   };
-}
-
-function targetOf(url: string): Target {
-  const { hostname, port } = new URL(url);
-  return { host: hostname, port: Number(port) };
 }
