@@ -310,7 +310,8 @@ export class GroupLeader {
     const follower = this.#leader.followers[index];
     const wasSynced = follower?.synced;
     const committed = this.#leader.acknowledged(index, said);
-    const { microscope } = this.#sender;
+    const { microscope, thrift } = this.#sender;
+    thrift.answered(index);
     if (microscope.sequence !== 0) {
       microscope.confirmed(index, said, committed, this.#options.clock.nowMs());
     }

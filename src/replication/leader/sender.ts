@@ -7,21 +7,24 @@
  * those for one follower that come due together travel together. Entries overtake one another so,
  * but none overtakes a batch that has written its key: a reader would see half of that batch.
  *
+ * Under load the followers that the quorum does not need get several turns at once (thrift.ts).
+ *
  * What is under way to a follower is bounded: one that has more is sent nothing new until it has
  * taken most of that in ("behind", see progress.ts).
  */
+
 import type { GroupChange } from "../../api/storage.ts";
 import type { Cancel } from "../../base/clock.ts";
 import { DelayLine } from "../../base/delay-line.ts";
 import type { Entry } from "../../entries/entry.ts";
+import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { PeerLink } from "../links/peer-link.ts";
 import type { EntriesMessage, NewsMessage } from "../messages.ts";
 import { LagClock } from "./lag.ts";
 import type { LeaderParts } from "./leadership.ts";
 import { Microscope } from "./microscope.ts";
-
-/** About how many UTF-16 units of text one message holds, unless a single entry has more. */
-const MESSAGE_UNITS_MAX = 4 * 1024 * 1024;
+import { sizeOfAll, split, writesOf } from "./parcels.ts";
+import { Thrift } from "./thrift.ts";
 
 /**
  * After this time without a write the followers are told that the last ones are committed, so that
@@ -57,6 +60,7 @@ export interface SendingParts extends LeaderParts {
 
 export class Sender {
   readonly microscope = new Microscope();
+  readonly thrift: Thrift;
   readonly #parts: LeaderParts;
   readonly #lanes: Lane[];
   readonly #delayLine: DelayLine<Send>;
@@ -71,9 +75,11 @@ export class Sender {
   /** What the last news said. */
   #said: NewsMessage | undefined;
   #cancelTelling: Cancel | undefined;
+  #cancelSparing: Cancel | undefined;
 
   constructor(parts: LeaderParts) {
     this.#parts = parts;
+    this.thrift = new Thrift(parts.linkQueueBytes);
     this.#lanes = parts.links.peers.map(laneTo);
     this.#delayLine = new DelayLine(parts.clock, (due) => this.#deliver(due));
     this.#lag = new LagClock(parts.clock.nowMs());
@@ -113,6 +119,7 @@ export class Sender {
   }
 
   connectionLost(follower: number): void {
+    this.#sendHeld();
     const lane = this.#lanes[follower];
     if (lane !== undefined) {
       lane.connection += 1;
@@ -120,6 +127,7 @@ export class Sender {
   }
 
   stop(): void {
+    this.#sendHeld();
     this.#cancelTelling?.();
     this.#delayLine.clear();
   }
@@ -219,6 +227,7 @@ export class Sender {
 
   #sendToAll(news: NewsMessage): void {
     const { links, linkQueueBytes } = this.#parts;
+    this.#sendHeld();
     links.peers.forEach((peer, index) => {
       // The bound holds for beats too; a follower that keeps silent is dropped.
       if (this.queueBytes(index) <= linkQueueBytes) {
@@ -241,15 +250,56 @@ export class Sender {
     return last === undefined && forgotten.length === 0 ? undefined : { entries, forgotten };
   }
 
-  /** Sends one turn's entries to every follower that can take them. */
+  /** Sends one turn's entries to every follower that can take them, now or a moment later. */
   #sendEntries(entries: readonly Entry[]): void {
-    const { lab, leader, linkQueueBytes } = this.#parts;
+    const { leader, clock } = this.#parts;
     this.#commitWatermark = leader.commitWatermark;
+    let waitMs = 0;
+    if (this.#maySpare(entries)) {
+      const turn = { entries, units: sizeOfAll(entries), nowMs: clock.nowMs() };
+      waitMs = this.thrift.take(turn, leader);
+    } else {
+      this.#sendHeld();
+    }
+    this.#sendTo(entries, (follower) => !this.thrift.spares(follower));
+    if (waitMs === 0) {
+      this.#sendHeld();
+    } else {
+      this.#cancelSparing ??= clock.after(Math.ceil(waitMs), () => this.#sendHeld());
+    }
+  }
+
+  #maySpare(entries: readonly Entry[]): boolean {
+    const { lab, leader } = this.#parts;
+    const isLookedAt = lab.maxDelayMs > 0 || this.microscope.isAmong(entries);
+    return (
+      !isLookedAt &&
+      // At a quorum of 0 a write would be acknowledged before any copy has left.
+      leader.writeQuorum > 0 &&
+      // Partitions share their links, so each worker gets a message in each turn anyway.
+      !leader.appointed &&
+      // A follower that missed a lowered quorum makes the next takeover count by the old one.
+      entries.every(({ key }) => key !== QUORUM_KEY)
+    );
+  }
+
+  /** Those who were spared get what was held back. */
+  #sendHeld(): void {
+    const held = this.thrift.release();
+    if (held !== undefined) {
+      this.#cancelSparing?.();
+      this.#cancelSparing = undefined;
+      this.#sendTo(held.entries, (follower) => held.followers.includes(follower));
+    }
+  }
+
+  #sendTo(entries: readonly Entry[], isMeant: (follower: number) => boolean): void {
+    const { lab, leader, linkQueueBytes } = this.#parts;
     const messages = split(entries).map((part) => this.#message(part));
     const looksAt = this.microscope.isAmong(entries);
     this.#lanes.forEach((lane, follower) => {
       const progress = leader.followers[follower];
-      if (progress === undefined || !progress.connected || progress.behind) {
+      if (!progress?.connected || progress.behind || !isMeant(follower)) {
         return;
       }
       if (lab.maxDelayMs === 0 && lane.heldBatches.size === 0) {
@@ -327,54 +377,6 @@ export class Sender {
     const commitWatermark = this.#commitWatermark;
     return { type: "entries", group, epoch: leader.epoch, commitWatermark, entries };
   }
-}
-
-/** The entries of each write: those of a batch stand behind one another, with one sequence. */
-function writesOf(entries: readonly Entry[]): (readonly Entry[])[] {
-  const writes: Entry[][] = [];
-  let last: Entry | undefined;
-  for (const entry of entries) {
-    if (entry.sequence === last?.sequence) {
-      writes[writes.length - 1]?.push(entry);
-    } else {
-      writes.push([entry]);
-    }
-    last = entry;
-  }
-  return writes;
-}
-
-/** Splits entries into parts that a frame can hold, nearly always one; never within a batch. */
-function split(entries: readonly Entry[]): (readonly Entry[])[] {
-  const parts: Entry[][] = [];
-  let part: Entry[] = [];
-  let units = 0;
-  let last: Entry | undefined;
-  for (const entry of entries) {
-    const size = sizeOf(entry);
-    const mayEnd = part.length > 0 && entry.sequence !== last?.sequence;
-    last = entry;
-    if (units + size > MESSAGE_UNITS_MAX && mayEnd) {
-      parts.push(part);
-      part = [];
-      units = 0;
-    }
-    part.push(entry);
-    units += size;
-  }
-  if (parts.length === 0) {
-    return [entries];
-  }
-  parts.push(part);
-  return parts;
-}
-
-function sizeOf(entry: Entry): number {
-  return entry.key.length + (entry.value?.length ?? 0) + 29;
-}
-
-function sizeOfAll(entries: readonly Entry[]): number {
-  return entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
 }
 
 function laneTo(peer: PeerLink): Lane {

@@ -19,3 +19,17 @@ test("a transaction waits for the facts that came with the one before", async ()
   await group.outcome(Promise.all([first, second]));
   expect(service.readLocal("b")).toMatchObject({ value: "1" });
 });
+
+test("with facts, a member that the next leader has never met stops no transaction", async () => {
+  const group = new MemoryCluster({ followers: 4, writeQuorum: 2 });
+  await group.start();
+  const add = { conditions: [], operations: [{ do: "add", key: "n", by: 1 }] } as const;
+  await group.outcome(group.leader.service.transact(add));
+  group.follower(3).stop();
+  group.leader.stop();
+  const { service } = group.follower(0);
+  await group.outcome(service.promote({ force: false }));
+  await group.untilHolds(() => service.readiness().ready);
+  await group.outcome(service.transact(add));
+  expect(service.readLocal("n")).toMatchObject({ value: "2" });
+});

@@ -1,0 +1,61 @@
+/** Thrifty sending in whole groups, on a virtual clock. */
+import { expect, test } from "bun:test";
+import { THRIFT_WINDOW_MS } from "../../../../src/replication/leader/thrift.ts";
+import { MemoryCluster, type MemoryClusterOptions } from "../../../support/memory-cluster.ts";
+
+const MOMENT_MS = 0.01;
+
+async function startGroup(options: Partial<MemoryClusterOptions> = {}) {
+  const group = new MemoryCluster({ followers: 5, writeQuorum: 3, ...options });
+  await group.start();
+  await group.clock.advance(100);
+  const acknowledged: string[] = [];
+  const holders = (key: string) =>
+    group.followers.flatMap(({ service }, index) => (service.readLocal(key) ? index : []));
+  /** Gives the followers that hold it a moment later. */
+  async function write(key: string, value = "1") {
+    void group.write(key, value).then(() => acknowledged.push(key));
+    await group.clock.advance(MOMENT_MS);
+    return holders(key);
+  }
+  expect(await write("alone")).toHaveLength(5);
+  return { group, acknowledged, holders, write };
+}
+
+test("under load a write goes to its quorum at once, to the others within a window", async () => {
+  const { group, acknowledged, holders, write } = await startGroup();
+  expect(await write("next")).toHaveLength(3);
+  expect(acknowledged).toContain("next");
+  await group.clock.advance(THRIFT_WINDOW_MS);
+  expect(holders("next")).toHaveLength(5);
+});
+
+test("a follower that stalls holds writes up for one window, and then no more", async () => {
+  const { group, acknowledged, write } = await startGroup();
+  const [quick = 0] = await write("next");
+  group.stall(quick);
+  await write("held up");
+  expect(acknowledged).not.toContain("held up");
+  await group.clock.advance(THRIFT_WINDOW_MS);
+  expect(acknowledged).toContain("held up");
+  await write("to all");
+  expect(await write("without it")).toHaveLength(3);
+  expect(acknowledged).toContain("without it");
+});
+
+test("those who were spared step in at once for a follower that is lost", async () => {
+  const { group, acknowledged, write } = await startGroup();
+  const [quick = 0] = await write("next");
+  group.cut(quick);
+  await write("held up");
+  expect(acknowledged).toContain("held up");
+});
+
+test.each([
+  ["at a quorum of 0", { writeQuorum: 0 }, "1"],
+  ["with a simulated delay", { maxDelayMs: MOMENT_MS / 2 }, "1"],
+  ["a large value", {}, JSON.stringify("x".repeat(200_000))],
+])("nobody is spared %s", async (_, options, value) => {
+  const { write } = await startGroup(options);
+  expect(await write("next", value)).toHaveLength(5);
+});
