@@ -26,18 +26,19 @@ export function utf8Length(text: string): number {
 
 /** Up to so many bytes are handled one by one: a call of the runtime costs as much as fifty. */
 const FEW_BYTES = 64;
+/** The same where that call needs a view of the bytes, which is garbage afterwards. */
+const LOOKED_AT_BYTES = 192;
 
 /** Whether the bytes from `start` up to, but without, `end` are well-formed UTF-8. */
 export function isUtf8Between(bytes: Uint8Array, start: number, end: number): boolean {
-  if (end - start > FEW_BYTES) {
+  if (end - start > LOOKED_AT_BYTES) {
     return isUtf8(bytes.subarray(start, end));
   }
+  let bits = 0;
   for (let at = start; at < end; at++) {
-    if ((bytes[at] as number) > 0x7f) {
-      return isUtf8(bytes.subarray(start, end));
-    }
+    bits |= bytes[at] as number;
   }
-  return true;
+  return bits <= 0x7f || isUtf8(bytes.subarray(start, end));
 }
 
 /** Copies `length` bytes, few or many. */

@@ -279,12 +279,18 @@ function placeOf(block: Block | undefined, low: number, number: number): number 
   if (block === undefined) {
     return -1;
   }
-  // Where it stands in a block that has neither holes nor gaps; behind the last are old ones.
-  const dense = low - (block.lows[0] as number);
-  if (dense < block.count && block.lows[dense] === low && block.numbers[dense] === number) {
-    return dense;
+  // Sequences are spread evenly as a rule, so the pair is near its share of the block. A walk from
+  // there stays within a line or two of the cache, where halving would fetch five.
+  const { lows, count } = block;
+  const first = lows[0] as number;
+  const share = (low - first) / ((lows[count - 1] as number) - first + 1);
+  let place = Math.max(0, Math.min(count - 1, Math.floor(share * count)));
+  while (place < count - 1 && (lows[place + 1] as number) <= low) {
+    place += 1;
   }
-  let place = firstAbove(block, low) - 1;
+  while (place >= 0 && (lows[place] as number) > low) {
+    place -= 1;
+  }
   while (place >= 0 && block.lows[place] === low && block.numbers[place] !== number) {
     place -= 1;
   }

@@ -136,15 +136,19 @@ export class ByteWriter {
   text(value: string): void {
     // A UTF-16 unit takes at most three bytes.
     this.#reserve(4 + value.length * 3);
-    const written = this.#buffer.write(value, this.#length + 4, "utf8");
+    const written = (this.#buffer as TextBytes).utf8Write(
+      value,
+      this.#length + 4,
+      value.length * 3,
+    );
     this.#buffer.writeUInt32LE(written, this.#length);
     this.#length += 4 + written;
   }
 
   /** A copy of what was written; the writer is empty afterwards. */
   take(): Uint8Array<ArrayBuffer> {
-    const taken = new Uint8Array(this.#length);
-    taken.set(this.#buffer.subarray(0, this.#length));
+    const taken = Buffer.allocUnsafe(this.#length);
+    this.#buffer.copy(taken, 0, 0, this.#length);
     this.#length = 0;
     if (this.#buffer.length > KEPT_SIZE_MAX) {
       this.#buffer = Buffer.allocUnsafe(FIRST_SIZE);

@@ -82,19 +82,8 @@ export class WebSocketClient implements Socket {
 
   #write(opcode: number, payload: Uint8Array): void {
     if (this.readyState !== WebSocket.OPEN) return;
-    const { length } = payload;
-    const lengthBytes = length < 126 ? 0 : length < 65_536 ? 2 : 8;
-    const start = 2 + lengthBytes + MASK_BYTES;
-    const copies = length <= COPIED_BYTES_MAX;
-    const frame = Buffer.allocUnsafe(copies ? start + length : start);
-    frame[0] = FINAL | opcode;
-    frame[1] = MASKED | (lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127);
-    if (lengthBytes === 2) frame.writeUInt16BE(length, 2);
-    if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(length), 2);
-    frame.writeUInt32BE(0, start - MASK_BYTES);
-    if (copies) frame.set(payload, start);
-    this.#socket.write(frame);
-    if (!copies) this.#socket.write(payload);
+    this.#socket.write(framed(opcode, payload));
+    if (payload.length > COPIED_BYTES_MAX) this.#socket.write(payload);
   }
 
   #take(piece: Buffer): void {
@@ -173,4 +162,25 @@ export class WebSocketClient implements Socket {
       this.#end("unreadable frame: no bytes, where bytes were expected");
     }
   }
+}
+
+/** A leader sends the same payload to several followers, one after the other. */
+let last: { readonly payload: Uint8Array; readonly frame: Buffer } | undefined;
+
+/** The whole frame, or of a large one its head. */
+function framed(opcode: number, payload: Uint8Array): Buffer {
+  if (last?.payload === payload) return last.frame;
+  const { length } = payload;
+  const lengthBytes = length < 126 ? 0 : length < 65_536 ? 2 : 8;
+  const start = 2 + lengthBytes + MASK_BYTES;
+  const copies = length <= COPIED_BYTES_MAX;
+  const frame = Buffer.allocUnsafe(copies ? start + length : start);
+  frame[0] = FINAL | opcode;
+  frame[1] = MASKED | (lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127);
+  if (lengthBytes === 2) frame.writeUInt16BE(length, 2);
+  if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(length), 2);
+  frame.writeUInt32BE(0, start - MASK_BYTES);
+  if (copies) frame.set(payload, start);
+  last = copies ? { payload, frame } : undefined;
+  return frame;
 }

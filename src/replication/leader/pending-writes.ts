@@ -80,8 +80,18 @@ export class PendingWrites<Waiter> {
   }
 
   add(write: Omit<PendingWrite<Waiter>, "acks" | "holders">): void {
-    this.#bytes += write.bytes;
-    this.#writes.add(write.sequence, { ...write, acks: 0, holders: 0 });
+    const { sequence, required, acceptedAtMs, bytes, waiter } = write;
+    this.#bytes += bytes;
+    // Named one by one: a spread is a call of the runtime, and its copy grows for more fields.
+    this.#writes.add(sequence, {
+      sequence,
+      required,
+      acceptedAtMs,
+      bytes,
+      waiter,
+      acks: 0,
+      holders: 0,
+    });
   }
 
   /**
