@@ -97,6 +97,7 @@ export function addCluster(program: Command, parts: ClusterParts): void {
     "kvnode cluster",
     "kvnode cluster --write-quorum 5 --max-delay 20ms",
     "kvnode cluster --data-dir ./data",
+    "kvnode cluster --redis-port 6379",
     "kvnode cluster --followers 2 --port 6000 --verbose",
     "kvnode cluster --partitioned --workers 5 --replicas 2",
     "kvnode cluster --auto-failover --heartbeat-interval 250ms --heartbeat-timeout 1s",
@@ -123,6 +124,11 @@ ${LEADER_PORT}, of a controller ${CONTROLLER_PORT})`;
     .addOption(counted("--replicas", "copies of each key (default: 3)", 1, REPLICAS_MAX))
     .addOption(counted("--partitions", "parts of the keys (default: 64)", 1, PARTITIONS_MAX))
     .addOption(new Option("--port <port>", ports).argParser(parseCount(1, 65_535)))
+    .option(
+      "--redis-port <port>",
+      "for clients of Redis, at the first node with keys; the others take the next ones",
+      parseCount(1, 65_535),
+    )
     .option("--host <host>", "the interface to listen on", "127.0.0.1");
 }
 
@@ -183,6 +189,7 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   });
   const lab = serveLab(new ClusterLab(running, { partitioned: false }), {
     above: plan.leader.port,
+    nodes,
     page: parts.labPage,
     guarded,
     keepsData: plan.settings.dataDirectory !== undefined,
@@ -248,6 +255,7 @@ async function partitionedCluster(flags: ClusterFlags, parts: ClusterParts): Pro
   });
   const faults = serveLab(new ClusterLab(running, { partitioned: true }), {
     above: port,
+    nodes,
     page: parts.labPage,
     guarded,
     keepsData: plan.worker.dataDirectory !== undefined,

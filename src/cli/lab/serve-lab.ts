@@ -1,5 +1,6 @@
 /** Serves the laboratory's page beside the nodes, so that it outlives each of them. */
 import type { Server } from "bun";
+import type { NodePlan } from "../local-cluster/node-plan.ts";
 import { findTakenPorts } from "../local-cluster/ports.ts";
 import { printNote } from "../output.ts";
 import { labApi } from "./lab-api.ts";
@@ -21,6 +22,8 @@ const IDLE_SECONDS = 60;
 export interface LabOptions {
   /** The page takes the first free port behind this one and those of the nodes. */
   readonly above: number;
+  /** Their Redis ports may not be open yet, and are not for the page. */
+  readonly nodes: readonly NodePlan[];
   readonly page: LabPage;
   /** The nodes keep their data on disk. */
   readonly keepsData: boolean;
@@ -45,7 +48,7 @@ export function serveLab(lab: LocalLab, options: LabOptions): ServedLab {
   }
   const ended = new AbortController();
   const fetch = page([labApi(lab), lessonsApi(lab, { keepsData, ended: ended.signal })]);
-  const server = listen(above + lab.nodes.length, fetch);
+  const server = listen(above + lab.nodes.length, options.nodes, fetch);
   if (server === undefined) {
     printNote("kvnode cluster: no port is free for the page of faults; the nodes run without it.");
   }
@@ -58,9 +61,15 @@ export function serveLab(lab: LocalLab, options: LabOptions): ServedLab {
   };
 }
 
-function listen(first: number, fetch: ReturnType<LabPage>): Server<undefined> | undefined {
+function listen(
+  first: number,
+  nodes: readonly NodePlan[],
+  fetch: ReturnType<LabPage>,
+): Server<undefined> | undefined {
   const ports = Array.from({ length: PORTS_TRIED }, (_, index) => first + index);
-  const port = ports.find((one) => one <= 65_535 && findTakenPorts(HOST, [one]).length === 0);
+  const port = ports
+    .filter((one) => nodes.every(({ redisPort }) => redisPort !== one))
+    .find((one) => one <= 65_535 && findTakenPorts(HOST, [one]).length === 0);
   if (port === undefined) return undefined;
   return Bun.serve({
     ...{ hostname: HOST, port, fetch },

@@ -31,6 +31,7 @@ export async function runHealing(plan: HealingPlan, parts: HealingParts): Promis
   const door = openDoor({ host, port, security, nodes: processes, leader: () => watch.leader });
   const lab = serveLab(new ClusterLab(running, { partitioned: false }), {
     above: port + 1,
+    nodes,
     page: parts.labPage,
     guarded,
     keepsData: plan.directory !== undefined,

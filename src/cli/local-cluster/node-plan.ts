@@ -16,6 +16,7 @@ export interface NodePlan {
   /** Where it listens. */
   readonly host: string;
   readonly port: number;
+  readonly redisPort?: number;
   /** The whole environment of its process. */
   readonly env: Readonly<Record<string, string>>;
 }
@@ -23,7 +24,7 @@ export interface NodePlan {
 /** Settings that tell nodes apart: never taken from the environment of the command. */
 const OWN: readonly SettingName[] = [
   ...(["ROLE", "NODE_ID", "HOST", "PORT", "ADDRESS", "FOLLOWERS"] as const),
-  ...(["MEMBERS", "CONTROLLER", "WORKERS"] as const),
+  ...(["MEMBERS", "CONTROLLER", "WORKERS", "REDIS_PORT"] as const),
 ];
 
 /** A node's plan; `common` is for every node, its DATA_DIR the cluster's own directory. */
@@ -39,6 +40,21 @@ export function planNode(
   const data = directory?.trim() ? { DATA_DIR: join(readDirectory(directory, common), id) } : {};
   const env = { ...common, ...own, ...data };
   return { id, host, port, address: addressOf(place, common), env };
+}
+
+/** These nodes with a Redis port each, upwards from the one among the flags, if there is one. */
+export function withRedisPorts(nodes: readonly NodePlan[], flags: Environment): NodePlan[] {
+  if (flags.REDIS_PORT === undefined) return [...nodes];
+  const first = Number(flags.REDIS_PORT);
+  refusePortsOutside(
+    first,
+    nodes.length - 1,
+    `${nodes.length} nodes from --redis-port ${first} on`,
+  );
+  return nodes.map((node, index) => {
+    const redisPort = first + index;
+    return { ...node, redisPort, env: { ...node.env, REDIS_PORT: String(redisPort) } };
+  });
 }
 
 /** The URL by which clients call a port of a cluster with this environment. */

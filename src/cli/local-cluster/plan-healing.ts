@@ -18,6 +18,7 @@ import {
   readPlanned,
   refusePortsOutside,
   sharedEnvironment,
+  withRedisPorts,
 } from "./node-plan.ts";
 import { withDelays } from "./plan.ts";
 import { LAB } from "./plan-partitioned.ts";
@@ -63,10 +64,11 @@ export function planHealing(options: HealingOptions, environment: Environment): 
   });
   const ports = Array.from({ length: amount }, (_, index) => port + 1 + index);
   const MEMBERS = ports.map((one) => defaultAddress(host, one)).join(",");
-  const nodes = ports.map((one, index) => {
+  const members = ports.map((one, index) => {
     const role = index === 0 ? "leader" : "follower";
     return planNode(`worker${index + 1}`, { host, port: one, role }, { ...common, MEMBERS });
   });
+  const nodes = withRedisPorts(members, options.settings);
   const [settings] = nodes.map(({ env }) => readPlanned(env, GROUP_ROLES));
   invariant(settings !== undefined, "there is a node");
   return { host, port, nodes, settings, directory: all };

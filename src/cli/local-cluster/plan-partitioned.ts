@@ -13,6 +13,7 @@ import {
   readPlanned,
   refusePortsOutside,
   sharedEnvironment,
+  withRedisPorts,
 } from "./node-plan.ts";
 import { withDelays } from "./plan.ts";
 
@@ -59,13 +60,14 @@ export function planPartitioned(
   const common = options.lab ? withDelays(shared) : shared;
   const place = { host, port, role: "controller" } as const;
   const { address } = planNode("controller", place, common);
-  const workers = Array.from({ length: amount }, (_, index) =>
+  const planned = Array.from({ length: amount }, (_, index) =>
     planNode(
       `worker${index + 1}`,
       { host, port: port + 1 + index, role: "worker" },
       { ...without(common, CONTROLLERS_OWN), CONTROLLER: address },
     ),
   );
+  const workers = withRedisPorts(planned, options.settings);
   const controller = planNode("controller", place, {
     DATA_DIR: options.controllerDirectory,
     ...without(common, WORKERS_OWN),

@@ -13,6 +13,7 @@ import {
   readPlanned,
   refusePortsOutside,
   sharedEnvironment,
+  withRedisPorts,
 } from "./node-plan.ts";
 
 export interface ClusterOptions {
@@ -53,7 +54,7 @@ export function planCluster(options: ClusterOptions, environment: Environment): 
   const follower = (index: number): NodePlan =>
     planNode(`follower${index + 1}`, { host, port: port + 1 + index, role: "follower" }, common);
   const followerPlans = Array.from({ length: followers }, (_, index) => follower(index));
-  const leader = planNode(
+  const first = planNode(
     "leader",
     { host, port, role: "leader" },
     {
@@ -61,8 +62,9 @@ export function planCluster(options: ClusterOptions, environment: Environment): 
       FOLLOWERS: followerPlans.map(({ address }) => address).join(","),
     },
   );
-  for (const { env } of followerPlans) readPlanned(env, GROUP_ROLES);
-  return { leader, followers: followerPlans, settings: readPlanned(leader.env, GROUP_ROLES) };
+  const [leader = first, ...others] = withRedisPorts([first, ...followerPlans], options.settings);
+  for (const { env } of others) readPlanned(env, GROUP_ROLES);
+  return { leader, followers: others, settings: readPlanned(leader.env, GROUP_ROLES) };
 }
 
 /** The lab's default delays, which bend to the one that was given. */

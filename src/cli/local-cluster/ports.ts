@@ -14,11 +14,25 @@ export interface PortHolder {
 const LISTENS = "0A";
 
 /** Throws CommandError where somebody listens on a port of these nodes already. */
-export function refuseTakenPorts(nodes: readonly Pick<NodePlan, "port">[], host: string): void {
-  const taken = findTakenPorts(
-    host,
-    nodes.map(({ port }) => port),
-  );
+export function refuseTakenPorts(
+  nodes: readonly Pick<NodePlan, "port" | "redisPort">[],
+  host: string,
+): void {
+  const ports = nodes.map(({ port }) => port);
+  const redisPorts = nodes.flatMap(({ redisPort }) => redisPort ?? []);
+  const twice = redisPorts.find((port) => ports.includes(port));
+  if (twice !== undefined) {
+    throw new CommandError(
+      `Port ${twice} would serve both HTTP and Redis: set --port and --redis-port further apart.`,
+      EXIT.usage,
+    );
+  }
+  refuseTaken(ports, host, "--port");
+  refuseTaken(redisPorts, host, "--redis-port");
+}
+
+function refuseTaken(wanted: readonly number[], host: string, flag: string): void {
+  const taken = findTakenPorts(host, wanted);
   const [first] = taken;
   if (first === undefined) return;
   if (first.reason !== "EADDRINUSE") {
@@ -31,7 +45,7 @@ export function refuseTakenPorts(nodes: readonly Pick<NodePlan, "port">[], host:
   const listen = alone ? "listens" : `and ${count(others.length, "other")} listen`;
   throw new CommandError(
     `${who} ${listen} on port ${ports.join(", ")} already: stop ${alone ? "it" : "them"}, ` +
-      `or take other ports with --port ${(nodes[0]?.port ?? 0) + 1000}.`,
+      `or take other ports with ${flag} ${(wanted[0] ?? 0) + 1000}.`,
     EXIT.usage,
   );
 }

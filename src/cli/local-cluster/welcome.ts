@@ -95,12 +95,7 @@ export function welcomeToHealing(
       `write, delay ${formatDuration(minDelayMs)} to ${formatDuration(maxDelayMs)}, ` +
       `${directory === undefined ? "in memory" : `data in ${directory}`}\n`,
   );
-  printTable(
-    ["NODE", "ADDRESS", "PROCESS", "ROLE"],
-    nodes.map(({ plan: { id, address }, pid }) => {
-      return [id, address, String(pid), id === leader ? colors.green("leader") : "follower"];
-    }),
-  );
+  printNodes(nodes, (id) => (id === leader ? colors.green("leader") : "follower"));
   const leading = nodes.find(({ plan: { id } }) => id === leader);
   const other = nodes.find(({ plan: { id } }) => id !== leader)?.plan;
   const after = `${formatDuration(failoverMs)} to ${formatDuration(failoverMs * 1.5)}`;
@@ -129,13 +124,10 @@ export function welcomeToLab(
       `confirm a write, delay ${formatDuration(worker.minDelayMs)} to ` +
       `${formatDuration(worker.maxDelayMs)}, ${keptIn(worker.dataDirectory)}\n`,
   );
-  printTable(
-    ["NODE", "ADDRESS", "PROCESS", "ROLE"],
-    nodes.map(({ plan: { id, address }, pid }) => {
-      const role = id === leader ? colors.green("leader") : "follower";
-      return [id, address, String(pid), id === controller.id ? "controller" : role];
-    }),
-  );
+  printNodes(nodes, (id) => {
+    if (id === controller.id) return "controller";
+    return id === leader ? colors.green("leader") : "follower";
+  });
   const leading = nodes.find(({ plan: { id } }) => id === leader);
   const other = workers.find(({ id }) => id !== leader);
   printLine(`
@@ -173,10 +165,15 @@ function curlFor({ security: { tls, tokensFile } }: CommonSettings): string {
   return ["curl", ...words.filter(Boolean)].join(" ");
 }
 
-function printNodes(nodes: readonly ChildNode[]): void {
+function printNodes(nodes: readonly ChildNode[], roleOf?: (id: string) => string): void {
+  const hasRedis = nodes.some(({ plan }) => plan.redisPort !== undefined);
   printTable(
-    ["NODE", "ADDRESS", "PROCESS"],
-    nodes.map(({ plan: { id, address }, pid }) => [id, address, String(pid)]),
+    ["NODE", "ADDRESS", "PROCESS", ...(roleOf ? ["ROLE"] : []), ...(hasRedis ? ["REDIS"] : [])],
+    nodes.map(({ plan: { id, address, redisPort }, pid }) => [
+      ...[id, address, String(pid)],
+      ...(roleOf ? [roleOf(id)] : []),
+      ...(hasRedis ? [String(redisPort ?? "-")] : []),
+    ]),
   );
 }
 
