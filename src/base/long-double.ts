@@ -9,6 +9,8 @@ const BITS = 64;
 const DECIMALS = 17;
 /** The first number that is too large. */
 const INFINITE = 1n << 16_384n;
+/** Up to 2 to the minus this, a number would be read as 0, and is refused. */
+const UNDERFLOW_BITS = 16_446n;
 
 /** The denominator is positive. */
 type Fraction = readonly [numerator: bigint, denominator: bigint];
@@ -36,7 +38,11 @@ function parse(text: string): Fraction | undefined {
   const [, sign, whole, decimals = "", exponent = "0"] = match;
   const digits = BigInt(`${sign}${whole}${decimals}`);
   const power = BigInt(Number(exponent) - decimals.length);
-  return nearest(power < 0n ? [digits, 10n ** -power] : [digits * 10n ** power, 1n]);
+  if (digits === 0n) return [0n, 1n];
+  if (power >= 0n) return nearest([digits * 10n ** power, 1n]);
+  const denominator = 10n ** -power;
+  if (magnitude(digits) <= denominator >> UNDERFLOW_BITS) return undefined;
+  return nearest([digits, denominator]);
 }
 
 /** The nearest number of BITS significant bits. */
@@ -59,7 +65,8 @@ function rounded([numerator, denominator]: Fraction): bigint {
 }
 
 function bitsOf(number: bigint): number {
-  return magnitude(number).toString(2).length;
+  const hex = magnitude(number).toString(16);
+  return 4 * (hex.length - 1) + 32 - Math.clz32(Number.parseInt(hex.charAt(0), 16));
 }
 
 function magnitude(number: bigint): bigint {

@@ -68,12 +68,14 @@ function createValidator() {
 
 /** Where no secret is set anybody may call, so keys and values are checked as a client's are. */
 function checked(transaction: Transaction, maxValueBytes: number): Transaction {
+  if (transaction.conditions.length + transaction.operations.length === 0) throw notOfNode();
   for (const { key } of transaction.conditions) checkKey(key);
   const operations = transaction.operations.map((operation) => {
     checkKey(operation.key);
     if (operation.do !== "put" && operation.do !== "append") return operation;
     const text = parse(operation.value);
     if (typeof text !== "string") throw notOfNode();
+    if (operation.raw && Buffer.from(text, "base64").toString("base64") !== text) throw notOfNode();
     const value = checkValue(JSON.stringify(text), maxValueBytes);
     return { ...operation, value, bytesMax: maxValueBytes };
   });

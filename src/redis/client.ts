@@ -33,6 +33,8 @@ export interface Command {
   readonly keys?: readonly [first: number, last: number, step: number];
   /** Its keys may be in several partitions. */
   readonly divisible?: true;
+  /** The node's own replica may answer it. */
+  readonly local?: boolean;
   /** MULTI does not queue it. */
   readonly atOnce?: true;
   readonly plan?: (words: Words, client: Client) => Plan;

@@ -42,7 +42,7 @@ export function dispatch(
       return reply instanceof Promise ? reply.catch(errorReply) : reply;
     }
     const plan = command.plan(words, client);
-    const found = command.needs === "read" ? client.keyspace.readHere(plan.operations) : undefined;
+    const found = command.local ? client.keyspace.readHere(plan.operations) : undefined;
     if (found !== undefined) return plan.reply(found, client);
     const plans = merge(plan, words, client, following);
     return plans === undefined ? runOne(plan, client, command.divisible) : runMany(plans, client);
@@ -100,7 +100,7 @@ function merge(first: Plan, words: Words, client: Client, following: Parser): Pl
   return plans;
 }
 
-/** Operations whose result may be as large as a value can be. */
+/** Operations that may touch as many bytes as a value can have. */
 const BRING_VALUES: ReadonlySet<string> = new Set(["get", "append", "renew"]);
 
 function planOfNext(client: Client, following: Parser) {

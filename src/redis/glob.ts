@@ -1,5 +1,8 @@
 /** Redis's patterns, over bytes: `*`, `?`, `[a-z]`, `[^a]` and `\`. */
+import { MAX_KEY_BYTES } from "../api/keys.ts";
 
+/** Every other part takes a byte at least, so no key matches so many, whatever follows. */
+const PARTS_MAX = 2 * (MAX_KEY_BYTES + 1);
 const PART = /\*+|\?|\[(\^?)((?:\\.|[^\]\\]-.|[^\]])*)\]?|\\?(.)/gs;
 const RANGE = /\\(.)|(.)-(.)|(.)/gs;
 
@@ -8,7 +11,7 @@ type Part = ((unit: string) => boolean) | undefined;
 
 /** A test that takes pattern × word steps at most; as a regular expression it could take years. */
 export function compileGlob(pattern: string): (word: string) => boolean {
-  const parts = Array.from(pattern.matchAll(PART), partOf);
+  const parts = Array.from(pattern.matchAll(PART).take(PARTS_MAX), partOf);
   return (word) => {
     let [part, at, star, starAt] = [0, 0, -1, 0];
     while (at < word.length) {

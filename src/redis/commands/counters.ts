@@ -5,6 +5,7 @@ import { integer, ReplyError } from "../reply.ts";
 import { NO_INTEGER, toInteger } from "../words.ts";
 import { valueOrNil, writing } from "./shapes.ts";
 
+const LOWEST = String(-(2n ** 63n));
 const OVERFLOW = "ERR increment or decrement would overflow";
 const NO_FLOAT = "ERR value is not a valid float";
 const INFINITE = "ERR increment would produce NaN or Infinity";
@@ -13,7 +14,10 @@ export const COUNTERS: Commands = {
   incr: writing(2, (key) => add(key, 1)),
   decr: writing(2, (key) => add(key, -1)),
   incrby: writing(3, (key, [, , by]) => add(key, toInteger(by))),
-  decrby: writing(3, (key, [, , by]) => add(key, -toInteger(by))),
+  decrby: writing(3, (key, [, , by]) => {
+    if (by === LOWEST) throw new ReplyError("ERR decrement would overflow");
+    return add(key, -toInteger(by));
+  }),
   incrbyfloat: writing(3, (key, [, , by = ""]) => addDecimal(key, by)),
 };
 

@@ -28,10 +28,12 @@ export const EXPIRY: Commands = {
 };
 
 function timeLeft(unitMs: number): Command {
-  return reading(({ value, ttlMs }) => {
+  const command = reading(({ value, ttlMs }) => {
     if (value === undefined) return integer(-2);
     return integer(ttlMs === undefined ? -1 : Math.round(Math.floor(ttlMs) / unitMs));
   });
+  // A follower's clock lags, so it would tell of more time than is left, or was ever given.
+  return { ...command, local: false };
 }
 
 function expire(name: string, unit: TimeUnit): Command {

@@ -19,6 +19,12 @@ import { REDIS_VERSION } from "./info.ts";
 
 const needs = "read";
 
+/** Fields of CLIENT INFO without which redis-py fails. */
+const UNCOUNTED = {
+  ...{ idle: 0, sub: 0, psub: 0, qbuf: 0, "qbuf-free": 0, "argv-mem": 0 },
+  ...{ obl: 0, oll: 0, omem: 0, "tot-mem": 0 },
+};
+
 export const SESSION: Commands = {
   hello: { arity: -1, needs: "nothing", run: hello },
   auth: { arity: -2, needs: "nothing", run: auth },
@@ -139,6 +145,7 @@ function lineOf({ id, ip, port, labels, queue, token, protocol, connectedAtMs }:
   const fields = {
     ...{ id, addr: `${ip}:${port}`, age: Math.floor((performance.now() - connectedAtMs) / 1_000) },
     ...{ flags: queue ? "x" : "N", db: 0, multi: queue?.commands.length ?? -1 },
+    ...UNCOUNTED,
     ...{ user: token?.name ?? "default", resp: protocol, ...labels },
   };
   return `${Object.entries(fields)

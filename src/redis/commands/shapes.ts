@@ -16,7 +16,7 @@ export function reading(replyTo: (found: Found, client: Client) => Reply): Comma
     operations: [{ do: "get", key: toKey(words[1]) }],
     reply,
   });
-  return { arity: 2, needs: "read", keys: ONE_KEY, plan };
+  return { arity: 2, needs: "read", keys: ONE_KEY, local: true, plan };
 }
 
 /** A command that changes one key. */
@@ -36,6 +36,7 @@ export function writing(
 export function forEachKey(does: "get" | "delete", reply: Plan["reply"]): Command {
   return {
     ...{ arity: -2, needs: does === "get" ? "read" : "write", keys: [1, -1, 1], divisible: true },
+    local: does === "get",
     plan: (words) => ({
       operations: words.slice(1).map((word) => ({ do: does, key: toKey(word) })),
       reply,

@@ -123,7 +123,7 @@ function append(key: string, words: Words, client: Client): Plan {
     operations: [{ do: "append", key, ...toValue(words[2], bytesMax), bytesMax }],
     reply([found = {}]) {
       if (found.failed) throw valueTooLarge(bytesMax);
-      return lengthOf(found);
+      return integer(Number(found.value));
     },
   };
 }

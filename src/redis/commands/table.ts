@@ -2,7 +2,7 @@
 import type { Client, Command, Commands } from "../client.ts";
 import { wrongArity } from "../errors.ts";
 import type { Words } from "../parser.ts";
-import { array, bulk, integer, map, nil, type Reply, ReplyError, set } from "../reply.ts";
+import { array, bulk, integer, nil, type Reply, ReplyError, set } from "../reply.ts";
 import { COUNTERS } from "./counters.ts";
 import { EXPIRY } from "./expiry.ts";
 import { INFO } from "./info.ts";
@@ -15,6 +15,8 @@ import { WAITS } from "./wait.ts";
 /** How much of a client's words an error repeats. */
 const QUOTED_MAX = 128;
 
+const HELP: Command = { arity: 2, needs: "read", run: help };
+
 export const COMMANDS: Commands = {
   ...{ ...STRINGS, ...COUNTERS, ...EXPIRY, ...SCANS, ...TRANSACTIONS, ...WAITS },
   ...{ ...SESSION, ...INFO },
@@ -22,7 +24,8 @@ export const COMMANDS: Commands = {
   "command|info": { arity: -2, needs: "read", run: describe },
   "command|count": { arity: 2, needs: "read", run: () => integer(NAMES.length) },
   "command|list": { arity: 2, needs: "read", run: () => array(NAMES.map(bulk)) },
-  "command|docs": { arity: -2, needs: "read", run: (_, { protocol }) => map(protocol, {}) },
+  // No DOCS: after an error redis-cli shows its own help and hints, after an empty reply none.
+  ...{ "command|help": HELP, "client|help": HELP, "config|help": HELP },
 };
 
 const BY_NAME = new Map(Object.entries(COMMANDS));
@@ -60,7 +63,7 @@ export function keysOf({ keys }: Command, words: Words): Words {
 export function commandsTable(): string {
   const rows = (["nothing", "read", "write"] as const).map((role) => {
     const names = [...BY_NAME].flatMap(([name, { needs }]) => (needs === role ? name : []));
-    const shown = names.map((name) => `\`${name.toUpperCase().replace("|", " ")}\``);
+    const shown = names.map((name) => `\`${asTyped(name)}\``);
     return `| ${role} | ${shown.join(", ")} |`;
   });
   return ["| needs | commands |", "|---|---|", ...rows].join("\n");
@@ -85,6 +88,15 @@ function unknown(name: string, others: Words): ReplyError {
   return new ReplyError(
     `ERR unknown command '${name.slice(0, QUOTED_MAX)}', with args beginning with: ${shown}`,
   );
+}
+
+function help([name = ""]: Words): Reply {
+  const own = [...BY_NAME.keys()].filter((each) => each.startsWith(`${name.toLowerCase()}|`));
+  return array(own.map((each) => `+${asTyped(each)}\r\n`));
+}
+
+function asTyped(name: string): string {
+  return name.toUpperCase().replace("|", " ");
 }
 
 function describe(words: Words, { protocol }: Client): Reply {

@@ -18,6 +18,7 @@ import { TOUCHED_BYTES_MAX, touchesTooMuch } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import { isSameJson } from "../../base/same-json.ts";
 import { utf8Length } from "../../base/utf8.ts";
+import { toBytes } from "../../base/value-bytes.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { seal, unseal } from "../../entries/sealed-value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
@@ -76,20 +77,26 @@ export function evaluate(
   }
   let skippedUpTo = -1;
   let touchedBytes = 0;
+  const touch = ({ value = "" }: Draft): void => {
+    touchedBytes += utf8Length(value);
+    if (touchedBytes > TOUCHED_BYTES_MAX) {
+      throw touchesTooMuch();
+    }
+  };
   const results = operations.map((operation, index): DraftResult => {
     const { key } = operation;
     const before = read(key);
     const after = index <= skippedUpTo ? "skipped" : apply(operation, before, clockMs);
+    if (lenient && operation.do !== "test" && after !== "skipped") {
+      // One that fails has gone through the value too.
+      touch(typeof after === "string" ? before : after);
+    }
     if (typeof after === "string") {
       if (!lenient) {
         throw notAdded(key, after);
       }
       skippedUpTo = Math.max(skippedUpTo, index + (operation.do === "test" ? operation.guards : 0));
       return { key, value: undefined, version: null, failed: after };
-    }
-    touchedBytes += lenient && operation.do !== "test" ? utf8Length(after.value ?? "") : 0;
-    if (touchedBytes > TOUCHED_BYTES_MAX) {
-      throw touchesTooMuch();
     }
     return resultOf(operation, before, after === before ? after : write(key, after), clockMs);
   });
@@ -141,6 +148,12 @@ function resultOf({ do: does, key }: Operation, before: Draft, after: Draft, clo
   const shown = { key, ...shownOf(after, clockMs) };
   if (does === "delete") {
     return { ...shown, existed: before.value !== undefined };
+  }
+  if (does === "append") {
+    // Its length in bytes: the whole value would travel back to whoever has sent it on.
+    const bytes = toBytes(after.value ?? "", after.raw);
+    const length = typeof bytes === "string" ? utf8Length(bytes) : bytes.length;
+    return { key, version: after.version, value: String(length) };
   }
   return does === "put" || does === "test" ? { ...shown, value: undefined } : shown;
 }

@@ -63,7 +63,8 @@ function written(stored: StoredValue | Failure, endsMs: number | undefined): Dra
 
 function passes(test: Operation & { do: "test" }, draft: Draft, clockMs: number): boolean {
   if (draft.value === undefined) return test.is === "absent";
-  const leftMs = (draft.endsMs ?? Number.POSITIVE_INFINITY) - clockMs;
+  // Ends are rounded up, so the same time to live would else seem a shorter one.
+  const leftMs = (draft.endsMs ?? Number.POSITIVE_INFINITY) - Math.ceil(clockMs);
   const { ttlMs = 0 } = test;
   return {
     absent: false,
@@ -81,8 +82,9 @@ const WHOLE = /^(?:(-?\d+)|"(0|-?[1-9]\d*)")$/;
 function sum({ value = "0", raw }: Draft, by: number): StoredValue | Failure {
   const [, digits, inQuotes] = WHOLE.exec(value) ?? [];
   const number = Number(digits ?? inQuotes);
-  if (raw || !Number.isSafeInteger(number)) return "no number";
-  return Number.isSafeInteger(number + by) ? { value: String(number + by) } : "overflow";
+  if (raw || !(Math.abs(number) <= 2 ** 63)) return "no number";
+  const isExact = Number.isSafeInteger(number) && Number.isSafeInteger(number + by);
+  return isExact ? { value: String(number + by) } : "overflow";
 }
 
 function decimalSum({ value = "0", raw }: Draft, by: string): StoredValue | Failure {

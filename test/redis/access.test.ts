@@ -1,0 +1,103 @@
+/** Tokens and TLS at the Redis port, of a follower that sends writes on. */
+import { beforeAll, expect, test } from "bun:test";
+import type { TLSSocket } from "node:tls";
+import { COMMANDS } from "../../src/redis/commands/table.ts";
+import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
+import { dial, lacks, redisNodes, runAt } from "./nodes.ts";
+import { bulk, encode, OK, times } from "./wire.ts";
+
+const { nodes, directory } = redisNodes();
+const { credentials } = nodes;
+const { tokens } = credentials;
+const ca = credentials.authority.cert;
+const WRITES = /^(p?set|mset|get(set|del|ex)|append|del|unlink|incr|decr|p?expire|persist)/;
+const LINES = Object.entries(COMMANDS)
+  .filter(([name]) => !["auth", "quit", "reset"].includes(name))
+  .map(([name, { arity }]) => times(Math.abs(arity), (at) => name.split("|")[at] ?? "1").join(" "));
+let node: GroupNode;
+
+beforeAll(async () => {
+  node = (await nodes.pair(credentials.env)).follower;
+});
+
+async function dialAs(holder: Holder) {
+  const wire = dial(node, { ca });
+  expect(await wire.ask(`AUTH anybody ${tokens[holder]}`)).toBe(OK);
+  return wire;
+}
+
+test("without a token no command is carried out", async () => {
+  using wire = await dialAs("admin");
+  await wire.ask("RESET");
+  expect(await wire.ask("AUTH wrong")).toStartWith("-WRONGPASS ");
+  for (const reply of await wire.pipelined(LINES)) expect(reply).toMatch(/^-.*NOAUTH /);
+  expect(await wire.ask(`HELLO 3 AUTH default ${tokens.read}`)).toStartWith("%7");
+});
+
+test.each(HOLDER_NAMES)("the token %s gets the commands of its role and prefix", async (holder) => {
+  using wire = await dialAs(holder);
+  const replies = await wire.pipelined(LINES);
+  const forbidden = LINES.filter((line) => {
+    if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
+    return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
+  });
+  expect(LINES.filter((_, at) => replies[at]?.startsWith("-NOPERM "))).toEqual(forbidden);
+});
+
+test("a token with a prefix sees and changes its own keys alone", async () => {
+  using admin = await dialAs("admin");
+  using wire = await dialAs("app");
+  await admin.ask("SET secret 1");
+  const lines = ["SET app/a 1", "GET secret", "MSET app/b 1 secret 2", "DEL app/a secret"];
+  const replies = await wire.pipelined([...lines, "MULTI", "GET secret", "EXEC"]);
+  expect(replies.map((reply) => reply[0]).join("")).toBe("+---+--");
+  const own = `*1\r\n${bulk("app/a")}`;
+  expect(await wire.oneByOne(["KEYS *", "DBSIZE"])).toEqual([own, ":1\r\n"]);
+  expect(await wire.ask("SCAN 0")).toEndWith(own);
+  expect(await wire.ask("INFO")).not.toContain("keys=");
+});
+
+test("large replies arrive whole over TLS, also the last before the end", async () => {
+  using wire = await dialAs("read");
+  const word = "\xc3\xa9".repeat(200_000);
+  wire.socket.pause();
+  await wire.send(`${encode(["ECHO", word]).repeat(25)}QUIT\r\n`);
+  wire.socket.resume();
+  expect((await wire.rest()) === bulk(word).repeat(25) + OK).toBe(true);
+});
+
+test.skipIf(lacks("redis-cli"))("redis-cli --tls gets in", async () => {
+  const flags = `--tls --cacert ${credentials.tls.TLS_CA} -a ${tokens.write}`;
+  expect((await runAt(node, `redis-cli ${flags} INCR cli`)).stdout).toBe("1\n");
+});
+
+test("a renewed certificate and a revoked token hold without a restart", async () => {
+  using kept = await dialAs("admin");
+  using revoked = await dialAs("write");
+  await revoked.pipelined(["MULTI", "SET late 1"]);
+  credentials.renew({ name: "renewed" });
+  credentials.admit(["admin"]);
+  const isRenewed = async () => {
+    using wire = await dialAs("admin");
+    return (wire.socket as TLSSocket).getPeerCertificate().subject.CN === "renewed";
+  };
+  await waitUntil(isRenewed, { what: "the new certificate", intervalMs: 100 });
+  await waitUntil(async () => (await revoked.ask("PING")).includes("NOAUTH"), { what: "NOAUTH" });
+  expect(await revoked.ask("EXEC")).toStartWith("-EXECABORT");
+  expect(await kept.ask("SETNX late 1")).toBe(":1\r\n");
+});
+
+test("with TLS_CLIENT_CA only a client with a valid certificate gets in", async () => {
+  const { tls } = credentials;
+  const strict = nodes.start({ ...tls, TLS_CLIENT_CA: tls.TLS_CA, WRITE_QUORUM: "0" });
+  const ask = (line: string) => dial(strict, { ca, ...credentials.issue() }).ask(line);
+  await waitUntil(async () => (await ask("SET a 1")) === OK, { what: "a write", intervalMs: 100 });
+  const foreign = new Credentials(directory()).issue();
+  const expired = credentials.issue({ notAfter: new Date(Date.now() - 60_000) });
+  for (const shown of [undefined, { ca }, { ca, ...foreign }, { ca, ...expired }]) {
+    expect(await dial(strict, shown).ask("SET a 2")).not.toContain(OK);
+  }
+  expect(await ask("GET a")).toBe(bulk("1"));
+});

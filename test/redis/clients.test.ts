@@ -1,0 +1,96 @@
+/** Real clients at a follower, and values between them and HTTP. */
+import { beforeAll, describe, expect, test } from "bun:test";
+import { Redis } from "ioredis";
+import { createClient } from "redis";
+import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
+import { dial, lacks, portOf, redisNodes, runAt } from "./nodes.ts";
+import { bulk, encode, times } from "./wire.ts";
+
+const { nodes } = redisNodes();
+const host = "127.0.0.1";
+const PYTHON = "/usr/bin/python3";
+const hasRedisPy = !lacks(PYTHON) && Bun.spawnSync([PYTHON, "-c", "import redis"]).success;
+let leader: GroupNode;
+let follower: GroupNode;
+
+beforeAll(async () => {
+  ({ leader, follower } = await nodes.pair());
+});
+
+describe.each([2, 3] as const)("with RESP%d", (protocol) => {
+  test("ioredis works", async () => {
+    const client = new Redis({ host, port: portOf(follower), protocol, connectionName: "io" });
+    using _ = { [Symbol.dispose]: () => client.disconnect() };
+    const bytes = Buffer.from(times(256, (byte) => byte));
+    await client.set("io", bytes, "EX", 100);
+    expect(await client.getBuffer("io")).toEqual(bytes);
+    await client.watch("io");
+    expect((await client.multi().del("io").incr("io").exec())?.flat()).toEqual([null, 1, null, 1]);
+    expect((await client.scanStream({ match: "i?" }).toArray()).flat()).toEqual(["io"]);
+  });
+
+  test("node-redis works", async () => {
+    const client = createClient({ socket: { host, port: portOf(follower) }, RESP: protocol });
+    using _ = { [Symbol.dispose]: () => client.destroy() };
+    await client.connect();
+    const counts = await Promise.all(times(1_000, () => client.incr("node")));
+    expect(counts).toEqual(times(1_000, (index) => index + 1));
+    expect<unknown>(await client.multi().getDel("node").get("node").exec()).toEqual(["1000", null]);
+  });
+});
+
+test.skipIf(!hasRedisPy)("redis-py works", async () => {
+  const program = `import redis
+r = redis.Redis("${host}", ${portOf(follower)}, client_name="py")
+print(r.pipeline().set("py", 1).incrbyfloat("py", 0.5).execute(), list(r.scan_iter("py")))
+print(r.info()["role"], r.command()["get"]["arity"], r.client_info()["name"])`;
+  const { stdout, stderr } = await runKvnode(["-c", program], { command: [PYTHON] });
+  expect(stdout + stderr).toBe("[True, 1.5] [b'py']\nmaster 2 py\n");
+});
+
+test.each([
+  ["redis-py", "HELLO 3|CLIENT SETINFO LIB-NAME redis-py|CLIENT SETINFO LIB-VER 7.0.1|PING"],
+  ["go-redis", "hello 3|client setinfo LIB-NAME go-redis(,go1.24.1)|client setname a|command"],
+  ["Jedis", "HELLO 3 AUTH default a|CLIENT SETNAME a|CLIENT SETINFO LIB-NAME jedis|SELECT 0"],
+  ["Lettuce", "HELLO 3 AUTH default a SETNAME a|CLIENT SETINFO lib-ver 6.8.0.RELEASE/8e6e63d"],
+])("what %s says at connect is answered", async (_, lines) => {
+  using wire = dial(follower);
+  for (const reply of await wire.pipelined(lines.split("|"))) expect(reply).toMatch(/^[+%*]/);
+  // Newer versions try this, and go on after the error that Redis gives them too.
+  expect(await wire.ask("CLIENT MAINT_NOTIFICATIONS ON")).toEndWith("Try CLIENT HELP.\r\n");
+  expect(await wire.ask("CLIENT HELP")).toContain("+CLIENT SETNAME\r\n");
+});
+
+test.skipIf(lacks("redis-cli"))("redis-cli works, also --pipe, --scan and help", async () => {
+  const keys = times(2_000, (index) => `cli${index}`).sort();
+  const sets = keys.map((key) => encode(`SET ${key} 1`)).join("");
+  const cli = async (words: string, stdin = "") =>
+    (await runAt(follower, `redis-cli ${words}`, stdin)).stdout;
+  expect(await cli("--pipe", sets)).toContain("errors: 0, replies: 2000");
+  expect(await cli("--scan --pattern cli*")).toBe(`${keys.join("\n")}\n`);
+  expect(await cli("-3", "INCR cli0\nhelp getdel\n")).toMatch(/^2\n.*GETDEL.*summary/s);
+});
+
+test.skipIf(lacks("redis-benchmark"))("redis-benchmark works", async () => {
+  const line = "redis-benchmark -t ping,set,get,incr,mset -n 200 -c 5 -P 4 -q";
+  const { stdout, stderr } = await runAt(follower, line);
+  expect(stderr).toBe("");
+  expect(stdout.match(/requests per second/g)).toHaveLength(6);
+});
+
+test("values go both ways between Redis and HTTP", async () => {
+  using wire = dial(leader);
+  const http = async (call: string, body?: unknown) =>
+    (await nodes.ask(leader, call, { body })).body;
+  await wire.ask('MSET text \xc3\xa9"\n bytes \xff\x00 count 41');
+  expect((await http("GET /kv/text")).value).toBe('é"\n');
+  expect((await http("GET /kv/bytes")).base64).toBe("/wA=");
+  expect(await http("PATCH /kv/count", { add: 1 })).toMatchObject({ value: 42 });
+  expect(await wire.ask("INCR count")).toBe(":43\r\n");
+  expect(await wire.ask(`INCRBY count ${Number.MAX_SAFE_INTEGER}`)).toStartWith("-ERR ");
+  const values = { '{"a":[1]}': { a: [1] }, null: null, "\xc3\xa9": "é", "\xef\xbf\xbd": "\ud800" };
+  for (const [bytes, value] of Object.entries(values)) {
+    await http("PUT /kv/json", { value });
+    expect(await wire.ask("GET json")).toBe(bulk(bytes));
+  }
+});

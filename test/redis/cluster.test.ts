@@ -1,0 +1,51 @@
+/** `kvnode cluster --redis-port`. */
+import { expect, test } from "bun:test";
+import { planCluster } from "../../src/cli/local-cluster/plan.ts";
+import { planHealing } from "../../src/cli/local-cluster/plan-healing.ts";
+import { planPartitioned } from "../../src/cli/local-cluster/plan-partitioned.ts";
+import { refuseTakenPorts } from "../../src/cli/local-cluster/ports.ts";
+import { freePort, freePorts } from "../support/free-port.ts";
+import { startKvnode } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
+import { Wire } from "./wire.ts";
+
+const host = "127.0.0.1";
+
+function plannedPorts(settings: Record<string, string>) {
+  const options = { host, port: 5000, settings, followers: 1, workers: 2, lab: false };
+  const env = { REDIS_PORT: "7000" };
+  const { leader, followers } = planCluster(options, env);
+  const { controller, workers } = planPartitioned({ ...options, controllerDirectory: "c" }, env);
+  const kinds = [[leader, ...followers], [controller, ...workers], planHealing(options, env).nodes];
+  return kinds.map((nodes) => nodes.map((node) => node.env.REDIS_PORT ?? "-").join(" "));
+}
+
+test("each kind numbers upwards from the flag, and ignores the environment", () => {
+  expect(plannedPorts({ REDIS_PORT: "11" })).toEqual(["11 12", "- 11 12", "11 12 13 14 15 16"]);
+  expect(plannedPorts({})).toEqual(["- -", "- - -", "- - - - - -"]);
+});
+
+test("ports that overlap, are taken or do not exist are refused", () => {
+  using taken = Bun.listen({ hostname: host, port: freePort(), socket: { data() {} } });
+  const port = freePort();
+  expect(() => refuseTakenPorts([{ port, redisPort: port }], host)).toThrow("further apart");
+  expect(() => refuseTakenPorts([{ port, redisPort: taken.port }], host)).toThrow("--redis-port");
+  expect(() => plannedPorts({ REDIS_PORT: "65535" })).toThrow("from 1 to 65535");
+});
+
+test("the table shows the ports, and the page of faults leaves them free", async () => {
+  const [port, , first = 0, second = 0] = freePorts(5);
+  const line = `cluster --followers 1 --port ${port} --redis-port ${first}`;
+  const cluster = startKvnode(line.split(" "));
+  try {
+    await waitUntil(() => cluster.stdout().includes("Ctrl-C"), { what: "the table" });
+    expect(cluster.stdout()).toMatch(new RegExp(`REDIS.*\n.* ${first}.*\n.* ${second}`));
+    for (const [index, redisPort] of [first, second].entries()) {
+      using wire = new Wire(redisPort);
+      expect(await wire.ask("INCR visits")).toBe(`:${index + 1}\r\n`);
+    }
+  } finally {
+    cluster.kill("SIGTERM");
+    await cluster.finished;
+  }
+}, 30_000);

@@ -1,0 +1,92 @@
+/** What Redis and kvnode are both asked. All keys are of one partition. */
+import fc from "fast-check";
+
+/** `@a` stands for a key; two spaces have an empty word between them. */
+const SCRIPT = `
+PING|PING a|PING a b|ECHO \xff\x00|ECHO|pInG|NOSUCH|NOSUCH a \xfe|SELECT 0|SELECT 99|SELECT x
+CLIENT|CLIENT NOSUCH|CLIENT GETNAME|CLIENT SETNAME \x01|CLIENT SETNAME me|CLIENT GETNAME|CONFIG
+CONFIG GET|CONFIG GET maxmemory|CONFIG GET nosuch|COMMAND INFO nosuch|INFO nosuch|INFO cluster
+HELLO 4|HELLO x|HELLO 2 x|AUTH x|AUTH default x|AUTH a b c|WAIT x 0|WAIT 0 -1|WAIT 0 x
+GET @a|GET|SET @a|SET @a 1 XX|SET @a 1 NX|SET @a 2 nx get|SET @a 3 XX GET|SET @a 1 NX XX|TYPE @a
+SET @a 1 EX|SET @a 1 EX 0|SET @a 1 PX x|SET @a 1 EX 9 PX 9|SET @a 1 EX 9 KEEPTTL|TYPE @b
+SET @a 1 EX 9223372036854775807|SET @a 1 EX 9 EX 5000|SET @a 2 KEEPTTL|INCR @a|TTL @a|PTTL @a
+SET @a 1|TTL @a|TTL @b|SET @a 1 EXAT 1 GET|EXISTS @a|SETEX @a 0 v|SETEX @a 5000 v|PSETEX @a -1 v
+EXPIRE @a 5000 LT|EXPIRE @a 4000 GT|EXPIRE @a 6000 GT|EXPIRE @a 1 NX|EXPIRE @a 1 NX XX|TTL @a
+EXPIRE @a 1 GT LT|EXPIRE @a 1 x|PERSIST @a|PERSIST @a|EXPIRE @a -1 GT|EXPIREAT @a 1|GETEX @a EX 0
+SETNX @a v|SETNX @a w|GETEX @a EX 0|GETEX @a PX 5000000|GETEX @a PERSIST|TTL @a|GETEX @a NX
+GETSET @a \xc3|APPEND @a \xa9|GET @a|APPEND @a \xff"\\\r|STRLEN @a|GETDEL @a|APPEND @a |GET @a
+MSET @a \xef\xbb\xbfx @b \xed\xa0\x80 @c \x01{}|MGET @a @b @c @d|MSET @a 1 @b|MSETNX @d 1 @a 1
+MSETNX @d 1 @d 2|EXISTS @d @d @e|INCR @a|DEL @a @a @b|UNLINK @c|DECRBY @d 7|DECR @d|APPEND @d 0
+INCRBY @d 60|INCRBY @d 1.0|INCRBY @d +1|SET @d 01|INCR @d|SET @d -0|INCR @d
+DECRBY @a -9223372036854775808|SET @d 9223372036854775807|INCR @d|INCRBYFLOAT @d 1
+INCRBYFLOAT @a 0.1|INCRBYFLOAT @a 0.2|INCRBYFLOAT @a 5.0e3|INCRBYFLOAT @a inf|INCRBYFLOAT @a nan
+INCRBYFLOAT @a 1e9999|INCRBYFLOAT @a 1e-9999|INCRBYFLOAT @b -1e-30|INCRBYFLOAT @b 3.|INCR @b
+SET @\xc3\xa9 v|KEYS *|KEYS @?|KEYS @??|KEYS @[a-b]|KEYS @[^a]|KEYS @\\a|KEYS @[a|KEYS |DBSIZE
+SCAN 0 MATCH @a COUNT 999|SCAN 0 TYPE list COUNT 999|SCAN x|SCAN 0 COUNT 0|SCAN 0 MATCH
+EXEC|DISCARD|MULTI|EXEC|MULTI|MULTI|WATCH @a|SET @a x|INCR @a|SET @a 1 EX 0|PING|GET @a|EXEC
+MULTI|SET @a y|NOSUCH|GET @a|EXEC|MULTI|SET @a y|DISCARD|MULTI|EXEC x|EXEC|GET @a
+WATCH @a @e|MULTI|GET @e|EXEC|WATCH @a|SET @a x|MULTI|DEL @a|EXEC|WATCH @e|SET @e 1|MULTI|EXEC
+WATCH @a|DEL @a|UNWATCH|MULTI|EXEC|MULTI|RESET|EXEC|CLIENT GETNAME`;
+
+const CLEAN = "DEL @a @b @c @d @e @\xc3\xa9";
+
+export const SCRIPTED = withKeys([...SCRIPT.trim().split(/[|\n]/), CLEAN]);
+
+/** Bytes, each for a connection of its own that the server ends. */
+export const STREAMS = [
+  `\r\n  ECHO  "a\\x41\\n\\q"\nECHO 'it\\'s'\r\nECHO a"b c"\r\nECHO ""\nQUIT\n`,
+  "*0\r\n*-1\r\nQUIT\r\nPING\r\n",
+  ...['ECHO "a\r\n', 'ECHO "a"b\r\n', "*x\r\n", "*01\r\n", "*1\r\n:1\r\n", "*1\r\n$-1\r\n"],
+  ...["PING\r\n*1\r\n$999999999999\r\n", "POST / HTTP/1.1\r\nPING\r\n", "host: a\r\nPING\r\n"],
+];
+
+/** Commands whose replies do not depend on the moment. */
+export function randomLines(seed: number, count: number): string[] {
+  const of = (words: string) => fc.constantFrom(...words.split("|"));
+  const line = (...parts: fc.Arbitrary<string>[]) => fc.tuple(...parts).map((all) => all.join(" "));
+  const some = (part: fc.Arbitrary<string>, between = " ") =>
+    fc.array(part, { minLength: 1, maxLength: 3 }).map((all) => all.join(between));
+  const key = of("@a|@b|@c");
+  const bytes = fc.uint8Array({ min: 1 }).map((all) => String.fromCharCode(...all));
+  const value = fc.oneof(of('0|7|-3|1.5|007||"|null|\xc3|\xa9|\r\n'), bytes);
+  const option = of("NX|XX|get|KEEPTTL|PERSIST|EX 5000|PX 7000000|PXAT 1|EX -1|EX");
+  const command = fc.oneof(
+    line(of("GET|GETDEL|GETEX|STRLEN|TYPE|TTL|PTTL|PERSIST|INCR|DECR"), key),
+    line(of("SET|SETNX|GETSET|APPEND|INCRBY|DECRBY|INCRBYFLOAT"), key, value),
+    line(fc.oneof(line(of("SET"), key, value), line(of("GETEX"), key)), some(option)),
+    line(of("MGET|DEL|EXISTS"), some(key)),
+    line(of("MSET|MSETNX"), some(line(key, value))),
+    line(of("EXPIRE"), key, of("6000|0|x"), some(of("NX|XX|LT"))),
+    line(
+      of("INCRBYFLOAT @d"),
+      fc.integer().map((number) => `${number}e${(number % 9) - 8}`),
+    ),
+  );
+  const block = fc.oneof(
+    fc.array(command),
+    fc.tuple(fc.array(command), of("EXEC|EXEC|DISCARD")).map((all) => ["MULTI", ...all.flat()]),
+    some(of("*|?|a|[|]|[^|a-c|c-a|-|\\"), "").map((glob) => [`KEYS @${glob}`]),
+  );
+  return withKeys([...fc.sample(block, { seed, numRuns: count }).flat(), CLEAN]);
+}
+
+/** Each line with its reply: times to live in thousands of seconds, the keys of KEYS sorted. */
+export function transcript(lines: readonly string[], replies: readonly string[]): string[] {
+  return lines.map((line, at) => {
+    const reply = (replies[at] ?? "").replace(/^:[4-6]9\d\d(\d{3})?\r/gm, (left) => {
+      return `:${Number(Number(left.slice(1)).toPrecision(1))}\r`;
+    });
+    return `${line} → ${
+      line.startsWith("KEYS")
+        ? reply
+            .split(/(?=\$)/)
+            .sort()
+            .join("")
+        : reply
+    }`;
+  });
+}
+
+function withKeys(lines: readonly string[]): string[] {
+  return lines.map((line) => line.replaceAll(" @", " {k}"));
+}

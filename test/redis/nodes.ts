@@ -1,0 +1,62 @@
+/** Real nodes with a Redis port each, and the programs that call them. */
+import { afterAll, setDefaultTimeout } from "bun:test";
+import type { ConnectionOptions } from "node:tls";
+import { Credentials } from "../support/credentials.ts";
+import { freePort } from "../support/free-port.ts";
+import { GuardedNodes } from "../support/guarded-nodes.ts";
+import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { Wire } from "./wire.ts";
+
+type Texts = Readonly<Record<string, string>>;
+
+class RedisNodes extends GuardedNodes {
+  override start(env: Texts): GroupNode {
+    return super.start({ REDIS_PORT: String(freePort()), ...env });
+  }
+
+  async alone(env: Texts = {}): Promise<GroupNode> {
+    const node = this.start({ WRITE_QUORUM: "0", ...env });
+    await this.ready(node);
+    return node;
+  }
+
+  /** A leader and a follower, without FAILOVER_TIMEOUT. */
+  async pair(env: Texts = {}) {
+    const follower = this.start({ ...env, ROLE: "follower" });
+    const leader = this.start({ ...env, FOLLOWERS: follower.url });
+    await this.ready(leader, follower);
+    return { leader, follower };
+  }
+}
+
+/** Nodes that end with the test file; to be called once, outside of a test. */
+export function redisNodes() {
+  setDefaultTimeout(30_000);
+  afterAll(() => nodes[Symbol.asyncDispose]());
+  const directory = temporaryDirectories(FAST_ROOT);
+  const nodes = new RedisNodes(new Credentials(directory()));
+  return { nodes, directory };
+}
+
+export function portOf({ env }: GroupNode): number {
+  return Number(env.REDIS_PORT);
+}
+
+export function dial(node: GroupNode, tls?: ConnectionOptions): Wire {
+  return new Wire(portOf(node), tls);
+}
+
+/** Whether the program is not installed; says so. */
+export function lacks(program: string): boolean {
+  if (Bun.which(program) !== null) return false;
+  process.stderr.write(`${program} is not installed: its tests are skipped.\n`);
+  return true;
+}
+
+/** Runs a line of redis-cli or redis-benchmark at this node. */
+export function runAt(node: GroupNode, line: string, stdin = "") {
+  const [program = "", ...words] = line.split(" ");
+  const command = [program, "-h", "127.0.0.1", "-p", String(portOf(node))];
+  return runKvnode(words, { command, stdin });
+}

@@ -1,0 +1,135 @@
+/** What a Redis client can count on where there are several nodes, and when they fail. */
+import { beforeAll, describe, expect, test } from "bun:test";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
+import { dial, redisNodes } from "./nodes.ts";
+import { bulk, encode, OK } from "./wire.ts";
+
+const { nodes } = redisNodes();
+
+const numberIn = (reply: string) => Number(reply.split("\r\n")[1]);
+
+describe("at a follower that lags", () => {
+  let leader: GroupNode;
+  let follower: GroupNode;
+
+  beforeAll(async () => {
+    ({ leader, follower } = await nodes.pair({ WRITE_QUORUM: "0", MIN_DELAY: "40ms" }));
+  });
+
+  test("a connection reads what it has written", async () => {
+    using wire = dial(follower);
+    expect(await wire.oneByOne(["SET own 1", "GET own"])).toEqual([OK, bulk("1")]);
+    expect(await wire.oneByOne(["INCR own", "GET own"])).toEqual([":2\r\n", bulk("2")]);
+    expect(await wire.ask("KEYS own")).toBe(`*1\r\n${bulk("own")}`);
+    expect(await wire.oneByOne(["DEL own", "EXISTS own"])).toEqual([":1\r\n", ":0\r\n"]);
+  });
+
+  test("a connection reads what it has watched, and WATCH does not notice EXPIRE", async () => {
+    using wire = dial(follower);
+    using other = dial(leader);
+    await other.ask("SET watched 1");
+    expect(await wire.oneByOne(["WATCH watched", "GET watched"])).toEqual([OK, bulk("1")]);
+    await other.ask("EXPIRE watched 100");
+    expect((await wire.pipelined(["MULTI", "INCR watched", "EXEC"])).pop()).toBe("*1\r\n:2\r\n");
+  });
+
+  test("WAIT waits for more followers than the quorum", async () => {
+    using wire = dial(leader);
+    using other = dial(follower);
+    expect(await wire.oneByOne(["SET waited 1", "WAIT 1 0"])).toEqual([OK, ":1\r\n"]);
+    expect(await other.ask("GET waited")).toBe(bulk("1"));
+    expect(await wire.ask("WAIT 2 100")).toBe(":1\r\n");
+  });
+
+  test("a lock that is over can be taken", async () => {
+    using wire = dial(follower);
+    expect(await wire.ask("SET lock a NX PX 30")).toBe(OK);
+    await waitUntil(async () => (await wire.ask("EXISTS lock")) === ":0\r\n", { what: "its end" });
+    expect(await wire.oneByOne(["SET lock b NX", "SET lock c NX"])).toEqual([OK, "$-1\r\n"]);
+  });
+
+  test("no more time is left than was given", async () => {
+    for (const node of [leader, follower]) {
+      using wire = dial(node);
+      for (let round = 0; round < (node === leader ? 20 : 2); round++) {
+        const replies = await wire.oneByOne(["SET timed 1 EX 100", "DBSIZE", "GET timed"]);
+        expect(replies[0]).toBe(OK);
+        expect(Number((await wire.ask("PTTL timed")).slice(1))).toBeWithin(1, 100_001);
+      }
+    }
+  });
+
+  test("without a leader a write is refused, and the connection stays", async () => {
+    leader.kill("SIGKILL");
+    await leader.finished;
+    using wire = dial(follower);
+    expect(await wire.ask("INCR orphan")).toStartWith("-TRYAGAIN ");
+    expect(await wire.ask("EXISTS orphan")).toBe(":0\r\n");
+  });
+});
+
+describe("in a group that heals itself", () => {
+  let group: [GroupNode, GroupNode, GroupNode];
+
+  beforeAll(async () => {
+    group = await nodes.group({ WRITE_QUORUM: "1", FAILOVER_TIMEOUT: "1s" });
+  });
+
+  test("INCR and WATCH at all nodes at once lose no step", async () => {
+    const count = async (node: GroupNode) => {
+      using wire = dial(node);
+      for (let step = 0; step < 20; step++) {
+        await wire.ask("INCR steps");
+        for (let reply: unknown = "*-1\r\n"; reply === "*-1\r\n"; ) {
+          await wire.ask("WATCH steps");
+          const next = numberIn(await wire.ask("GET steps")) + 1;
+          reply = (await wire.pipelined(["MULTI", `SET steps ${next}`, "EXEC"])).pop();
+        }
+      }
+    };
+    await Promise.all(group.map(count));
+    using wire = dial(group[1]);
+    expect(await wire.ask("INCR steps")).toBe(":121\r\n");
+  });
+
+  test("acknowledged INCRs survive a killed leader, and refused ones are not applied", async () => {
+    const count = async (node: GroupNode, index: number) => {
+      using wire = dial(node);
+      for (let [acknowledged, doubtful] = [0, 0]; acknowledged < 150; ) {
+        const asked = wire.ask(`INCR survivor${index}`);
+        if (acknowledged === 50) group[0].kill("SIGKILL");
+        const reply = await asked;
+        expect(reply).toMatch(/^(:|-INDETERMINATE |-TRYAGAIN |-NOREPLICAS )/);
+        if (reply.startsWith("-INDETERMINATE")) doubtful++;
+        if (!reply.startsWith(":")) continue;
+        expect(Number(reply.slice(1)) - ++acknowledged).toBeWithin(0, doubtful + 1);
+      }
+    };
+    await Promise.all([...group.slice(1), ...group.slice(1)].map(count));
+  });
+});
+
+test("a write that waits is answered as indeterminate, even by a node that stops", async () => {
+  const { leader, follower } = await nodes.pair({ REPLICATION_TIMEOUT: "700ms" });
+  using wire = dial(leader);
+  using other = dial(leader);
+  expect(await wire.ask("INCR doubtful")).toBe(":1\r\n");
+  follower.kill("SIGSTOP");
+  await wire.send(encode("SET doubtful 1").repeat(2));
+  await other.ask("PING");
+  leader.kill("SIGTERM");
+  expect(await wire.rest()).toMatch(/^(-INDETERMINATE .*\r\n){2}$/);
+});
+
+test("with too few followers a write gets NOREPLICAS, and is not applied", async () => {
+  const { leader, follower } = await nodes.pair({ REPLICATION_TIMEOUT: "300ms" });
+  follower.kill("SIGKILL");
+  using wire = dial(leader);
+  await waitUntil(async () => (await wire.ask("INFO")).includes("slaves:0"), { what: "the loss" });
+  const writes = ["SET refused 1", "INCR refused"];
+  for (const reply of [...(await wire.oneByOne(writes)), ...(await wire.pipelined(writes))]) {
+    expect(reply).toStartWith("-NOREPLICAS ");
+  }
+  expect(await wire.ask("EXISTS refused")).toBe(":0\r\n");
+});

@@ -1,0 +1,116 @@
+/** kvnode beside Redis. RECORD_REDIS=1 writes recorded.json anew, from redis-server 7.0. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { freePort } from "../support/free-port.ts";
+import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
+import { randomLines, SCRIPTED, STREAMS, transcript } from "./corpus.ts";
+import { dial, lacks, portOf, redisNodes } from "./nodes.ts";
+import { bulk, OK, times, Wire } from "./wire.ts";
+
+const { nodes, directory } = redisNodes();
+const RECORDED = `${import.meta.dir}/recorded.json`;
+const SEED = Number(process.env.REDIS_SEED ?? 1);
+const WAYS = ["oneByOne", "pipelined"] as const;
+const PLACES = ["leader", "follower", "leader on disk", "healing follower", "worker"] as const;
+const hasRedis =
+  !lacks("redis-server") && Bun.spawnSync(["redis-server", "--version"]).stdout.includes("v=7.0.");
+const redisPort = freePort();
+let redis: KvnodeProcess | undefined;
+let places: Record<(typeof PLACES)[number], GroupNode>;
+
+beforeAll(async () => {
+  const [pair, [first, second], { workers }] = await Promise.all([
+    nodes.pair(),
+    nodes.group(() => ({ DATA_DIR: directory(), WRITE_QUORUM: "2" })),
+    nodes.cluster(directory(), {}),
+  ]);
+  places = { ...pair, "leader on disk": first, "healing follower": second, worker: workers[0] };
+  if (!hasRedis) return;
+  const words = ["--bind", "127.0.0.1", "--port", String(redisPort), "--save", ""];
+  redis = startKvnode(words, { command: ["redis-server"], cwd: directory() });
+  await waitUntil(() => redis?.stdout().includes("Ready to accept"), { what: "Redis" });
+});
+
+afterAll(() => redis?.kill("SIGKILL"));
+
+async function play(port: number, lines: string[], protocol: number, way: (typeof WAYS)[number]) {
+  using wire = new Wire(port);
+  const hello = (await wire.ask(`HELLO ${protocol}`)).replace(/id\r\n:\d+|\$\d\r\n7\.0\.\d+/g, "…");
+  const replies = await wire[way](lines);
+  // It waits until this node holds the last removal, which the next connection counts on.
+  await wire.ask("DBSIZE");
+  return [hello, ...transcript(lines, replies)];
+}
+
+async function playScript(port: number, way: (typeof WAYS)[number]) {
+  const ends = STREAMS.map((stream) => {
+    const wire = new Wire(port);
+    void wire.send(stream);
+    return wire.rest();
+  });
+  return {
+    streams: transcript(STREAMS, await Promise.all(ends)),
+    resp2: await play(port, SCRIPTED, 2, way),
+    resp3: await play(port, SCRIPTED, 3, way),
+  };
+}
+
+test.skipIf(!hasRedis)("the recorded replies are those of Redis 7.0", async () => {
+  const replies = await playScript(redisPort, "oneByOne");
+  if (process.env.RECORD_REDIS) await Bun.write(RECORDED, `${JSON.stringify(replies, null, 2)}\n`);
+  expect(replies).toEqual(await Bun.file(RECORDED).json());
+});
+
+describe.each([...PLACES])("a %s", (place) => {
+  test("gives the recorded replies, byte for byte", async () => {
+    for (const way of WAYS) {
+      expect(await playScript(portOf(places[place]), way)).toEqual(await Bun.file(RECORDED).json());
+    }
+  });
+
+  test.skipIf(!hasRedis)("answers random commands as Redis 7.0 does", async () => {
+    for (const way of WAYS) {
+      const seed = 100 * SEED + 11 * PLACES.indexOf(place) + WAYS.indexOf(way);
+      const lines = randomLines(seed, way === "pipelined" ? 250 : 60);
+      const at = (port: number) => play(port, lines, 2 + (seed % 2), way);
+      expect(await at(portOf(places[place]))).toEqual(await at(redisPort));
+    }
+  });
+});
+
+describe("over several partitions", () => {
+  const keys = times(30, (index) => `spread${index}`);
+  const sets = keys.map((key) => `SET ${key} ${key}`);
+
+  test("MSET and EXEC apply nothing", async () => {
+    using wire = dial(places.worker);
+    expect(await wire.ask(["MSET", ...keys])).toStartWith("-CROSSSLOT ");
+    expect((await wire.pipelined(["MULTI", ...sets, "EXEC"])).pop()).toStartWith("-CROSSSLOT ");
+    expect(await wire.ask(["EXISTS", ...keys])).toBe(":0\r\n");
+  });
+
+  test("pipelines, MGET, EXISTS, DEL and WAIT go key by key", async () => {
+    using wire = dial(places.worker);
+    expect(await wire.pipelined(sets)).toEqual(keys.map(() => OK));
+    expect(await wire.ask("WAIT 2 20")).toBe(":1\r\n");
+    expect(await wire.ask(["MGET", ...keys])).toBe(`*30\r\n${keys.map(bulk).join("")}`);
+    const counts = await wire.pipelined(["DBSIZE", ["EXISTS", ...keys], ["DEL", ...keys]]);
+    expect(counts).toEqual(times(3, () => ":30\r\n"));
+  });
+});
+
+test.each([...PLACES])("POST /transact at a %s refuses rubbish", async (place) => {
+  const key = "rubbish";
+  const operations = [
+    ...[null, { do: "put", key }, { do: "get", key: "" }, { do: "add", key, by: 0.5 }],
+    ...["{", "1", '\u0001{}\n"a"'].map((value) => ({ do: "put", key, value })),
+    { do: "put", key, value: '"no base64"', raw: true },
+    { do: "renew", key, ttlMs: -1 },
+  ];
+  const lists = [[], ...operations.map((one) => [one])];
+  const bodies = lists.map((list) => ({ conditions: [], operations: list, lenient: true }));
+  for (const body of [undefined, null, [], {}, ...bodies]) {
+    const { status } = await nodes.ask(places[place], "POST /transact", { body });
+    expect({ body, status }).toEqual({ body, status: 400 });
+  }
+});
