@@ -283,6 +283,11 @@ function placeOf(block: Block | undefined, low: number, number: number): number 
   // there stays within a line or two of the cache, where halving would fetch five.
   const { lows, count } = block;
   const first = lows[0] as number;
+  if (low === first) {
+    // A large batch fills many blocks with one sequence; the runtime's search is far quicker.
+    const found = block.numbers.indexOf(number);
+    return found < count ? found : -1;
+  }
   const share = (low - first) / ((lows[count - 1] as number) - first + 1);
   let place = Math.max(0, Math.min(count - 1, Math.floor(share * count)));
   while (place < count - 1 && (lows[place + 1] as number) <= low) {
