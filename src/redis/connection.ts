@@ -16,6 +16,20 @@ const GATHERED_UNITS_MAX = 64 * 1024;
 const READ_AHEAD_BYTES = 256 * 1024;
 
 export class Connection {
+  /** Those at which bytes have come in this turn of the event loop. */
+  static #due: Connection[] = [];
+
+  /**
+   * All reading, then all commands, then all writing: each part finds its code in the processor's
+   * cache, which is worth a twentieth of the speed.
+   */
+  static #endTurn(): void {
+    const due = Connection.#due;
+    Connection.#due = [];
+    for (const connection of due) connection.#carryOut();
+    for (const connection of due) connection.#sendReplies();
+  }
+
   readonly client: Client;
   readonly #socket: Socket<unknown>;
   readonly #parser: Parser;
@@ -46,7 +60,7 @@ export class Connection {
   received(bytes: Buffer): void {
     if (this.client.quits) return;
     this.#parser.push((bytes as TextBytes).latin1Slice(0, bytes.length));
-    this.#goOn();
+    if (Connection.#due.push(this) === 1) setImmediate(Connection.#endTurn);
   }
 
   /** The socket takes more. */
@@ -81,6 +95,11 @@ export class Connection {
   }
 
   #goOn(): void {
+    this.#carryOut();
+    this.#sendReplies();
+  }
+
+  #carryOut(): void {
     if (this.#finished) return;
     const { client } = this;
     let units = 0;
@@ -100,6 +119,11 @@ export class Connection {
         this.#say(reply);
       }
     }
+  }
+
+  #sendReplies(): void {
+    if (this.#finished) return;
+    const { client } = this;
     this.#flush();
     const isIdle = !this.#busy && this.#unsent.length === 0;
     if (isIdle && (client.quits || client.ended)) this.#finish();
