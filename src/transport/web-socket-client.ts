@@ -16,8 +16,6 @@ const OPCODE = { continuation: 0, binary: 2, close: 8, ping: 9, pong: 10 } as co
 const FINAL = 0x80;
 const MASKED = 0x80;
 const MASK_BYTES = 4;
-/** From this size on a second call of the system costs less than a copy behind the head. */
-const COPIED_BYTES_MAX = 32 * 1024;
 /** How long the other end has to take a close frame. */
 const CLOSE_MS = 1_000;
 
@@ -83,7 +81,6 @@ export class WebSocketClient implements Socket {
   #write(opcode: number, payload: Uint8Array): void {
     if (this.readyState !== WebSocket.OPEN) return;
     this.#socket.write(framed(opcode, payload));
-    if (payload.length > COPIED_BYTES_MAX) this.#socket.write(payload);
   }
 
   #take(piece: Buffer): void {
@@ -167,20 +164,19 @@ export class WebSocketClient implements Socket {
 /** A leader sends the same payload to several followers, one after the other. */
 let last: { readonly payload: Uint8Array; readonly frame: Buffer } | undefined;
 
-/** The whole frame, or of a large one its head. */
+/** In one piece: a head that is written by itself wakes the other node for nothing. */
 function framed(opcode: number, payload: Uint8Array): Buffer {
   if (last?.payload === payload) return last.frame;
   const { length } = payload;
   const lengthBytes = length < 126 ? 0 : length < 65_536 ? 2 : 8;
   const start = 2 + lengthBytes + MASK_BYTES;
-  const copies = length <= COPIED_BYTES_MAX;
-  const frame = Buffer.allocUnsafe(copies ? start + length : start);
+  const frame = Buffer.allocUnsafe(start + length);
   frame[0] = FINAL | opcode;
   frame[1] = MASKED | (lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127);
   if (lengthBytes === 2) frame.writeUInt16BE(length, 2);
   if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(length), 2);
   frame.writeUInt32BE(0, start - MASK_BYTES);
-  if (copies) frame.set(payload, start);
-  last = copies ? { payload, frame } : undefined;
+  frame.set(payload, start);
+  last = { payload, frame };
   return frame;
 }

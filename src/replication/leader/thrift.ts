@@ -11,7 +11,7 @@ import type { Entry } from "../../entries/entry.ts";
 import type { Progress } from "./progress.ts";
 
 /** How long after a message to all the next one is due. */
-export const THRIFT_WINDOW_MS = 4;
+export const THRIFT_WINDOW_MS = 2;
 /** Beyond so many UTF-16 units a message costs by its bytes, and to hold it back saves nothing. */
 const HELD_UNITS_MAX = 128 * 1024;
 /** Nor is more held than this share of what may be under way: it leaves in one piece. */
