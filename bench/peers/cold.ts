@@ -13,10 +13,10 @@ import { type ColdStart, failuresOf } from "./runs.ts";
 type Settings = Readonly<Record<string, string>>;
 
 /**
- * Each entry, such as `{ LOG_LEVEL: "info" }`, adds rows for kvnode over both protocols, with these
- * settings at every node and in the label. It takes two more minutes.
+ * Each entry adds rows for kvnode over both protocols, with these
+ * settings at every node and in the label. It takes four more minutes.
  */
-const EXTRA_SETTINGS: readonly Settings[] = [];
+const EXTRA_SETTINGS: readonly Settings[] = [{ WARM_UP: "10s" }];
 
 interface ColdOptions {
   readonly connections: readonly number[];

@@ -45,6 +45,8 @@ const OF_NODES_AND_WORKERS = {
     "whose writes may be gone.",
   "redis.failed":
     "A fault in kvnode itself ended a Redis connection: please report it, with `stack`.",
+  "node.warming": "It writes to a scratch group for WARM_UP, and opens its ports after that.",
+  "node.warmed": "The warm-up is over, after so many `writes`.",
   "group.founded": "A new group begins here, without data.",
   "takeover.waits": "It wants to lead and can't yet: `reason` says who has to come back.",
   "leader.leads": "It leads now, in this epoch.",

@@ -82,6 +82,7 @@ const TEXTS: Readonly<Record<SettingName, (settings: AnySettings) => string>> = 
   PENDING_BYTES: ({ pendingBytes }) => formatBytes(pendingBytes),
   MAX_CONNECTIONS: ({ maxConnections }) => String(maxConnections),
   IDLE_TIMEOUT: ({ idleTimeoutMs }) => formatDuration(idleTimeoutMs),
+  WARM_UP: ({ warmUpMs = 0 }) => formatDuration(warmUpMs),
   LOG_LEVEL: ({ logLevel }) => logLevel,
   LOG_FORMAT: ({ logFormat }) => logFormat,
 };

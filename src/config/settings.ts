@@ -61,6 +61,7 @@ export interface CopySettings {
   /** Undefined: in memory. */
   readonly dataDirectory: string | undefined;
   readonly linkQueueBytes: number;
+  readonly warmUpMs?: number | undefined;
   /** Undefined: it does not speak the Redis protocol. */
   readonly redisPort?: number | undefined;
 }

@@ -206,6 +206,7 @@ function settleCopies(parsed: Parsed): Settled<CopySettings> {
       maxDelayMs: delay.maxMs,
       dataDirectory: parsed.DATA_DIR,
       linkQueueBytes: parsed.LINK_QUEUE_BYTES ?? 16 * MIB,
+      warmUpMs: parsed.WARM_UP,
       redisPort: parsed.REDIS_PORT,
     },
     notes: { MAX_DELAY: delay.note },

@@ -361,6 +361,15 @@ export const SETTINGS = {
       "REPLICATION_TIMEOUT and 10s, those hold. A bare number is seconds.",
     parse: parseTimeout(1_000, 255_000),
   }),
+  WARM_UP: setting({
+    placeholder: "duration",
+    defaultText: "0s",
+    meaning:
+      "How long a node writes to a scratch group of its own before it opens its ports, so that " +
+      "its first clients meet compiled code. A bare number is seconds.",
+    roles: COPIES,
+    parse: parseTimeout(0, 60_000),
+  }),
   LOG_LEVEL: setting({
     placeholder: "level",
     defaultText: "info",

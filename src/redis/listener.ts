@@ -42,6 +42,10 @@ export class RedisListener {
     });
   }
 
+  get port(): number {
+    return this.#listeners.port;
+  }
+
   /** Takes no further command, and resolves when those under way are answered. */
   async drain(): Promise<void> {
     await this.#listeners.stop();

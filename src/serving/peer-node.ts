@@ -26,6 +26,7 @@ import {
 } from "../transport/web-socket-network.ts";
 import { faultsBy } from "./faults.ts";
 import { type Asked, orRefuse, serveProcess } from "./process.ts";
+import { warmUp } from "./warm-up/warm-up.ts";
 
 /** A node that is told to stop finishes what is under way within this time. */
 export const DRAIN_MS = 1_500;
@@ -54,11 +55,13 @@ export interface ServeOptions<S> extends Asked<S> {
 }
 
 /** Until it is told to stop. Throws CommandError where port, directory or setting can't be used. */
-export function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
+export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
   options: ServeOptions<S>,
 ): Promise<void> {
   const { asked, described, logger, requestMsMax, create, hearLinkRules } = options;
   sharpenSleeps();
+  const { warmUpMs, redisPort } = asked;
+  if (warmUpMs && !(await warmUp(warmUpMs, redisPort !== undefined, logger))) return;
   let served: Served;
   const metrics = createMetrics({ ...asked, events: logger.counts });
   const garbage = new YoungGarbage(systemClock);
@@ -94,7 +97,6 @@ export function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
           ...{ service: served.anyKey, meter: metrics, durable: asked.dataDirectory !== undefined },
           received: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
         });
-      const { redisPort } = settings;
       const redis = redisPort === undefined ? undefined : orRefuse(() => openRedis(redisPort));
       if (redis !== undefined) closeLast(redis);
       served.start();

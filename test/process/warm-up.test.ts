@@ -1,0 +1,30 @@
+import { expect, test } from "bun:test";
+import { Credentials } from "../support/credentials.ts";
+import { freePort } from "../support/free-port.ts";
+import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+
+const makeDirectory = temporaryDirectories();
+const credentials = new Credentials(makeDirectory());
+
+test("a warm-up leaves nothing in the node, its metrics or its process", async () => {
+  await using nodes = new GuardedNodes(credentials);
+  const own = { WARM_UP: "1500ms", REDIS_PORT: String(freePort()), DATA_DIR: makeDirectory() };
+  const node = nodes.start({ ...credentials.env, ...own });
+  await nodes.ready(node);
+  expect((await nodes.ask(node, "GET /dump", { as: "read" })).body).toEqual({});
+  const { text } = await nodes.ask(node, "GET /metrics", { as: "read" });
+  expect(text).toContain('kvnode_writes_total{outcome="acknowledged"} 0');
+  node.kill("SIGTERM");
+  expect((await node.finished).code).toBe(0);
+  expect(logged(node, "node.warmed")[0]?.writes).toBeGreaterThan(0);
+}, 30_000);
+
+test("a node that is told to stop while it warms up ends without opening its port", async () => {
+  await using nodes = new GuardedNodes(credentials);
+  const node = nodes.start({ WARM_UP: "60s" });
+  await untilLogged(node, "node.warming");
+  node.kill("SIGTERM");
+  expect((await node.finished).code).toBe(0);
+  expect(logged(node, "node.started")).toEqual([]);
+}, 30_000);
