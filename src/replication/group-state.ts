@@ -51,6 +51,8 @@ export interface GroupOptions {
   /** After how long without a leader a follower stands by itself; undefined: a person promotes. */
   readonly failoverMs?: number | undefined;
   readonly linkQueueBytes: number;
+  /** In the place of THRIFT_AFTER_TURNS, for the simulator, whose loads are short. */
+  readonly thriftAfterTurns?: number;
   readonly pendingBytes: number;
   readonly hello: HelloMessage;
   readonly pool: LinkPool;

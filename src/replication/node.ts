@@ -54,6 +54,8 @@ export interface NodeSettings {
   /** Of reads that name none; undefined: local. */
   readonly readLevel?: ReadLevel | undefined;
   readonly linkQueueBytes: number;
+  /** In the place of THRIFT_AFTER_TURNS, for the simulator, whose loads are short. */
+  readonly thriftAfterTurns?: number;
   readonly pendingBytes: number;
   /** Of a worker: for all learners together that it brings up to date; unbounded unless given. */
   readonly rebalanceBytesPerSecond?: number;

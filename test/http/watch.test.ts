@@ -36,7 +36,9 @@ describe.each(["leader", "follower"])("a watcher at a %s", (where) => {
   test("gets the whole state, and then each change as it is committed", async () => {
     const version = await put(`${prefix}one`, { a: [1, "ü\n"] });
     await put(`${prefix}gone`, 0);
-    await remove(`${prefix}gone`);
+    const removed = await remove(`${prefix}gone`);
+    // The quorum may have been the other follower.
+    await call("GET", `${url()}/kv/${prefix}gone?atleast=${removed.body.version}`);
     const reader = watch(url(), `prefix=${prefix}`);
     const state = await reader.upTo("caught-up");
     expect(state.map(({ event, data }) => [event, data.key])).toEqual([

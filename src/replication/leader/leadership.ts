@@ -72,6 +72,8 @@ export interface GroupLeaderOptions {
   readonly replicationTimeoutMs: number;
   /** How many bytes may be under way to one follower before it is sent nothing new. */
   readonly linkQueueBytes: number;
+  /** In the place of THRIFT_AFTER_TURNS, for the simulator, whose loads are short. */
+  readonly thriftAfterTurns?: number;
   /** How many bytes of writes may wait before new ones are refused. */
   readonly pendingBytes: number;
   /** How fast this node brings learners up to date. */

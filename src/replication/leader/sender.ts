@@ -79,7 +79,7 @@ export class Sender {
 
   constructor(parts: LeaderParts) {
     this.#parts = parts;
-    this.thrift = new Thrift(parts.linkQueueBytes);
+    this.thrift = new Thrift(parts.linkQueueBytes, parts.thriftAfterTurns);
     this.#lanes = parts.links.peers.map(laneTo);
     this.#delayLine = new DelayLine(parts.clock, (due) => this.#deliver(due));
     this.#lag = new LagClock(parts.clock.nowMs());

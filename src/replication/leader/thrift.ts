@@ -12,6 +12,9 @@ import type { Progress } from "./progress.ts";
 
 /** How long after a message to all the next one is due. */
 export const THRIFT_WINDOW_MS = 2;
+/** So many turns without a pause make a load; a few writes in a row still go to all at once. */
+export const THRIFT_AFTER_TURNS = 200;
+const PAUSE_MS = 50;
 /** Beyond so many UTF-16 units a message costs by its bytes, and to hold it back saves nothing. */
 const HELD_UNITS_MAX = 128 * 1024;
 /** Nor is more held than this share of what may be under way: it leaves in one piece. */
@@ -19,6 +22,9 @@ const HELD_SHARE_MAX = 1 / 128;
 
 export class Thrift {
   readonly #heldUnitsMax: number;
+  readonly #afterTurns: number;
+  /** Since the last pause. */
+  #turns = 0;
   #spared: readonly number[] = [];
   #held: Entry[] = [];
   #heldUnits = 0;
@@ -27,7 +33,8 @@ export class Thrift {
   readonly #answered: number[] = [];
   #answers = 0;
 
-  constructor(linkQueueBytes: number) {
+  constructor(linkQueueBytes: number, afterTurns = THRIFT_AFTER_TURNS) {
+    this.#afterTurns = afterTurns;
     this.#heldUnitsMax = Math.min(HELD_UNITS_MAX, HELD_SHARE_MAX * linkQueueBytes);
   }
 
@@ -51,10 +58,11 @@ export class Thrift {
     leader: { readonly followers: readonly Readonly<Progress>[]; readonly writeQuorum: number },
   ): number {
     const { entries, units, nowMs } = turn;
+    this.#turns = nowMs > this.#windowEndsMs + PAUSE_MS ? 1 : this.#turns + 1;
     const mayWait = nowMs < this.#windowEndsMs && this.#heldUnits + units <= this.#heldUnitsMax;
     if (!mayWait) {
       this.#windowEndsMs = nowMs + THRIFT_WINDOW_MS;
-    } else if (this.#spared.length === 0) {
+    } else if (this.#spared.length === 0 && this.#turns > this.#afterTurns) {
       this.#spared = this.#quickestFirst(leader.followers).slice(leader.writeQuorum);
     }
     if (this.#spared.length === 0) {

@@ -159,6 +159,7 @@ function settingsOf({ parameters }: Surroundings, slot: number): NodeSettings {
     role: slot === 0 ? "leader" : "follower",
     followers: slot === 0 ? others : [],
     ...{ writeQuorum, minDelayMs, maxDelayMs, replicationTimeoutMs, linkQueueBytes, pendingBytes },
+    thriftAfterTurns: 0,
     failoverMs,
   };
 }

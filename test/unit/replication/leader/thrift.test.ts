@@ -1,6 +1,6 @@
 /** Thrifty sending in whole groups, on a virtual clock. */
 import { expect, test } from "bun:test";
-import { THRIFT_WINDOW_MS } from "../../../../src/replication/leader/thrift.ts";
+import { THRIFT_AFTER_TURNS, THRIFT_WINDOW_MS } from "../../../../src/replication/leader/thrift.ts";
 import { MemoryCluster, type MemoryClusterOptions } from "../../../support/memory-cluster.ts";
 
 const MOMENT_MS = 0.01;
@@ -18,7 +18,11 @@ async function startGroup(options: Partial<MemoryClusterOptions> = {}) {
     await group.clock.advance(MOMENT_MS);
     return holders(key);
   }
-  expect(await write("alone")).toHaveLength(5);
+  for (let turn = 1; turn < THRIFT_AFTER_TURNS; turn++) {
+    expect(await write(`early ${turn}`)).toHaveLength(5);
+  }
+  await group.clock.advance(THRIFT_WINDOW_MS);
+  expect(await write("begins a window")).toHaveLength(5);
   return { group, acknowledged, holders, write };
 }
 
@@ -49,6 +53,13 @@ test("those who were spared step in at once for a follower that is lost", async 
   group.cut(quick);
   await write("held up");
   expect(acknowledged).toContain("held up");
+});
+
+test("after a pause writes go to all again", async () => {
+  const { group, write } = await startGroup();
+  await group.clock.advance(100);
+  await write("first");
+  expect(await write("second")).toHaveLength(5);
 });
 
 test.each([
