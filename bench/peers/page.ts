@@ -29,7 +29,7 @@ interface Section {
 }
 
 /** As it was called, so that others can repeat it. */
-const COMMAND = ["npm run bench:peers --", ...process.argv.slice(2)].join(" ");
+const COMMAND = ["npm run bench:peers --", ...process.argv.slice(3)].join(" ");
 
 /** The pairs of systems that are compared. */
 export const PAIRS: readonly Pair[] = [

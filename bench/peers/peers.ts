@@ -35,7 +35,7 @@ export const peers = defineQuestion({
     "Compares kvnode, in memory and on disk, with Redis (SET and WAIT), etcd and two of the " +
     "reports, rebuilt. Starts each of them for real from Debian's packages, loads one at a " +
     "time with the same keys, values and connections, in shuffled rounds, and leaves tables " +
-    "and plots in --out. About fourteen minutes.",
+    "and plots in --out. About nineteen minutes.",
   options: OPTIONS,
   check({ memoryKeys }) {
     if (memoryKeys === 0 || memoryKeys >= MEMORY_KEYS_LEAST) return;
