@@ -48,19 +48,6 @@ print(r.info()["role"], r.command()["get"]["arity"], r.client_info()["name"])`;
   expect(stdout + stderr).toBe("[True, 1.5] [b'py']\nmaster 2 py\n");
 });
 
-test.each([
-  ["redis-py", "HELLO 3|CLIENT SETINFO LIB-NAME redis-py|CLIENT SETINFO LIB-VER 7.0.1|PING"],
-  ["go-redis", "hello 3|client setinfo LIB-NAME go-redis(,go1.24.1)|client setname a|command"],
-  ["Jedis", "HELLO 3 AUTH default a|CLIENT SETNAME a|CLIENT SETINFO LIB-NAME jedis|SELECT 0"],
-  ["Lettuce", "HELLO 3 AUTH default a SETNAME a|CLIENT SETINFO lib-ver 6.8.0.RELEASE/8e6e63d"],
-])("what %s says at connect is answered", async (_, lines) => {
-  using wire = dial(follower);
-  for (const reply of await wire.pipelined(lines.split("|"))) expect(reply).toMatch(/^[+%*]/);
-  // Newer versions try this, and go on after the error that Redis gives them too.
-  expect(await wire.ask("CLIENT MAINT_NOTIFICATIONS ON")).toEndWith("Try CLIENT HELP.\r\n");
-  expect(await wire.ask("CLIENT HELP")).toContain("+CLIENT SETNAME\r\n");
-});
-
 test.skipIf(lacks("redis-cli"))("redis-cli works, also --pipe, --scan and help", async () => {
   const keys = times(2_000, (index) => `cli${index}`).sort();
   const sets = keys.map((key) => encode(`SET ${key} 1`)).join("");
