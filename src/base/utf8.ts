@@ -24,35 +24,22 @@ export function utf8Length(text: string): number {
   return Buffer.byteLength(text);
 }
 
-/** Up to so many bytes are handled one by one: a call of the runtime costs as much as fifty. */
-const FEW_BYTES = 64;
-/** The same where that call needs a view of the bytes, which is garbage afterwards. */
-const LOOKED_AT_BYTES = 192;
+/** Up to so many bytes are looked at here: a call of the runtime needs a view of them. */
+const LOOKED_AT_BYTES = 512;
+const HIGH_BITS = 0x80808080 | 0;
 
 /** Whether the bytes from `start` up to, but without, `end` are well-formed UTF-8. */
-export function isUtf8Between(bytes: Uint8Array, start: number, end: number): boolean {
+export function isUtf8Between(bytes: Buffer, start: number, end: number): boolean {
   if (end - start > LOOKED_AT_BYTES) {
     return isUtf8(bytes.subarray(start, end));
   }
   let bits = 0;
-  for (let at = start; at < end; at++) {
+  let at = start;
+  for (; at + 4 <= end; at += 4) {
+    bits |= bytes.readInt32LE(at);
+  }
+  for (; at < end; at++) {
     bits |= bytes[at] as number;
   }
-  return bits <= 0x7f || isUtf8(bytes.subarray(start, end));
-}
-
-/** Copies `length` bytes, few or many. */
-export function copyBytes(
-  from: { readonly bytes: TextBytes; readonly start: number; readonly length: number },
-  to: TextBytes,
-  at: number,
-): void {
-  const { bytes, start, length } = from;
-  if (length > FEW_BYTES) {
-    bytes.copy(to, at, start, start + length);
-    return;
-  }
-  for (let step = 0; step < length; step++) {
-    to[at + step] = bytes[start + step] as number;
-  }
+  return (bits & HIGH_BITS) === 0 || isUtf8(bytes.subarray(start, end));
 }

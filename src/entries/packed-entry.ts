@@ -22,13 +22,14 @@ export interface PackedTexts {
 }
 
 export class PackedEntry implements Entry, PackedTexts {
-  readonly epoch: number;
-  readonly sequence: number;
-  readonly bytes: TextBytes;
-  readonly keyStart: number;
-  readonly keyLength: number;
-  readonly valueStart: number;
-  readonly valueLength: number;
+  // Only declared: else each field is set twice, first to undefined.
+  declare readonly epoch: number;
+  declare readonly sequence: number;
+  declare readonly bytes: TextBytes;
+  declare readonly keyStart: number;
+  declare readonly keyLength: number;
+  declare readonly valueStart: number;
+  declare readonly valueLength: number;
 
   constructor(texts: PackedTexts, epoch: number, sequence: number) {
     this.epoch = epoch;
@@ -59,4 +60,11 @@ export function unpacked(entry: Entry): Entry {
   }
   const { key, value, epoch, sequence } = entry;
   return { key, value, epoch, sequence };
+}
+
+/** About how many bytes key and value take; it makes no string to find out. */
+export function textSizeOf(entry: Entry): number {
+  return entry instanceof PackedEntry
+    ? entry.keyLength + Math.max(0, entry.valueLength)
+    : entry.key.length + (entry.value?.length ?? 0);
 }

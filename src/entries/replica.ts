@@ -8,6 +8,7 @@
  * A removed key leaves a tombstone, an entry without a value: without it an older copy that comes
  * late would bring the key back. It may go once every member of the group holds it.
  */
+
 import type { Digest } from "./digest.ts";
 import { DigestWalk } from "./digest-walk.ts";
 import { Endings } from "./endings.ts";
@@ -17,10 +18,11 @@ import { compareKeys } from "./key-order.ts";
 import { unpacked } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
 import { Removals } from "./removals.ts";
-import { SEAL_UNIT, unseal } from "./sealed-value.ts";
+import { unseal } from "./sealed-value.ts";
 import { EntryStore } from "./store/entry-store.ts";
 import { NO_RECORD } from "./store/places.ts";
 import { VersionIndex } from "./version-index.ts";
+import { WriteBuffer } from "./write-buffer.ts";
 
 export interface ListOptions {
   readonly prefix: string;
@@ -45,12 +47,17 @@ export class Replica {
   /** Digests that are being made. */
   readonly #walks = new Set<DigestWalk>();
   #newest = 0;
+  /** The highest epoch of a leader that was ever put in; -1 where none was. */
+  #newestEpoch = -1;
+  /** Whatever looks at the store or an index calls `flush` first. */
+  readonly #buffer = new WriteBuffer();
   readonly #removals = new Removals();
   /** Set while somebody wants to know the past. */
   #recent: Recent | undefined;
 
   /** How many keys have a value. */
   get keys(): number {
+    this.flush();
     return this.#store.size - this.#tombstones.size - this.#internal;
   }
 
@@ -76,42 +83,83 @@ export class Replica {
 
   /** Remembers from now on what is replaced, until `record` is called anew or with undefined. */
   record(recent: Recent | undefined): void {
+    this.flush();
     this.#recent = recent;
   }
 
   /** How many removed keys are still remembered. */
   get tombstones(): number {
+    this.flush();
     return this.#tombstones.size;
   }
 
   /** Some key has a time to live. */
   get someEnd(): boolean {
+    this.flush();
     return this.#endings.size + this.#internalEndings.size > 0;
   }
 
   /** How many keys the group keeps for itself. */
   get internalKeys(): number {
+    this.flush();
     return this.#internal;
   }
 
   /** At most so many keys that have ended at this time, by the group's clock in ms. */
   ended(nowMs: number, limit: number): string[] {
+    this.flush();
     return this.#endings.due(nowMs, limit);
   }
 
   /** As `ended`, of the keys that the group keeps for itself. */
   endedInternally(nowMs: number, limit: number): string[] {
+    this.flush();
     return this.#internalEndings.due(nowMs, limit);
   }
 
   /** The entry that stands at the key, a tombstone too. */
   get(key: string): Entry | undefined {
+    this.flush();
     const number = this.#store.find(key);
     return number === NO_RECORD ? undefined : this.#store.entry(number, key);
   }
 
   /** Merges one entry: true if it was newer than what stood there, and stands there now. */
   apply(entry: Entry): boolean {
+    const isNewest = entry.sequence > this.#newest && entry.epoch === this.#newestEpoch;
+    if (!isNewest || this.#recent !== undefined || this.#walks.size > 0) {
+      this.flush();
+      return this.#merge(entry);
+    }
+    this.#newest = entry.sequence;
+    if (this.#buffer.add(entry)) {
+      this.flush();
+    }
+    return true;
+  }
+
+  /** Enough entries wait for `flush` to be worth it. */
+  get wantsFlush(): boolean {
+    return this.#buffer.ripe;
+  }
+
+  /** Puts the buffered entries into the store, which no reader can tell. */
+  flush(): void {
+    if (!this.#buffer.empty) {
+      this.#putAll(this.#buffer.take());
+    }
+  }
+
+  #putAll(entries: readonly Entry[]): void {
+    if (entries.length > 1) {
+      this.#store.prefetch(entries);
+    }
+    for (const entry of entries) {
+      this.#put(entry, this.#store.findFor(entry));
+    }
+  }
+
+  #merge(entry: Entry): boolean {
     const standing = this.#store.findFor(entry);
     if (standing !== NO_RECORD) {
       const epoch = this.#store.epoch(standing);
@@ -128,11 +176,13 @@ export class Replica {
 
   /** Puts an entry in whatever stands there: another leader's state replaces this one. */
   replace(entry: Entry): void {
+    this.flush();
     this.#put(entry, this.#store.findFor(entry));
   }
 
   /** As if the key had never been there. */
   forget(key: string): void {
+    this.flush();
     const standing = this.#store.find(key);
     if (standing !== NO_RECORD) {
       this.#takeOut(standing);
@@ -142,6 +192,7 @@ export class Replica {
 
   /** Every entry, tombstones and the group's own too, in no order. */
   *all(): Generator<Entry> {
+    this.flush();
     for (const number of this.#store.numbers()) {
       yield this.#store.entry(number);
     }
@@ -164,6 +215,7 @@ export class Replica {
    * them.
    */
   *ordered({ prefix, after }: Omit<ListOptions, "limit">): Generator<Entry> {
+    this.flush();
     const from = after !== null && compareKeys(after, prefix) >= 0 ? after : prefix;
     for (const entry of this.#store.from(from)) {
       const { key, value } = entry;
@@ -182,6 +234,7 @@ export class Replica {
    * it is the last, with those of the same sequence: a batch is never cut in two.
    */
   above(sequence: number, upTo: number, budget: number): Entry[] {
+    this.flush();
     const page: Entry[] = [];
     let spent = 0;
     let last = 0;
@@ -213,6 +266,7 @@ export class Replica {
    * was away for long, a part of them is left for the next call.
    */
   dropTombstones(upTo: number): string[] {
+    this.flush();
     const { size } = this.#tombstones;
     if (size === 0) {
       return [];
@@ -246,6 +300,7 @@ export class Replica {
 
   /** As `digest`, in steps of a millisecond or so: of what stands when the last of them ends. */
   *digesting(): Generator<undefined, Digest> {
+    this.flush();
     const walk = new DigestWalk();
     this.#walks.add(walk);
     try {
@@ -275,39 +330,36 @@ export class Replica {
     }
     const number = this.#store.put(entry, standing);
     if (this.#walks.size > 0) {
-      this.#toWalks((walk) => walk.came(number, entry));
+      for (const walk of this.#walks) {
+        walk.came(number, entry);
+      }
     }
-    if (this.#store.isTombstone(number)) {
-      this.#tombstones.add(entry.sequence, number);
-    } else {
-      this.#note(number, true);
+    if (!this.#store.isPlain(number)) {
+      this.#note(number, "add");
     }
     if (entry.epoch > 0) {
       this.#byVersion.add(entry.sequence, number);
       this.#newest = Math.max(this.#newest, entry.sequence);
-    }
-  }
-
-  /** Counts a living entry in or out where it is of a kind that few are. */
-  #note(number: number, stands: boolean): void {
-    const store = this.#store;
-    const internal = store.firstOfKey(number) === 0 && isInternal(store.entry(number).key);
-    if (internal) {
-      this.#internal += stands ? 1 : -1;
-    }
-    if (store.firstOfValue(number) === SEAL_UNIT) {
-      const { key, endsMs } = unseal(store.entry(number));
-      if (endsMs !== undefined) {
-        const endings = internal ? this.#internalEndings : this.#endings;
-        endings[stands ? "add" : "remove"](key, endsMs);
+      if (entry.epoch > this.#newestEpoch) {
+        this.#newestEpoch = entry.epoch;
       }
     }
   }
 
-  /** To be called only if there are any: even to look into an empty set costs each write. */
-  #toWalks(tell: (walk: DigestWalk) => void): void {
-    for (const walk of this.#walks) {
-      tell(walk);
+  /** Counts an entry in or out that is of a kind that few are. */
+  #note(number: number, change: "add" | "remove"): void {
+    const store = this.#store;
+    if (store.isTombstone(number)) {
+      this.#tombstones[change](store.sequence(number), number);
+      return;
+    }
+    const { key, endsMs } = unseal(store.entry(number));
+    const internal = isInternal(key);
+    if (internal) {
+      this.#internal += change === "add" ? 1 : -1;
+    }
+    if (endsMs !== undefined) {
+      (internal ? this.#internalEndings : this.#endings)[change](key, endsMs);
     }
   }
 
@@ -316,16 +368,15 @@ export class Replica {
     const store = this.#store;
     if (this.#walks.size > 0) {
       const entry = store.entry(number);
-      this.#toWalks((walk) => walk.gone(number, entry));
+      for (const walk of this.#walks) {
+        walk.gone(number, entry);
+      }
     }
-    const sequence = store.sequence(number);
-    if (store.isTombstone(number)) {
-      this.#tombstones.remove(sequence, number);
-    } else {
-      this.#note(number, false);
+    if (!store.isPlain(number)) {
+      this.#note(number, "remove");
     }
     if (store.epoch(number) > 0) {
-      this.#byVersion.remove(sequence, number);
+      this.#byVersion.remove(store.sequence(number), number);
     }
   }
 }

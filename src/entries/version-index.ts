@@ -17,6 +17,8 @@ const BLOCK = 512;
 const FIRST_BLOCK = 16;
 /** Neighbours are joined when they have no more pairs than this together. */
 const JOINED = 448;
+/** A block looks at its neighbours after so many removals. */
+const JOIN_EVERY = 16;
 /** The number in a pair that counts no more. */
 const HOLE = 0;
 const WORD = 2 ** 32;
@@ -84,8 +86,10 @@ export class VersionIndex {
     if (place === block.count - 1) {
       block.count -= 1;
     }
-    this.#join(at);
-    this.#join(at - 1);
+    if (block.live % JOIN_EVERY === 0 || block.live < JOIN_EVERY) {
+      this.#join(at);
+      this.#join(Math.max(0, at - 1));
+    }
   }
 
   /** The numbers of records with a higher sequence, in its order. */

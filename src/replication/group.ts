@@ -301,6 +301,13 @@ export class Group implements Participant {
     this.#told();
   }
 
+  turnEnded(): void {
+    const { replica } = this.#state;
+    if (replica.wantsFlush) {
+      replica.flush();
+    }
+  }
+
   storageFailed(_error: StorageError): void {
     this.leader?.storageFailed();
     // It would have to take in what it can't keep; its leader tries again until it can.

@@ -20,7 +20,7 @@ const RETRY_AFTER_MS = 500;
  * else that a write costs; a pass costs one look at the sockets. More passes gain little: clients
  * that wait for an answer have nothing more to bring.
  */
-const GATHERING_PASSES_MAX = 3;
+export const GATHERING_PASSES_MAX = 3;
 
 /** Something that has changed in this turn. */
 export interface Participant {
@@ -28,6 +28,8 @@ export interface Participant {
   takeChanges(): readonly GroupChange[];
   /** All that was taken is on disk: now others may be told. */
   persisted(): void;
+  /** All that the turn had to say has left: the moment for work that nobody waits for. */
+  turnEnded?(): void;
   /** The disk has failed. What was taken is tried again until it is `persisted`. */
   storageFailed(error: StorageError): void;
 }
@@ -160,6 +162,9 @@ export class Journal {
         participant.persisted();
       }
     });
+    for (const participant of waiting) {
+      participant.turnEnded?.();
+    }
   }
 
   /** Called twice a turn: new entries leave before this node's transaction, answers after it. */

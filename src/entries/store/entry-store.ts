@@ -23,6 +23,12 @@ const LONGEST_FIRST = Math.floor(LONGEST_KEY_BYTES / 3);
 /** The key that is looked for now: one for all stores, since none of them waits half-way. */
 const probe = new KeyProbe();
 
+const PREFETCHED_MAX = 512;
+const hashes = new Int32Array(PREFETCHED_MAX);
+const found = new Int32Array(PREFETCHED_MAX);
+/** Nobody reads it: the compiler would leave out a read whose result goes nowhere. */
+const touched = new Int32Array(PREFETCHED_MAX);
+
 export class EntryStore {
   readonly #places = new Places();
   readonly #segments = new Segments();
@@ -81,13 +87,38 @@ export class EntryStore {
   }
 
   /** See Records. */
-  firstOfKey(number: number): number {
-    return this.#records.firstOfKey(number);
+  isPlain(number: number): boolean {
+    return this.#records.isPlain(number);
   }
 
-  /** See Records. */
-  firstOfValue(number: number): number {
-    return this.#records.firstOfValue(number);
+  /**
+   * Reads the records of these entries' keys into the processor's cache. One look-up waits for
+   * memory three times in a row; in these short loops the processor waits for many at once.
+   */
+  prefetch(entries: readonly Entry[]): void {
+    const count = Math.min(entries.length, PREFETCHED_MAX);
+    const places = this.#places;
+    for (let at = 0; at < count; at++) {
+      probe.setOf(entries[at] as Entry);
+      hashes[at] = probe.hash;
+    }
+    for (let at = 0; at < count; at++) {
+      found[at] = this.#table.first(hashes[at] as number);
+    }
+    for (let at = 0; at < count; at++) {
+      touched[at] = places.next(found[at] as number);
+    }
+    for (let at = 0; at < count; at++) {
+      let number = found[at] as number;
+      while (number !== NO_RECORD && places.hash(number) !== hashes[at]) {
+        number = places.next(number);
+      }
+      found[at] = number;
+    }
+    for (let at = 0; at < count; at++) {
+      const number = found[at] as number;
+      touched[at] = number === NO_RECORD ? 0 : this.#records.touch(number);
+    }
   }
 
   /** `key` is given where it is known. */

@@ -12,20 +12,28 @@
  * It begins at a multiple of 8. A newer entry of the same key is written over the old one where it
  * takes as much room; otherwise it is written elsewhere and the old place is garbage.
  */
-import { copyBytes, type TextBytes, utf8Length } from "../../base/utf8.ts";
+
+import { type TextBytes, utf8Length } from "../../base/utf8.ts";
 import type { Entry } from "../entry.ts";
 import { NO_VALUE, PackedEntry } from "../packed-entry.ts";
+import { SEAL_UNIT } from "../sealed-value.ts";
 import type { KeyProbe } from "./key-probe.ts";
-import { ALIGNMENT, type Places } from "./places.ts";
+import { ALIGNMENT, NO_RECORD, type Places } from "./places.ts";
 import type { Segment, Segments } from "./segments.ts";
 
 const HEADER = 24;
+const CACHE_LINE = 64;
 const TOMBSTONE = 0x80000000 | 0;
 const LENGTH_MASK = 0x7fffffff;
 
 export class Records {
   readonly #places: Places;
   readonly #segments: Segments;
+  /** The record that was looked at last, and its place: a write asks a dozen things of one. */
+  #number = NO_RECORD;
+  #segment: Segment | undefined;
+  #offset = 0;
+  #keyLength = 0;
 
   constructor(places: Places, segments: Segments) {
     this.#places = places;
@@ -33,44 +41,49 @@ export class Records {
   }
 
   sequence(number: number): number {
-    const { doubles } = this.#segments.at(this.#places.segment(number));
-    return doubles[(this.#places.offset(number) >> 3) + 1] as number;
+    return this.#locate(number).doubles[(this.#offset >> 3) + 1] as number;
   }
 
   epoch(number: number): number {
-    const { doubles } = this.#segments.at(this.#places.segment(number));
-    return doubles[(this.#places.offset(number) >> 3) + 2] as number;
+    return this.#locate(number).doubles[(this.#offset >> 3) + 2] as number;
   }
 
   isTombstone(number: number): boolean {
-    const { words } = this.#segments.at(this.#places.segment(number));
-    return (words[(this.#places.offset(number) >> 2) + 1] as number) < 0;
+    return (this.#locate(number).words[(this.#offset >> 2) + 1] as number) < 0;
   }
 
-  /** The first byte of its key; 0 where the key is empty. */
-  firstOfKey(number: number): number {
-    if (this.#places.keyLength(number) === 0) {
-      return 0;
-    }
+  /** Whether it has a value that is not sealed, at a key that can't be one of the group's own. */
+  isPlain(number: number): boolean {
+    const { bytes, words } = this.#locate(number);
+    const keyStart = this.#offset + HEADER;
+    const keyLength = this.#keyLength;
+    return (
+      (words[(this.#offset >> 2) + 1] as number) > HEADER + keyLength &&
+      keyLength > 0 &&
+      bytes[keyStart] !== 0 &&
+      bytes[keyStart + keyLength] !== SEAL_UNIT
+    );
+  }
+
+  /** Reads the record's first lines into the processor's cache; the result means nothing. */
+  touch(number: number): number {
     const { bytes } = this.#segments.at(this.#places.segment(number));
-    return bytes[this.#places.offset(number) + HEADER] as number;
-  }
-
-  /** The first byte of its value; 0 where there is none. */
-  firstOfValue(number: number): number {
-    const { bytes, words } = this.#segments.at(this.#places.segment(number));
     const offset = this.#places.offset(number);
-    const at = HEADER + this.#places.keyLength(number);
-    return (words[(offset >> 2) + 1] as number) > at ? (bytes[offset + at] as number) : 0;
+    const last = bytes.length - 1;
+    return (
+      (bytes[offset] as number) +
+      (bytes[Math.min(last, offset + CACHE_LINE)] as number) +
+      (bytes[Math.min(last, offset + 2 * CACHE_LINE)] as number)
+    );
   }
 
   /** The entry as an object; `key` is given where it is known. */
   entry(number: number, key?: string): Entry {
-    const { bytes, words, doubles } = this.#segments.at(this.#places.segment(number));
-    const offset = this.#places.offset(number);
+    const { bytes, words, doubles } = this.#locate(number);
+    const offset = this.#offset;
     const length = words[(offset >> 2) + 1] as number;
     const keyStart = offset + HEADER;
-    const valueStart = keyStart + this.#places.keyLength(number);
+    const valueStart = keyStart + this.#keyLength;
     return {
       key: key ?? bytes.utf8Slice(keyStart, valueStart),
       value: length < 0 ? undefined : bytes.utf8Slice(valueStart, offset + length),
@@ -81,11 +94,11 @@ export class Records {
 
   hasKey(number: number, probe: KeyProbe): boolean {
     const { length, bytes } = probe;
-    if (this.#places.keyLength(number) !== length) {
+    const stored = this.#locate(number).bytes;
+    if (this.#keyLength !== length) {
       return false;
     }
-    const stored = this.#segments.at(this.#places.segment(number)).bytes;
-    const start = this.#places.offset(number) + HEADER;
+    const start = this.#offset + HEADER;
     for (let at = 0; at < length; at++) {
       if (stored[start + at] !== bytes[at]) {
         return false;
@@ -113,8 +126,8 @@ export class Records {
   /** Writes a first record for this number, whose key is the one that is looked for. */
   create(number: number, probe: KeyProbe, entry: Entry): void {
     const length = HEADER + probe.length + valueLength(entry);
-    this.#allocate(number, length, probe.length);
-    this.#write(number, probe, entry, length);
+    this.#allocate(number, length, probe);
+    this.#write(entry, length);
   }
 
   /**
@@ -123,14 +136,14 @@ export class Records {
    */
   replace(number: number, probe: KeyProbe, entry: Entry): number {
     const length = HEADER + probe.length + valueLength(entry);
-    const segment = this.#places.segment(number);
-    const old = sizeAt(this.#segments.at(segment), this.#places.offset(number));
+    const old = sizeAt(this.#locate(number), this.#offset);
     if (old === padded(length)) {
-      this.#write(number, probe, entry, length);
+      this.#write(entry, length);
       return 0;
     }
-    this.#allocate(number, length, probe.length);
-    this.#write(number, probe, entry, length);
+    const segment = this.#places.segment(number);
+    this.#allocate(number, length, probe);
+    this.#write(entry, length);
     this.#segments.free(segment, old);
     return old;
   }
@@ -140,6 +153,8 @@ export class Records {
     const segment = this.#places.segment(number);
     const size = sizeAt(this.#segments.at(segment), this.#places.offset(number));
     this.#segments.free(segment, size);
+    this.#number = NO_RECORD;
+    this.#segment = undefined;
     return size;
   }
 
@@ -161,26 +176,44 @@ export class Records {
     const start = this.#segments.offset;
     segment.bytes.copy(this.#segments.at(to).bytes, start, offset, offset + size);
     places.put(number, { segment: to, offset: start, keyLength: places.keyLength(number) });
+    this.#select(number);
     this.#segments.free(from, size);
     return true;
   }
 
-  #allocate(number: number, length: number, keyLength: number): void {
-    const segment = this.#segments.allocate(padded(length));
-    this.#places.put(number, { segment, offset: this.#segments.offset, keyLength });
+  #locate(number: number): Segment {
+    return number === this.#number ? (this.#segment as Segment) : this.#select(number);
   }
 
-  #write(number: number, probe: KeyProbe, entry: Entry, length: number): void {
-    const { bytes, words, doubles } = this.#segments.at(this.#places.segment(number));
-    const offset = this.#places.offset(number);
-    const keyStart = offset + HEADER;
+  /** To be called also when a record has got another place. */
+  #select(number: number): Segment {
+    const places = this.#places;
+    this.#number = number;
+    this.#offset = places.offset(number);
+    this.#keyLength = places.keyLength(number);
+    this.#segment = this.#segments.at(places.segment(number));
+    return this.#segment;
+  }
+
+  /** Gives the record a new place, and writes its number and key there. */
+  #allocate(number: number, length: number, probe: KeyProbe): void {
+    const segment = this.#segments.allocate(padded(length));
+    const { offset } = this.#segments;
+    this.#places.put(number, { segment, offset, keyLength: probe.length });
+    const { bytes, words } = this.#select(number);
     words[offset >> 2] = number;
+    for (let at = 0; at < probe.length; at++) {
+      bytes[offset + HEADER + at] = probe.bytes[at] as number;
+    }
+  }
+
+  /** Writes version and value into the record that was looked at last. */
+  #write(entry: Entry, length: number): void {
+    const { bytes, words, doubles } = this.#segment as Segment;
+    const offset = this.#offset;
     doubles[(offset >> 3) + 1] = entry.sequence;
     doubles[(offset >> 3) + 2] = entry.epoch;
-    for (let at = 0; at < probe.length; at++) {
-      bytes[keyStart + at] = probe.bytes[at] as number;
-    }
-    const valueStart = keyStart + probe.length;
+    const valueStart = offset + HEADER + this.#keyLength;
     const hasValue = writeValue(entry, bytes, valueStart, offset + length - valueStart);
     words[(offset >> 2) + 1] = hasValue ? length : length | TOMBSTONE;
   }
@@ -197,7 +230,7 @@ function valueLength(entry: Entry): number {
 /** False where there is none. */
 function writeValue(entry: Entry, to: TextBytes, at: number, length: number): boolean {
   if (entry instanceof PackedEntry) {
-    copyBytes({ bytes: entry.bytes, start: entry.valueStart, length }, to, at);
+    entry.bytes.copy(to, at, entry.valueStart, entry.valueStart + length);
     return entry.valueLength !== NO_VALUE;
   }
   const { value } = entry;

@@ -1,0 +1,84 @@
+/** No reader of a replica can tell whether an entry is in its buffer or in its store. */
+import { expect, test } from "bun:test";
+import fc from "fast-check";
+import type { Entry } from "../../../src/entries/entry.ts";
+import { INTERNAL_PREFIX } from "../../../src/entries/internal-keys.ts";
+import { Recent } from "../../../src/entries/recent.ts";
+import { Replica } from "../../../src/entries/replica.ts";
+import { seal } from "../../../src/entries/sealed-value.ts";
+
+const ALL = 1e9;
+const RANGE = { prefix: "", after: null };
+
+/** By its type, a new member of Replica needs a row here. */
+const USES: Record<Exclude<keyof Replica, "flush" | "wantsFlush">, (it: Replica) => unknown> = {
+  keys: (it) => it.keys,
+  newest: (it) => it.newest,
+  forgotten: (it) => it.forgotten,
+  tombstones: (it) => it.tombstones,
+  someEnd: (it) => it.someEnd,
+  internalKeys: (it) => it.internalKeys,
+  mayLack: (it) => it.mayLack(3),
+  removed: (it) => it.removed(0, ALL),
+  ended: (it) => it.ended(ALL, 9),
+  endedInternally: (it) => it.endedInternally(ALL, 9),
+  get: (it) => it.get("a"),
+  apply: (it) => it.apply({ key: "a", value: "0", epoch: 1, sequence: 2 }),
+  replace: (it) => it.replace({ key: "a", value: "0", epoch: 1, sequence: 1 }),
+  forget: (it) => it.forget("a"),
+  all: (it) => [...it.all()],
+  live: (it) => [...it.live()],
+  list: (it) => it.list({ ...RANGE, limit: 9 }),
+  ordered: (it) => [...it.ordered(RANGE)],
+  above: (it) => it.above(0, ALL, ALL),
+  dropTombstones: (it) => it.dropTombstones(ALL),
+  digest: (it) => it.digest().toHex(),
+  digesting: (it) => it.digesting().next().value?.toHex(),
+  record(it) {
+    const recent = new Recent(0);
+    it.record(recent);
+    it.apply({ key: "a", value: "0", epoch: 1, sequence: 99 });
+    return [recent.write(99), [...recent.changedSince(0)]];
+  },
+};
+
+const history = fc
+  .array(
+    fc.record({
+      key: fc.constantFrom("a", "b", `${INTERNAL_PREFIX}c`),
+      value: fc.constantFrom(undefined, "1", '"a longer one"', seal("2", { endsMs: 5 })),
+    }),
+  )
+  .map((all) => all.map((each, at): Entry => ({ ...each, epoch: 1, sequence: at + 1 })));
+
+test.each(Object.entries(USES))("%s finds buffered entries", (_, use) => {
+  fc.assert(
+    fc.property(history, (entries) => {
+      const [buffered, flushed] = [new Replica(), new Replica()];
+      for (const entry of entries) {
+        buffered.apply(entry);
+        flushed.apply(entry);
+        flushed.flush();
+      }
+      expect(use(buffered)).toEqual(use(flushed));
+      expect([...buffered.all()]).toEqual([...flushed.all()]);
+    }),
+  );
+});
+
+test("a higher sequence of an older epoch still loses", () => {
+  const replica = new Replica();
+  replica.apply({ key: "a", value: "1", epoch: 2, sequence: 1 });
+  replica.apply({ key: "b", value: "1", epoch: 1, sequence: 2 });
+  expect(replica.apply({ key: "a", value: "2", epoch: 1, sequence: 3 })).toBe(false);
+  expect(replica.get("a")?.value).toBe("1");
+});
+
+test("a buffer that nobody flushes empties itself", () => {
+  const replica = new Replica();
+  const wanted = Array.from({ length: 4 }, (_, at) => {
+    replica.apply({ key: "a", value: "1".repeat(100_000), epoch: 1, sequence: at + 1 });
+    return replica.wantsFlush;
+  });
+  expect(wanted).toEqual([false, false, true, false]);
+});
