@@ -147,8 +147,7 @@ export class ByteWriter {
 
   /** A copy of what was written; the writer is empty afterwards. */
   take(): Uint8Array<ArrayBuffer> {
-    const taken = Buffer.allocUnsafe(this.#length);
-    this.#buffer.copy(taken, 0, 0, this.#length);
+    const taken = copyOf(this.#buffer, 0, this.#length);
     this.#length = 0;
     if (this.#buffer.length > KEPT_SIZE_MAX) {
       this.#buffer = Buffer.allocUnsafe(FIRST_SIZE);
@@ -164,6 +163,23 @@ export class ByteWriter {
       this.#buffer = larger;
     }
   }
+}
+
+/** Up to so many bytes are copied one by one, which spares two calls of the runtime. */
+const FEW_BYTES = 64;
+
+/** The bytes from `start` up to, but without, `end` in an array of their own. */
+function copyOf(bytes: Buffer, start: number, end: number): Uint8Array<ArrayBuffer> {
+  if (end - start > FEW_BYTES) {
+    const copy = Buffer.allocUnsafe(end - start);
+    bytes.copy(copy, 0, start, end);
+    return copy;
+  }
+  const copy = new Uint8Array(end - start);
+  for (let at = start; at < end; at++) {
+    copy[at - start] = bytes[at] as number;
+  }
+  return copy;
 }
 
 /** The bytes are not what they should be; the link that brought them is to be closed. */

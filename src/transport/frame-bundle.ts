@@ -13,7 +13,7 @@ const LENGTH_BYTES = 4;
 
 /** One message for all of them, at least one, in this order. */
 export function bundleFrames(frames: readonly Uint8Array<ArrayBuffer>[]): Uint8Array<ArrayBuffer> {
-  const [first] = frames;
+  const first = frames[0];
   if (first !== undefined && frames.length === 1) {
     return first;
   }

@@ -158,6 +158,9 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
 };
 
 const KINDS = Object.keys(MESSAGES) as readonly Kind[];
+const CODECS = Object.values(MESSAGES);
+const ENTRIES_KIND = KINDS.indexOf("entries");
+const ACKNOWLEDGE_KIND = KINDS.indexOf("acknowledge");
 
 /** Encodes one message; remembers the last, since a leader sends the same one to many links. */
 export class FrameEncoder {
@@ -167,14 +170,26 @@ export class FrameEncoder {
 
   encode(message: PeerMessage): Uint8Array<ArrayBuffer> {
     if (message !== this.#lastMessage) {
-      const { type } = message;
-      this.#writer.byte(PROTOCOL_VERSION);
-      this.#writer.byte(KINDS.indexOf(type));
-      (MESSAGES[type] as Codec<PeerMessage>).write(this.#writer, message);
+      this.#write(message);
       this.#lastFrame = this.#writer.take();
       this.#lastMessage = message;
     }
     return this.#lastFrame;
+  }
+
+  #write(message: PeerMessage): void {
+    const to = this.#writer;
+    to.byte(PROTOCOL_VERSION);
+    if (message.type === "acknowledge") {
+      to.byte(ACKNOWLEDGE_KIND);
+      ACKNOWLEDGE_MESSAGE.write(to, message);
+    } else if (message.type === "entries") {
+      to.byte(ENTRIES_KIND);
+      ENTRIES_MESSAGE.write(to, message);
+    } else {
+      to.byte(KINDS.indexOf(message.type));
+      (MESSAGES[message.type] as Codec<PeerMessage>).write(to, message);
+    }
   }
 }
 
@@ -185,11 +200,11 @@ export function decodeFrame(bytes: Uint8Array): PeerMessage {
   if (version !== PROTOCOL_VERSION) {
     throw new FrameError(`protocol version ${version}, this node speaks ${PROTOCOL_VERSION}`);
   }
-  const kind = KINDS[reader.byte()];
-  if (kind === undefined) {
+  const codec = CODECS[reader.byte()];
+  if (codec === undefined) {
     throw new FrameError("of a kind that this node does not know");
   }
-  const message = MESSAGES[kind].read(reader);
+  const message = codec.read(reader);
   reader.end();
   return message;
 }

@@ -16,6 +16,7 @@ const OPCODE = { continuation: 0, binary: 2, close: 8, ping: 9, pong: 10 } as co
 const FINAL = 0x80;
 const MASKED = 0x80;
 const MASK_BYTES = 4;
+const COPIED_BYTES_MAX = 128;
 /** How long the other end has to take a close frame. */
 const CLOSE_MS = 1_000;
 
@@ -135,7 +136,7 @@ export class WebSocketClient implements Socket {
       this.#wantedBytes = start + length - at;
       return at;
     }
-    this.#heard(bytes[at] ?? 0, bytes.subarray(start, start + length));
+    this.#heard(bytes[at] ?? 0, partOf(bytes, start, length));
     return start + length;
   }
 
@@ -159,6 +160,14 @@ export class WebSocketClient implements Socket {
       this.#end("unreadable frame: no bytes, where bytes were expected");
     }
   }
+}
+
+/** A view makes the runtime move a small array out of its heap: a copy is cheaper. */
+function partOf(bytes: Buffer, start: number, length: number): Buffer {
+  if (length > COPIED_BYTES_MAX) return bytes.subarray(start, start + length);
+  const part = Buffer.allocUnsafe(length);
+  for (let at = 0; at < length; at++) part[at] = bytes[start + at] as number;
+  return part;
 }
 
 /** A leader sends the same payload to several followers, one after the other. */

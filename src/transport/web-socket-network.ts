@@ -25,7 +25,7 @@ const REASON_BYTES_MAX = 123;
 const HELD_BYTES_MAX = 64 * 1024;
 
 /** Links that hold frames back until `together` ends; undefined: none does. */
-let holding: Set<SocketLink> | undefined;
+let holding: SocketLink[] | undefined;
 
 /** See Network. */
 function together(say: () => void): void {
@@ -33,7 +33,7 @@ function together(say: () => void): void {
     say();
     return;
   }
-  holding = new Set();
+  holding = [];
   try {
     say();
   } finally {
@@ -60,7 +60,7 @@ class SocketLink implements Link {
   events: LinkEvents | undefined;
   receivedBytes = 0;
   #closed = false;
-  #held: Uint8Array<ArrayBuffer>[] = [];
+  #held: Uint8Array<ArrayBuffer>[] | undefined;
   #heldBytes = 0;
 
   constructor(socket: Socket, encoder: FrameEncoder, meter: LinkMeter) {
@@ -94,21 +94,24 @@ class SocketLink implements Link {
     return frame.length;
   }
 
-  #hold(frame: Uint8Array<ArrayBuffer>, links: Set<SocketLink>): void {
-    this.#held.push(frame);
+  #hold(frame: Uint8Array<ArrayBuffer>, links: SocketLink[]): void {
+    if (this.#held === undefined) {
+      this.#held = [frame];
+      links.push(this);
+    } else {
+      this.#held.push(frame);
+    }
     this.#heldBytes += frame.length;
     if (this.#heldBytes > HELD_BYTES_MAX) {
       this.flush();
-    } else {
-      links.add(this);
     }
   }
 
   /** Sends what is held back. */
   flush(): void {
     const frames = this.#held;
-    if (frames.length > 0) {
-      this.#held = [];
+    if (frames !== undefined) {
+      this.#held = undefined;
       this.#heldBytes = 0;
       this.#put(bundleFrames(frames));
     }
@@ -152,7 +155,7 @@ class SocketLink implements Link {
   gone(reason: string): void {
     if (!this.#closed) {
       this.#closed = true;
-      this.#held = [];
+      this.#held = undefined;
       this.events?.closed(reason);
     }
   }
