@@ -34,7 +34,7 @@ export interface StoredGroup {
 }
 
 export interface Storage {
-  /** What it keeps survives the end of this process. */
+  /** What it keeps survives the end of this process. If not, it need not be given entries. */
   readonly durable: boolean;
   /** Every group that was kept; to be called once, before the first commit. */
   load(): Iterable<StoredGroup>;

@@ -128,7 +128,7 @@ export class GroupState {
   }
 
   get replica(): Replica {
-    return this.holding.replica;
+    return this.leader?.replica ?? this.#follower.core.replica;
   }
 
   /** The same as readers see it, see Follower. */
@@ -280,14 +280,22 @@ export class GroupState {
 
   /** The end of a turn: what is to be stored. */
   takeChanges(): readonly GroupChange[] {
-    this.stage(this.leader?.takeChange() ?? this.#follower.core.takeChange());
+    const led = this.leader?.takeChange();
+    if (this.options.durable) {
+      this.stage(led ?? this.#follower.core.takeChange());
+    } else {
+      this.#follower.core.dropChange();
+    }
     this.#keeper.describe(this.holding);
-    return this.#keeper.take(this.options.group, this.options.clock.nowMs());
+    return this.#keeper.take(this.options.group, this.options.clock);
   }
 
   /** All of that is stored: whoever waited for it is called. */
   persisted(): void {
     const afterwards = this.#afterwards;
+    if (afterwards.length === 0) {
+      return;
+    }
     this.#afterwards = [];
     for (const call of afterwards) {
       call();

@@ -3,14 +3,18 @@
  * in the turn that brought them. The watermarks, which change with each entry, are stored only now
  * and then: a replica that claims less than it holds is sent more than it needs, and nothing worse.
  */
+
 import type { GroupRecord } from "../api/group-record.ts";
 import { SHORTCUT } from "../api/shortcut.ts";
 import type { GroupChange } from "../api/storage.ts";
+import type { Clock } from "../base/clock.ts";
 import type { Holding } from "./follower/holding.ts";
 import { see } from "./takeover/promises.ts";
 
 /** How often the watermarks are stored at least, while entries are. */
 const RECORD_EVERY_MS = 100;
+
+const NO_CHANGES: readonly GroupChange[] = [];
 
 export type Change = Omit<GroupChange, "group" | "record">;
 
@@ -71,7 +75,11 @@ export class RecordKeeper {
   }
 
   /** What this turn has to store, with the record behind everything else. */
-  take(group: number, nowMs: number): GroupChange[] {
+  take(group: number, clock: Pick<Clock, "nowMs">): readonly GroupChange[] {
+    if (!this.#changed && this.#staged.length === 0) {
+      return NO_CHANGES;
+    }
+    const nowMs = clock.nowMs();
     const changes: GroupChange[] = [];
     // Tombstones are forgotten below the watermark, so a replica must not claim a lower one later.
     let bound = false;

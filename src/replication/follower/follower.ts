@@ -278,6 +278,16 @@ export class Follower {
     };
   }
 
+  /** In the place of `takeChange`, where nothing is stored. */
+  dropChange(): void {
+    const change = this.#change;
+    if (change.incoming.length + change.forgotten.size > 0) {
+      this.#change = noChange();
+    } else {
+      change.entries = [];
+    }
+  }
+
   /** What to tell the leader once this turn's messages are stored; undefined: nothing. */
   takeAcknowledgement(): Acknowledgement | undefined {
     if (!this.#somethingToSay) {

@@ -57,7 +57,7 @@ export class Reads {
 
   /** The entry with this sequence is committed. */
   committed(sequence: number): void {
-    const waits = this.#commits.get(sequence);
+    const waits = this.#commits.size === 0 ? undefined : this.#commits.get(sequence);
     if (waits !== undefined) {
       this.#commits.delete(sequence);
       resolveAll(waits);

@@ -295,30 +295,44 @@ export class Sender {
 
   #sendTo(entries: readonly Entry[], isMeant: (follower: number) => boolean): void {
     const { lab, leader, linkQueueBytes } = this.#parts;
-    const messages = split(entries).map((part) => this.#message(part));
-    const looksAt = this.microscope.isAmong(entries);
+    const takers: number[] = [];
+    const direct: Lane[] = [];
     this.#lanes.forEach((lane, follower) => {
       const progress = leader.followers[follower];
       if (!progress?.connected || progress.behind || !isMeant(follower)) {
         return;
       }
+      takers.push(follower);
       if (lab.maxDelayMs === 0 && lane.heldBatches.size === 0) {
-        for (const message of messages) {
-          lane.peer.send(message);
-        }
-        if (looksAt) {
-          this.microscope.left(follower, this.#parts.clock.nowMs());
-        }
+        direct.push(lane);
       } else {
         this.#hold(lane, entries);
       }
+    });
+    this.#sendNow(entries, direct);
+    for (const follower of takers) {
       const queueBytes = this.queueBytes(follower);
       if (queueBytes > linkQueueBytes) {
         leader.fellBehind(follower);
-        const { node } = lane.peer.peer ?? {};
+        const { node } = this.#lanes[follower]?.peer.peer ?? {};
         this.#parts.logger.warn("follower.behind", { follower: node, queueBytes });
       }
-    });
+    }
+  }
+
+  /** Each message goes to all before the next one is made, so that it is encoded once. */
+  #sendNow(entries: readonly Entry[], lanes: readonly Lane[]): void {
+    for (const part of split(entries)) {
+      const message = this.#message(part);
+      for (const { peer } of lanes) {
+        peer.send(message);
+      }
+    }
+    if (this.microscope.isAmong(entries)) {
+      for (const lane of lanes) {
+        this.microscope.left(this.#lanes.indexOf(lane), this.#parts.clock.nowMs());
+      }
+    }
   }
 
   #hold(lane: Lane, entries: readonly Entry[]): void {
@@ -363,12 +377,7 @@ export class Sender {
       }
     }
     for (const [lane, entries] of batches) {
-      for (const part of split(entries)) {
-        lane.peer.send(this.#message(part));
-      }
-      if (this.microscope.isAmong(entries)) {
-        this.microscope.left(this.#lanes.indexOf(lane), this.#parts.clock.nowMs());
-      }
+      this.#sendNow(entries, [lane]);
     }
   }
 

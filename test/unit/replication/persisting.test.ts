@@ -15,7 +15,7 @@ import { VirtualClock } from "../../support/virtual-clock.ts";
 class RecordingStorage implements Storage {
   readonly transactions: number[][] = [];
 
-  readonly durable = false;
+  readonly durable = true;
 
   load(): [] {
     return [];

@@ -178,11 +178,11 @@ export class Member {
   }
 
   /** What one turn has to store; with it, a leader has handed out what it accepted. */
-  turnChanges(): GroupChange[] {
+  turnChanges(): readonly GroupChange[] {
     this.#nowMs += TURN_MS;
     this.keeper.stage(this.leading ? leadersChange(this.leading) : this.follower.takeChange());
     this.keeper.describe(this.holding);
-    return this.keeper.take(0, this.#nowMs);
+    return this.keeper.take(0, { nowMs: () => this.#nowMs });
   }
 
   /** The process begins anew with what is on its disk. */
