@@ -30,6 +30,8 @@ export interface Condition {
   readonly exists?: boolean;
   /** As JSON text; compared as a JSON value. */
   readonly value?: string;
+  /** Nothing was written or removed there above this sequence; only in a lenient transaction. */
+  readonly unchangedSince?: number;
 }
 
 /** A time to live in ms; null: without an end. */
@@ -114,6 +116,14 @@ export interface Result {
   readonly failed?: Failure;
 }
 
+/** When a transaction was decided, by its leader's sequences. */
+export interface Span {
+  /** It has seen all up to here, which was committed. */
+  readonly from: number;
+  /** It has seen nothing above. */
+  readonly to: Version;
+}
+
 /** An acknowledged transaction. */
 export interface TransactionAnswer {
   /** Of what it wrote; null where it wrote nothing. */
@@ -122,6 +132,8 @@ export interface TransactionAnswer {
   readonly results: readonly Result[];
   readonly acks: number;
   readonly required: number;
+  /** Of a lenient one; older leaders do not say it. */
+  readonly span?: Span;
   /** Who answered, where this node has sent the call on. */
   readonly node?: string;
 }

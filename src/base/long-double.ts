@@ -15,6 +15,17 @@ const UNDERFLOW_BITS = 16_446n;
 /** The denominator is positive. */
 type Fraction = readonly [numerator: bigint, denominator: bigint];
 
+/** Whether the text is written as a number, in range or not; unlike `isDecimal` it costs little. */
+export function looksDecimal(text: string): boolean {
+  return text.length <= DIGITS_MAX && DECIMAL.test(text);
+}
+
+/** About how many digits the arithmetic has to handle for this number, which may be in quotes. */
+export function digitsOf(text: string): number {
+  if (text.length > DIGITS_MAX) return DIGITS_MAX;
+  return text.length + Number(/e[+-]?(\d{1,4})/i.exec(text)?.[1] ?? 0);
+}
+
 /** Whether the text is a number that `addDecimals` takes. */
 export function isDecimal(text: string): boolean {
   return parse(text) !== undefined;

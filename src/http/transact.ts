@@ -56,7 +56,12 @@ function createValidator() {
   const operations = Object.entries(fields).map(([name, own]) => {
     return t.Object({ do: t.Literal(name), key, ...own }, closed);
   });
-  const condition = { key, version: t.Optional(t.String()), exists: t.Optional(t.Boolean()) };
+  const condition = {
+    key,
+    version: t.Optional(t.String()),
+    exists: t.Optional(t.Boolean()),
+    unchangedSince: t.Optional(count),
+  };
   const transaction = {
     conditions: t.Array(t.Object(condition, closed)),
     operations: t.Array(t.Union(operations)),

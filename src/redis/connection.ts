@@ -6,9 +6,11 @@ import type { Socket } from "bun";
 import { InvariantError } from "../base/invariant.ts";
 import type { TextBytes } from "../base/utf8.ts";
 import { Client, type Server } from "./client.ts";
-import { dispatch } from "./dispatch.ts";
+import { dispatch, WRITING } from "./dispatch.ts";
+import { errorReply } from "./errors.ts";
+import type { Outcome } from "./keyspace.ts";
 import { Parser } from "./parser.ts";
-import type { Reply } from "./reply.ts";
+import { OK, type Reply } from "./reply.ts";
 
 /** Replies leave together up to about this size; then other connections get their turn. */
 const GATHERED_UNITS_MAX = 64 * 1024;
@@ -16,26 +18,42 @@ const GATHERED_UNITS_MAX = 64 * 1024;
 const READ_AHEAD_BYTES = 256 * 1024;
 
 export class Connection {
-  /** Those at which bytes have come in this turn of the event loop. */
-  static #due: Connection[] = [];
+  /** Those at which bytes have come in this turn of the event loop, and those that have replies. */
+  static #readers: Connection[] = [];
+  static #writers: Connection[] = [];
 
   /**
-   * All reading, then all commands, then all writing: each part finds its code in the processor's
-   * cache, which is worth a twentieth of the speed.
+   * All reading, then all commands, then all writing: a call of the system costs the code after it
+   * what the processor had cached and predicted.
    */
-  static #endTurn(): void {
-    const due = Connection.#due;
-    Connection.#due = [];
-    for (const connection of due) connection.#carryOut();
-    for (const connection of due) connection.#sendReplies();
+  static #readAll(): void {
+    const readers = Connection.#readers;
+    Connection.#readers = [];
+    for (const connection of readers) connection.#takeIn();
+    for (const connection of readers) connection.#carryOut();
+    Connection.#send(readers);
+  }
+
+  static #writeAll(): void {
+    const writers = Connection.#writers;
+    Connection.#writers = [];
+    Connection.#send(writers);
+  }
+
+  static #send(connections: readonly Connection[]): void {
+    for (const connection of connections) connection.#flush();
+    for (const connection of connections) connection.#afterReplies();
   }
 
   readonly client: Client;
   readonly #socket: Socket<unknown>;
   readonly #parser: Parser;
   readonly #done: () => void;
+  /** What has come last, until the parser gets it. */
+  #come: TextBytes | undefined;
   /** Replies that the socket has not been given, and before them those that it has not taken. */
   #gathered = "";
+  #gatheredBytes = 0;
   readonly #unsent: Buffer[] = [];
   #busy = false;
   #paused = false;
@@ -59,8 +77,15 @@ export class Connection {
 
   received(bytes: Buffer): void {
     if (this.client.quits) return;
-    this.#parser.push((bytes as TextBytes).latin1Slice(0, bytes.length));
-    if (Connection.#due.push(this) === 1) setImmediate(Connection.#endTurn);
+    if (this.#come !== undefined) this.#takeIn();
+    else if (Connection.#readers.push(this) === 1) setImmediate(Connection.#readAll);
+    this.#come = bytes as TextBytes;
+  }
+
+  #takeIn(): void {
+    const bytes = this.#come;
+    this.#come = undefined;
+    if (bytes !== undefined) this.#parser.push(bytes.latin1Slice(0, bytes.length));
   }
 
   /** The socket takes more. */
@@ -95,8 +120,9 @@ export class Connection {
   }
 
   #goOn(): void {
+    this.#takeIn();
     this.#carryOut();
-    this.#sendReplies();
+    Connection.#send([this]);
   }
 
   #carryOut(): void {
@@ -111,7 +137,9 @@ export class Connection {
       }
       const reply = this.#next();
       if (reply === undefined) break;
-      if (reply instanceof Promise) {
+      if (reply === WRITING) {
+        this.#busy = true;
+      } else if (reply instanceof Promise) {
         this.#busy = true;
         reply.then(this.#answered, this.#failed);
       } else {
@@ -121,19 +149,18 @@ export class Connection {
     }
   }
 
-  #sendReplies(): void {
+  #afterReplies(): void {
     if (this.#finished) return;
     const { client } = this;
-    this.#flush();
     const isIdle = !this.#busy && this.#unsent.length === 0;
     if (isIdle && (client.quits || client.ended)) this.#finish();
     else this.#throttle(isIdle);
   }
 
-  #next(): Reply | Promise<Reply> | undefined {
+  #next(): ReturnType<typeof dispatch> | undefined {
     try {
       const words = this.#parser.take();
-      return words && dispatch(words, this.client, this.#parser);
+      return words && dispatch(words, this.client, this.#parser, this.#outcome);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -142,7 +169,14 @@ export class Connection {
   readonly #answered = (reply: Reply): void => {
     this.#busy = false;
     this.#say(reply);
-    this.#goOn();
+    this.#carryOut();
+    // Behind the other writes that the same acknowledgement has settled.
+    if (Connection.#writers.push(this) === 1) queueMicrotask(Connection.#writeAll);
+  };
+
+  readonly #outcome: Outcome = {
+    resolve: () => this.#answered(OK),
+    reject: (error) => void Promise.try(errorReply, error).then(this.#answered, this.#failed),
   };
 
   /** A fault of kvnode's own. Nobody knows how many replies are due, so the connection ends. */
@@ -157,22 +191,25 @@ export class Connection {
   #say(reply: Reply): void {
     if (typeof reply === "string") {
       this.#gathered += reply;
+      this.#gatheredBytes += Buffer.byteLength(reply);
     } else {
       this.#flush();
-      this.#write(reply);
+      this.#write(reply, reply.length);
     }
   }
 
   #flush(): void {
     const text = this.#gathered;
+    const bytes = this.#gatheredBytes;
     this.#gathered = "";
-    if (text !== "") this.#write(text);
+    this.#gatheredBytes = 0;
+    if (bytes > 0) this.#write(text, bytes);
   }
 
-  #write(reply: Reply): void {
+  #write(reply: Reply, bytes: number): void {
     if (this.#closed) return;
     const taken = this.#unsent.length > 0 ? 0 : Math.max(0, this.#socket.write(reply));
-    if (taken === Buffer.byteLength(reply) || this.#closed) return;
+    if (taken === bytes || this.#closed) return;
     this.#unsent.push((typeof reply === "string" ? Buffer.from(reply) : reply).subarray(taken));
   }
 

@@ -3,6 +3,7 @@
  * effect in their order. To spare a pipeline a round to the followers for each, those that stand
  * behind one another and concern one partition go as one transaction.
  */
+
 import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
 import { KvError } from "../base/errors.ts";
 import { checkRole, checkScope } from "../security/scope.ts";
@@ -10,9 +11,10 @@ import { type Client, type Command, notAdmitted, type Plan } from "./client.ts";
 import { enqueue } from "./commands/multi.ts";
 import { commandOf, keysOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
+import { type Outcome, plainWriteOf } from "./keyspace.ts";
 import { type Parser, ProtocolError, type Words } from "./parser.ts";
 import { bytesOf, repliesTo } from "./plans.ts";
-import { joined, type Reply, ReplyError } from "./reply.ts";
+import { joined, OK, type Reply, ReplyError } from "./reply.ts";
 import { toKey } from "./words.ts";
 
 /** Of what goes as one transaction. */
@@ -21,12 +23,16 @@ const MERGED_MAX = { commands: 1_000, bytes: 256 * 1024 };
 /** How a request of HTTP begins or goes on: a web page could put commands into its body. */
 const OF_HTTP = /^(post|host:)$/i;
 
+/** A plain write has begun: its reply is OK, or the error that `outcome` is told. */
+export const WRITING = Symbol("writing");
+
 /** The reply to this command, and to those that it has taken along from `following`. */
 export function dispatch(
   words: Words | Error,
   client: Client,
   following: Parser,
-): Reply | Promise<Reply> {
+  outcome: Outcome,
+): Reply | Promise<Reply> | typeof WRITING {
   client.server.counts.commands += 1;
   let command: Command;
   try {
@@ -44,8 +50,14 @@ export function dispatch(
     const plan = command.plan(words, client);
     const found = command.local ? client.keyspace.readHere(plan.operations) : undefined;
     if (found !== undefined) return plan.reply(found, client);
-    const plans = merge(plan, words, client, following);
-    return plans === undefined ? runOne(plan, client, command.divisible) : runMany(plans, client);
+    // Asked here, since `merge` makes its closures before it looks.
+    const mayMerge = planOfNext(client, following) !== undefined;
+    const plans = mayMerge ? merge(plan, words, client, following) : undefined;
+    if (plans !== undefined) return runMany(plans, client);
+    const plain = plainWriteOf(plan.operations);
+    if (plain === undefined) return runOne(plan, client, command.divisible);
+    client.keyspace.put(plain, outcome);
+    return WRITING;
   } catch (error) {
     return errorReply(error);
   }
@@ -78,7 +90,6 @@ function refuse(words: Words | Error, client: Client, error: unknown): Reply {
 /** This plan and those of the commands that can go with it; undefined where none can. */
 function merge(first: Plan, words: Words, client: Client, following: Parser): Plan[] | undefined {
   let next = planOfNext(client, following);
-  if (next === undefined) return undefined;
   const { keyspace, server } = client;
   const partition = keyspace.partitionOf(first.operations[0]?.key ?? "");
   let [bytes, resultsBytes] = [0, 0];
@@ -118,6 +129,11 @@ function planOfNext(client: Client, following: Parser) {
 async function runOne({ operations, reply }: Plan, client: Client, apart = false): Promise<Reply> {
   const { keyspace } = client;
   try {
+    const plain = plainWriteOf(operations);
+    if (plain !== undefined) {
+      await new Promise<void>((resolve, reject) => keyspace.put(plain, { resolve, reject }));
+      return OK;
+    }
     return reply(await (apart ? keyspace.runApart(operations) : keyspace.run(operations)), client);
   } catch (error) {
     return errorReply(error);

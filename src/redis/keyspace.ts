@@ -2,7 +2,7 @@
  * The store as one connection sees it: it reads at least what it has written or watched, and WAIT
  * knows what it has written.
  */
-import type { KeyService, ListPage } from "../api/service.ts";
+import type { KeyService, ListPage, WriteAnswer } from "../api/service.ts";
 import {
   type Condition,
   type Operation,
@@ -22,10 +22,24 @@ import type { RedisParts } from "./parts.ts";
 export type Found = Partial<Result>;
 
 const NOTHING: Found = {};
-const PLAIN_RESULTS = [NOTHING];
 
 interface Written extends Version {
   readonly key: string;
+}
+
+/** Told how a write has ended, never from within the call that began it. */
+export interface Outcome {
+  resolve(): void;
+  reject(error: unknown): void;
+}
+
+type PlainWrite = Operation & { readonly do: "put" };
+
+/** The only operation, where that needs no transaction. */
+export function plainWriteOf(operations: readonly Operation[]): PlainWrite | undefined {
+  const only = operations.length === 1 ? operations[0] : undefined;
+  const isPlain = only?.do === "put" && !only.raw && !only.keepsTtl && only.ttlMs === undefined;
+  return isPlain ? only : undefined;
 }
 
 export class Keyspace {
@@ -33,15 +47,18 @@ export class Keyspace {
   service: KeyService;
   readonly #parts: RedisParts;
   readonly #readsLocally: boolean;
-  /** By partition, its last write there. */
-  readonly #written = new Map<number, Written>();
+  /** By partition, its last write there; with holes. */
+  readonly #written: Written[] = [];
   #acks: number | undefined;
   /**
    * What this node has to hold before it is read again; until then the leader is asked. `unknown`:
-   * the leader has told of something that has no version, such as an absent key.
+   * the leader has not said how far it was.
    */
   #awaited: Written | "unknown" | undefined;
   #awaiting = false;
+  /** Of the plain write that is under way. */
+  #outcome: Outcome | undefined;
+  #beganAtMs = 0;
 
   constructor(parts: RedisParts) {
     const { service } = parts;
@@ -83,10 +100,6 @@ export class Keyspace {
     operations: readonly Operation[],
     conditions?: readonly Condition[],
   ): Promise<readonly Found[]> {
-    const only = operations.length === 1 && conditions === undefined ? operations[0] : undefined;
-    if (only?.do === "put" && !only.raw && !only.keepsTtl && only.ttlMs === undefined) {
-      return this.#put(only.key, only.value);
-    }
     const changes = operations.some(({ do: does }) => does !== "get" && does !== "test");
     if (changes) return this.#change(operations, conditions);
     return this.#look({ operations, conditions: conditions ?? [] }).then(({ results }) => results);
@@ -112,17 +125,26 @@ export class Keyspace {
 
   /** The conditions that hold for as long as these keys stay as they are. */
   async watch(keys: readonly string[]): Promise<Condition[]> {
+    if (keys.length === 0) return [];
     this.#awaited = "unknown";
-    const found = await this.runApart(keys.map((key) => ({ do: "get", key })));
-    return keys.map((key, index) => {
-      const version = found[index]?.version;
-      return version ? { key, version: formatVersion(version) } : { key, exists: false };
-    });
+    const shares = [...Map.groupBy(keys, (key) => this.partitionOf(key)).values()];
+    return (await Promise.all(shares.map((share) => this.#watchTogether(share)))).flat();
   }
 
-  /** Resolves when this node's own replica has the connection's writes. */
+  async #watchTogether(keys: readonly string[]): Promise<Condition[]> {
+    const operations = keys.map((key) => ({ do: "get", key }) as const);
+    const { results, span, node } = await this.#look({ conditions: [], operations });
+    if (span && node !== undefined) this.#awaited = { key: keys[0] ?? "", ...span.to };
+    const absent = { exists: false, ...(span && { unchangedSince: span.from }) };
+    return results.map(({ key, version }) =>
+      version ? { key, version: formatVersion(version) } : { key, ...absent },
+    );
+  }
+
+  /** Resolves when this node's own replica has what the connection has written or watched. */
   async caughtUp(): Promise<void> {
-    const last = this.#parts.service.partitioned === undefined && this.#written.get(0);
+    if (this.#parts.service.partitioned !== undefined) return;
+    const last = typeof this.#awaited === "object" ? this.#awaited : this.#written[0];
     if (last) await this.#holds(last);
   }
 
@@ -133,7 +155,7 @@ export class Keyspace {
 
   /** How many followers hold all its writes now. */
   async countHolders(): Promise<number> {
-    const written = this.#written.size > 0 ? [...this.#written.values()] : [ANYWHERE];
+    const written = this.#written.length > 0 ? Object.values(this.#written) : [ANYWHERE];
     const counts = written.map(async ({ key, sequence: holdersOf }) => {
       const operations = [{ do: "test", key, is: "present", guards: 0 } as const];
       // Not as the token: it may have another one by now, and nothing of the key is told.
@@ -143,26 +165,37 @@ export class Keyspace {
     return Math.min(...(await Promise.all(counts)));
   }
 
-  async #put(key: string, value: string): Promise<readonly Found[]> {
-    const beganAtMs = performance.now();
+  /** A write that needs no transaction, and no promise of its own; one at a time. */
+  put({ key, value }: PlainWrite, outcome: Outcome): void {
+    this.#outcome = outcome;
+    this.#beganAtMs = performance.now();
     try {
-      const { entry, acks, node } = await this.service.write(key, value);
-      this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, acks);
-      this.#wrote({ key, epoch: entry.epoch, sequence: entry.sequence }, acks, node);
-      return PLAIN_RESULTS;
+      this.service.write(key, value).then(this.#acknowledged, this.#rejected);
     } catch (error) {
-      throw this.#failed(error, beganAtMs);
+      Promise.reject(error).catch(this.#rejected);
     }
   }
+
+  readonly #acknowledged = ({ entry, acks, node }: WriteAnswer): void => {
+    this.#parts.meter.writeAcknowledged(performance.now() - this.#beganAtMs, acks);
+    this.#wrote({ key: entry.key, epoch: entry.epoch, sequence: entry.sequence }, acks, node);
+    this.#outcome?.resolve();
+  };
+
+  readonly #rejected = (error: unknown): void => {
+    this.#outcome?.reject(this.#failed(error, this.#beganAtMs));
+  };
 
   async #change(operations: readonly Operation[], conditions: readonly Condition[] = []) {
     const beganAtMs = performance.now();
     try {
       const answer = await this.service.transact({ conditions, operations, lenient: true });
-      const { version, acks, node, results } = answer;
+      const { version, acks, node, results, span } = answer;
+      const key = results[0]?.key ?? "";
       this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, acks);
-      if (version !== null) this.#wrote({ key: results[0]?.key ?? "", ...version }, acks, node);
-      else this.#awaited = node === undefined ? undefined : "unknown";
+      if (version !== null) this.#wrote({ key, ...version }, acks, node);
+      else if (node === undefined) this.#awaited = undefined;
+      else this.#awaited = span ? { key, ...span.to } : "unknown";
       return results;
     } catch (error) {
       throw this.#failed(error, beganAtMs);
@@ -183,7 +216,7 @@ export class Keyspace {
 
   /** `node` names the leader where that is another one. */
   #wrote(written: Written, acks: number, node: string | undefined): void {
-    this.#written.set(this.partitionOf(written.key), written);
+    this.#written[this.partitionOf(written.key)] = written;
     this.#acks = Math.min(acks, this.#acks ?? acks);
     this.#awaited = node === undefined ? undefined : written;
   }

@@ -138,7 +138,7 @@ export class Parser {
       return false;
     }
     const end = this.#at + this.#wordBytes;
-    if (this.#refusal === undefined) this.#words.push(this.#text.slice(this.#at, end - 2));
+    if (this.#refusal === undefined) this.#words.push(wordAt(this.#text, this.#at, end - 2));
     else this.#words = [];
     this.#at = end;
     this.#wordBytes = NONE;
@@ -200,4 +200,29 @@ export class Parser {
     this.#later = "";
     return this.#text;
   }
+}
+
+const SHORT_BYTES = 6;
+/** Short words that came before, by a hash of 8 bits. */
+const recentWords = new Array<string>(256).fill("");
+
+/**
+ * Names, options and small numbers come again and again. As the same string they are found in a
+ * table at once, where a new one has to be copied and hashed first.
+ */
+function wordAt(text: string, start: number, end: number): string {
+  if (end - start > SHORT_BYTES) return text.slice(start, end);
+  let slot = 0;
+  for (let at = start; at < end; at++) slot = (slot * 31 + text.charCodeAt(at)) & 0xff;
+  const recent = recentWords[slot] as string;
+  let isSame = recent.length === end - start;
+  for (let at = start; isSame && at < end; at++) {
+    isSame = recent.charCodeAt(at - start) === text.charCodeAt(at);
+  }
+  if (isSame) return recent;
+  // Not a slice, which would keep all of the text alive.
+  let word = "";
+  for (let at = start; at < end; at++) word += text[at];
+  recentWords[slot] = word;
+  return word;
 }

@@ -10,7 +10,10 @@ export const OK = "+OK\r\n";
 /** Ends a command with this error: its code, then a text with a unit for each byte. */
 export class ReplyError extends Error {}
 
+const DIGITS = Array.from({ length: 10 }, (_, digit) => `:${digit}\r\n`);
+
 export function integer(number: number | boolean): Reply {
+  if (typeof number === "number" && number >= 0 && number < 10) return DIGITS[number] as string;
   return `:${Number(number)}\r\n`;
 }
 

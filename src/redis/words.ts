@@ -39,10 +39,24 @@ export function valueTooLarge(bytesMax: number): ReplyError {
 
 /** One of 64 bits; beyond 2^53 it is not exact. */
 export function toInteger(word = "", complaint = NO_INTEGER): number {
+  const small = smallNumberOf(word);
+  if (small > 0) return small;
   const isInteger =
     INTEGER.test(word) && (word.length < 19 || BigInt.asIntN(64, BigInt(word)) === BigInt(word));
   if (isInteger) return Number(word);
   throw new ReplyError(complaint);
+}
+
+/** Of up to nine digits, the first of which is not 0; else 0. */
+function smallNumberOf(word: string): number {
+  if (word.length > 9) return 0;
+  let number = 0;
+  for (let at = 0; at < word.length; at++) {
+    const digit = word.charCodeAt(at) - 0x30;
+    number = number * 10 + digit;
+    if (digit < 0 || digit > 9 || number === 0) return 0;
+  }
+  return number;
 }
 
 /** Seconds or milliseconds, from now or since 1970. */

@@ -42,6 +42,15 @@ test("what is too large is refused, and the connection goes on", async () => {
   expect(await wire.ask("MGET q large")).toBe(`*2\r\n$-1\r\n${bulk(LARGE)}`);
 });
 
+test("a MULTI of very long decimals is refused whole", async () => {
+  using wire = dial(follower);
+  const sums = times(300, () => "INCRBYFLOAT vast 1e4000");
+  const replies = await wire.pipelined(["MULTI", ...sums, "EXEC"]);
+  expect(replies.pop()?.slice(0, 99)).toMatch(/^-ERR .*add fewer at once/);
+  expect(await wire.ask("EXISTS vast")).toBe(":0\r\n");
+  expect(await wire.ask("INCRBYFLOAT vast 1e9999")).toBe("-ERR value is not a valid float\r\n");
+});
+
 test("an MSET and a MULTI of 20,000 keys are applied, and can be overwritten", async () => {
   using wire = dial(follower);
   const keys = times(20_000, (index) => `many${index}`);

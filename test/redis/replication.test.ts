@@ -34,6 +34,28 @@ describe("at a follower that lags", () => {
     expect((await wire.pipelined(["MULTI", "INCR watched", "EXEC"])).pop()).toBe("*1\r\n:2\r\n");
   });
 
+  test("KEYS shows what a connection has watched", async () => {
+    using wire = dial(follower);
+    using other = dial(leader);
+    await other.ask("SET listed 1");
+    expect((await wire.oneByOne(["WATCH listed", "KEYS listed"])).pop()).toContain("listed");
+  });
+
+  test("WATCH notices that an absent key came and went, and no other key", async () => {
+    using other = dial(leader);
+    for (const node of [leader, follower]) {
+      using wire = dial(node);
+      for (const [key, reply] of [
+        ["passing", "*-1\r\n"],
+        ["unrelated", `*1\r\n${OK}`],
+      ]) {
+        await wire.ask("WATCH passing");
+        await other.oneByOne([`SET ${key} 1`, `DEL ${key}`]);
+        expect((await wire.pipelined(["MULTI", "SET guarded 1", "EXEC"])).pop()).toBe(reply);
+      }
+    }
+  });
+
   test("WAIT waits for more followers than the quorum", async () => {
     using wire = dial(leader);
     using other = dial(follower);

@@ -1,5 +1,5 @@
 /** Commands that add to a number. */
-import { isDecimal } from "../../base/long-double.ts";
+import { looksDecimal } from "../../base/long-double.ts";
 import type { Commands, Plan } from "../client.ts";
 import { integer, ReplyError } from "../reply.ts";
 import { NO_INTEGER, toInteger } from "../words.ts";
@@ -33,7 +33,7 @@ function add(key: string, by: number): Plan {
 }
 
 function addDecimal(key: string, by: string): Plan {
-  if (!isDecimal(by)) throw new ReplyError(/^[+-]?inf(inity)?$/i.test(by) ? INFINITE : NO_FLOAT);
+  if (!looksDecimal(by)) throw new ReplyError(/^[+-]?inf(inity)?$/i.test(by) ? INFINITE : NO_FLOAT);
   return {
     operations: [{ do: "addDecimal", key, by }],
     reply([found = {}], client) {

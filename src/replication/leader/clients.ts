@@ -116,10 +116,16 @@ export class Clients {
   async transact(transaction: Transaction): Promise<TransactionAnswer> {
     this.#scheduleSweep();
     const plan = planTransaction(transaction, this.#planParts);
-    const answer = answerOf(await this.#transactions.run(plan, this.#deadlineMs()));
-    const { holdersOf } = transaction;
     const { leader } = this.#parts;
-    return holdersOf === undefined ? answer : { ...answer, acks: leader.holdersOf(holdersOf) };
+    const from = leader.commitWatermark;
+    const answer = answerOf(await this.#transactions.run(plan, this.#deadlineMs()));
+    const { lenient, holdersOf } = transaction;
+    if (!lenient) {
+      return answer;
+    }
+    const acks = holdersOf === undefined ? answer.acks : leader.holdersOf(holdersOf);
+    const to = { epoch: leader.epoch, sequence: leader.sequence };
+    return { ...answer, acks, span: { from, to } };
   }
 
   /** See GroupLeader. */

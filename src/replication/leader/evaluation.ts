@@ -16,6 +16,7 @@ import type {
 } from "../../api/transaction.ts";
 import { TOUCHED_BYTES_MAX, touchesTooMuch } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
+import { digitsOf } from "../../base/long-double.ts";
 import { isSameJson } from "../../base/same-json.ts";
 import { utf8Length } from "../../base/utf8.ts";
 import { toBytes } from "../../base/value-bytes.ts";
@@ -24,6 +25,9 @@ import { seal, unseal } from "../../entries/sealed-value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
 import { ABSENT, apply, type Draft, ends } from "./operations.ts";
 import type { Acknowledged } from "./quorum-race.ts";
+
+/** Of all decimals that one transaction adds: `1e4000` is a short word and a long sum. */
+const DECIMAL_DIGITS_MAX = 1_000_000;
 
 /** A transaction that its quorum has confirmed. */
 export interface Decided {
@@ -77,6 +81,7 @@ export function evaluate(
   }
   let skippedUpTo = -1;
   let touchedBytes = 0;
+  let digits = 0;
   const touch = ({ value = "" }: Draft): void => {
     touchedBytes += utf8Length(value);
     if (touchedBytes > TOUCHED_BYTES_MAX) {
@@ -86,6 +91,12 @@ export function evaluate(
   const results = operations.map((operation, index): DraftResult => {
     const { key } = operation;
     const before = read(key);
+    if (operation.do === "addDecimal") {
+      digits += digitsOf(before.value ?? "") + digitsOf(operation.by);
+      if (digits > DECIMAL_DIGITS_MAX) {
+        throw refusal("too_large", "These numbers have over a million digits; add fewer at once.");
+      }
+    }
     const after = index <= skippedUpTo ? "skipped" : apply(operation, before, clockMs);
     if (lenient && operation.do !== "test" && after !== "skipped") {
       // One that fails has gone through the value too.

@@ -89,9 +89,9 @@ function sum({ value = "0", raw }: Draft, by: number): StoredValue | Failure {
 
 function decimalSum({ value = "0", raw }: Draft, by: string): StoredValue | Failure {
   const text = String(toBytes(value, raw));
-  if (!isDecimal(text)) return "no number";
   const total = addDecimals(text, by);
-  return total === undefined ? "overflow" : { value: `"${total}"` };
+  if (total !== undefined) return { value: `"${total}"` };
+  return isDecimal(text) && isDecimal(by) ? "overflow" : "no number";
 }
 
 function joined(before: Draft, more: Operation & { do: "append" }): StoredValue | Failure {

@@ -2,7 +2,9 @@
  * What a leader does with a transaction: its own writes, and beside them what the group remembers
  * (the request's idempotency key, and that the group holds more than older builds can keep).
  */
-import type { DoubtfulRequest, Settled, Transaction } from "../../api/transaction.ts";
+
+import type { Condition, DoubtfulRequest, Settled, Transaction } from "../../api/transaction.ts";
+import { refusal } from "../../base/errors.ts";
 import { FACTS_KEY, factsOf, factsToValue } from "../../entries/group-facts.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { type Evaluation, evaluate, keysRead } from "./evaluation.ts";
@@ -61,6 +63,7 @@ export function planTransaction(transaction: Transaction, parts: PlanParts): Pla
           return again;
         }
       }
+      checkUnchanged(conditions, replica);
       const clockMs = parts.clockMs();
       const evaluation = evaluate(transaction, (key) => replica.get(key), clockMs);
       if (once === undefined || recordKey === undefined) {
@@ -130,6 +133,30 @@ function mayBeForgotten({ ageMs }: DoubtfulRequest, forgottenMs: number, clockMs
     return true;
   }
   return ageMs >= REMEMBERED_MS || clockMs - ageMs <= forgottenMs;
+}
+
+/** Throws `condition_failed`, also where a removal that could matter is forgotten. */
+function checkUnchanged(conditions: readonly Condition[], replica: Replica): void {
+  let removed: ReadonlyMap<string, number> | undefined;
+  for (const { key, unchangedSince } of conditions) {
+    if (unchangedSince === undefined) {
+      continue;
+    }
+    if (removed === undefined) {
+      const { newest } = replica;
+      const after = conditions.reduce(
+        (least, each) => Math.min(least, each.unchangedSince ?? least),
+        newest,
+      );
+      removed = new Map(replica.removed(after, newest).map((each) => [each.key, each.sequence]));
+    }
+    const changedAt = replica.get(key)?.sequence ?? removed.get(key) ?? replica.forgotten;
+    if (changedAt > unchangedSince) {
+      throw refusal("condition_failed", "The key may have changed; read it and decide anew.", {
+        key,
+      });
+    }
+  }
 }
 
 function checkRoom(replica: Replica): void {
