@@ -11,6 +11,7 @@ import type { ReadSettings } from "./config/read-settings.ts";
 import { labPage } from "./http/lab-page.ts";
 import { serveController } from "./serving/controller.ts";
 import { serveGroupNode } from "./serving/group-node.ts";
+import { warmUp } from "./serving/warm-up/warm-up.ts";
 import { serveWorker } from "./serving/worker.ts";
 import { storedMembers } from "./storage/stored-members.ts";
 
@@ -23,6 +24,7 @@ async function serve(read: ReadSettings, hearLinkRules?: HearLinkRules): Promise
   for (const reason of read.ignored) logger.warn("settings.ignored", { reason });
   const { misleading: reason, described, given } = read;
   if (reason !== undefined) logger.warn("address.misleading", { reason });
+  if (settings.role !== "controller" && !(await warmUp(settings, logger))) return;
   switch (settings.role) {
     case "controller":
       return serveController({ asked: settings, described, logger, hearLinkRules });

@@ -26,7 +26,6 @@ import {
 } from "../transport/web-socket-network.ts";
 import { faultsBy } from "./faults.ts";
 import { type Asked, orRefuse, serveProcess } from "./process.ts";
-import { warmUp } from "./warm-up/warm-up.ts";
 
 /** A node that is told to stop finishes what is under way within this time. */
 export const DRAIN_MS = 1_500;
@@ -58,10 +57,9 @@ export interface ServeOptions<S> extends Asked<S> {
 export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
   options: ServeOptions<S>,
 ): Promise<void> {
-  const { asked, described, logger, requestMsMax, create, hearLinkRules } = options;
+  const { asked, described, logger, owner, requestMsMax, create, hearLinkRules } = options;
   sharpenSleeps();
-  const { warmUpMs, redisPort } = asked;
-  if (warmUpMs && !(await warmUp(warmUpMs, redisPort !== undefined, logger))) return;
+  const { redisPort } = asked;
   let served: Served;
   const metrics = createMetrics({ ...asked, events: logger.counts });
   const garbage = new YoungGarbage(systemClock);
@@ -69,7 +67,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   const faults = faultsBy(hearLinkRules);
   const peers = createPeerSockets((link) => served.accept(link), meter, faults);
   return serveProcess({
-    ...{ asked, described, logger, requestMsMax },
+    ...{ asked, described, logger, owner, requestMsMax },
     peers,
     start({ port, connections, security, closeLast }) {
       const storage = orRefuse(() => openStorage(asked));
@@ -100,6 +98,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const redis = redisPort === undefined ? undefined : orRefuse(() => openRedis(redisPort));
       if (redis !== undefined) closeLast(redis);
       served.start();
+      owner?.started({ service: served.anyKey, port, redisPort: redis?.port });
       return {
         fetch(request) {
           garbage.made(REQUEST_GARBAGE_BYTES);

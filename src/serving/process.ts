@@ -2,6 +2,7 @@
 
 import type { Server } from "bun";
 import { version } from "../../package.json";
+import type { KvService } from "../api/service.ts";
 import { StorageError } from "../api/storage.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import type { Listeners } from "../base/listeners.ts";
@@ -25,6 +26,22 @@ export interface Asked<S> {
   readonly asked: S;
   readonly described: ReadSettings["described"];
   readonly logger: CountingLogger;
+  /** Set where the node is one of several in this process, and no signal ends it. */
+  readonly owner?: Owner | undefined;
+}
+
+/** The ways into a node. */
+export interface Doors {
+  readonly port: number;
+  readonly redisPort: number | undefined;
+  readonly service: KvService;
+}
+
+/** Who has started a node within this process. */
+export interface Owner {
+  started(doors: Doors): void;
+  /** Resolves when the node is to stop. */
+  readonly stops: Promise<void>;
 }
 
 /** What answers at the port. */
@@ -51,7 +68,7 @@ export interface ServeOptions<Link> extends Asked<CommonSettings> {
 
 /** Serves until the process is told to stop. Throws CommandError where the port can't be used. */
 export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<void> {
-  const { asked, described, logger, start, ...others } = options;
+  const { asked, described, logger, owner, start, ...others } = options;
   const { host, port, idleTimeoutMs, maxConnections } = asked;
   const connections = new Connections({ connectionsMax: maxConnections, logger });
   let answering: Answering;
@@ -71,7 +88,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     });
     logger.info("node.started", { version, url: server.newest.url.href, ...described });
     security.warn();
-    const signal = await nextStopSignal();
+    const signal = await (owner?.stops ?? nextStopSignal());
     logger.info("node.stopping", { signal });
     await answering.end();
   } finally {

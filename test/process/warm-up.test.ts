@@ -28,3 +28,12 @@ test("a node that is told to stop while it warms up ends without opening its por
   expect((await node.finished).code).toBe(0);
   expect(logged(node, "node.started")).toEqual([]);
 }, 30_000);
+
+test("a follower warms up too, and is blank afterwards", async () => {
+  await using nodes = new GuardedNodes(credentials);
+  const node = nodes.start({ ...credentials.env, WARM_UP: "1500ms", ROLE: "follower" });
+  await untilLogged(node, "node.started");
+  expect(logged(node, "node.warmed")[0]?.writes).toBeGreaterThan(0);
+  const { body } = await nodes.ask(node, "GET /status", { as: "read" });
+  expect(body).toMatchObject({ blank: true, keys: 0 });
+}, 30_000);

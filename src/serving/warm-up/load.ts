@@ -1,9 +1,11 @@
 /** The clients of a warm-up: each sends its next call as soon as anything has come back. */
+
 import type { Socket } from "bun";
+import type { Writes } from "../../api/service.ts";
+import { KvError } from "../../base/errors.ts";
 import { requestTo } from "../../base/http-connection.ts";
 
-const CLIENTS = 16;
-const KEYS = 4_096;
+const KEYS = 6_000;
 /** One call of so many reads. */
 const READ_EVERY = 5;
 
@@ -22,7 +24,12 @@ export const REDIS_CALLS: Calls = (key, value) =>
     : command("SET", key, value) + command("WAIT", "1", "10");
 
 /** Resolves when the signal has ended and each client has had its last answer. */
-export async function load(port: number, calls: Calls, signal: AbortSignal): Promise<void> {
+export async function load(
+  port: number,
+  calls: Calls,
+  clients: number,
+  signal: AbortSignal,
+): Promise<void> {
   const made: ReturnType<Calls>[] = [];
   function next(socket: Socket): void {
     const number = Math.floor(Math.random() * KEYS);
@@ -39,7 +46,28 @@ export async function load(port: number, calls: Calls, signal: AbortSignal): Pro
     await Bun.connect({ hostname: "127.0.0.1", port, socket });
     await promise;
   };
-  await Promise.all(Array.from({ length: CLIENTS }, client));
+  await Promise.all(Array.from({ length: clients }, client));
+}
+
+/** As `load`, of writes that pass through no port. */
+export async function writeDirectly(
+  service: Writes,
+  clients: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const client = async () => {
+    while (!signal.aborted) {
+      const number = Math.floor(Math.random() * KEYS);
+      try {
+        await service.write(`key-${number}`, `"${"x".repeat(number % 200)}"`);
+      } catch (error) {
+        // The group is not whole yet, or the machine is too busy for it.
+        if (!(error instanceof KvError)) throw error;
+        await Bun.sleep(1);
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: clients }, client));
 }
 
 function command(...words: readonly string[]): string {

@@ -2,90 +2,92 @@
  * WARM_UP: the runtime compiles code when it has run for a while, and until then a node is several
  * times slower. So before a node opens its port, it runs a group of its own in this process, on
  * free ports of 127.0.0.1, and writes to it. Nothing of that group is kept or counted.
+ *
+ * Compiled code is thrown away when it meets anything that it has not met before. So the scratch
+ * nodes are served by the same functions as the real one, and the load has many shapes.
  */
 
-import { version } from "../../../package.json";
-import { systemClock as clock } from "../../base/clock.ts";
-import { type Logger, silentLogger as logger } from "../../base/log.ts";
-import { systemRandom as random } from "../../base/random.ts";
+import { countingLogger, type Logger, silentLogger } from "../../base/log.ts";
 import { stopSignals } from "../../base/stop-signals.ts";
-import { readSettings, withListeningPort } from "../../config/read-settings.ts";
-import type { GroupNodeSettings } from "../../config/settings.ts";
-import { createApp } from "../../http/app.ts";
-import { Connections } from "../../http/connections.ts";
-import { createMetrics } from "../../http/metrics.ts";
-import { listen } from "../../http/server.ts";
-import { RedisListener } from "../../redis/listener.ts";
-import { Node } from "../../replication/node.ts";
-import { Certificates } from "../../security/certificates.ts";
-import { createMemoryStorage } from "../../storage/memory.ts";
-import { createHttpForward } from "../../transport/http-forward.ts";
-import { createPeerSockets, createWebSocketNetwork } from "../../transport/web-socket-network.ts";
-import { AnyNodeService } from "../../worker/any-node.ts";
-import { HTTP_CALLS, load, REDIS_CALLS } from "./load.ts";
+import { readSettings } from "../../config/read-settings.ts";
+import type { GroupNodeSettings, WorkerSettings } from "../../config/settings.ts";
+import { serveGroupNode } from "../group-node.ts";
+import type { Doors } from "../process.ts";
+import { HTTP_CALLS, load, REDIS_CALLS, writeDirectly } from "./load.ts";
 
-/** Each round has a new group: code that has seen one alone is compiled for that one. */
-const ROUNDS = 3;
+/**
+ * Each round has a new group, and a share of the time. The short ones show the runtime how a group
+ * begins and ends, before much is compiled. Many clients run what is done for each write; few
+ * run what is done for each message.
+ */
+const ROUNDS = [
+  { share: 0.04, clients: [16] },
+  { share: 0.06, clients: [16] },
+  { share: 0.3, clients: [64, 3] },
+  { share: 0.6, clients: [3, 16, 3] },
+] as const;
+/** Where starting the groups has taken all the time, a load still runs for so long. */
+const LOAD_MS_MIN = 50;
 
 /**
  * False where the process was told to stop meanwhile. To be called before it has a dialler of its
- * own: that group has neither TLS nor a secret.
+ * own: the scratch group has neither TLS nor a secret.
  */
-export async function warmUp(forMs: number, redis: boolean, log: Logger): Promise<boolean> {
+export async function warmUp(
+  real: GroupNodeSettings | WorkerSettings,
+  log: Logger,
+): Promise<boolean> {
+  const { warmUpMs: forMs } = real;
+  if (!forMs) return true;
   const told = new AbortController();
   for (const signal of stopSignals()) process.once(signal, () => told.abort());
   log.info("node.warming", { forMs });
+  const follows = real.role === "follower";
+  let endsMs = performance.now();
   let writes = 0;
-  for (let round = 0; round < ROUNDS && !told.signal.aborted; round++) {
-    const signal = AbortSignal.any([told.signal, AbortSignal.timeout(Math.ceil(forMs / ROUNDS))]);
+  for (const { share, clients } of ROUNDS) {
+    if (told.signal.aborted) break;
     await using stack = new AsyncDisposableStack();
-    const followers = [1, 2].map((number) =>
-      start(stack, { ROLE: "follower", NODE_ID: `f${number}` }),
-    );
-    const FOLLOWERS = followers.map(({ address }) => address).join();
-    const { port, redisPort, service } = start(stack, { FOLLOWERS, WRITE_QUORUM: "1" });
-    await Promise.all([
-      load(port, HTTP_CALLS, signal),
-      redis && load(redisPort, REDIS_CALLS, signal),
-    ]);
+    const { port, redisPort = 0, service } = await startGroup(stack, follows ? 5 : 2);
+    for (const count of clients) {
+      endsMs += (share * forMs) / clients.length;
+      const over = AbortSignal.timeout(
+        Math.ceil(Math.max(LOAD_MS_MIN, endsMs - performance.now())),
+      );
+      const signal = AbortSignal.any([told.signal, over]);
+      await Promise.all([
+        // Writes reach a follower over its link, so no time goes into the ports.
+        follows ? writeDirectly(service, count, signal) : load(port, HTTP_CALLS, count, signal),
+        !follows && real.redisPort !== undefined && load(redisPort, REDIS_CALLS, count, signal),
+      ]);
+    }
     writes += service.status().watermark;
   }
   log.info("node.warmed", { writes });
   return !told.signal.aborted;
 }
 
-function start(stack: AsyncDisposableStack, own: Readonly<Record<string, string>>) {
-  const env = { HOST: "127.0.0.1", PORT: "0", ...own };
-  const asked = readSettings({ env }).settings as GroupNodeSettings;
-  const { nodeId, replicationTimeoutMs: timeoutMs } = asked;
-  const connections = new Connections({ connectionsMax: asked.maxConnections, logger });
-  const peers = createPeerSockets((link) => node.accept(link));
-  const fetch = (request: Request): Response | Promise<Response> => app.fetch(request);
-  const server = listen({ ...asked, requestMsMax: timeoutMs, connections, peers, fetch });
-  const settings = withListeningPort(asked, server.port);
-  const [network, storage] = [createWebSocketNetwork(), createMemoryStorage()];
-  const node: Node = new Node({ settings, network, storage, clock, random, logger });
-  const forward = createHttpForward({ nodeId, timeoutMs });
-  const service = new AnyNodeService(node, { forward, clock });
-  const metrics = createMetrics();
-  const parts = { ...settings, service, logger, version, access: undefined };
-  const app = createApp({ ...parts, metrics, connections, forwardTimeoutMs: timeoutMs });
-  const certificates = new Certificates({}, logger);
-  const redis = new RedisListener({
-    ...parts,
-    port: 0,
-    certificates,
-    meter: metrics,
-    durable: false,
-    received() {},
+/** Gives the doors of its leader. */
+async function startGroup(stack: AsyncDisposableStack, followers: number): Promise<Doors> {
+  const addresses: string[] = [];
+  for (let number = 1; number <= followers; number++) {
+    const { port } = await start(stack, { ROLE: "follower", NODE_ID: `f${number}` });
+    addresses.push(`http://127.0.0.1:${port}`);
+  }
+  return start(stack, { FOLLOWERS: addresses.join(), WRITE_QUORUM: String(followers - 1) });
+}
+
+function start(stack: AsyncDisposableStack, own: Readonly<Record<string, string>>): Promise<Doors> {
+  const { settings, described } = readSettings({ env: { HOST: "127.0.0.1", PORT: "0", ...own } });
+  const asked = { ...(settings as GroupNodeSettings), redisPort: 0 };
+  const listening = Promise.withResolvers<Doors>();
+  const stopping = Promise.withResolvers<void>();
+  const owner = { started: listening.resolve, stops: stopping.promise };
+  const served = serveGroupNode({ asked, described, owner, logger: countingLogger(silentLogger) });
+  const ended = served.catch(listening.reject);
+  stack.defer(() => {
+    stopping.resolve();
+    return ended;
   });
-  node.start();
-  stack.defer(async () => {
-    node.stop();
-    forward.close();
-    redis.close();
-    connections.stop();
-    await server.stop(true);
-  });
-  return { ...settings, service, redisPort: redis.port };
+  return listening.promise;
 }
