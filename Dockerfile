@@ -21,6 +21,8 @@ USER 10001:10001
 ENV BUN_CONFIG_DNS_TIME_TO_LIVE_SECONDS=0
 # Memory that was freed is about to be taken again: see src/base/runtime-environment.ts.
 ENV MIMALLOC_PURGE_DELAY=-1
+# An idle node keeps its compiled code.
+ENV BUN_IDLE_GC_SECONDS=10
 EXPOSE 5000
 HEALTHCHECK --interval=5s --timeout=3s --retries=3 CMD ["/usr/local/bin/kvnode", "health"]
 ENTRYPOINT ["/usr/local/bin/kvnode"]

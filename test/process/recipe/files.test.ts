@@ -1,7 +1,9 @@
 /** The files of `deploy/`: what they name is what the program, the image and the tools know. */
+
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { RUNTIME_ENVIRONMENT } from "../../../src/base/runtime-environment.ts";
 import { SETTINGS } from "../../../src/config/table.ts";
 import { call } from "../../support/call.ts";
 import { freePorts } from "../../support/free-port.ts";
@@ -11,7 +13,7 @@ import { temporaryDirectories } from "../../support/temporary-directory.ts";
 const ROOT = resolve(import.meta.dir, "../../..");
 const newDirectory = temporaryDirectories();
 /** Of the runtime; the Dockerfile sets them too. */
-const RUNTIME = ["MIMALLOC_PURGE_DELAY", "BUN_CONFIG_DNS_TIME_TO_LIVE_SECONDS"];
+const RUNTIME = [...Object.keys(RUNTIME_ENVIRONMENT), "BUN_CONFIG_DNS_TIME_TO_LIVE_SECONDS"];
 const FILES = readdirSync(join(ROOT, "deploy"), { recursive: true, withFileTypes: true })
   .filter((entry) => entry.isFile())
   .map((entry) => join(entry.parentPath, entry.name));
