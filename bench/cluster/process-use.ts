@@ -26,6 +26,17 @@ export function residentBytes(processId: number): number {
   return Number(found?.[1]) * KIBIBYTE;
 }
 
+/** Gives the share of the processors' time that a virtual machine was denied since this call. */
+export function watchStolenTime(): () => number {
+  // User, nice, system, idle, iowait, irq, softirq, steal.
+  const ticks = () => readFileSync("/proc/stat", "utf8").split(/\s+/).slice(1, 9).map(Number);
+  const before = ticks();
+  return () => {
+    const passed = ticks().map((now, field) => now - (before[field] ?? 0));
+    return (passed.at(-1) ?? 0) / Math.max(1, sum(passed));
+  };
+}
+
 function read(processId: number, file: string): string {
   try {
     return readFileSync(`/proc/${processId}/${file}`, "utf8");

@@ -12,16 +12,12 @@ import { type ColdStart, failuresOf } from "./runs.ts";
 
 type Settings = Readonly<Record<string, string>>;
 
-/**
- * Each entry adds rows for kvnode over both protocols, with these
- * settings at every node and in the label. It takes four more minutes.
- */
-const EXTRA_SETTINGS: readonly Settings[] = [{ WARM_UP: "10s" }];
-
 interface ColdOptions {
   readonly connections: readonly number[];
   readonly rounds: number;
   readonly warmSeconds: number;
+  /** Above 0, kvnode is also measured with this WARM_UP. */
+  readonly nodeWarmUpSeconds: number;
   readonly directory: string;
   readonly logDirectory: string;
   readonly signal: AbortSignal;
@@ -32,10 +28,12 @@ interface ColdOptions {
 
 /** One system after the other. */
 export async function measureCold(systems: readonly System[], options: ColdOptions): Promise<void> {
+  const { nodeWarmUpSeconds } = options;
+  const warmed = nodeWarmUpSeconds > 0 ? [{ WARM_UP: `${nodeWarmUpSeconds}s` }] : [];
   for (const contestant of CONTESTANTS) {
     const { system } = contestant;
     if (!systems.includes(system) || !BESIDE_REDIS.includes(system)) continue;
-    for (const settings of system === "redis" ? [{}] : [{}, ...EXTRA_SETTINGS]) {
+    for (const settings of system === "redis" ? [{}] : [{}, ...warmed]) {
       if (options.signal.aborted) return;
       await measureStarts(contestant, settings, options).catch((error) => {
         if (!(error instanceof BenchError)) throw error;

@@ -1,20 +1,26 @@
 /** Who is measured: each system as it is asked, and the processes that it needs. */
+
 import { COLORS, INK } from "../plot/style.ts";
 import type { Deployment, Place } from "./deployments/deployment.ts";
 import { startEtcd } from "./deployments/etcd.ts";
 import { startKvnode } from "./deployments/kvnode.ts";
 import { startRedis } from "./deployments/redis.ts";
+import { startRelay } from "./deployments/relay.ts";
 import { startReport } from "./deployments/report.ts";
 import { NEEDS, type Need } from "./packages.ts";
 
 export const SYSTEMS = [
   ...["kvnode-resp", "kvnode-memory", "kvnode-disk", "redis"],
   ...["etcd-5", "etcd-3", "report-000", "report-002"],
+  ...["relay-resp", "relay-http"],
 ] as const;
 export type System = (typeof SYSTEMS)[number];
 
 /** Redis, and kvnode in memory over the Redis protocol (RESP) and over HTTP. */
 export const BESIDE_REDIS: readonly System[] = ["kvnode-resp", "kvnode-memory", "redis"];
+
+/** No stores: they show what sockets and messages alone cost, and stand in no plot. */
+export const RELAYS: readonly System[] = ["relay-resp", "relay-http"];
 
 /** How a system is asked; the names of the driver's protocols. */
 export type Way = "kvnode" | "redis" | "etcd-grpc" | "etcd-gateway" | "report-000" | "report-002";
@@ -45,6 +51,8 @@ export const CONTESTANTS = [
   of("etcd-3-json", "etcd 3, JSON", { system: "etcd-3", way: "etcd-gateway", color: PURPLE }),
   of("report-002", "report 002", { system: "report-002", way: "report-002", color: GREEN }),
   of("report-000", "report 000", { system: "report-000", way: "report-000", color: BROWN }),
+  of("relay-resp", "relay, RESP", { system: "relay-resp", way: "redis", color: INK }),
+  of("relay-http", "relay, HTTP", { system: "relay-http", way: "kvnode", color: BLUE }),
 ] as const satisfies readonly Contestant[];
 
 function of<Name extends string>(
@@ -83,4 +91,6 @@ export const STARTS: Readonly<Record<System, Start>> = {
   "etcd-3": { need: NEEDS.etcd, start: (place) => startEtcd(3, place) },
   "report-000": { need: NEEDS.flask, start: (place) => startReport("000", place) },
   "report-002": { need: NEEDS.aiohttp, start: (place) => startReport("002", place) },
+  "relay-resp": { need: undefined, start: (place) => startRelay("RESP", place) },
+  "relay-http": { need: undefined, start: (place) => startRelay("HTTP", place) },
 };

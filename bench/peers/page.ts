@@ -62,6 +62,25 @@ function wantedSection(judged: readonly Judged[]): Section {
   };
 }
 
+function ceilingSection(results: Results): Section {
+  const ways = [
+    ["Redis protocol", "kvnode-resp", "relay-resp"],
+    ["HTTP", "kvnode-memory", "relay-http"],
+  ] as const;
+  const rows = ways.flatMap(([way, ours, relay]) =>
+    pointsIn(results).flatMap((point) => {
+      const ceiling = ratioAt(results, { ours: relay, theirs: "redis" }, point, "rate");
+      const reached = ratioAt(results, { ours, theirs: relay }, point, "rate");
+      return ceiling ? [[way, point.connections, withSpread(ceiling), withSpread(reached)]] : [];
+    }),
+  );
+  return {
+    title: "What this machine allows: writes/s of a relay that stores nothing",
+    columns: ["over", "connections", "relay / Redis", "kvnode / relay"],
+    rows,
+  };
+}
+
 function ratiosSection(results: Results): Section {
   const rows = PAIRS.flatMap((pair) =>
     pointsIn(results).flatMap((point) => {
@@ -164,6 +183,7 @@ function limitsSection({ limits }: Results): Section {
 export function describeResults(results: Results): string {
   const sections = [
     wantedSection(judge(results)),
+    ceilingSection(results),
     coldSection(results),
     ratiosSection(results),
     memorySection(results),
@@ -221,6 +241,9 @@ const NOTES: readonly string[] = [
   "kvnode-resp (in plots “kvnode, RESP”) is kvnode in memory over the Redis protocol, and gets " +
     "the same bytes as Redis: SET and WAIT k, and GET. kvnode-memory (“kvnode, HTTP”) is the " +
     "same over HTTP, and kvnode-disk is asked over HTTP too.",
+  "The relay is six processes of the same runtime that send a write’s messages over raw TCP and " +
+    "wait for the quorum, and neither parse nor store anything. A store that sends the same " +
+    "messages stays below it.",
   "The loop is closed: each connection sends its next request when its answer has come. So a " +
     "latency says how long so many clients wait for one another, not how long somebody would who " +
     "comes while a system stands still.",
@@ -255,6 +278,7 @@ export function summaryMarkdown(results: Results, plots: readonly string[]): str
     "",
     ...[...NOTES, ...idleNote(results)].flatMap((note) => [note, ""]),
     ...markdownOf(wantedSection(judge(results))),
+    ...markdownOf(ceilingSection(results)),
     ...markdownOf(coldSection(results)),
     ...plots.flatMap((name) => [`![${name}](${name}.png)`, "", PLOT_TEXTS[name] ?? "", ""]),
     ...others.flatMap(markdownOf),

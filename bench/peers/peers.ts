@@ -1,13 +1,15 @@
 /** `bun run bench:peers`: how does kvnode do beside Redis, etcd and two reports? */
+
 import { join } from "node:path";
 import { nodeCommand } from "../cluster/node-process.ts";
+import { watchStolenTime } from "../cluster/process-use.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
 import { describeEnvironment } from "../runner/environment.ts";
 import { defineQuestion, type Growing } from "../runner/question.ts";
 import { plural } from "../runner/words.ts";
 import { Arena } from "./arena.ts";
 import { measureCold } from "./cold.ts";
-import { BESIDE_REDIS, STARTS, type System } from "./contestants.ts";
+import { BESIDE_REDIS, RELAYS, STARTS, type System } from "./contestants.ts";
 import { coldRows, driverRows, figureRows, measurementRows, memoryRows, ratioRows } from "./csv.ts";
 import { measureLimits } from "./limits.ts";
 import { measureMemory } from "./memory.ts";
@@ -35,7 +37,7 @@ export const peers = defineQuestion({
     "Compares kvnode, in memory and on disk, with Redis (SET and WAIT), etcd and two of the " +
     "reports, rebuilt. Starts each of them for real from Debian's packages, loads one at a " +
     "time with the same keys, values and connections, in shuffled rounds, and leaves tables " +
-    "and plots in --out. About nineteen minutes.",
+    "and plots in --out. About thirty-five minutes.",
   options: OPTIONS,
   check({ memoryKeys }) {
     if (memoryKeys === 0 || memoryKeys >= MEMORY_KEYS_LEAST) return;
@@ -67,6 +69,7 @@ export const peers = defineQuestion({
       await measureCold(systems, {
         ...{ ...place, signal, failed, connections: baseConnections(options.connections) },
         ...{ rounds: options.coldRounds, warmSeconds: options.coldWarmUpSeconds },
+        nodeWarmUpSeconds: options.nodeWarmUpSeconds,
         measured: (start) => found.cold.push(start),
       });
     }
@@ -99,10 +102,16 @@ export const peers = defineQuestion({
       warn(run);
     };
     const of = { plan: planOf(options), limits: found.limits, seconds, warmUpSeconds, bench };
+    const stolenShare = watchStolenTime();
     await runRounds({ arena, ...of, measured, failed });
+    found.environment = new Map(found.environment).set(
+      "Steal time",
+      `the host kept ${(100 * stolenShare()).toFixed(0)} % of the cores’ time in the warm rounds`,
+    );
   },
   report(found, { out }, bench) {
     if (found.runs.length + found.memory.length + found.cold.length === 0) return undefined;
+    const runs = found.runs.filter(({ contestant }) => !RELAYS.includes(contestant.system));
     return {
       csv: {
         measurements: measurementRows(found),
@@ -112,7 +121,7 @@ export const peers = defineQuestion({
         memory: memoryRows(found),
         cold: coldRows(found),
       },
-      plots: PLOTS.map((toPlot) => toPlot(found)),
+      plots: PLOTS.map((toPlot) => toPlot({ ...found, runs })),
       summary: (plots) => summaryMarkdown(found, plots),
       text:
         `${describeResults(found)}\n\nMeasured in ${bench.seconds} s. Tables and plots: ${out}\n` +
@@ -125,7 +134,7 @@ export const peers = defineQuestion({
 /** Each system whose package is missing is left out, with a line. */
 function presentOf({ systems, only }: PeersOptions, { missing }: Found): System[] {
   const present = systems.filter((system) => {
-    if (!only.includes("warm") && !BESIDE_REDIS.includes(system)) return false;
+    if (!only.includes("warm") && ![...BESIDE_REDIS, ...RELAYS].includes(system)) return false;
     const { need } = STARTS[system];
     if (need === undefined || need.there()) return true;
     missing.push(`${system} is left out: it needs ${need.packages.join(" and ")}.`);

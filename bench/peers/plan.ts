@@ -13,7 +13,7 @@ import {
   wholeNumber,
 } from "../runner/options.ts";
 import { shuffled } from "../runner/shuffled.ts";
-import { BESIDE_REDIS, CONTESTANTS, type Contestant, SYSTEMS } from "./contestants.ts";
+import { BESIDE_REDIS, CONTESTANTS, type Contestant, RELAYS, SYSTEMS } from "./contestants.ts";
 import { REPLICAS } from "./deployments/deployment.ts";
 
 export const LOADS = ["writes", "conditional", "reads", "spread-reads", "mix"] as const;
@@ -77,18 +77,18 @@ export const OPTIONS = {
     usual: [100, 1024, 65_536],
     quick: [BASE.valueBytes],
   }),
-  rounds: common.rounds("of what the figures are made of", 5, 2),
+  rounds: common.rounds("of what the figures are made of", 11, 2),
   axisRounds: option("--axis-rounds <count>", "of everything else", wholeNumber(1, 100), {
     usual: 2,
     quick: 1,
   }),
-  seconds: common.seconds("of each measured load", 2, 1),
+  seconds: common.seconds("of each measured load", 1, 1),
   /** For those that compile while they run. */
   warmUpSeconds: option(
     "--warm-up-seconds <count>",
-    "of load before the first round, for kvnode",
+    "of writes before the first round, for kvnode",
     wholeNumber(1, 600),
-    { usual: 16, quick: 6 },
+    { usual: 30, quick: 4 },
   ),
   coldRounds: option(
     "--cold-rounds <count>",
@@ -101,6 +101,12 @@ export const OPTIONS = {
     "of load for the group that fresh ones are compared with",
     wholeNumber(1, 600),
     { usual: 30, quick: 6 },
+  ),
+  nodeWarmUpSeconds: option(
+    "--node-warm-up-seconds <count>",
+    "WARM_UP of the nodes in further cold rows; 0 leaves them out",
+    wholeNumber(0, 100),
+    { usual: 45, quick: 0 },
   ),
   memoryKeys: option(
     "--memory-keys <count>",
@@ -172,6 +178,8 @@ export function takesPart({ system, way }: Contestant, point: Point): boolean {
       if (point.quorum !== BASE.quorum) return false;
       return way === "etcd-grpc" || (base && usual && point.load !== "spread-reads");
     case "etcd-3":
+    case "relay-resp":
+    case "relay-http":
       return base && usual && point.load === "writes";
     case "report-000":
     case "report-002": {
@@ -200,7 +208,9 @@ function roundsOf(contestant: Contestant, point: Point, options: PeersOptions): 
   const wanted = isWanted(contestant, point);
   const isAsked =
     options.only.includes("warm") ||
-    (options.only.includes("redis") && wanted && BESIDE_REDIS.includes(contestant.system));
+    (options.only.includes("redis") &&
+      wanted &&
+      [...BESIDE_REDIS, ...RELAYS].includes(contestant.system));
   if (!isAsked || !takesPart(contestant, point)) return 0;
   return wanted ? options.rounds : options.axisRounds;
 }

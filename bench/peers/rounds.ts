@@ -2,7 +2,7 @@
 import type { Bench } from "../runner/bench.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { type Arena, type Asked, STEADY_SECONDS } from "./arena.ts";
-import { CONTESTANTS, type Contestant, type System } from "./contestants.ts";
+import { CONTESTANTS, type Contestant, RELAYS, type System } from "./contestants.ts";
 import { type DriverLimitSeen, limitAt } from "./limits.ts";
 import { BASE, describePoint, isWanted, type Load, type Measurement, type Point } from "./plan.ts";
 import type { Run } from "./runs.ts";
@@ -84,19 +84,19 @@ function warmUps({ arena, plan, warmUpSeconds }: RoundsOptions): Step[] {
   const asked = CONTESTANTS.filter(({ system }) => arena.systems.includes(system));
   return asked.flatMap((contestant) => {
     const ours = contestant.system.startsWith("kvnode");
-    const slow = contestant.way.startsWith("report");
+    const onlyWrites = contestant.way.startsWith("report") || RELAYS.includes(contestant.system);
     const asks = ({ point, contestant: { name } }: Measurement) =>
       point.load === "conditional" && name === contestant.name;
     const conditional: readonly Load[] = plan.some(asks) ? ["conditional"] : [];
-    const loads: readonly Load[] = slow
+    const loads: readonly Load[] = onlyWrites
       ? ["writes"]
-      : ["writes", "mix", "spread-reads", ...conditional];
+      : ["mix", "spread-reads", ...conditional, "writes"];
     return loads.map((load): Step => {
       const [connections] = BASE.connections;
       const { quorum, valueBytes } = BASE;
       const point = { load, connections, quorum, valueBytes };
       const label = `${contestant.name}: warm-up`;
-      const ownSeconds = (load === "writes" ? 0.5 : 0.25) * warmUpSeconds;
+      const ownSeconds = (load === "writes" ? 1 : 0.125) * warmUpSeconds;
       const seconds = ours ? ownSeconds : WARM_UP_SECONDS / loads.length;
       return { contestant, point, seconds, label, measurement: undefined };
     });

@@ -67,7 +67,7 @@ describe("the plan", () => {
         .filter(({ contestant, point }) => isWanted(contestant, point) === base)
         .map((each) => each.round);
     };
-    expect(Math.max(...rounds(true))).toBe(4);
+    expect(Math.max(...rounds(true))).toBe(10);
     expect(Math.max(...rounds(false))).toBe(1);
   });
 
@@ -77,7 +77,7 @@ describe("the plan", () => {
   };
 
   test("has every round for both sides of each wanted figure", () => {
-    expect(judgedWith().map(({ ratio }) => ratio.rounds)).toEqual(Array(16).fill(5));
+    expect(judgedWith().map(({ ratio }) => ratio.rounds)).toEqual(Array(16).fill(11));
   });
 
   test("can be cut down to what is wanted beside Redis, or to nothing warm", () => {

@@ -1,0 +1,27 @@
+import { expect, test } from "bun:test";
+import { LoadProcess } from "../../bench/load/load-process.ts";
+import { startRelay } from "../../bench/peers/deployments/relay.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+
+const makeDirectory = temporaryDirectories();
+
+test.each([
+  ["RESP", { name: "redis", replicas: 3 }],
+  ["HTTP", { name: "kvnode" }],
+] as const)(
+  "the relay answers over %s, and only with its quorum",
+  async (way, protocol) => {
+    const directory = makeDirectory();
+    await using stack = new AsyncDisposableStack();
+    const driver = stack.use(new LoadProcess());
+    const relay = await startRelay(way, { directory, logDirectory: directory, quorum: 3 });
+    stack.defer(() => relay.stop());
+    const { host: hostname, port } = (await relay.targets()).leader;
+    const workload = { keys: 10, valueBytes: 100 };
+    const spec = { protocol, targets: [{ hostname, port }], clients: 4, seconds: 20, workload };
+    expect((await driver.run({ ...spec, requests: 200 })).served).toBe(200);
+    process.kill(relay.processIds()[3] as number, "SIGKILL");
+    expect((await driver.run({ ...spec, requests: 4, timeoutMs: 200 })).served).toBe(0);
+  },
+  30_000,
+);
