@@ -3,7 +3,7 @@
  *
  * An entry that is newer than all others wins at its key whatever stands there, so to hold it takes
  * no look-up. Hundreds of them are put in at once, before the next read at the latest. That costs
- * a fraction of one by one, where each finds the store's code and data out of the cache.
+ * less than one by one, where each finds the store's code and data out of the cache.
  */
 import type { Entry } from "./entry.ts";
 import { textSizeOf } from "./packed-entry.ts";

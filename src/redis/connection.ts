@@ -8,7 +8,7 @@ import type { TextBytes } from "../base/utf8.ts";
 import { Client, type Server } from "./client.ts";
 import { dispatch, WRITING } from "./dispatch.ts";
 import { errorReply } from "./errors.ts";
-import type { Outcome } from "./keyspace.ts";
+import type { Waiter } from "./keyspace.ts";
 import { Parser } from "./parser.ts";
 import { OK, type Reply } from "./reply.ts";
 
@@ -160,7 +160,7 @@ export class Connection {
   #next(): ReturnType<typeof dispatch> | undefined {
     try {
       const words = this.#parser.take();
-      return words && dispatch(words, this.client, this.#parser, this.#outcome);
+      return words && dispatch(words, this.client, this.#parser, this.#waiter);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -174,7 +174,7 @@ export class Connection {
     if (Connection.#writers.push(this) === 1) queueMicrotask(Connection.#writeAll);
   };
 
-  readonly #outcome: Outcome = {
+  readonly #waiter: Waiter = {
     resolve: () => this.#answered(OK),
     reject: (error) => void Promise.try(errorReply, error).then(this.#answered, this.#failed),
   };

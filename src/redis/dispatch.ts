@@ -11,7 +11,7 @@ import { type Client, type Command, notAdmitted, type Plan } from "./client.ts";
 import { enqueue } from "./commands/multi.ts";
 import { commandOf, keysOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
-import { type Outcome, plainWriteOf } from "./keyspace.ts";
+import { plainWriteOf, type Waiter } from "./keyspace.ts";
 import { type Parser, ProtocolError, type Words } from "./parser.ts";
 import { bytesOf, repliesTo } from "./plans.ts";
 import { joined, OK, type Reply, ReplyError } from "./reply.ts";
@@ -23,7 +23,7 @@ const MERGED_MAX = { commands: 1_000, bytes: 256 * 1024 };
 /** How a request of HTTP begins or goes on: a web page could put commands into its body. */
 const OF_HTTP = /^(post|host:)$/i;
 
-/** A plain write has begun: its reply is OK, or the error that `outcome` is told. */
+/** A plain write has begun: its reply is OK, or the error that `waiter` is told. */
 export const WRITING = Symbol("writing");
 
 /** The reply to this command, and to those that it has taken along from `following`. */
@@ -31,7 +31,7 @@ export function dispatch(
   words: Words | Error,
   client: Client,
   following: Parser,
-  outcome: Outcome,
+  waiter: Waiter,
 ): Reply | Promise<Reply> | typeof WRITING {
   client.server.counts.commands += 1;
   let command: Command;
@@ -50,13 +50,12 @@ export function dispatch(
     const plan = command.plan(words, client);
     const found = command.local ? client.keyspace.readHere(plan.operations) : undefined;
     if (found !== undefined) return plan.reply(found, client);
-    // Asked here, since `merge` makes its closures before it looks.
-    const mayMerge = planOfNext(client, following) !== undefined;
-    const plans = mayMerge ? merge(plan, words, client, following) : undefined;
+    const next = planOfNext(client, following);
+    const plans = next && merge({ plan, words }, next, client, following);
     if (plans !== undefined) return runMany(plans, client);
     const plain = plainWriteOf(plan.operations);
     if (plain === undefined) return runOne(plan, client, command.divisible);
-    client.keyspace.put(plain, outcome);
+    client.keyspace.put(plain, waiter);
     return WRITING;
   } catch (error) {
     return errorReply(error);
@@ -87,9 +86,19 @@ function refuse(words: Words | Error, client: Client, error: unknown): Reply {
   return errorReply(new ReplyError(`EXECABORT Transaction discarded because of: ${why}`));
 }
 
+interface Planned {
+  readonly plan: Plan;
+  readonly words: Words;
+}
+
 /** This plan and those of the commands that can go with it; undefined where none can. */
-function merge(first: Plan, words: Words, client: Client, following: Parser): Plan[] | undefined {
-  let next = planOfNext(client, following);
+function merge(
+  { plan: first, words }: Planned,
+  second: Planned,
+  client: Client,
+  following: Parser,
+): Plan[] | undefined {
+  let next: Planned | undefined = second;
   const { keyspace, server } = client;
   const partition = keyspace.partitionOf(first.operations[0]?.key ?? "");
   let [bytes, resultsBytes] = [0, 0];

@@ -28,7 +28,7 @@ interface Written extends Version {
 }
 
 /** Told how a write has ended, never from within the call that began it. */
-export interface Outcome {
+export interface Waiter {
   resolve(): void;
   reject(error: unknown): void;
 }
@@ -57,7 +57,7 @@ export class Keyspace {
   #awaited: Written | "unknown" | undefined;
   #awaiting = false;
   /** Of the plain write that is under way. */
-  #outcome: Outcome | undefined;
+  #waiter: Waiter | undefined;
   #beganAtMs = 0;
 
   constructor(parts: RedisParts) {
@@ -166,8 +166,8 @@ export class Keyspace {
   }
 
   /** A write that needs no transaction, and no promise of its own; one at a time. */
-  put({ key, value }: PlainWrite, outcome: Outcome): void {
-    this.#outcome = outcome;
+  put({ key, value }: PlainWrite, waiter: Waiter): void {
+    this.#waiter = waiter;
     this.#beganAtMs = performance.now();
     try {
       this.service.write(key, value).then(this.#acknowledged, this.#rejected);
@@ -179,11 +179,11 @@ export class Keyspace {
   readonly #acknowledged = ({ entry, acks, node }: WriteAnswer): void => {
     this.#parts.meter.writeAcknowledged(performance.now() - this.#beganAtMs, acks);
     this.#wrote({ key: entry.key, epoch: entry.epoch, sequence: entry.sequence }, acks, node);
-    this.#outcome?.resolve();
+    this.#waiter?.resolve();
   };
 
   readonly #rejected = (error: unknown): void => {
-    this.#outcome?.reject(this.#failed(error, this.#beganAtMs));
+    this.#waiter?.reject(this.#failed(error, this.#beganAtMs));
   };
 
   async #change(operations: readonly Operation[], conditions: readonly Condition[] = []) {

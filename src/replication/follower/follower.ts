@@ -284,6 +284,7 @@ export class Follower {
     if (change.incoming.length + change.forgotten.size > 0) {
       this.#change = noChange();
     } else {
+      // Spares nearly every turn a new Set.
       change.entries = [];
     }
   }
