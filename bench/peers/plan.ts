@@ -105,7 +105,7 @@ export const OPTIONS = {
   nodeWarmUpSeconds: option(
     "--node-warm-up-seconds <count>",
     "WARM_UP of the nodes in further cold rows; 0 leaves them out",
-    wholeNumber(0, 100),
+    wholeNumber(0, 60),
     { usual: 45, quick: 0 },
   ),
   memoryKeys: option(
