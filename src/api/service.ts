@@ -2,8 +2,10 @@
  * What the HTTP surface needs of a node. The node implements it; nothing in src/http knows how.
  * A method that fails for a reason that a client can cause throws (or rejects with) a KvError.
  */
+
 import type { ErrorCode } from "../base/errors.ts";
 import type { Entry } from "../entries/entry.ts";
+import type { ValueBytes } from "../entries/packed-entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { ReadEntry } from "../entries/sealed-value.ts";
 import type { Version } from "../entries/version.ts";
@@ -123,6 +125,8 @@ export interface KvService {
    * promise where it holds no such part of the keys and asks another.
    */
   readLocal(key: string): FoundEntry | undefined | Promise<FoundEntry | undefined>;
+  /** The bytes of the value that `readLocal` would find; undefined: that one has to be asked. */
+  peekLocal?(key: string): ValueBytes | undefined;
   /** Leader only: committed, and the leadership confirmed after the call. */
   readLinearizable(key: string): Promise<FoundEntry | undefined>;
   /**
@@ -182,7 +186,10 @@ export interface WriteMeter {
 
 /** The calls on keys: what a token can be limited in. */
 export type KeyService = Writes &
-  Pick<KvService, "readLocal" | "readLinearizable" | "holds" | "list" | "watch" | "settle">;
+  Pick<
+    KvService,
+    "readLocal" | "peekLocal" | "readLinearizable" | "holds" | "list" | "watch" | "settle"
+  >;
 
 /** What only a worker of a partitioned cluster can do: it has many groups, and others have more. */
 export interface PartitionedService {

@@ -21,6 +21,9 @@ export interface PackedTexts {
   readonly valueLength: number;
 }
 
+/** A value's JSON text where it is stored: to be read before the next write. */
+export type ValueBytes = Pick<PackedTexts, "bytes" | "valueStart" | "valueLength">;
+
 export class PackedEntry implements Entry, PackedTexts {
   // Only declared: else each field is set twice, first to undefined.
   declare readonly epoch: number;

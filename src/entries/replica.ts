@@ -15,7 +15,7 @@ import { Endings } from "./endings.ts";
 import type { Entry } from "./entry.ts";
 import { isInternal } from "./internal-keys.ts";
 import { compareKeys } from "./key-order.ts";
-import { unpacked } from "./packed-entry.ts";
+import { unpacked, type ValueBytes } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
 import { Removals } from "./removals.ts";
 import { unseal } from "./sealed-value.ts";
@@ -122,6 +122,12 @@ export class Replica {
     this.flush();
     const number = this.#store.find(key);
     return number === NO_RECORD ? undefined : this.#store.entry(number, key);
+  }
+
+  /** A quicker `get` for most values; undefined says nothing, and `get` has to be asked. */
+  peek(key: string): ValueBytes | undefined {
+    this.flush();
+    return this.#store.peek(key);
   }
 
   /** Merges one entry: true if it was newer than what stood there, and stands there now. */

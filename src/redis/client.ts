@@ -38,6 +38,8 @@ export interface Command {
   /** MULTI does not queue it. */
   readonly atOnce?: true;
   readonly plan?: (words: Words, client: Client) => Plan;
+  /** The reply that its plan would give, where there is a quicker way to it. */
+  readonly fastPath?: (words: Words, client: Client) => Reply | undefined;
   readonly run?: (words: Words, client: Client) => Reply | Promise<Reply>;
   /** In its place behind EXEC, where nothing may block. */
   readonly runInMulti?: Command["run"];

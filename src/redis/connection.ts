@@ -2,6 +2,7 @@
  * The flow of one connection. Commands are carried out only while their replies can leave, so a
  * client that never reads costs a bounded amount, and is not cut off.
  */
+
 import type { Socket } from "bun";
 import { InvariantError } from "../base/invariant.ts";
 import type { TextBytes } from "../base/utf8.ts";
@@ -9,6 +10,7 @@ import { Client, type Server } from "./client.ts";
 import { dispatch, WRITING } from "./dispatch.ts";
 import { errorReply } from "./errors.ts";
 import type { Waiter } from "./keyspace.ts";
+import { Outbox } from "./outbox.ts";
 import { Parser } from "./parser.ts";
 import { OK, type Reply } from "./reply.ts";
 
@@ -41,20 +43,17 @@ export class Connection {
   }
 
   static #send(connections: readonly Connection[]): void {
-    for (const connection of connections) connection.#flush();
+    for (const connection of connections) connection.#outbox.flush();
     for (const connection of connections) connection.#afterReplies();
   }
 
   readonly client: Client;
   readonly #socket: Socket<unknown>;
   readonly #parser: Parser;
+  readonly #outbox: Outbox;
   readonly #done: () => void;
   /** What has come last, until the parser gets it. */
   #come: TextBytes | undefined;
-  /** Replies that the socket has not been given, and before them those that it has not taken. */
-  #gathered = "";
-  #gatheredBytes = 0;
-  readonly #unsent: Buffer[] = [];
   #busy = false;
   #paused = false;
   #closed = false;
@@ -65,6 +64,7 @@ export class Connection {
   /** `done` is called when nothing is left to do. */
   constructor(socket: Socket<unknown>, server: Server, done: () => void) {
     this.#socket = socket;
+    this.#outbox = new Outbox(socket);
     this.#done = done;
     this.client = new Client(server, socket.remoteAddress, socket.remotePort);
     this.#parser = new Parser((bytes) => this.client.refuseSize(bytes));
@@ -90,14 +90,7 @@ export class Connection {
 
   /** The socket takes more. */
   drained(): void {
-    for (let first = this.#unsent[0]; first !== undefined; first = this.#unsent[0]) {
-      const taken = Math.max(0, this.#socket.write(first));
-      if (taken < first.length) {
-        this.#unsent[0] = first.subarray(taken);
-        return;
-      }
-      this.#unsent.shift();
-    }
+    this.#outbox.drain();
     this.#goOn();
   }
 
@@ -109,7 +102,7 @@ export class Connection {
 
   closed(): void {
     this.#closed = true;
-    this.#unsent.length = 0;
+    this.#outbox.close();
     this.ended();
   }
 
@@ -129,7 +122,7 @@ export class Connection {
     if (this.#finished) return;
     const { client } = this;
     let units = 0;
-    while (!this.#busy && !client.quits && this.#unsent.length === 0) {
+    while (!this.#busy && !client.quits && this.#outbox.heldBytes === 0) {
       if (units > GATHERED_UNITS_MAX) {
         this.#busy = true;
         setImmediate(this.#answered, "");
@@ -144,7 +137,7 @@ export class Connection {
         reply.then(this.#answered, this.#failed);
       } else {
         units += reply.length;
-        this.#say(reply);
+        this.#outbox.add(reply);
       }
     }
   }
@@ -152,7 +145,7 @@ export class Connection {
   #afterReplies(): void {
     if (this.#finished) return;
     const { client } = this;
-    const isIdle = !this.#busy && this.#unsent.length === 0;
+    const isIdle = !this.#busy && this.#outbox.heldBytes === 0;
     if (isIdle && (client.quits || client.ended)) this.#finish();
     else this.#throttle(isIdle);
   }
@@ -168,7 +161,7 @@ export class Connection {
 
   readonly #answered = (reply: Reply): void => {
     this.#busy = false;
-    this.#say(reply);
+    this.#outbox.add(reply);
     this.#carryOut();
     // Behind the other writes that the same acknowledgement has settled.
     if (Connection.#writers.push(this) === 1) queueMicrotask(Connection.#writeAll);
@@ -188,31 +181,6 @@ export class Connection {
     this.#answered("-INDETERMINATE Something went wrong inside the node; its log says more.\r\n");
   };
 
-  #say(reply: Reply): void {
-    if (typeof reply === "string") {
-      this.#gathered += reply;
-      this.#gatheredBytes += Buffer.byteLength(reply);
-    } else {
-      this.#flush();
-      this.#write(reply, reply.length);
-    }
-  }
-
-  #flush(): void {
-    const text = this.#gathered;
-    const bytes = this.#gatheredBytes;
-    this.#gathered = "";
-    this.#gatheredBytes = 0;
-    if (bytes > 0) this.#write(text, bytes);
-  }
-
-  #write(reply: Reply, bytes: number): void {
-    if (this.#closed) return;
-    const taken = this.#unsent.length > 0 ? 0 : Math.max(0, this.#socket.write(reply));
-    if (taken === bytes || this.#closed) return;
-    this.#unsent.push((typeof reply === "string" ? Buffer.from(reply) : reply).subarray(taken));
-  }
-
   /**
    * Stops reading while enough waits. Many libraries send a whole pipeline before they read a
    * reply: for those more is read ahead, out of half of what all clients share.
@@ -223,7 +191,7 @@ export class Connection {
     const waitingBytes = this.#parser.heldBytes;
     this.#hold(waitingBytes + client.heldBytes);
     const mayBorrow =
-      this.#unsent.length > 0 && client.admitted && counts.heldBytes < pendingBytes / 2;
+      this.#outbox.heldBytes > 0 && client.admitted && counts.heldBytes < pendingBytes / 2;
     const pauses = !isIdle && waitingBytes > READ_AHEAD_BYTES && !mayBorrow;
     if (pauses === this.#paused || this.#closed) return;
     this.#paused = pauses;

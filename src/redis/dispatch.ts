@@ -47,6 +47,8 @@ export function dispatch(
       const reply = command.run?.(words, client) ?? "";
       return reply instanceof Promise ? reply.catch(errorReply) : reply;
     }
+    const quick = command.fastPath?.(words, client);
+    if (quick !== undefined) return quick;
     const plan = command.plan(words, client);
     const found = command.local ? client.keyspace.readHere(plan.operations) : undefined;
     if (found !== undefined) return plan.reply(found, client);

@@ -2,6 +2,7 @@
  * The store as one connection sees it: it reads at least what it has written or watched, and WAIT
  * knows what it has written.
  */
+
 import type { KeyService, ListPage, WriteAnswer } from "../api/service.ts";
 import {
   type Condition,
@@ -14,6 +15,7 @@ import {
 } from "../api/transaction.ts";
 import { KvError, refusal, withOutcome } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
+import type { ValueBytes } from "../entries/packed-entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { formatVersion, type Version } from "../entries/version.ts";
 import type { RedisParts } from "./parts.ts";
@@ -74,6 +76,12 @@ export class Keyspace {
 
   partitionOf(key: string): number {
     return this.#parts.service.partitioned?.partitionOf(key) ?? 0;
+  }
+
+  /** As `readHere`, for one key; undefined where that has to be asked. */
+  peek(key: string): ValueBytes | undefined {
+    const mayRead = this.#readsLocally && this.#awaited === undefined;
+    return mayRead ? this.service.peekLocal?.(key) : undefined;
   }
 
   /** From this node's own replica; undefined where the leader has to be asked. */

@@ -52,6 +52,7 @@ export function verbatim(protocol: Protocol, text: string): Reply {
 
 /** One behind the other. */
 export function joined(replies: readonly Reply[]): Reply {
+  if (replies.length === 1) return replies[0] as Reply;
   if (replies.every((reply) => typeof reply === "string")) return replies.join("");
   return Buffer.concat(replies.map((one) => (typeof one === "string" ? Buffer.from(one) : one)));
 }

@@ -13,6 +13,7 @@ import type { KvError } from "../base/errors.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { FACTS_KEY } from "../entries/group-facts.ts";
+import type { ValueBytes } from "../entries/packed-entry.ts";
 import type { QuorumState } from "../entries/quorum-entry.ts";
 import type { ListOptions, Replica } from "../entries/replica.ts";
 import { type ReadEntry, readAll, readAt, readEntry } from "../entries/sealed-value.ts";
@@ -98,6 +99,11 @@ export class Group implements Participant {
   /** What stands at the key in this replica, as a reader gets it. */
   read(key: string): ReadEntry | undefined {
     return readAt(this.#state.shown.get(key), this.#clockMs);
+  }
+
+  /** See Replica.peek. */
+  peek(key: string): ValueBytes | undefined {
+    return this.#state.shown.peek?.(key);
   }
 
   /** A page of living entries of this replica, see Replica.list. */

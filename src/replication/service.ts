@@ -22,6 +22,7 @@ import type { WriteTrace } from "../api/write-trace.ts";
 import { KvError } from "../base/errors.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import { generationOf } from "../entries/epoch.ts";
+import type { ValueBytes } from "../entries/packed-entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { ReadEntry } from "../entries/sealed-value.ts";
 import { formatVersion, type Version } from "../entries/version.ts";
@@ -91,6 +92,11 @@ export class NodeService implements KvService {
   readLocal(key: string): ReadEntry | undefined {
     this.#checkReadable();
     return this.#group.read(key);
+  }
+
+  peekLocal(key: string): ValueBytes | undefined {
+    this.#checkReadable();
+    return this.#group.peek(key);
   }
 
   readLinearizable(key: string): Promise<ReadEntry | undefined> {

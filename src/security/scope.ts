@@ -52,6 +52,7 @@ export function scopeService(service: KeyService, token: Token): KeyService {
     checkScope(token, token.prefix.startsWith(prefix) ? token.prefix : prefix);
   return {
     ...scopeWrites(service, token),
+    peekLocal: (key) => service.peekLocal?.(checkScope(token, key)),
     readLocal: (key) => service.readLocal(checkScope(token, key)),
     readLinearizable: (key) => service.readLinearizable(checkScope(token, key)),
     holds: (key, version) => service.holds(checkScope(token, key), version),

@@ -6,9 +6,11 @@
  * into an entry when it is read. No call does work that grows with how much there is, but for the
  * walks over all of it.
  */
+
 import { invariant } from "../../base/invariant.ts";
 import type { Entry } from "../entry.ts";
 import { compareKeys } from "../key-order.ts";
+import type { ValueBytes } from "../packed-entry.ts";
 import { KeyIndex } from "./key-index.ts";
 import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
 import { KeyTable } from "./key-table.ts";
@@ -119,6 +121,13 @@ export class EntryStore {
       const number = found[at] as number;
       touched[at] = number === NO_RECORD ? 0 : this.#records.touch(number);
     }
+  }
+
+  /** The value at this key, where there is a plain one. */
+  peek(key: string): ValueBytes | undefined {
+    const number = this.find(key);
+    const isPlain = number !== NO_RECORD && this.#records.isPlain(number);
+    return isPlain ? this.#records.valueBytes(number) : undefined;
   }
 
   /** `key` is given where it is known. */

@@ -15,7 +15,7 @@
 
 import { type TextBytes, utf8Length } from "../../base/utf8.ts";
 import type { Entry } from "../entry.ts";
-import { NO_VALUE, PackedEntry } from "../packed-entry.ts";
+import { NO_VALUE, PackedEntry, type ValueBytes } from "../packed-entry.ts";
 import { SEAL_UNIT } from "../sealed-value.ts";
 import type { KeyProbe } from "./key-probe.ts";
 import { ALIGNMENT, NO_RECORD, type Places } from "./places.ts";
@@ -90,6 +90,14 @@ export class Records {
       epoch: doubles[(offset >> 3) + 2] as number,
       sequence: doubles[(offset >> 3) + 1] as number,
     };
+  }
+
+  /** Of a record that is no tombstone. */
+  valueBytes(number: number): ValueBytes {
+    const { bytes, words } = this.#locate(number);
+    const before = HEADER + this.#keyLength;
+    const valueLength = (words[(this.#offset >> 2) + 1] as number) - before;
+    return { bytes, valueStart: this.#offset + before, valueLength };
   }
 
   hasKey(number: number, probe: KeyProbe): boolean {

@@ -1,4 +1,5 @@
 /** Commands that read and write whole values. */
+
 import type { Operation } from "../../api/transaction.ts";
 import { toBytes } from "../../base/value-bytes.ts";
 import type { Client, Command, Commands, Plan } from "../client.ts";
@@ -6,6 +7,7 @@ import { syntaxError, wrongArity } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Words } from "../parser.ts";
 import { array, integer, nil, OK, type Reply } from "../reply.ts";
+import { storedBulk } from "../stored-reply.ts";
 import {
   invalidExpiry,
   TIME_UNITS,
@@ -31,7 +33,7 @@ const done = () => OK;
 const remove = forEachKey("delete", (all) => integer(all.filter(({ existed }) => existed).length));
 
 export const STRINGS: Commands = {
-  get: reading(valueOrNil),
+  get: { ...reading(valueOrNil), fastPath: getStored },
   mget: forEachKey("get", (all, client) => array(all.map((one) => valueOrNil(one, client)))),
   exists: forEachKey("get", (all) =>
     integer(all.filter(({ value }) => value !== undefined).length),
@@ -51,6 +53,11 @@ export const STRINGS: Commands = {
   del: remove,
   unlink: remove,
 };
+
+function getStored(words: Words, client: Client): Reply | undefined {
+  const stored = client.keyspace.peek(toKey(words[1]));
+  return stored && storedBulk(stored);
+}
 
 function put(key: string, word: string | undefined, client: Client): Operation & { do: "put" } {
   const { value, raw } = toValue(word, client.server.maxValueBytes);

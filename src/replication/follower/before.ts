@@ -11,7 +11,7 @@ import { compareKeys } from "../../entries/key-order.ts";
 import type { ListOptions, Replica } from "../../entries/replica.ts";
 
 /** What readers ask of a replica. */
-export type Shown = Pick<Replica, "get" | "list">;
+export type Shown = Pick<Replica, "get" | "list"> & Partial<Pick<Replica, "peek">>;
 
 export class Before implements Shown {
   /** Everything up to here is shown. */

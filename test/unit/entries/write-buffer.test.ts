@@ -23,6 +23,7 @@ const USES: Record<Exclude<keyof Replica, "flush" | "wantsFlush">, (it: Replica)
   ended: (it) => it.ended(1_000, 9),
   endedInternally: (it) => it.endedInternally(1_000, 9),
   get: (it) => it.get("a"),
+  peek: (it) => it.peek("a")?.valueLength,
   apply: (it) => it.apply({ key: "a", value: "0", epoch: 1, sequence: 2 }),
   replace: (it) => it.replace({ key: "a", value: "0", epoch: 1, sequence: 1 }),
   forget: (it) => it.forget("a"),
