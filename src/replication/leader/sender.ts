@@ -2,10 +2,8 @@
  * What a leader sends its followers at the end of a turn: new entries and *news*, which are its
  * watermarks with the number of a beat that every follower answers.
  *
- * Without a simulated delay, the entries of a turn are one message that goes to every follower and
- * is encoded once. With a delay, each entry is held for each follower for a random time of its own;
- * those for one follower that come due together travel together. Entries overtake one another so,
- * but none overtakes a batch that has written its key: a reader would see half of that batch.
+ * The entries of a turn are one message that goes to every follower and is encoded once, unless a
+ * delay is simulated (simulated-delay.ts).
  *
  * Under load the followers that the quorum does not need get several turns at once (thrift.ts).
  *
@@ -15,7 +13,6 @@
 
 import type { GroupChange } from "../../api/storage.ts";
 import type { Cancel } from "../../base/clock.ts";
-import { DelayLine } from "../../base/delay-line.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { PeerLink } from "../links/peer-link.ts";
@@ -23,7 +20,8 @@ import type { EntriesMessage, NewsMessage } from "../messages.ts";
 import { LagClock } from "./lag.ts";
 import type { LeaderParts } from "./leadership.ts";
 import { Microscope } from "./microscope.ts";
-import { sizeOfAll, split, writesOf } from "./parcels.ts";
+import { sizeOfAll, split } from "./parcels.ts";
+import { SimulatedDelay } from "./simulated-delay.ts";
 import { Thrift } from "./thrift.ts";
 
 /**
@@ -31,27 +29,6 @@ import { Thrift } from "./thrift.ts";
  * those who watch there hear of them; else the next entries say it.
  */
 const TELL_COMMITTED_MS = 10;
-
-/** A write on its way to one follower, held back by the simulated delay. */
-interface Send {
-  readonly lane: Lane;
-  /** The connection for which it was meant: on a later one catch-up brings the entries. */
-  readonly connection: number;
-  /** One, or those of a batch. */
-  readonly entries: readonly Entry[];
-  readonly dueMs: number;
-}
-
-/** The way to one follower. */
-interface Lane {
-  readonly peer: PeerLink;
-  /** Rises whenever the connection is lost. */
-  connection: number;
-  /** About how many bytes the delay line holds for this follower. */
-  heldBytes: number;
-  /** By key, when the last of the batches comes due that are held for this follower. */
-  readonly heldBatches: Map<string, number>;
-}
 
 /** What the parts of a leader work with that send something. */
 export interface SendingParts extends LeaderParts {
@@ -62,8 +39,8 @@ export class Sender {
   readonly microscope = new Microscope();
   readonly thrift: Thrift;
   readonly #parts: LeaderParts;
-  readonly #lanes: Lane[];
-  readonly #delayLine: DelayLine<Send>;
+  readonly #peers: PeerLink[];
+  readonly #delay: SimulatedDelay;
   readonly #lag: LagClock;
   /** What this turn has brought. */
   #entries: Entry[] = [];
@@ -80,8 +57,12 @@ export class Sender {
   constructor(parts: LeaderParts) {
     this.#parts = parts;
     this.thrift = new Thrift(parts.linkQueueBytes, parts.thriftAfterTurns);
-    this.#lanes = parts.links.peers.map(laneTo);
-    this.#delayLine = new DelayLine(parts.clock, (due) => this.#deliver(due));
+    this.#peers = [...parts.links.peers];
+    this.#delay = new SimulatedDelay({
+      ...parts,
+      microscope: this.microscope,
+      deliver: (entries, follower) => this.#sendNow(entries, [follower]),
+    });
     this.#lag = new LagClock(parts.clock.nowMs());
     this.#givenOut = parts.leader.sequence;
   }
@@ -103,8 +84,7 @@ export class Sender {
 
   /** How many bytes are under way to this follower that it has not confirmed. */
   queueBytes(follower: number): number {
-    const lane = this.#lanes[follower];
-    return lane === undefined ? 0 : lane.peer.outstandingBytes + lane.heldBytes;
+    return (this.#peers[follower]?.outstandingBytes ?? 0) + this.#delay.heldBytes(follower);
   }
 
   /** How long ago the oldest entry above this watermark was written, in ms. */
@@ -115,21 +95,18 @@ export class Sender {
 
   /** Sends entries to this peer too from now on; it gets the next index. */
   add(peer: PeerLink): void {
-    this.#lanes.push(laneTo(peer));
+    this.#peers.push(peer);
   }
 
   connectionLost(follower: number): void {
     this.#sendHeld();
-    const lane = this.#lanes[follower];
-    if (lane !== undefined) {
-      lane.connection += 1;
-    }
+    this.#delay.connectionLost(follower);
   }
 
   stop(): void {
     this.#sendHeld();
     this.#cancelTelling?.();
-    this.#delayLine.clear();
+    this.#delay.stop();
   }
 
   /** A client's write, which is sent next, is looked at, where somebody asked for that. */
@@ -294,19 +271,19 @@ export class Sender {
   }
 
   #sendTo(entries: readonly Entry[], isMeant: (follower: number) => boolean): void {
-    const { lab, leader, linkQueueBytes } = this.#parts;
+    const { leader, linkQueueBytes } = this.#parts;
     const takers: number[] = [];
-    const direct: Lane[] = [];
-    this.#lanes.forEach((lane, follower) => {
+    const direct: number[] = [];
+    this.#peers.forEach((_, follower) => {
       const progress = leader.followers[follower];
       if (!progress?.connected || progress.behind || !isMeant(follower)) {
         return;
       }
       takers.push(follower);
-      if (lab.maxDelayMs === 0 && lane.heldBatches.size === 0) {
-        direct.push(lane);
+      if (this.#delay.applies(follower)) {
+        this.#delay.hold(entries, follower);
       } else {
-        this.#hold(lane, entries);
+        direct.push(follower);
       }
     });
     this.#sendNow(entries, direct);
@@ -314,70 +291,24 @@ export class Sender {
       const queueBytes = this.queueBytes(follower);
       if (queueBytes > linkQueueBytes) {
         leader.fellBehind(follower);
-        const { node } = this.#lanes[follower]?.peer.peer ?? {};
+        const { node } = this.#peers[follower]?.peer ?? {};
         this.#parts.logger.warn("follower.behind", { follower: node, queueBytes });
       }
     }
   }
 
   /** Each message goes to all before the next one is made, so that it is encoded once. */
-  #sendNow(entries: readonly Entry[], lanes: readonly Lane[]): void {
+  #sendNow(entries: readonly Entry[], followers: readonly number[]): void {
     for (const part of split(entries)) {
       const message = this.#message(part);
-      for (const { peer } of lanes) {
-        peer.send(message);
+      for (const follower of followers) {
+        this.#peers[follower]?.send(message);
       }
     }
     if (this.microscope.isAmong(entries)) {
-      for (const lane of lanes) {
-        this.microscope.left(this.#lanes.indexOf(lane), this.#parts.clock.nowMs());
+      for (const follower of followers) {
+        this.microscope.left(follower, this.#parts.clock.nowMs());
       }
-    }
-  }
-
-  #hold(lane: Lane, entries: readonly Entry[]): void {
-    const { clock, random, lab } = this.#parts;
-    const nowMs = clock.nowMs();
-    const spreadMs = lab.maxDelayMs - lab.minDelayMs;
-    for (const write of writesOf(entries)) {
-      const ownMs = nowMs + lab.minDelayMs + random.next() * spreadMs;
-      const dueMs = Math.max(ownMs, ...write.map(({ key }) => lane.heldBatches.get(key) ?? 0));
-      if (write.length > 1) {
-        for (const { key } of write) {
-          lane.heldBatches.set(key, dueMs);
-        }
-      }
-      lane.heldBytes += sizeOfAll(write);
-      if (write[0]?.sequence === this.microscope.sequence) {
-        this.microscope.delayed(this.#lanes.indexOf(lane), dueMs - nowMs);
-      }
-      this.#delayLine.hold(dueMs, { lane, connection: lane.connection, entries: write, dueMs });
-    }
-  }
-
-  #deliver(due: readonly Send[]): void {
-    const batches = new Map<Lane, Entry[]>();
-    for (const { lane, connection, entries, dueMs } of due) {
-      lane.heldBytes -= sizeOfAll(entries);
-      if (entries.length > 1) {
-        for (const { key } of entries) {
-          if (lane.heldBatches.get(key) === dueMs) {
-            lane.heldBatches.delete(key);
-          }
-        }
-      }
-      if (connection !== lane.connection) {
-        continue;
-      }
-      const batch = batches.get(lane);
-      if (batch === undefined) {
-        batches.set(lane, [...entries]);
-      } else {
-        batch.push(...entries);
-      }
-    }
-    for (const [lane, entries] of batches) {
-      this.#sendNow(entries, [lane]);
     }
   }
 
@@ -386,8 +317,4 @@ export class Sender {
     const commitWatermark = this.#commitWatermark;
     return { type: "entries", group, epoch: leader.epoch, commitWatermark, entries };
   }
-}
-
-function laneTo(peer: PeerLink): Lane {
-  return { peer, connection: 0, heldBytes: 0, heldBatches: new Map() };
 }
