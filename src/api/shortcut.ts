@@ -37,6 +37,7 @@ export const TRANSACTION_SHORTCUTS = {
   "shown-half-way": "a follower shows what catch-up has brought before all of it is there",
   "lives-anew": "a time to live starts anew at a takeover",
   "once-forgotten": "a takeover forgets the idempotency keys that it finds uncommitted",
+  "removal-unseen": "a key whose tombstone is gone counts as never written",
   "watch-uncommitted": "who watches is shown writes that are not committed",
 } as const;
 

@@ -3,6 +3,7 @@
  * (the request's idempotency key, and that the group holds more than older builds can keep).
  */
 
+import { SHORTCUT } from "../../api/shortcut.ts";
 import type { Condition, DoubtfulRequest, Settled, Transaction } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
 import { FACTS_KEY, factsOf, factsToValue } from "../../entries/group-facts.ts";
@@ -150,7 +151,8 @@ function checkUnchanged(conditions: readonly Condition[], replica: Replica): voi
       );
       removed = new Map(replica.removed(after, newest).map((each) => [each.key, each.sequence]));
     }
-    const changedAt = replica.get(key)?.sequence ?? removed.get(key) ?? replica.forgotten;
+    const removedAt = SHORTCUT === "removal-unseen" ? 0 : (removed.get(key) ?? replica.forgotten);
+    const changedAt = replica.get(key)?.sequence ?? removedAt;
     if (changedAt > unchangedSince) {
       throw refusal("condition_failed", "The key may have changed; read it and decide anew.", {
         key,

@@ -5,6 +5,7 @@
  * `ta` and `tb` are only ever written together, so nobody may ever see them differ. `tn` counts
  * these batches. `tc` is written by plain writes, and each batch reads it.
  */
+
 import type { Condition, Settled } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
@@ -13,6 +14,7 @@ import { addressOf, type SimulatedProcess } from "../world/member.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";
 import { readShown, type World } from "../world/world.ts";
 import { Lives } from "./lives.ts";
+import { Locks } from "./locks.ts";
 import { RequestLog } from "./request-log.ts";
 import { PAIR, type Request } from "./requests.ts";
 import { Watcher } from "./watcher.ts";
@@ -53,6 +55,7 @@ export class TransactionClients {
   readonly #known = new Map<number, Known>();
   readonly #doubts = new Set<Errand>();
   readonly #lives: Lives;
+  readonly #locks: Locks;
   readonly #watcher: Watcher;
   #working = true;
   #underWay = 0;
@@ -64,6 +67,7 @@ export class TransactionClients {
     this.#beliefs = new Array(transactions.clients).fill(0);
     this.log = new RequestLog(world);
     this.#lives = new Lives(world);
+    this.#locks = new Locks(world);
     this.#watcher = new Watcher(world, this.log);
     if (transactions.clients > 0) {
       world.observers.push((process) => this.#look(process));
@@ -80,6 +84,7 @@ export class TransactionClients {
     }
     if (this.#beliefs.length > 0) {
       this.#lives.start();
+      void this.#locks.start();
       this.#watcher.start();
     }
   }
@@ -87,6 +92,7 @@ export class TransactionClients {
   stop(): void {
     this.#working = false;
     this.#lives.stop();
+    this.#locks.stop();
   }
 
   /** Asks this at a node, once; the returned function tells whether it was answered. */

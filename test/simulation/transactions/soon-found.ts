@@ -6,5 +6,6 @@ export const SOON_FOUND: readonly (keyof typeof TRANSACTION_SHORTCUTS)[] = [
   "batch-split",
   "lives-anew",
   "once-forgotten",
+  "removal-unseen",
   "watch-uncommitted",
 ];

@@ -32,6 +32,8 @@ interface Standing {
   writer: LoggedOperation | undefined;
   /** The newest thing that was held there, shown or not. */
   held: Entry | undefined;
+  /** The last thing that this process held there under this leader. */
+  lastHeld?: Entry | undefined;
   /** The key shows nothing now, though an entry was seen before. */
   forgotten: boolean;
   /** The process that showed this is dead. */
@@ -73,11 +75,13 @@ export class StateWatch {
     this.#options.keys.forEach((key, at) => {
       const standing = this.#standings[node.slot]?.[at] as Standing;
       const entry = node.read(key);
-      standing.held = newest(standing.held, node.holds?.(key));
+      const held = node.holds?.(key);
+      const changedOver = standing.epoch !== node.epoch;
+      standing.held = newest(standing.held, held);
+      standing.lastHeld = held ?? (changedOver || standing.died ? undefined : standing.lastHeld);
       if (entry === "refused") {
         return;
       }
-      const changedOver = standing.epoch !== node.epoch;
       standing.epoch = node.epoch;
       const same = entry === undefined ? standing.forgotten : isKnown(standing, entry);
       if (!(same && standing.forgotten === (entry === undefined))) {
@@ -135,7 +139,7 @@ export class StateWatch {
     if (entry === undefined) {
       // A tombstone may be forgotten, and for readers nothing has changed.
       if (standing.entry?.value !== undefined) {
-        if (!(standing.renewed && this.#mayBeRemoved(key))) {
+        if (!isRemovedUnseen(standing) && !(standing.renewed && this.#mayBeRemoved(key))) {
           this.#wentBack(seen, "absent");
         }
         standing.entry = undefined;
@@ -208,6 +212,11 @@ export class StateWatch {
       this.#options.broken("backwards", message, key);
     }
   }
+}
+
+/** A newer tombstone has come and gone while catch-up showed readers the state before it. */
+function isRemovedUnseen({ entry, lastHeld }: Standing): boolean {
+  return lastHeld?.value === undefined && newest(entry, lastHeld) !== entry;
 }
 
 function newest(one: Entry | undefined, other: Entry | undefined): Entry | undefined {

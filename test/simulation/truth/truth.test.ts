@@ -50,6 +50,19 @@ describe("the watch over what nodes show", () => {
     expect(broken).toEqual([]);
   });
 
+  test.each([
+    ["a newer tombstone", at(1, 3), 1, []],
+    ["an older tombstone", at(1, 1), 1, ["backwards"]],
+    ["a newer value", at(1, 3, "1"), 1, ["backwards"]],
+    ["a tombstone of the last leader", at(1, 3), 2, ["backwards"]],
+  ] as const)("judges a key that vanishes after catch-up hid %s", (_, hidden, epoch, rules) => {
+    const { broken, watch, show, acknowledged } = setUp();
+    const shown = at(1, 2, acknowledged());
+    watch.stepped({ slot: 0, epoch: 1, read: () => shown, holds: () => hidden });
+    show(0, undefined, epoch);
+    expect(broken).toEqual([...rules]);
+  });
+
   test("sees an acknowledged value vanish, also when the leader changes", () => {
     const { broken, show, acknowledged } = setUp();
     show(0, at(1, 1, acknowledged()));

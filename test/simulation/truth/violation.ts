@@ -19,6 +19,7 @@ export const RULES = {
   sum: "a sum counts every acknowledged addition once, and none that was refused",
   once: "a request with an idempotency key is done once at most, and never once it is void",
   lives: "a key with a time to live goes in time, never before, and not later after takeovers",
+  lock: "SET NX gives a lock to one client, and WATCH notices a key that came and went",
   watch: "who watches is shown committed writes only, and ends with the state of the store",
   equal: "when all is over, all nodes are equal",
   progress: "when all has healed, writes go on",
