@@ -24,5 +24,7 @@ ENV MIMALLOC_PURGE_DELAY=-1
 # An idle node keeps its compiled code.
 ENV BUN_IDLE_GC_SECONDS=10
 EXPOSE 5000
-HEALTHCHECK --interval=5s --timeout=3s --retries=3 CMD ["/usr/local/bin/kvnode", "health"]
+# The start period covers the longest WARM_UP; it ends with the first answer.
+HEALTHCHECK --interval=5s --timeout=3s --retries=3 --start-period=70s \
+  CMD ["/usr/local/bin/kvnode", "health"]
 ENTRYPOINT ["/usr/local/bin/kvnode"]

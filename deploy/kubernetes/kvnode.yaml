@@ -58,9 +58,11 @@ spec:
             - { name: WRITE_QUORUM, value: "1" }
             - { name: FAILOVER_TIMEOUT, value: 2s }
           # Restarted only where the process hangs: a node that can't serve now mends itself.
-          # With TLS both probes need `scheme: HTTPS`; they need no token.
+          # With TLS all probes need `scheme: HTTPS`; they need no token.
           livenessProbe: { httpGet: { path: /health, port: http }, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /ready, port: http }, periodSeconds: 2 }
+          # Time for WARM_UP and for reading a large DATA_DIR.
+          startupProbe: { httpGet: { path: /health, port: http }, periodSeconds: 2, failureThreshold: 90 }
           volumeMounts: [{ name: data, mountPath: /data }]
   volumeClaimTemplates:
     - metadata: { name: data }

@@ -1,8 +1,10 @@
 import { expect, test } from "bun:test";
 import { Credentials } from "../support/credentials.ts";
-import { freePort } from "../support/free-port.ts";
+import { freePort, freePorts } from "../support/free-port.ts";
 import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { startKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
 
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());
@@ -36,4 +38,12 @@ test("a follower warms up too, and is blank afterwards", async () => {
   expect(logged(node, "node.warmed")[0]?.writes).toBeGreaterThan(0);
   const { body } = await nodes.ask(node, "GET /status", { as: "read" });
   expect(body).toMatchObject({ blank: true, keys: 0 });
+}, 30_000);
+
+test("a local cluster says that its nodes warm up, and can be stopped meanwhile", async () => {
+  const line = `cluster --followers 0 --port ${freePorts(2)[0]}`;
+  const cluster = startKvnode(line.split(" "), { env: { WARM_UP: "60" } });
+  await waitUntil(() => cluster.stderr().includes("warm up for 60s"), { what: "the note" });
+  cluster.kill("SIGTERM");
+  expect((await cluster.finished).code).toBe(0);
 }, 30_000);

@@ -104,6 +104,13 @@ export function readPlanned<R extends Role>(
   return settings as Extract<Settings, { readonly role: R }>;
 }
 
+/** How long the node warms up before it opens its ports. */
+export function warmUpMsOf({ env }: NodePlan): number {
+  if (env.WARM_UP === undefined) return 0;
+  const { settings } = readSettings({ env });
+  return settings.role === "controller" ? 0 : (settings.warmUpMs ?? 0);
+}
+
 /** Throws CommandError where the first port and `others` behind it are not all ports. */
 export function refusePortsOutside(port: number, others: number, what: string): void {
   if (port >= 1 && port + others <= 65_535) return;

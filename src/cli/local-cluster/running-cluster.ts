@@ -1,6 +1,7 @@
 /** The life of a local cluster: all nodes start, and it ends with the last of them. */
 
 import type { LinkRule } from "../../api/link-rules.ts";
+import { formatDuration } from "../../base/duration.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { invariant } from "../../base/invariant.ts";
 import { stopSignals } from "../../base/stop-signals.ts";
@@ -9,7 +10,7 @@ import { UntrustedError } from "../call-errors.ts";
 import { colors, printNote } from "../output.ts";
 import { type ChildEnd, ChildNode } from "./child-node.ts";
 import { showLogLine } from "./log-lines.ts";
-import { type NodePlan, settingsOf } from "./node-plan.ts";
+import { type NodePlan, settingsOf, warmUpMsOf } from "./node-plan.ts";
 import { findTakenPorts, holdersOf, showHolder } from "./ports.ts";
 import { nameForPeople } from "./self-command.ts";
 
@@ -187,7 +188,11 @@ export class RunningCluster {
 
   /** False where it ended before it was ready. */
   async #awaitReady(): Promise<boolean> {
-    const deadline = performance.now() + this.#options.readyTimeoutMs;
+    const warmUpMs = Math.max(0, ...this.#options.awaited.map(warmUpMsOf));
+    if (warmUpMs > 0) {
+      printNote(`kvnode cluster: the nodes warm up for ${formatDuration(warmUpMs)} (WARM_UP).`);
+    }
+    const deadline = performance.now() + warmUpMs + this.#options.readyTimeoutMs;
     let told = false;
     while (!this.#stopping && this.#awaited().every(({ running }) => running)) {
       const reasons = await Promise.all(this.#awaited().map(({ plan }) => whyNotReady(plan)));
