@@ -220,3 +220,13 @@ export interface PartitionDigest extends PartitionGeneration {
   readonly keys: number;
   readonly digest: string;
 }
+
+/** Of a node's Redis port. */
+export interface RedisCounts {
+  /** Connections now, and those that were one too many since the start. */
+  readonly open: number;
+  readonly refused: number;
+  readonly commands: number;
+  /** Of commands that have come and are not carried out yet. */
+  readonly heldBytes: number;
+}

@@ -4,7 +4,7 @@
  */
 
 import { Registry } from "prom-client";
-import type { WriteMeter } from "../api/service.ts";
+import type { RedisCounts, WriteMeter } from "../api/service.ts";
 import { KvError } from "../base/errors.ts";
 import type { EventCounts } from "../base/log.ts";
 import { DurationHistogram } from "./duration-histogram.ts";
@@ -16,6 +16,7 @@ import {
   metricsIn,
   type RequestCounter,
 } from "./process-metrics.ts";
+import { defineRedis } from "./redis-metrics.ts";
 import { type Bounds, defineState, type NodeState } from "./state-metrics.ts";
 import { defineStorage, type StorageMeter } from "./storage-metrics.ts";
 
@@ -30,6 +31,8 @@ const WRITE_OUTCOMES = ["acknowledged", "refused", "indeterminate", "failed"] as
 export interface Metrics extends RequestCounter, WriteMeter {
   readonly storage: StorageMeter;
   readonly links: LinkMeter;
+  /** The node has a Redis port, whose metrics are shown from now on. */
+  addRedis(count: () => RedisCounts): void;
   /** The whole exposition in Prometheus' text format. */
   render(state: NodeState): Promise<string>;
   readonly contentType: string;
@@ -53,11 +56,15 @@ export function createMetrics(options: MetricsOptions = {}): Metrics {
   const links = defineLinks(registry);
   const source = options.role === "worker" ? "worker" : "node";
   const events = options.events && defineEvents(registry, source, options.events);
+  let setRedis: (() => void) | undefined;
 
   return {
     contentType: registry.contentType,
     storage: defineStorage(registry),
     links,
+    addRedis(count) {
+      setRedis = defineRedis(registry, count);
+    },
     writeAcknowledged(elapsedMs, acks) {
       outcomes.acknowledged += 1;
       acknowledgements += acks;
@@ -75,6 +82,7 @@ export function createMetrics(options: MetricsOptions = {}): Metrics {
       flow.acknowledgements(acknowledgements);
       requests.set();
       links.set();
+      setRedis?.();
       events?.set();
       state.set(now);
       process.set();

@@ -1,4 +1,5 @@
 /** What commands know of their connection, and what they are. */
+
 import { BATCH_BYTES_MAX, type Condition, type Operation } from "../api/transaction.ts";
 import { scopeService } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
@@ -7,13 +8,14 @@ import { type Found, Keyspace } from "./keyspace.ts";
 import type { Words } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
 import { type Protocol, type Reply, ReplyError } from "./reply.ts";
+import type { Rewind } from "./rewind.ts";
 
 /** What all connections of a node share. */
 export interface Server extends RedisParts {
   readonly cursors: Cursors;
   readonly clients: Set<Client>;
   /** Since the start; `heldBytes` now, see `pendingBytes`. */
-  readonly counts: { connections: number; commands: number; heldBytes: number };
+  readonly counts: { connections: number; refused: number; commands: number; heldBytes: number };
 }
 
 /** A command on keys, as operations of the store. */
@@ -35,12 +37,14 @@ export interface Command {
   readonly divisible?: true;
   /** The node's own replica may answer it. */
   readonly local?: boolean;
+  /** It goes through all keys, and needs a Rewind in a MULTI. */
+  readonly lists?: true;
   /** MULTI does not queue it. */
   readonly atOnce?: true;
   readonly plan?: (words: Words, client: Client) => Plan;
   /** The reply that its plan would give, where there is a quicker way to it. */
   readonly fastPath?: (words: Words, client: Client) => Reply | undefined;
-  readonly run?: (words: Words, client: Client) => Reply | Promise<Reply>;
+  readonly run?: (words: Words, client: Client, rewind?: Rewind) => Reply | Promise<Reply>;
   /** In its place behind EXEC, where nothing may block. */
   readonly runInMulti?: Command["run"];
 }

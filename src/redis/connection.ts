@@ -122,7 +122,7 @@ export class Connection {
     if (this.#finished) return;
     const { client } = this;
     let units = 0;
-    while (!this.#busy && !client.quits && this.#outbox.heldBytes === 0) {
+    while (!this.#busy && !client.quits && !this.#outbox.blocked) {
       if (units > GATHERED_UNITS_MAX) {
         this.#busy = true;
         setImmediate(this.#answered, "");
@@ -145,7 +145,7 @@ export class Connection {
   #afterReplies(): void {
     if (this.#finished) return;
     const { client } = this;
-    const isIdle = !this.#busy && this.#outbox.heldBytes === 0;
+    const isIdle = !this.#busy && !this.#outbox.blocked;
     if (isIdle && (client.quits || client.ended)) this.#finish();
     else this.#throttle(isIdle);
   }
@@ -191,7 +191,7 @@ export class Connection {
     const waitingBytes = this.#parser.heldBytes;
     this.#hold(waitingBytes + client.heldBytes);
     const mayBorrow =
-      this.#outbox.heldBytes > 0 && client.admitted && counts.heldBytes < pendingBytes / 2;
+      this.#outbox.blocked && client.admitted && counts.heldBytes < pendingBytes / 2;
     const pauses = !isIdle && waitingBytes > READ_AHEAD_BYTES && !mayBorrow;
     if (pauses === this.#paused || this.#closed) return;
     this.#paused = pauses;

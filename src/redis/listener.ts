@@ -1,5 +1,7 @@
 /** The node's second port, for the Redis protocol. */
+
 import type { Socket, SocketHandler, TCPSocketListener } from "bun";
+import type { RedisCounts } from "../api/service.ts";
 import { Listeners, PortError } from "../base/listeners.ts";
 import type { Certificates, ServerTls } from "../security/certificates.ts";
 import type { Server } from "./client.ts";
@@ -33,7 +35,7 @@ export class RedisListener {
   /** Listens at once; throws PortError if it can't. */
   constructor(options: RedisListenerOptions) {
     const { certificates } = options;
-    const counts = { connections: 0, commands: 0, heldBytes: 0 };
+    const counts = { connections: 0, refused: 0, commands: 0, heldBytes: 0 };
     this.#options = options;
     this.#server = { ...options, counts, cursors: new Cursors(), clients: new Set() };
     this.#listeners = new Listeners(this.#listen(certificates.server, false));
@@ -44,6 +46,10 @@ export class RedisListener {
 
   get port(): number {
     return this.#listeners.port;
+  }
+
+  counts(): RedisCounts {
+    return { ...this.#server.counts, open: this.#connections.size };
   }
 
   /** Takes no further command, and resolves when those under way are answered. */
@@ -93,11 +99,12 @@ export class RedisListener {
   }
 
   #accept(socket: Socket<Data>, isPlain: boolean): void {
-    const { clients, maxConnections } = this.#server;
+    const { clients, counts, maxConnections } = this.#server;
     // A client that reads nothing must not keep a stopped node's process alive.
     socket.unref();
     socket.timeout(Math.ceil(this.#options.idleTimeoutMs / 1_000));
     if (clients.size >= maxConnections) {
+      counts.refused += 1;
       if (isPlain) socket.end(FULL);
       return;
     }

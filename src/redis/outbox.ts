@@ -15,19 +15,17 @@ interface Sink {
 export class Outbox {
   readonly #sink: Sink;
   #gathered: Reply[] = [];
-  /** What the sink has not taken, and how many bytes of the first it has. */
-  #unsent: Buffer[] = [];
-  #sentBytes = 0;
-  #heldBytes = 0;
+  /** What the sink has not taken. */
+  readonly #unsent: Buffer[] = [];
   #closed = false;
 
   constructor(sink: Sink) {
     this.#sink = sink;
   }
 
-  /** The memory of the replies that wait for the sink; 0 where it has taken all. */
-  get heldBytes(): number {
-    return this.#heldBytes;
+  /** Replies wait for the sink. */
+  get blocked(): boolean {
+    return this.#unsent.length > 0;
   }
 
   add(reply: Reply): void {
@@ -42,30 +40,28 @@ export class Outbox {
     const whole = asShort(replies) ?? joined(replies);
     if (this.#closed || whole.length === 0) return;
     const bytes = typeof whole === "string" ? Buffer.byteLength(whole) : whole.length;
-    const taken = this.#heldBytes > 0 ? 0 : Math.max(0, this.#sink.write(whole));
+    const taken = this.blocked ? 0 : Math.max(0, this.#sink.write(whole));
     if (taken === bytes || this.#closed) return;
-    const isOwn = typeof whole !== "string" && bytes > SHORT_BYTES;
-    this.#unsent.push(isOwn ? whole : Buffer.from(whole));
-    this.#sentBytes += taken;
-    this.#heldBytes += bytes;
+    const mayKeep = typeof whole !== "string" && whole !== VIEWS[bytes];
+    this.#unsent.push((mayKeep ? whole : Buffer.from(whole)).subarray(taken));
   }
 
   /** The sink takes more. */
   drain(): void {
     for (let first = this.#unsent[0]; first !== undefined; first = this.#unsent[0]) {
-      this.#sentBytes += Math.max(0, this.#sink.write(first.subarray(this.#sentBytes)));
-      if (this.#sentBytes < first.length || this.#closed) return;
+      const taken = Math.max(0, this.#sink.write(first));
+      if (taken < first.length && !this.#closed) {
+        this.#unsent[0] = first.subarray(taken);
+        return;
+      }
       this.#unsent.shift();
-      this.#sentBytes = 0;
-      this.#heldBytes -= first.length;
     }
   }
 
   /** Drops what waits, and all that is added from now on. */
   close(): void {
     this.#closed = true;
-    this.#unsent = [];
-    this.#heldBytes = 0;
+    this.#unsent.length = 0;
   }
 }
 

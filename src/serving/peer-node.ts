@@ -96,7 +96,10 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
           received: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
         });
       const redis = redisPort === undefined ? undefined : orRefuse(() => openRedis(redisPort));
-      if (redis !== undefined) closeLast(redis);
+      if (redis !== undefined) {
+        closeLast(redis);
+        metrics.addRedis(() => redis.counts());
+      }
       served.start();
       owner?.started({ service: served.anyKey, port, redisPort: redis?.port });
       return {

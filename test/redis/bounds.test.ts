@@ -102,6 +102,10 @@ test("a client too many is told so, until one leaves, even from an endless WAIT"
   const wires = times(16, () => dial(node));
   for (const wire of wires) expect(await wire.ask("PING")).toBe("+PONG\r\n");
   expect(await dial(node).rest()).toBe("-ERR max number of clients reached\r\n");
+  const { text } = await nodes.ask(node, "GET /metrics");
+  expect<unknown>(text.match(/(?<=^kvnode_redis_).*/gm)).toEqual([
+    ...["connections 16", "connections_refused_total 1", "commands_total 16", "pending_bytes 0"],
+  ]);
   wires[0]?.socket.end("WAIT 9 0\r\n");
   await waitUntil(async () => (await dial(node).ask("PING")) === "+PONG\r\n", { what: "room" });
 });

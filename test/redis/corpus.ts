@@ -26,6 +26,7 @@ SCAN 0 MATCH @a COUNT 999|SCAN 0 TYPE list COUNT 999|SCAN x|SCAN 0 COUNT 0|SCAN 
 EXEC|DISCARD|MULTI|EXEC|MULTI|MULTI|WATCH @a|SET @a x|INCR @a|SET @a 1 EX 0|PING|GET @a|EXEC
 MULTI|SET @a y|NOSUCH|GET @a|EXEC|MULTI|SET @a y|DISCARD|MULTI|EXEC x|EXEC|GET @a
 WATCH @a @e|MULTI|GET @e|EXEC|WATCH @a|SET @a x|MULTI|DEL @a|EXEC|WATCH @e|SET @e 1|MULTI|EXEC
+MULTI|DBSIZE|KEYS @c|SET @c 1|KEYS @c|DBSIZE|SCAN 0 MATCH @e COUNT 999|DEL @c @e|DBSIZE|INCR @c|EXEC
 WATCH @a|DEL @a|UNWATCH|MULTI|EXEC|MULTI|RESET|EXEC|CLIENT GETNAME`;
 
 const CLEAN = "DEL @a @b @c @d @e @\xc3\xa9";
@@ -54,6 +55,7 @@ export function randomLines(seed: number, count: number): string[] {
     line(of("GET|GETDEL|GETEX|STRLEN|TYPE|TTL|PTTL|PERSIST|INCR|DECR"), key),
     line(of("SET|SETNX|GETSET|APPEND|INCRBY|DECRBY|INCRBYFLOAT"), key, value),
     line(fc.oneof(line(of("SET"), key, value), line(of("GETEX"), key)), some(option)),
+    of("DBSIZE|KEYS @a|SCAN 0 MATCH @b COUNT 999"),
     line(of("MGET|DEL|EXISTS"), some(key)),
     line(of("MSET|MSETNX"), some(line(key, value))),
     line(of("EXPIRE"), key, of("6000|0|x"), some(of("NX|XX|LT"))),
@@ -67,7 +69,10 @@ export function randomLines(seed: number, count: number): string[] {
     fc.tuple(fc.array(command), of("EXEC|EXEC|DISCARD")).map((all) => ["MULTI", ...all.flat()]),
     some(of("*|?|a|[|]|[^|a-c|c-a|-|\\"), "").map((glob) => [`KEYS @${glob}`]),
   );
-  return withKeys([...fc.sample(block, { seed, numRuns: count }).flat(), CLEAN]);
+  const lines = fc.sample(block, { seed, numRuns: count }).flat();
+  // Redis counts a key whose time is over until something touches it.
+  const touching = lines.flatMap((one) => (one === "DBSIZE" ? ["EXISTS @a @b @c", one] : one));
+  return withKeys([...touching, CLEAN]);
 }
 
 /** Each line with its reply: times to live in thousands of seconds, the keys of KEYS sorted. */

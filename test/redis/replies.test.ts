@@ -78,6 +78,20 @@ describe.each([...PLACES])("a %s", (place) => {
   });
 });
 
+test("a SCAN in a MULTI shows the keys that are removed behind it, each on its page", async () => {
+  using wire = dial(places.follower);
+  const pages: string[] = [];
+  for (let cursor = "0"; pages.length === 0 || cursor !== "0"; ) {
+    const scan = `SCAN ${cursor} MATCH p? COUNT 1`;
+    const lines = ["MULTI", "MSET p1 v p2 v p3 v p4 v p5 v", scan, "DEL p1 p3 p5", "EXEC"];
+    const reply = (await wire.pipelined(lines)).pop() ?? "";
+    cursor = reply.match(/^\d+/m)?.[0] ?? "0";
+    pages.push(String(reply.match(/p\d/g)));
+  }
+  expect(pages).toEqual(["p1,p2", "p3,p4,p5"]);
+  await wire.ask("DEL p2 p4");
+});
+
 describe("over several partitions", () => {
   const keys = times(30, (index) => `spread${index}`);
   const sets = keys.map((key) => `SET ${key} ${key}`);

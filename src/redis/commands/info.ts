@@ -50,6 +50,7 @@ function sectionsOf({ server, token }: Client): Record<string, object> {
     Stats: {
       total_connections_received: counts.connections,
       total_commands_processed: counts.commands,
+      rejected_connections: counts.refused,
     },
     Keyspace: keys === 0 ? {} : { db0: `keys=${keys}` },
   };

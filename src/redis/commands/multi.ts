@@ -1,4 +1,5 @@
 /** MULTI, EXEC and WATCH: one transaction of the store, with the watched keys as its conditions. */
+
 import type { Condition } from "../../api/transaction.ts";
 import { KvError } from "../../base/errors.ts";
 import type { Client, Command, Commands, Plan, Queue } from "../client.ts";
@@ -6,6 +7,7 @@ import { errorReply } from "../errors.ts";
 import type { Words } from "../parser.ts";
 import { bytesOf, repliesTo } from "../plans.ts";
 import { array, nil, OK, type Reply, ReplyError } from "../reply.ts";
+import { type Change, Rewind, tested } from "../rewind.ts";
 import { toKey } from "../words.ts";
 
 const AT_ONCE = { arity: 1, needs: "read", atOnce: true } as const;
@@ -74,15 +76,35 @@ async function execute(_: Words, client: Client): Promise<Reply> {
   if (queue.aborted) {
     throw new ReplyError("EXECABORT Transaction discarded because of previous errors.");
   }
-  const plans = queue.commands.map((queued) => planOf(queued, client));
+  const firstList = queue.commands.findIndex(({ command }) => command.lists);
+  const changes = queue.commands.map((): Change[] => []);
+  const plans = queue.commands.map((queued, index) => {
+    const plan = planOf(queued, client);
+    return firstList >= 0 && index > firstList ? noting(plan, changes[index] as Change[]) : plan;
+  });
   const results = await transact(plans, conditions, client);
   if (results === undefined) return nil(client.protocol, "*");
   const replies = repliesTo(plans, results, client);
+  const rewind = new Rewind(changes.flat());
   for (const [index, { command, words }] of queue.commands.entries()) {
+    rewind.pass(changes[index] ?? []);
     const run = command.runInMulti ?? command.run;
-    if (run !== undefined) replies[index] = await Promise.try(run, words, client).catch(afterwards);
+    if (run === undefined) continue;
+    replies[index] = await Promise.try(run, words, client, rewind).catch(afterwards);
   }
   return array(replies);
+}
+
+/** The same plan; with its reply it puts into `changes` which keys it has made and removed. */
+function noting(plan: Plan, changes: Change[]): Plan {
+  const { operations, ownOf, changesIn } = tested(plan.operations);
+  return {
+    operations,
+    reply(results, client) {
+      for (const change of changesIn(results)) changes.push(change);
+      return plan.reply(ownOf(results), client);
+    },
+  };
 }
 
 /** The transaction is done by now, so no error of what follows it may ask to send it again. */

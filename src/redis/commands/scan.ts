@@ -1,22 +1,37 @@
 /** Commands that go through the keys; a token with a prefix sees its own. */
+
 import { setImmediate as othersFirst } from "node:timers/promises";
+import { compareKeys } from "../../entries/key-order.ts";
 import type { Client, Commands } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import { compileGlob, prefixOfGlob } from "../glob.ts";
 import type { Words } from "../parser.ts";
 import { array, bulk, integer, type Reply, ReplyError } from "../reply.ts";
+import type { Rewind } from "../rewind.ts";
 import { toInteger } from "../words.ts";
 
 /** A page of the store's list has the values too. */
 const PAGE_MAX = 250;
 
+interface Range {
+  readonly pattern: string;
+  readonly after: string | null;
+  readonly limit: number;
+}
+
+const ALL: Range = { pattern: "*", after: null, limit: Number.POSITIVE_INFINITY };
+
 export const SCANS: Commands = {
-  scan: { arity: -2, needs: "read", run: scan },
-  keys: { arity: 2, needs: "read", run: keys },
-  dbsize: { arity: 1, needs: "read", run: count },
+  scan: { arity: -2, needs: "read", lists: true, run: scan },
+  keys: { arity: 2, needs: "read", lists: true, run: keys },
+  dbsize: { arity: 1, needs: "read", lists: true, run: count },
 };
 
-async function scan([, cursor = "", ...options]: Words, client: Client): Promise<Reply> {
+async function scan(
+  [, cursor = "", ...options]: Words,
+  client: Client,
+  rewind?: Rewind,
+): Promise<Reply> {
   if (!/^\d{1,20}$/.test(cursor)) throw new ReplyError("ERR invalid cursor");
   let [pattern, limit, type] = ["*", 10, "string"];
   for (let at = 0; at < options.length; at += 2) {
@@ -28,46 +43,53 @@ async function scan([, cursor = "", ...options]: Words, client: Client): Promise
     else throw syntaxError();
   }
   const { cursors } = client.server;
-  const { found, next } = await collect(client, pattern, cursors.keyOf(Number(cursor)), limit);
+  const after = cursors.keyOf(Number(cursor));
+  const { found, next } = await collect(client, rewind, { pattern, after, limit });
   const goesOn = next === null ? 0 : cursors.behind(next);
   return array([bulk(String(goesOn)), array(type === "string" ? found.map(bulk) : [])]);
 }
 
-async function keys([, pattern = ""]: Words, client: Client): Promise<Reply> {
-  return array((await collect(client, pattern)).found.map(bulk));
+async function keys([, pattern = ""]: Words, client: Client, rewind?: Rewind): Promise<Reply> {
+  return array((await collect(client, rewind, { ...ALL, pattern })).found.map(bulk));
 }
 
-async function count(_: Words, client: Client): Promise<Reply> {
+async function count(_: Words, client: Client, rewind?: Rewind): Promise<Reply> {
   const { service } = client.server;
   if (service.partitioned !== undefined || client.token?.prefix) {
-    return integer((await collect(client, "*")).found.length);
+    return integer((await collect(client, rewind, ALL)).found.length);
   }
   // It waits for the connection's writes, and refuses where this node knows nothing yet.
   await client.keyspace.list({ prefix: "", after: null, limit: 1 });
-  return integer(service.status().keys);
+  const added = rewind ? rewind.made.size - rewind.removed.size : 0;
+  // Other clients may have removed them again.
+  return integer(Math.max(0, service.status().keys - added));
 }
 
 /** Those of the next `limit` keys that match, and the key behind which more may follow. */
-async function collect(
-  client: Client,
-  pattern: string,
-  after: string | null = null,
-  limit = Number.POSITIVE_INFINITY,
-) {
-  const [prefix, matches] = [prefixOfGlob(pattern), compileGlob(pattern)];
+async function collect(client: Client, rewind: Rewind | undefined, range: Range) {
+  const { pattern, after } = range;
+  const glob = compileGlob(pattern);
+  const matches = (key: string) => pattern === "*" || glob(Buffer.from(key).toString("latin1"));
+  const { found, next } = await walk(client, range, matches);
+  if (rewind === undefined) return { found, next };
+  await othersFirst();
+  const isInPage = (key: string) =>
+    (after === null || compareKeys(key, after) > 0) &&
+    (next === null || compareKeys(key, next) <= 0);
+  const removed = [...rewind.removed].filter((key) => isInPage(key) && matches(key));
+  const kept = found.filter((key) => !rewind.made.has(key) && !rewind.removed.has(key));
+  return { found: [...kept, ...removed].sort(compareKeys), next };
+}
+
+async function walk(client: Client, range: Range, matches: (key: string) => boolean) {
+  const prefix = prefixOfGlob(range.pattern);
   const found: string[] = [];
-  let next = after;
-  for (let left = limit; ; await othersFirst()) {
-    const page = await client.keyspace.list({
-      prefix,
-      after: next,
-      limit: Math.min(left, PAGE_MAX),
-    });
-    for (const { key } of page.items) {
-      if (pattern === "*" || matches(Buffer.from(key).toString("latin1"))) found.push(key);
-    }
-    ({ next } = page);
+  let { after } = range;
+  for (let left = range.limit; ; await othersFirst()) {
+    const page = await client.keyspace.list({ prefix, after, limit: Math.min(left, PAGE_MAX) });
+    found.push(...page.items.map(({ key }) => key).filter(matches));
+    after = page.next;
     left -= PAGE_MAX;
-    if (next === null || left <= 0) return { found, next };
+    if (after === null || left <= 0) return { found, next: after };
   }
 }

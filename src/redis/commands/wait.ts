@@ -12,12 +12,12 @@ export const WAITS: Commands = {
   wait: {
     arity: 3,
     needs: "read",
-    run: wait,
+    run: (words, client) => wait(words, client, true),
     runInMulti: (words, client) => wait(words, client, false),
   },
 };
 
-function wait(words: Words, client: Client, blocks = true): Reply | Promise<Reply> {
+function wait(words: Words, client: Client, blocks: boolean): Reply | Promise<Reply> {
   const wanted = toInteger(words[1]);
   const timeoutMs = toInteger(words[2], "ERR timeout is not an integer or out of range");
   if (timeoutMs < 0) throw new ReplyError("ERR timeout is negative");
