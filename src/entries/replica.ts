@@ -144,11 +144,6 @@ export class Replica {
     return true;
   }
 
-  /** Enough entries wait for `flush` to be worth it. */
-  get wantsFlush(): boolean {
-    return this.#buffer.ripe;
-  }
-
   /** Puts the buffered entries into the store, which no reader can tell. */
   flush(): void {
     if (!this.#buffer.empty) {

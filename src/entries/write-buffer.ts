@@ -2,15 +2,14 @@
  * The newest entries of a replica, which are not in its store yet.
  *
  * An entry that is newer than all others wins at its key whatever stands there, so to hold it takes
- * no look-up. Hundreds of them are put in at once, before the next read at the latest. That costs
- * less than one by one, where each finds the store's code and data out of the cache.
+ * no look-up. Those of a turn are put in together, after its messages have left and before the next
+ * read. Nobody waits for the store then, and its code and data are fetched into the cache once.
  */
 import type { Entry } from "./entry.ts";
 import { textSizeOf } from "./packed-entry.ts";
 
-/** Some 250 entries of 100 bytes: to put them in takes about as long as a round to a follower. */
-const RIPE_BYTES = 128 * 1024;
-const FULL_BYTES = 2 * RIPE_BYTES;
+/** Some 500 entries of 100 bytes; a turn that brings more puts them in as they come. */
+const FULL_BYTES = 256 * 1024;
 /** What an entry counts beside its texts. */
 const ENTRY_BYTES = 400;
 
@@ -20,11 +19,6 @@ export class WriteBuffer {
 
   get empty(): boolean {
     return this.#bytes === 0;
-  }
-
-  /** It is worth emptying, at a moment when nobody waits for that. */
-  get ripe(): boolean {
-    return this.#bytes >= RIPE_BYTES;
   }
 
   /** True where it is full now. */

@@ -308,10 +308,7 @@ export class Group implements Participant {
   }
 
   turnEnded(): void {
-    const { replica } = this.#state;
-    if (replica.wantsFlush) {
-      replica.flush();
-    }
+    this.#state.replica.flush();
   }
 
   storageFailed(_error: StorageError): void {

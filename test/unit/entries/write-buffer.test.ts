@@ -1,5 +1,5 @@
 /** No reader of a replica can tell whether an entry is in its buffer or in its store. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { INTERNAL_PREFIX } from "../../../src/entries/internal-keys.ts";
@@ -11,7 +11,7 @@ const ALL = 1e9;
 const RANGE = { prefix: "", after: null };
 
 /** By its type, a new member of Replica needs a row here. */
-const USES: Record<Exclude<keyof Replica, "flush" | "wantsFlush">, (it: Replica) => unknown> = {
+const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = {
   keys: (it) => it.keys,
   newest: (it) => it.newest,
   forgotten: (it) => it.forgotten,
@@ -77,9 +77,11 @@ test("a higher sequence of an older epoch still loses", () => {
 
 test("a buffer that nobody flushes empties itself", () => {
   const replica = new Replica();
-  const wanted = Array.from({ length: 4 }, (_, at) => {
+  const flush = spyOn(replica, "flush");
+  const flushes = Array.from({ length: 7 }, (_, at) => {
     replica.apply({ key: "a", value: "1".repeat(100_000), epoch: 1, sequence: at + 1 });
-    return replica.wantsFlush;
+    return flush.mock.calls.length;
   });
-  expect(wanted).toEqual([false, false, true, false]);
+  // The first entry of an epoch is not buffered.
+  expect(flushes).toEqual([1, 1, 1, 2, 2, 2, 3]);
 });
