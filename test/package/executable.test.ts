@@ -9,13 +9,15 @@ describe.skipIf(EXECUTABLE === "")("the executable", () => {
   const bytes = EXECUTABLE === "" ? Buffer.alloc(0) : readFileSync(EXECUTABLE);
 
   test("has none of the mistakes that the simulator can switch on", () => {
-    const source = bytes.toString("latin1");
+    // The program's text, between two NULs: the runtime is too large to search for each mistake.
+    const within = bytes.lastIndexOf('mistake:"no-fence"');
+    const source = bytes.toString("latin1", bytes.lastIndexOf(0, within), bytes.indexOf(0, within));
     // Something that is in it for certain, so that a search that finds nothing means something.
-    expect(bytes.includes("A replicated key-value store in one executable")).toBe(true);
+    expect(source.includes("A replicated key-value store in one executable")).toBe(true);
     const count = (text: string) => source.split(text).length - 1;
     // The stories name the mistakes, and hold none.
     const built = Object.entries(SHORTCUTS).filter(([name, sentence]) => {
-      return bytes.includes(sentence) || count(`"${name}"`) > count(`mistake:"${name}"`);
+      return source.includes(sentence) || count(`"${name}"`) > count(`mistake:"${name}"`);
     });
     expect(built).toEqual([]);
   });
