@@ -72,6 +72,7 @@ async function collect(client: Client, rewind: Rewind | undefined, range: Range)
   const matches = (key: string) => pattern === "*" || glob(Buffer.from(key).toString("latin1"));
   const { found, next } = await walk(client, range, matches);
   if (rewind === undefined) return { found, next };
+  // A MULTI may hold thousands of these, and each goes through all keys that it removes.
   await othersFirst();
   const isInPage = (key: string) =>
     (after === null || compareKeys(key, after) > 0) &&
