@@ -34,7 +34,7 @@ function library(name, path) {
 }
 
 /** What pure code may use: it asks for no time, no chance and no I/O. */
-const PURE_BASE = "^src/base/(invariant|errors|hash|utf8|value-bytes)\\.ts$";
+const PURE_BASE = "^src/base/(arrays|deadline-heap|invariant|errors|hash|utf8|value-bytes)\\.ts$";
 
 /** The rules of replication: each decides from what it is told, so that one number repeats a run. */
 const PURE_REPLICATION =
@@ -185,7 +185,7 @@ module.exports = {
       name: "the-page-stands-alone",
       comment: "src/ui runs in a browser and speaks HTTP: it knows itself and base, and no library",
       from: { path: inside("ui") },
-      to: [inside("ui"), "^src/base/(json-text|words|duration|order-statistic)\\.ts$"],
+      to: [inside("ui"), "^src/base/(arrays|json-text|words|duration|order-statistic)\\.ts$"],
       // What an answer looks like.
       toTypes: [inside("api")],
     }),
@@ -237,7 +237,6 @@ module.exports = {
     library("@elysiajs", "^src/http/"),
     library("prom-client", "^src/http/"),
     library("commander", ["^src/cli/", "^src/main\\.ts$"]),
-    library("cli-table3", "^src/cli/"),
     library("picocolors", ["^src/cli/", "^src/base/log-output\\.ts$"]),
   ],
   options: {

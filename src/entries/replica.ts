@@ -11,8 +11,8 @@
 
 import type { Digest } from "./digest.ts";
 import { DigestWalk } from "./digest-walk.ts";
-import { Endings } from "./endings.ts";
 import type { Entry } from "./entry.ts";
+import { ExpiryIndex } from "./expiry-index.ts";
 import { isInternal } from "./internal-keys.ts";
 import { compareKeys } from "./key-order.ts";
 import { unpacked, type ValueBytes } from "./packed-entry.ts";
@@ -38,10 +38,10 @@ export class Replica {
   readonly #byVersion = new VersionIndex();
   /** Tombstones by sequence, to be dropped once every member holds them. */
   readonly #tombstones = new VersionIndex();
-  /** When the keys end that have a time to live. */
-  readonly #endings = new Endings();
-  /** The same for keys that the group keeps for itself. */
-  readonly #internalEndings = new Endings();
+  /** The keys that have a TTL. */
+  readonly #expiries = new ExpiryIndex();
+  /** The same for internal keys. */
+  readonly #internalExpiries = new ExpiryIndex();
   /** How many keys of the group's own have a value. */
   #internal = 0;
   /** Digests that are being made. */
@@ -96,7 +96,7 @@ export class Replica {
   /** Some key has a time to live. */
   get someEnd(): boolean {
     this.flush();
-    return this.#endings.size + this.#internalEndings.size > 0;
+    return this.#expiries.size + this.#internalExpiries.size > 0;
   }
 
   /** How many keys the group keeps for itself. */
@@ -107,14 +107,17 @@ export class Replica {
 
   /** At most so many keys that have ended at this time, by the group's clock in ms. */
   ended(nowMs: number, limit: number): string[] {
-    this.flush();
-    return this.#endings.due(nowMs, limit);
+    return this.#expiredKeys(this.#expiries, nowMs, limit);
   }
 
   /** As `ended`, of the keys that the group keeps for itself. */
   endedInternally(nowMs: number, limit: number): string[] {
+    return this.#expiredKeys(this.#internalExpiries, nowMs, limit);
+  }
+
+  #expiredKeys(index: ExpiryIndex, nowMs: number, limit: number): string[] {
     this.flush();
-    return this.#internalEndings.due(nowMs, limit);
+    return index.expired(nowMs, limit).map((number) => this.#store.entry(number).key);
   }
 
   /** The entry that stands at the key, a tombstone too. */
@@ -354,13 +357,19 @@ export class Replica {
       this.#tombstones[change](store.sequence(number), number);
       return;
     }
-    const { key, endsMs } = unseal(store.entry(number));
-    const internal = isInternal(key);
+    const entry = store.entry(number);
+    const internal = isInternal(entry.key);
     if (internal) {
       this.#internal += change === "add" ? 1 : -1;
     }
+    const expiries = internal ? this.#internalExpiries : this.#expiries;
+    if (change === "remove") {
+      expiries.remove(number);
+      return;
+    }
+    const { endsMs } = unseal(entry);
     if (endsMs !== undefined) {
-      (internal ? this.#internalEndings : this.#endings)[change](key, endsMs);
+      expiries.add(number, endsMs);
     }
   }
 

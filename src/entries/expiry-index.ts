@@ -1,0 +1,127 @@
+/**
+ * The records that have a TTL, ordered by expiry time, so that the leader finds the expired ones
+ * without scanning the store.
+ *
+ * It is a binary min-heap in typed arrays, with each record's position stored by record number.
+ * Adding and removing cost O(log n) and about 16 bytes per record, however the expiry times are
+ * distributed and however long the node has been running.
+ */
+import { DeadlineHeap } from "../base/deadline-heap.ts";
+
+const FIRST_CAPACITY = 16;
+
+export class ExpiryIndex {
+  /** The heap: expiry times in ms by the group clock, and the record number at each position. */
+  #times = new Float64Array(FIRST_CAPACITY);
+  #records = new Int32Array(FIRST_CAPACITY);
+  /** By record number, its position in the heap plus one; 0 if it is not in the index. */
+  #positions = new Int32Array(FIRST_CAPACITY);
+  #size = 0;
+
+  /** How many records have a TTL. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Adds a record that is not in the index. */
+  add(record: number, expiresAtMs: number): void {
+    if (this.#size === this.#times.length) {
+      this.#resize(2 * this.#size);
+    }
+    if (record >= this.#positions.length) {
+      const positions = new Int32Array(Math.ceil(1.5 * record));
+      positions.set(this.#positions);
+      this.#positions = positions;
+    }
+    this.#size += 1;
+    this.#siftUp(this.#size - 1, record, expiresAtMs);
+  }
+
+  /** Removes a record; does nothing if it is not in the index. */
+  remove(record: number): void {
+    const hole = (this.#positions[record] ?? 0) - 1;
+    if (hole < 0) {
+      return;
+    }
+    this.#positions[record] = 0;
+    this.#size -= 1;
+    if (hole < this.#size) {
+      const last = this.#records[this.#size] as number;
+      const lastMs = this.#timeAt(this.#size);
+      if (lastMs < this.#timeAt(hole)) {
+        this.#siftUp(hole, last, lastMs);
+      } else {
+        this.#siftDown(hole, last, lastMs);
+      }
+    }
+    if (this.#times.length > FIRST_CAPACITY && 4 * this.#size < this.#times.length) {
+      this.#resize(this.#times.length / 2);
+    }
+  }
+
+  /** At most `limit` records that have expired at this time, earliest first. They stay indexed. */
+  expired(nowMs: number, limit: number): number[] {
+    const expired: number[] = [];
+    // The next earliest record is always a child of one that was already taken.
+    const candidates = new DeadlineHeap<number>();
+    const consider = (position: number): void => {
+      if (position < this.#size && this.#timeAt(position) <= nowMs) {
+        candidates.push(this.#timeAt(position), position);
+      }
+    };
+    consider(0);
+    while (candidates.size > 0 && expired.length < limit) {
+      const position = candidates.pop() as number;
+      expired.push(this.#records[position] as number);
+      consider(2 * position + 1);
+      consider(2 * position + 2);
+    }
+    return expired;
+  }
+
+  #siftUp(from: number, record: number, expiresAtMs: number): void {
+    let hole = from;
+    while (hole > 0) {
+      const parent = (hole - 1) >> 1;
+      if (this.#timeAt(parent) <= expiresAtMs) {
+        break;
+      }
+      this.#place(hole, this.#records[parent] as number, this.#timeAt(parent));
+      hole = parent;
+    }
+    this.#place(hole, record, expiresAtMs);
+  }
+
+  #siftDown(from: number, record: number, expiresAtMs: number): void {
+    let hole = from;
+    for (let left = 2 * hole + 1; left < this.#size; left = 2 * hole + 1) {
+      const isRightEarlier = left + 1 < this.#size && this.#timeAt(left + 1) < this.#timeAt(left);
+      const child = isRightEarlier ? left + 1 : left;
+      if (this.#timeAt(child) >= expiresAtMs) {
+        break;
+      }
+      this.#place(hole, this.#records[child] as number, this.#timeAt(child));
+      hole = child;
+    }
+    this.#place(hole, record, expiresAtMs);
+  }
+
+  #timeAt(position: number): number {
+    return this.#times[position] as number;
+  }
+
+  #place(position: number, record: number, expiresAtMs: number): void {
+    this.#times[position] = expiresAtMs;
+    this.#records[position] = record;
+    this.#positions[record] = position + 1;
+  }
+
+  #resize(capacity: number): void {
+    const times = new Float64Array(capacity);
+    const records = new Int32Array(capacity);
+    times.set(this.#times.subarray(0, this.#size));
+    records.set(this.#records.subarray(0, this.#size));
+    this.#times = times;
+    this.#records = records;
+  }
+}
