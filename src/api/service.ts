@@ -34,7 +34,7 @@ export interface WriteAnswer {
   readonly required: number;
 }
 
-/** An acknowledged removal; of an absent key it made no entry. */
+/** An acknowledged removal; for a key that has no entry it writes nothing. */
 export interface RemoveAnswer {
   readonly existed: boolean;
   /** As in FoundEntry. */

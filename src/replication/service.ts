@@ -80,7 +80,7 @@ export class NodeService implements KvService {
       const leader = this.#writableLeader();
       const standing = leader.replica.get(key);
       if (standing?.value !== undefined) {
-        return { existed: true, ...(await leader.write(key, undefined)) };
+        return leader.remove(key);
       }
       const entry = await leader.readLinearizable(key);
       if (entry?.value === undefined) {

@@ -357,7 +357,7 @@ export async function removeAt(leader: GroupLeader, key: string): Promise<Remove
   for (;;) {
     const standing = leader.replica.get(key);
     if (standing?.value !== undefined && !isMadeByHand(standing)) {
-      return { existed: true, ...(await leader.write(key, undefined)) };
+      return leader.remove(key);
     }
     const entry = await readAt(leader, key);
     if (entry?.value === undefined) {

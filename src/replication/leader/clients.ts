@@ -3,6 +3,7 @@
  * when their wait ends. One sweep finds the waits of all of them that have timed out.
  */
 
+import type { RemoveAnswer } from "../../api/service.ts";
 import type {
   DoubtfulRequest,
   Settled,
@@ -110,6 +111,25 @@ export class Clients {
     sender.send(entry, nowMs);
     this.#scheduleSweep();
     return race.settled;
+  }
+
+  /** See GroupLeader. */
+  async remove(key: string): Promise<RemoveAnswer> {
+    const { replica, clockMs } = this.#planParts;
+    let existed = false;
+    const noteExistence = () => {
+      existed = readAt(replica.get(key), clockMs)?.value !== undefined;
+    };
+    const { refusal } = this;
+    if (refusal !== undefined) {
+      throw refusal;
+    }
+    noteExistence();
+    // A transaction that is queued before this removal may still create or remove the key.
+    const written = await (this.#transactions.holds(key)
+      ? this.#writeInTurn(key, undefined, noteExistence)
+      : this.write(key, undefined));
+    return { existed, ...written };
   }
 
   /** See GroupLeader. */
@@ -221,9 +241,13 @@ export class Clients {
   }
 
   /** A transaction that came before reads or writes this key. */
-  async #writeInTurn(key: string, value: string | undefined): Promise<Acknowledged> {
+  async #writeInTurn(
+    key: string,
+    value: string | undefined,
+    beforeWrite?: () => void,
+  ): Promise<Acknowledged> {
     this.#scheduleSweep();
-    const plan = planWrite(key, value);
+    const plan = planWrite(key, value, beforeWrite);
     const { written } = await this.#transactions.run(plan, this.#deadlineMs());
     return written as Acknowledged;
   }

@@ -4,7 +4,9 @@
  * entries leave for the followers before this node stores them, so that all disks work at the same
  * time, and a write counts as held here only when that is done.
  */
+
 import type { Copy } from "../../api/assignment.ts";
+import type { RemoveAnswer } from "../../api/service.ts";
 import { SHORTCUT } from "../../api/shortcut.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import type {
@@ -157,6 +159,14 @@ export class GroupLeader {
    */
   write(key: string, value: string | undefined): Promise<Acknowledged> {
     return this.#clients.write(key, value);
+  }
+
+  /**
+   * Writes a tombstone, as `write` does, and reports whether the key existed. An expired key did
+   * not, but still gets the tombstone: the next leader's clock may be behind and would revive it.
+   */
+  remove(key: string): Promise<RemoveAnswer> {
+    return this.#clients.remove(key);
   }
 
   /**

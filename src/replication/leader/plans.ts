@@ -37,11 +37,14 @@ export interface PlanParts {
 }
 
 /** A plain write that waits behind a transaction. */
-export function planWrite(key: string, value: string | undefined): Plan {
+export function planWrite(key: string, value: string | undefined, beforeWrite?: () => void): Plan {
   return {
     keys: [key],
     reads: [],
-    decide: () => ({ writes: new Map([[key, value]]), results: [] }),
+    decide() {
+      beforeWrite?.();
+      return { writes: new Map([[key, value]]), results: [] };
+    },
   };
 }
 

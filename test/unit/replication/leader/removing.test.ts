@@ -1,0 +1,38 @@
+/** What a removal reports about a key that has expired, or that a queued request changes. */
+import { expect, test } from "bun:test";
+import { MemoryCluster } from "../../../support/memory-cluster.ts";
+
+async function startedGroup() {
+  const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
+  await group.start();
+  return group;
+}
+
+test.each([
+  ["has just expired", 1, false],
+  ["has not expired", 60_000, true],
+])("removing a key that %s agrees with a read of it", async (_, ttlMs, existed) => {
+  const group = await startedGroup();
+  const { service, node } = group.leader;
+  const operations = [{ do: "put", key: "session", value: "1", ttlMs }] as const;
+  await group.outcome(service.transact({ conditions: [], operations }));
+  await group.clock.advance(3);
+  expect(node.group.replica.get("session")?.value).toBeDefined();
+  expect(service.readLocal("session") !== undefined).toBe(existed);
+
+  expect(await group.outcome(service.remove("session"))).toMatchObject({ existed, acks: 1 });
+  expect(node.group.replica.get("session")?.value).toBeUndefined();
+});
+
+test("of two removals queued behind a transaction, only the first finds the key", async () => {
+  const group = await startedGroup();
+  const { service } = group.leader;
+  const written = service.write("counter", "1");
+  const added = service.transact({
+    conditions: [],
+    operations: [{ do: "add", key: "counter", by: 1 }],
+  });
+  const removals = Promise.all([service.remove("counter"), service.remove("counter")]);
+  const [answers] = await group.outcome(Promise.all([removals, written, added]));
+  expect(answers.map(({ existed }) => existed)).toEqual([true, false]);
+});
