@@ -68,9 +68,13 @@ export class Transactions {
       deadlineMs,
       settled: Promise.withResolvers<Decided>(),
     };
-    this.#tickets.push(ticket);
-    this.#hold(ticket, 1);
-    this.advance();
+    // Only the new ticket is examined: a pass over all of them would make a burst quadratic.
+    if (!plan.keys.some((key) => this.holds(key)) && this.#isReadable(ticket)) {
+      this.#decide(ticket);
+    } else {
+      this.#tickets.push(ticket);
+      this.#hold(ticket, 1);
+    }
     return ticket.settled.promise;
   }
 
