@@ -13,6 +13,7 @@ import {
   type TransactionAnswer,
   touchesTooMuch,
 } from "../api/transaction.ts";
+import { minOf } from "../base/arrays.ts";
 import { KvError, refusal, withOutcome } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { ValueBytes } from "../entries/packed-entry.ts";
@@ -170,7 +171,7 @@ export class Keyspace {
       return (await this.#look({ conditions: [], operations, holdersOf }, this.#parts.service))
         .acks;
     });
-    return Math.min(...(await Promise.all(counts)));
+    return minOf(await Promise.all(counts));
   }
 
   /** A write that needs no transaction, and no promise of its own; one at a time. */

@@ -1,6 +1,7 @@
 /** Commands that go through the keys; a token with a prefix sees its own. */
 
-import { setImmediate as othersFirst } from "node:timers/promises";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { pushAll } from "../../base/arrays.ts";
 import { compareKeys } from "../../entries/key-order.ts";
 import type { Client, Commands } from "../client.ts";
 import { syntaxError } from "../errors.ts";
@@ -73,7 +74,7 @@ async function collect(client: Client, rewind: Rewind | undefined, range: Range)
   const { found, next } = await walk(client, range, matches);
   if (rewind === undefined) return { found, next };
   // A MULTI may hold thousands of these, and each goes through all keys that it removes.
-  await othersFirst();
+  await ownTurn();
   const isInPage = (key: string) =>
     (after === null || compareKeys(key, after) > 0) &&
     (next === null || compareKeys(key, next) <= 0);
@@ -82,13 +83,26 @@ async function collect(client: Client, rewind: Rewind | undefined, range: Range)
   return { found: [...kept, ...removed].sort(compareKeys), next };
 }
 
+/** Resolves when the step that is last in the queue may run. */
+let lastTurn = Promise.resolve();
+
+/**
+ * Resolves in a turn of the event loop in which no other scan continues. However many scans are
+ * pipelined or run on other connections, heartbeats and writes wait for one page at most.
+ */
+function ownTurn(): Promise<void> {
+  lastTurn = lastTurn.then(() => nextTurn());
+  return lastTurn;
+}
+
 async function walk(client: Client, range: Range, matches: (key: string) => boolean) {
   const prefix = prefixOfGlob(range.pattern);
   const found: string[] = [];
   let { after } = range;
-  for (let left = range.limit; ; await othersFirst()) {
+  for (let left = range.limit; ; ) {
+    await ownTurn();
     const page = await client.keyspace.list({ prefix, after, limit: Math.min(left, PAGE_MAX) });
-    found.push(...page.items.map(({ key }) => key).filter(matches));
+    pushAll(found, page.items.map(({ key }) => key).filter(matches));
     after = page.next;
     left -= PAGE_MAX;
     if (after === null || left <= 0) return { found, next: after };

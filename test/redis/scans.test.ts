@@ -1,0 +1,27 @@
+/** Expensive scans leave room for heartbeats and other clients. */
+import { expect, test } from "bun:test";
+import { dial, redisNodes } from "./nodes.ts";
+import { OK, times } from "./wire.ts";
+
+const { nodes } = redisNodes();
+const WORST_PATTERN = `*${"a".repeat(500)}b`;
+
+test("other clients are served between the commands of a pipeline of scans", async () => {
+  const node = await nodes.alone();
+  using scanner = dial(node);
+  using other = dial(node);
+  // Fewer keys than a page holds, so that no single scan has a reason to yield.
+  const keys = times(200, (index) => `${index}`.padEnd(1_000, "a"));
+  expect(await other.ask(["MSET", ...keys.flatMap((key) => [key, "1"])])).toBe(OK);
+
+  const scans = times(100, () => [["KEYS", WORST_PATTERN], "GET served"]).flat();
+  let isScanning = true;
+  const replies = scanner.pipelined(scans).finally(() => {
+    isScanning = false;
+  });
+  while (isScanning) await other.ask("INCR served");
+
+  const distinct = new Set(await replies);
+  expect(distinct).toContain("*0\r\n");
+  expect(distinct.size).toBeGreaterThan(5);
+});
