@@ -1,4 +1,5 @@
 /** Numbers and times as people say them. */
+import { maxOf } from "./arrays.ts";
 
 /** `1 partition`, `3 partitions`; numbers from 1,000 on with a comma. */
 export function count(number: number, one: string, many = `${one}s`): string {
@@ -47,7 +48,7 @@ export interface Want {
 export function allWants(wants: readonly Want[]): Want {
   const missing = [...new Set(wants.flatMap((want) => want.missing))].sort();
   const enough = wants.map((want) => want.needed + missing.length - want.missing.length);
-  return { missing, needed: Math.max(0, ...enough) };
+  return { missing, needed: maxOf(enough, 0) };
 }
 
 /** The time of day, `14:03:27`, where the reader is. */

@@ -1,6 +1,7 @@
 /** What the commands print: answers on stdout, everything else on stderr. */
-import Table from "cli-table3";
+
 import picocolors from "picocolors";
+import { maxOf } from "../base/arrays.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { duration } from "../base/words.ts";
 
@@ -26,22 +27,19 @@ export function printJson(value: unknown): void {
   printLine(JSON.stringify(value));
 }
 
-/** Where a table would have lines. */
-const LINES = [
-  ...["top", "top-mid", "top-left", "top-right", "bottom", "bottom-mid", "bottom-left"],
-  ...["bottom-right", "left", "left-mid", "mid", "mid-mid", "right", "right-mid", "middle"],
-];
+const COLUMN_GAP = 2;
 
-/** Rows under headings, in columns, without lines around them. */
+/**
+ * Prints rows under headings, in aligned columns. It takes linear time, because a listing may have
+ * a million rows; the table libraries take quadratic time.
+ */
 export function printTable(headings: readonly string[], rows: readonly string[][]): void {
-  const table = new Table({
-    head: headings.map((heading) => colors.dim(heading)),
-    style: { head: [], border: [], "padding-left": 0, "padding-right": 2 },
-    chars: Object.fromEntries(LINES.map((place) => [place, ""])),
-  });
-  table.push(...rows);
-  const lines = table.toString().split("\n");
-  printLine(lines.map((line) => line.trimEnd()).join("\n"));
+  const table = [headings.map((heading) => colors.dim(heading)), ...rows];
+  const widthOf = (cell = "") => Bun.stringWidth(cell);
+  const widths = headings.map((_, column) => maxOf(table.map((row) => widthOf(row[column]))));
+  const pad = (cell: string, column: number) =>
+    cell + " ".repeat(Math.max(0, (widths[column] ?? 0) - widthOf(cell)) + COLUMN_GAP);
+  printLine(table.map((row) => row.map(pad).join("").trimEnd()).join("\n"));
 }
 
 /** Control characters could move a terminal's cursor or colour it; here they are shown instead. */

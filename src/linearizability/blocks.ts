@@ -27,7 +27,7 @@ export function findContradiction(history: RegisterHistory): Contradiction | und
     const [writer] = writers;
     if (value === ABSENT || writers.length > 1) {
       const required = members.filter((index) => history.required[index]);
-      blocks.push(...required.map((index) => toBlock(history, [index])));
+      for (const index of required) blocks.push(toBlock(history, [index]));
     } else if (writer === undefined) {
       return [members, []];
     } else if (members.length > 1 || history.required[writer]) {

@@ -8,6 +8,7 @@
 
 import { SHORTCUT } from "../api/shortcut.ts";
 import { type GroupChange, type Storage, StorageError } from "../api/storage.ts";
+import { pushAll } from "../base/arrays.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { Network } from "./links/network.ts";
@@ -110,7 +111,7 @@ export class Journal {
     }
     this.#together(() => {
       for (const participant of scheduled) {
-        this.#backlog.push(...participant.takeChanges());
+        pushAll(this.#backlog, participant.takeChanges());
         addOnce(this.#waiting, participant);
       }
     });

@@ -1,5 +1,7 @@
 /** The waterfall of one write: a bar for the leader's storage and for each copy, over one time. */
+
 import type { SeenWrite } from "../api/write-trace.ts";
+import { maxOf } from "../base/arrays.ts";
 import { duration } from "../base/words.ts";
 import { niceMax } from "./latency-chart.ts";
 import { type PlacedCopy, placedCopies, wasAway } from "./placed-copies.ts";
@@ -52,9 +54,9 @@ export function waterfall(write: SeenWrite, given: number): TreeElement {
 /** How much time the chart shows. */
 function endOf({ answeredMs, storedMs }: SeenWrite, copies: readonly PlacedCopy[]): number {
   const usual = copies.map(({ theoryMs }) => theoryMs ?? 0);
-  const enough = Math.max(answeredMs ?? 0, storedMs ?? 0, 0.1, ...usual);
+  const enough = maxOf(usual, Math.max(answeredMs ?? 0, storedMs ?? 0, 0.1));
   const all = copies.map(({ confirmedMs }) => confirmedMs ?? 0);
-  return Math.min(Math.max(enough, ...all), enough * CUT_AT) * 1.02;
+  return Math.min(maxOf(all, enough), enough * CUT_AT) * 1.02;
 }
 
 function axis(endMs: number, height: number, { x, width }: Scale): TreeElement {

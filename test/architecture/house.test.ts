@@ -67,6 +67,15 @@ describe("the house", () => {
     expect(linesWhere(files, (line) => IMPURE.test(line), false)).toEqual([]);
   });
 
+  test("no array is spread into a call, which overflows the stack when the array is long", () => {
+    const spread = /(\.(push|unshift|splice)|Math\.(min|max))\((?:[^()[\]{}]*,)?\s*\.\.\./;
+    const found = filesIn("src").flatMap((file) => {
+      const call = spread.exec(withoutComments(read(file)))?.[0];
+      return call === undefined ? [] : [`${file}: ${call} (use src/base/arrays.ts)`];
+    });
+    expect(found).toEqual([]);
+  });
+
   test("every file of entries opens with what it is for", () => {
     const silent = filesIn("src/entries").filter((file) => !read(file).startsWith("/**"));
     expect(silent).toEqual([]);

@@ -1,6 +1,7 @@
 /** The life of a local cluster: all nodes start, and it ends with the last of them. */
 
 import type { LinkRule } from "../../api/link-rules.ts";
+import { maxOf } from "../../base/arrays.ts";
 import { formatDuration } from "../../base/duration.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { invariant } from "../../base/invariant.ts";
@@ -188,7 +189,7 @@ export class RunningCluster {
 
   /** False where it ended before it was ready. */
   async #awaitReady(): Promise<boolean> {
-    const warmUpMs = Math.max(0, ...this.#options.awaited.map(warmUpMsOf));
+    const warmUpMs = maxOf(this.#options.awaited.map(warmUpMsOf), 0);
     if (warmUpMs > 0) {
       printNote(`kvnode cluster: the nodes warm up for ${formatDuration(warmUpMs)} (WARM_UP).`);
     }

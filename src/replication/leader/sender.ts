@@ -12,6 +12,7 @@
  */
 
 import type { GroupChange } from "../../api/storage.ts";
+import { pushAll } from "../../base/arrays.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
@@ -128,7 +129,7 @@ export class Sender {
   /** As `send`, with the entries of a batch, which travel together. */
   sendBatch(entries: readonly Entry[], nowMs: number): void {
     this.#lag.note(entries[0]?.sequence ?? 0, nowMs);
-    this.#entries.push(...entries);
+    pushAll(this.#entries, entries);
     this.#endTurnLater();
   }
 
@@ -193,7 +194,7 @@ export class Sender {
     this.#said = news;
     this.#sendToAll(news);
     const { replica } = this.#parts.leadership;
-    this.#forgotten.push(...replica.dropTombstones(news.stableWatermark));
+    pushAll(this.#forgotten, replica.dropTombstones(news.stableWatermark));
   }
 
   #news(beat: number): NewsMessage {

@@ -3,6 +3,7 @@
  * for one follower that come due together travel together. Entries overtake one another so, but
  * none overtakes a batch that has written its key: a reader would see half of that batch.
  */
+import { maxOf, pushAll } from "../../base/arrays.ts";
 import { DelayLine } from "../../base/delay-line.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { LeaderParts } from "./leadership.ts";
@@ -71,7 +72,10 @@ export class SimulatedDelay {
     const spreadMs = lab.maxDelayMs - lab.minDelayMs;
     for (const write of writesOf(entries)) {
       const ownMs = nowMs + lab.minDelayMs + random.next() * spreadMs;
-      const dueMs = Math.max(ownMs, ...write.map(({ key }) => lane.heldBatches.get(key) ?? 0));
+      const dueMs = maxOf(
+        write.map(({ key }) => lane.heldBatches.get(key) ?? 0),
+        ownMs,
+      );
       if (write.length > 1) {
         for (const { key } of write) {
           lane.heldBatches.set(key, dueMs);
@@ -103,7 +107,7 @@ export class SimulatedDelay {
       if (batch === undefined) {
         batches.set(lane, [...entries]);
       } else {
-        batch.push(...entries);
+        pushAll(batch, entries);
       }
     }
     for (const [lane, entries] of batches) {

@@ -4,6 +4,7 @@
  * until it is stopped. What is sent while it is down is dropped: whoever sent it brings the other
  * node up to date when the connection is up again.
  */
+import { minOf } from "../../base/arrays.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import type { Random } from "../../base/random.ts";
@@ -102,7 +103,7 @@ export class PeerConnection {
 
   /** The quickest of the last round trips of a ping, in ms; undefined before the first. */
   get roundTripMs(): number | undefined {
-    return this.#roundTripsMs.length === 0 ? undefined : Math.min(...this.#roundTripsMs);
+    return this.#roundTripsMs.length === 0 ? undefined : minOf(this.#roundTripsMs);
   }
 
   start(): void {

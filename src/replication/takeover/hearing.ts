@@ -2,8 +2,10 @@
  * The first step of a takeover binds nobody: a candidate hears the other members out, and learns
  * from their answers whether it should ask for promises, begin a new group, or wait.
  */
+
 import type { GroupIdentity } from "../../api/group-record.ts";
 import { SHORTCUT } from "../../api/shortcut.ts";
+import { maxOf } from "../../base/arrays.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { GroupState } from "../group-state.ts";
 import { notEnoughReplicas } from "../leader/refusals.ts";
@@ -54,7 +56,10 @@ export class Hearing {
 
   /** The highest epoch that a member has promised; 0 where none has answered. */
   get promised(): number {
-    return Math.max(0, ...[...this.#answers.values()].map(({ promised }) => promised));
+    return maxOf(
+      [...this.#answers.values()].map(({ promised }) => promised),
+      0,
+    );
   }
 
   /** Asks this peer what it knows; it answers with `here`. */

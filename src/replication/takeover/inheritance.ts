@@ -11,6 +11,7 @@
 import type { GroupRecord } from "../../api/group-record.ts";
 import { SHORTCUT } from "../../api/shortcut.ts";
 import type { GroupChange } from "../../api/storage.ts";
+import { maxOf, pushAll } from "../../base/arrays.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { FACTS_KEY } from "../../entries/group-facts.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
@@ -65,7 +66,7 @@ export function victoryOf(
     commitWatermark: Math.max(decision.commitWatermark, holding.commitWatermark),
     sequence: decision.sequence,
   });
-  const known = { notes: decision.notes, severed: forced ? epoch : Math.max(...severed) };
+  const known = { notes: decision.notes, severed: forced ? epoch : maxOf(severed) };
   return { epoch, inheritance, known };
 }
 
@@ -155,7 +156,7 @@ export class Inheritance {
       this.#upTo = this.#above;
     }
     if (this.keepsOwn) {
-      this.#collected.push(...page.entries);
+      pushAll(this.#collected, page.entries);
       return undefined;
     }
     return { incoming: page.entries.filter((entry) => this.#replica.apply(entry)) };

@@ -26,6 +26,7 @@
 
 import type { Note } from "../../api/group-record.ts";
 import { SHORTCUT } from "../../api/shortcut.ts";
+import { maxOf, minOf } from "../../base/arrays.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import { newestNotes } from "./promises.ts";
@@ -215,7 +216,10 @@ export class Takeover {
       counted.delete(options.without);
     }
     const answers = [...counted.values()];
-    const epoch = Math.max(0, ...answers.map((answer) => answer.synced));
+    const epoch = maxOf(
+      answers.map((answer) => answer.synced),
+      0,
+    );
     const newest = [...counted].filter(([, answer]) => answer.synced === epoch);
     const quorums = newest.map(([, answer]) => answer.quorum);
     const tallies = this.#electorates.map((slots) => this.#tally(slots, counted, quorums));
@@ -292,9 +296,9 @@ export class Takeover {
     quorums: readonly QuorumState[],
   ): Tally {
     const told = quorums.length === 0 ? [this.#own.quorum] : quorums;
-    const least = slots.length - Math.min(...told.map((quorum) => quorum.takeovers));
+    const least = slots.length - minOf(told.map((quorum) => quorum.takeovers));
     const promises = Math.max(1, SHORTCUT === "r-minus-1" ? least - 1 : least);
-    const copies = Math.max(...told.map((quorum) => quorum.writes)) + 1;
+    const copies = maxOf(told.map((quorum) => quorum.writes)) + 1;
     const notesNeeded = this.#own.blank && this.#missing().length > 0 && SHORTCUT !== "blank-votes";
     const together = Math.max(promises, copies);
     return {
@@ -327,8 +331,8 @@ export class Takeover {
   #inheritance(sources: readonly PromiseAnswer[]): Inheritance {
     const received = [...this.#received.values()].map(({ answer }) => answer.sequence);
     return {
-      commitWatermark: Math.max(...sources.map((source) => source.commitWatermark)),
-      sequence: Math.max(this.#own.sequence, ...received),
+      commitWatermark: maxOf(sources.map((source) => source.commitWatermark)),
+      sequence: maxOf(received, this.#own.sequence),
       notes: this.#notes,
     };
   }
@@ -353,7 +357,10 @@ export class Takeover {
     }
     const known = new Set([memory, ...notes.map((note) => note.memory)]);
     const unknown = [...this.#heard].filter(([heard]) => !known.has(heard));
-    return Math.max(0, ...unknown.map(([, asks]) => asks));
+    return maxOf(
+      unknown.map(([, asks]) => asks),
+      0,
+    );
   }
 }
 
@@ -381,7 +388,7 @@ function chooseSources(
     return [...counted];
   }
   if (SHORTCUT === "most-advanced") {
-    const sequence = Math.max(...newest.map(([, answer]) => answer.sequence));
+    const sequence = maxOf(newest.map(([, answer]) => answer.sequence));
     return newest.filter(([, answer]) => answer.sequence === sequence).slice(0, 1);
   }
   return newest;

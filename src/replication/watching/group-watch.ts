@@ -2,7 +2,9 @@
  * One who watches a group: what it has been told, and what waits to be read. It keeps a bounded
  * amount: who reads too slowly is told later what has changed by then.
  */
+
 import type { Watch, WatchEvent } from "../../api/watch.ts";
+import { pushAll } from "../../base/arrays.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { ReadEntry } from "../../entries/sealed-value.ts";
 import { BEGUN } from "./token.ts";
@@ -245,7 +247,7 @@ export class GroupWatch implements Watch {
       this.#gathered = [];
       this.#gatheredSize = NOTHING;
     } else {
-      this.#gathered.push(...entries);
+      pushAll(this.#gathered, entries);
       this.#gatheredSize = grown(this.#gatheredSize, entries);
     }
   }

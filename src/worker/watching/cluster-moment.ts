@@ -7,8 +7,10 @@
  * primary was held the whole time and still leads its partitions afterwards: else somebody else may
  * have taken a write meanwhile, and it is tried again.
  */
+
 import type { Held, HoldCall } from "../../api/hold.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
+import { pushAll } from "../../base/arrays.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 
@@ -103,7 +105,10 @@ export class ClusterMoment implements Watch {
     watch.catchUp();
     for (;;) {
       const events = await watch.next();
-      told.push(...events.filter((event) => !isCaughtUp(event)));
+      pushAll(
+        told,
+        events.filter((event) => !isCaughtUp(event)),
+      );
       const last = events.find(isCaughtUp);
       if (last !== undefined || events.length === 0) {
         return last;

@@ -3,6 +3,7 @@
  * Each replica keeps little for a slow watcher (see replication/watching), and only one of them is
  * asked at a time.
  */
+
 import {
   ALL,
   type CopiesWatch,
@@ -11,6 +12,7 @@ import {
   type CopyStart,
   type WatchEvent,
 } from "../../api/watch.ts";
+import { pushAll } from "../../base/arrays.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Group } from "../../replication/group.ts";
 import type { GroupWatch } from "../../replication/watching/group-watch.ts";
@@ -109,7 +111,10 @@ export class OwnCopies implements CopiesWatch {
       }
       if (told.length > 0) {
         this.#woken.add(partition);
-        events.push(...told.map((event) => copyEvent(partition, event)));
+        pushAll(
+          events,
+          told.map((event) => copyEvent(partition, event)),
+        );
       }
       if (events.length > TOGETHER_MAX || told.some(({ type }) => type === "changes")) {
         break;

@@ -1,4 +1,5 @@
 /** What a write costs with asynchronous, semi-synchronous and synchronous replication. */
+import { maxOf, minOf } from "../../../base/arrays.ts";
 import { duration } from "../../../base/words.ts";
 import type { Lesson } from "./lesson.ts";
 import type { Stage } from "./stage.ts";
@@ -35,7 +36,7 @@ export const costOfAWrite: Lesson = {
     const togetherMs = (farthestMs * (followers.length + 1)) / 2;
     const distances = [STEP_MS, farthestMs, togetherMs].map((ms) => Math.abs(all - ms));
     return {
-      answer: distances.indexOf(Math.min(...distances)),
+      answer: distances.indexOf(minOf(distances)),
       explanation:
         "The copies leave at the same moment, so the slowest follower that is waited for " +
         `decides: ${duration(none)} with none, ${duration(one)} with one, ${duration(all)} with ` +
@@ -53,9 +54,9 @@ async function timeWrites(stage: Stage, quorum: number, name: string): Promise<n
     const { ms } = await stage.mustWrite(stage.leader, number);
     times.push(ms);
   }
-  const quickest = Math.min(...times);
+  const quickest = minOf(times);
   const deed = `${name}: ${WRITES} writes with a quorum of ${quorum}`;
-  const outcome = `each ${duration(quickest)} to ${duration(Math.max(...times))}`;
+  const outcome = `each ${duration(quickest)} to ${duration(maxOf(times))}`;
   stage.tell({ node: stage.leader.name, deed, outcome });
   return quickest;
 }

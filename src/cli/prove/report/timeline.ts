@@ -1,4 +1,5 @@
 /** Acknowledged writes and faults, one below the other on the same time. */
+import { maxOf } from "../../../base/arrays.ts";
 import { duration } from "../../../base/words.ts";
 import { acknowledgedAt } from "../figures.ts";
 import type { Trial } from "../trial.ts";
@@ -11,7 +12,10 @@ const HEIGHT = 60;
 export function timelineView(trial: Trial): string {
   const { incidents, fromMs, untilMs } = trial;
   // Who is killed in the end may be up to date again only after it.
-  const endMs = Math.max(untilMs, ...incidents.map((incident) => incident.untilMs ?? untilMs));
+  const endMs = maxOf(
+    incidents.map((incident) => incident.untilMs ?? untilMs),
+    untilMs,
+  );
   const share = (ms: number) => ((ms - fromMs) / (endMs - fromMs)) * 100;
   const names = [...new Set(incidents.map(({ node }) => node))].sort();
   const lanes = names.map((name) => {
@@ -42,7 +46,7 @@ function writesView({ history, fromMs }: Trial, endMs: number): string {
     const bucket = Math.floor(((ms - fromMs) / (endMs - fromMs)) * BUCKETS);
     if (bucket < BUCKETS) counts[bucket] = (counts[bucket] ?? 0) + 1;
   }
-  const most = Math.max(1, ...counts);
+  const most = maxOf(counts, 1);
   const path = counts.map((amount, bucket) => {
     return `M${bucket} ${HEIGHT}v-${((amount / most) * HEIGHT).toFixed(1)}h.8V${HEIGHT}z`;
   });
