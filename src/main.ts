@@ -1,5 +1,7 @@
 /** Picks the command and, for `serve`, the role; src/serving wires the real parts. */
 
+// First, because it records the open file descriptors before other modules add theirs.
+import "./cli/guard/open-files.ts";
 import type { HearLinkRules } from "./api/link-rules.ts";
 import { EXIT } from "./base/exit-code.ts";
 import { countingLogger } from "./base/log.ts";

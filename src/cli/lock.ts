@@ -1,15 +1,18 @@
 /** `kvnode lock`: runs a command while nobody else runs one under the same lock. */
 import { hostname } from "node:os";
 import type { Command } from "commander";
-import { CommandEnd, CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandEnd } from "../base/exit-code.ts";
+import { stopSignals } from "../base/stop-signals.ts";
 import { AnyNode } from "./any-node.ts";
 import { addNodeOptions, type ClientOptions, clientOf, exampleHelp } from "./client-options.ts";
-import { ChildCommand, codeOfSignal, passedSignals } from "./lock/child-command.ts";
+import { findProgram, StartError } from "./guard/find-program.ts";
+import { Guard } from "./guard/guard.ts";
+import { readInherited } from "./guard/inherited.ts";
+import { codeOfSignal, listenFor, raise, SignalRelay } from "./guard/signal-relay.ts";
 import type { HeldLock } from "./lock/held-lock.ts";
+import { runHeld } from "./lock/run-held.ts";
 import { takeLock } from "./lock/take-lock.ts";
 import { goOnUnheard, printNote, showKey } from "./output.ts";
-import { pause } from "./pause.ts";
-import { environmentWithProxies } from "./proxies.ts";
 import { durationOption } from "./terms.ts";
 
 interface LockOptions extends ClientOptions {
@@ -23,14 +26,20 @@ const TTL_MS = 30_000;
 /** With less a slow moment of the nodes would lose it. */
 const TTL_MS_LEAST = 1_000;
 
+/** Passed on to the command, like the signals that ask a process to stop. */
+const OTHER_SIGNALS: readonly NodeJS.Signals[] =
+  process.platform === "win32" ? [] : ["SIGQUIT", "SIGUSR1", "SIGUSR2"];
+
 const EXIT_CODES = `
 Exit codes:
-  the command's own; 128 and the signal's number where a signal has ended it. Else
+  the command's own, or 128 plus the number of the signal that ended it. Otherwise
   1   the lock did not become free in time, so the command did not run
-  2   wrong usage, or there is no such command
+  2   wrong usage
   3   the node can't be reached, so the command did not run
   4   the lock was lost while the command ran, or nobody knows whether it was taken
   70  a fault in kvnode itself
+  126 the command cannot be executed
+  127 the command was not found
 `;
 
 /** Adds the command to the program. */
@@ -39,11 +48,12 @@ export function addLock(program: Command): void {
     .command("lock")
     .summary("run a command while nobody else runs one under the same lock")
     .description(
-      "Waits for the lock, runs the command and gives the lock back. The lock is the key NAME; " +
-        "it is renewed while the command runs, and free again --ttl after its holder has died. " +
-        "When it is lost, the command is told to end (SIGTERM), and killed when time is over. " +
-        "KVNODE_LOCK_TOKEN tells the command the lock's version, such as 1.42, as a fencing " +
-        "token: later holders have a higher one, number by number.",
+      "Waits for the lock, runs the command and releases the lock. The lock is the key NAME; it " +
+        "is renewed while the command runs, and expires --ttl after its holder has died. If the " +
+        "lock is lost or kvnode is killed, the command and everything it started get SIGTERM, " +
+        "and SIGKILL before the lock expires. Processes that the command leaves in the " +
+        "background are ended too. KVNODE_LOCK_TOKEN holds the lock's version, such as 1.42, as " +
+        "a fencing token: later holders get a higher one, compared number by number.",
     )
     .argument("<name>", "the lock: a key of its own")
     .argument("<command...>", "the command and its arguments, behind --")
@@ -70,26 +80,52 @@ export function addLock(program: Command): void {
 }
 
 async function lock(name: string, words: readonly string[], options: LockOptions): Promise<void> {
-  const [program = ""] = words;
-  if (Bun.which(program) === null) {
-    throw new CommandError(`There is no command ${showKey(program)}.`, EXIT.usage);
+  try {
+    // A misspelt command fails at once, not after waiting for the lock.
+    findProgram(words[0] ?? "");
+    throw new CommandEnd(await lockAndRun(name, words, options));
+  } catch (error) {
+    if (!(error instanceof StartError)) throw error;
+    printNote(`kvnode: ${error.message}`);
+    throw new CommandEnd(error.exitCode);
   }
+}
+
+/** Returns the exit code. */
+async function lockAndRun(
+  name: string,
+  words: readonly string[],
+  options: LockOptions,
+): Promise<number> {
   // Without a reader of its remarks it still has a lock to give back.
   goOnUnheard();
+  const inherited = readInherited();
+  const guard = new Guard(inherited);
+  const relay = new SignalRelay(guard, inherited);
   const stopped = new AbortController();
-  let child: ChildCommand | undefined;
-  const hear = (signal: NodeJS.Signals) => {
-    if (child === undefined) stopped.abort(signal);
-    else child.pass(signal);
-  };
-  for (const signal of passedSignals()) process.on(signal, hear);
-  const held = await waitFor(name, options, stopped.signal);
-  if (held !== undefined && !stopped.signal.aborted) {
-    child = await start(words, held);
-    throw new CommandEnd(await runHeld(child, held, name));
+  let ctrlC = Promise.resolve(false);
+  listenFor([...stopSignals(), ...OTHER_SIGNALS], inherited, (signal) => {
+    stopped.abort(signal);
+    const reachedGroup = relay.pass(signal);
+    if (signal === "SIGINT") ctrlC = reachedGroup;
+  });
+  let code: number;
+  try {
+    // The guard's start must not use up the lock's time.
+    await guard.ready();
+    const held = await waitFor(name, options, stopped.signal);
+    if (held === undefined || stopped.signal.aborted) {
+      await held?.release();
+      code = codeOfSignal(stopped.signal.reason);
+    } else {
+      code = await runHeld(words, { guard, held, name });
+    }
+  } finally {
+    await guard.close();
   }
-  await held?.release();
-  throw new CommandEnd(codeOfSignal(stopped.signal.reason));
+  // A shell only abandons its loop or script after Ctrl-C if its child died of the signal.
+  if (code === codeOfSignal("SIGINT") && (await ctrlC)) raise("SIGINT");
+  return code;
 }
 
 async function waitFor(
@@ -107,39 +143,4 @@ async function waitFor(
     if (waitMs > 0) printNote(`Waiting for the lock ${showKey(name)}, held by ${other}.`);
   };
   return takeLock({ nodes, name, ttlMs, patienceMs, holder }, { waitMs, signal, onTaken });
-}
-
-async function start(words: readonly string[], held: HeldLock): Promise<ChildCommand> {
-  try {
-    const env = { ...environmentWithProxies(), KVNODE_LOCK_TOKEN: held.version };
-    return new ChildCommand(words, env);
-  } catch (error) {
-    await held.release();
-    const { message } = error as Error;
-    throw new CommandError(`${showKey(words[0] ?? "")} can't be started: ${message}.`, EXIT.usage);
-  }
-}
-
-/** The command's exit code, or that of a lost lock. */
-async function runHeld(child: ChildCommand, held: HeldLock, name: string): Promise<number> {
-  const lock = `The lock ${showKey(name)}`;
-  const ended = new AbortController();
-  const kept = held.keep(ended.signal).then(async (reason) => {
-    if (reason === undefined) return true;
-    printNote(`kvnode: ${lock} is lost (${reason}), so the command is ended.`);
-    child.send("SIGTERM");
-    await pause(held.leftMs, ended.signal);
-    child.send("SIGKILL");
-    return false;
-  });
-  const code = await child.ended;
-  ended.abort();
-  if (!(await kept)) return EXIT.indeterminate;
-  const released = await held.release();
-  if (released === undefined) {
-    printNote(`${lock} stays taken until its time is over: no node answers, or takes the token.`);
-  }
-  if (released !== false) return code;
-  printNote(`kvnode: ${lock} was lost before the command ended: somebody else may have had it.`);
-  return EXIT.indeterminate;
 }

@@ -16,6 +16,8 @@ import { addDelete } from "./delete.ts";
 import { addDrain } from "./drain.ts";
 import { addExport } from "./export.ts";
 import { addGet } from "./get.ts";
+import { runGuard } from "./guard/guard-process.ts";
+import { GUARD_ARGUMENT } from "./guard/messages.ts";
 import { addHealth } from "./health.ts";
 import { addImport } from "./import.ts";
 import type { LabPage } from "./lab/serve-lab.ts";
@@ -93,6 +95,7 @@ export function createProgram(parts: ProgramParts): Command {
  * is one sentence on stderr.
  */
 export async function runProgram(parts: ProgramParts, args: readonly string[]): Promise<number> {
+  if (args[0] === GUARD_ARGUMENT && process.send !== undefined) await runGuard();
   endQuietlyOnClosedPipe();
   forgetProxies(process.env);
   const program = createProgram(parts);

@@ -14,7 +14,7 @@ import {
   type ClientOptions,
   clientOf,
 } from "./client-options.ts";
-import { codeOfSignal } from "./lock/child-command.ts";
+import { codeOfSignal } from "./guard/signal-relay.ts";
 import { isDenial, refusal } from "./node-client.ts";
 import { parseNode } from "./node-url.ts";
 import { goOnUnheard, printLine, printNote, printTable } from "./output.ts";

@@ -3,9 +3,9 @@ import { once } from "node:events";
 import type { Command } from "commander";
 import { AnyNode } from "./any-node.ts";
 import { addExamples, addNodeOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { printNote, showKey } from "./output.ts";
-import { environmentWithProxies } from "./proxies.ts";
+import { printNote } from "./output.ts";
 import { type Change, watchChanges } from "./watch/changes.ts";
+import { ExecCommand } from "./watch/exec.ts";
 
 interface WatchOptions extends ClientOptions {
   readonly state?: boolean;
@@ -42,9 +42,10 @@ export function addWatch(program: Command): void {
 async function watch(prefix = "", options: WatchOptions): Promise<void> {
   const { state = false, exec } = options;
   const nodes = new AnyNode(clientOf(options));
+  await using command = exec === undefined ? undefined : new ExecCommand(exec);
   for await (const change of watchChanges({ nodes, prefix, state })) {
-    if (exec === undefined) await print(change);
-    else if (change.event !== "reset") await run(exec, change);
+    if (command === undefined) await print(change);
+    else if (change.event !== "reset") await command.run(change);
     else printNote("What was removed meanwhile is not known; every key that stands follows.");
   }
 }
@@ -52,18 +53,4 @@ async function watch(prefix = "", options: WatchOptions): Promise<void> {
 /** Waits for a slow reader: the node remembers better than this process what is still to come. */
 async function print({ text }: Change): Promise<void> {
   if (!process.stdout.write(`${text}\n`)) await once(process.stdout, "drain");
-}
-
-async function run(command: string, { event, text }: Change): Promise<void> {
-  const { key = "", version = "" } = JSON.parse(text) as { key?: string; version?: string };
-  // No variable can hold a zero byte; the standard input has such a key too.
-  const name = key.includes("\0") ? undefined : key;
-  const about = { KVNODE_EVENT: event, KVNODE_KEY: name, KVNODE_VERSION: version };
-  const shell = process.platform === "win32" ? ["cmd", "/c"] : ["sh", "-c"];
-  const child = Bun.spawn([...shell, command], {
-    env: { ...environmentWithProxies(), ...about },
-    stdio: [new Blob([`${text}\n`]), "inherit", "inherit"],
-  });
-  const code = await child.exited;
-  if (code !== 0) printNote(`The command has ended with ${code} for ${event} ${showKey(key)}.`);
 }

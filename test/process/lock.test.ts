@@ -85,9 +85,6 @@ describe("kvnode lock", () => {
     expect(code).toBe(0);
     const compare = new Intl.Collator("en", { numeric: true }).compare;
     expect(compare(stdout.trim(), first)).toBe(1);
-    // The command itself has outlived its holder; it ends now.
-    writeFileSync(join(cwd, "go"), "");
-    await waitUntil(() => !existsSync(join(cwd, "busy")), { what: "the command to end" });
   });
 
   test("is renewed for as long as the command runs", async () => {
@@ -159,8 +156,6 @@ describe("kvnode lock", () => {
     [["a", "ls", "-l"], "the command stands behind --"],
     [["a", "--ttl", "10ms", "--", "true"], "Allowed is a duration from 1s"],
     [["a", "--wait", "soon", "--", "true"], "Allowed is a duration"],
-    [["a", "--", "no-such-command"], "There is no command no-such-command."],
-    [["a", "--", "./package.json"], "There is no command ./package.json."],
   ])("refuses %j with one sentence and exit code 2", async (args, sentence) => {
     const { code, stdout, stderr } = await lock(args).finished;
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
@@ -169,14 +164,24 @@ describe("kvnode lock", () => {
     expect(await holding("a")).toBeUndefined();
   });
 
-  test("gives the lock back where the system can't start the command", async () => {
+  test.each([
+    ["no-such-command", 127, "There is no command no-such-command."],
+    ["./plain", 126, "./plain can't be started: it is not an executable file"],
+    ["./broken", 127, "the interpreter in its #! line"],
+  ])("fails for %s with exit code %d, and leaves the lock free", async (file, exit, sentence) => {
     const cwd = newDirectory();
-    const file = join(cwd, "broken");
-    writeFileSync(file, "#!/no/such/interpreter\n", { mode: 0o755 });
-    const { code, stderr } = await lock(["broken", "--", file]).finished;
-    expect(code).toBe(2);
-    expect(stderr).toContain("can't be started");
+    writeFileSync(join(cwd, "plain"), "true\n");
+    writeFileSync(join(cwd, "broken"), "#!/no/such/interpreter\n", { mode: 0o755 });
+    const { code, stderr } = await lock(["broken", "--", file], cwd).finished;
+    expect(code).toBe(exit);
+    expect(stderr).toMatch(/^kvnode: [^\n]+\n$/);
+    expect(stderr).toContain(sentence);
     expect(await holding("broken")).toBeUndefined();
+  });
+
+  test("accepts a time to live and a wait beyond the range of timers", async () => {
+    const args = ["years", "--ttl", "87600h", "--wait", "87600h", "--", "sleep", "0.1"];
+    expect(await lock(args).finished).toMatchObject({ code: 0, stderr: "" });
   });
 });
 

@@ -6,6 +6,7 @@
  * stands for longer than is reckoned here, whatever the clocks say.
  */
 import { randomUUID } from "node:crypto";
+import type { Deadline } from "../guard/messages.ts";
 import { isDenial, type NodeRequest, pathOfKey, type Reply } from "../node-client.ts";
 import { pause } from "../pause.ts";
 import { headersOf, ttlText } from "../terms.ts";
@@ -13,10 +14,24 @@ import { askUntil, type LockTerms } from "./lock-terms.ts";
 
 /** The time to live is renewed when this part of it is over. */
 const RENEWED_AFTER = 1 / 4;
+/** A deleted key is only noticed by a renewal, so a long time to live is renewed earlier. */
+const RENEW_EVERY_MS_MAX = 10_000;
 /** From here on it is given up: the rest of its time is for a command that is told to end. */
 const SURE_UNTIL = 3 / 4;
+/** SIGKILL is sent at this part of the time to live, so that it has taken effect by the end. */
+const KILLED_AFTER = 9 / 10;
 /** Nobody waits longer for the end of a command; the lock goes by itself. */
 const RELEASE_MS_MAX = 5_000;
+
+/** Why a lock is lost. */
+export interface Loss {
+  readonly reason: string;
+  /** Whether its key is gone, so that another holder may have started already. */
+  readonly isGone: boolean;
+}
+
+/** The loss of a lock that was not renewed. */
+export const LATE: Loss = { reason: "no node has renewed it in time", isGone: false };
 
 export class HeldLock {
   /** The fencing token. */
@@ -36,16 +51,25 @@ export class HeldLock {
     return this.#msUntil(1);
   }
 
-  /** Renews it until `ended` comes. Resolves with the reason where it is lost before. */
-  async keep(ended: AbortSignal): Promise<string | undefined> {
+  /** When the command has to be ended unless the lock is renewed. */
+  get deadline(): Deadline {
+    const at = (part: number) => this.#renewedMs + this.#terms.ttlMs * part;
+    return { termAtMs: at(SURE_UNTIL), killAtMs: at(KILLED_AFTER) };
+  }
+
+  /** Renews it until `ended` comes. Resolves with the loss if it is lost before that. */
+  async keep(ended: AbortSignal, onRenewed: () => void): Promise<Loss | undefined> {
     for (;;) {
-      await pause(this.#msUntil(RENEWED_AFTER), ended);
+      await pause(Math.min(this.#msUntil(RENEWED_AFTER), RENEW_EVERY_MS_MAX), ended);
       if (ended.aborted) return undefined;
       const renewed = await this.#renew(ended);
       if (ended.aborted) return undefined;
-      if (renewed === undefined) return "no node has renewed it in time";
-      if (isDenial(renewed)) return "the nodes no longer take KVNODE_TOKEN for it";
-      if (!renewed.ok) return "its key was removed, or has run out";
+      if (renewed === undefined) return LATE;
+      if (isDenial(renewed)) {
+        return { reason: "the nodes no longer take KVNODE_TOKEN for it", isGone: false };
+      }
+      if (!renewed.ok) return { reason: "its key was removed, or has run out", isGone: true };
+      onRenewed();
     }
   }
 

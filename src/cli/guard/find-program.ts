@@ -1,0 +1,61 @@
+/** Finds a command's file as execvp(3) does, and reports failures with a shell's exit codes. */
+import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { showKey } from "../output.ts";
+
+const NOT_EXECUTABLE = 126;
+const NOT_FOUND = 127;
+
+const DEFAULT_PATH = "/bin:/usr/bin";
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: "it does not exist, or the interpreter in its #! line does not",
+  EACCES: "it is not an executable file (see chmod +x)",
+  E2BIG: "its arguments and environment are too long",
+  ETXTBSY: "it is open for writing",
+};
+
+/** A command did not start. */
+export class StartError extends Error {
+  readonly exitCode: number;
+
+  constructor(message: string, exitCode: number) {
+    super(message);
+    this.name = "StartError";
+    this.exitCode = exitCode;
+  }
+}
+
+/** The error for an errno name such as `ENOENT`. */
+export function startError(program: string, errno: string): StartError {
+  return new StartError(
+    `${showKey(program)} can't be started: ${REASONS[errno] ?? `the system reports ${errno}`}.`,
+    errno === "ENOENT" ? NOT_FOUND : NOT_EXECUTABLE,
+  );
+}
+
+/** The file to execute; throws StartError if there is none. */
+export function findProgram(program: string): string {
+  const candidates = candidatesFor(program);
+  const file = candidates.find(isExecutable);
+  if (file !== undefined) return file;
+  if (candidates.some((path) => existsSync(path))) throw startError(program, "EACCES");
+  throw new StartError(`There is no command ${showKey(program)}.`, NOT_FOUND);
+}
+
+function candidatesFor(program: string): string[] {
+  if (program === "") return [];
+  // Windows also tries extensions such as .exe and .cmd.
+  if (process.platform === "win32") return [Bun.which(program) ?? program];
+  if (program.includes("/")) return [program];
+  const directories = (process.env.PATH ?? DEFAULT_PATH).split(":");
+  return directories.map((directory) => `${directory || "."}/${program}`);
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}

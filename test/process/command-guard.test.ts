@@ -1,0 +1,107 @@
+/** How `kvnode lock` and `kvnode watch --exec` start a command, and end all of its processes. */
+import { describe, expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { KVNODE_COMMAND, runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { longCommand } from "../support/long-command.ts";
+import { startedFamily, untilEnded, writeFamily } from "../support/process-family.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+const newDirectory = temporaryDirectories();
+const nodes = longCommand("lock", { followers: 1 });
+const notLinux = process.platform !== "linux";
+
+const WORK = ["sh", "family.sh", "sleep", "60"];
+
+/** Starts kvnode as the leader of a session without a terminal, and waits for its command. */
+async function start(args: readonly string[], { ignoresTerm = false } = {}) {
+  const cwd = newDirectory();
+  writeFamily(cwd, { ignoresTerm });
+  const command = ["setsid", ...KVNODE_COMMAND];
+  const kvnode = startKvnode(args, { command, cwd, env: nodes.env });
+  return { kvnode, family: await startedFamily(cwd) };
+}
+
+async function untilFree(name: string): Promise<void> {
+  const isFree = async () => (await fetch(`${nodes.group.leader.url}/kv/${name}`)).status === 404;
+  await waitUntil(isFree, { what: "the lock to be free" });
+}
+
+describe.skipIf(notLinux)("no process of a command outlives its lock", () => {
+  test.each([
+    ["killed with its process group", "SIGKILL", -1],
+    ["suspended", "SIGSTOP", 1],
+  ] as const)("when kvnode is %s", async (_, signal, sign) => {
+    const args = ["lock", signal, "--ttl", "2s", "--", ...WORK];
+    const { kvnode, family } = await start(args, { ignoresTerm: true });
+    expect(family.running()).toHaveLength(4);
+    process.kill(sign * kvnode.pid, signal);
+    await untilFree(signal);
+    expect(family.running()).toEqual([]);
+    kvnode.kill("SIGCONT");
+    expect((await kvnode.finished).code).toBe(signal === "SIGKILL" ? 137 : 4);
+  });
+
+  test("when the guard process is killed", async () => {
+    const { kvnode, family } = await start(["lock", "guard", "--", ...WORK]);
+    process.kill(family.guard, "SIGKILL");
+    await untilFree("guard");
+    expect(family.running()).toEqual([]);
+    const { code, stderr } = await kvnode.finished;
+    expect(code).toBe(70);
+    expect(stderr).toContain("The command-guard process was killed");
+  });
+
+  test("when the command leaves them in the background", async () => {
+    const { kvnode, family } = await start(["lock", "left", "--", "sh", "family.sh", "false"]);
+    await untilFree("left");
+    expect(family.running()).toEqual([]);
+    expect(await kvnode.finished).toMatchObject({
+      code: 1,
+      stderr: "kvnode: Ending the processes that the command left in the background.\n",
+    });
+  });
+});
+
+describe.skipIf(notLinux)("no process of watch --exec outlives the watcher", () => {
+  test.each([
+    ["SIGTERM", 143],
+    ["SIGKILL", 137],
+  ] as const)("after %s", async (signal, code) => {
+    await fetch(`${nodes.group.leader.url}/kv/watched`, { method: "PUT", body: '{"value":1}' });
+    const args = ["watch", "watched", "--state", "--exec", WORK.join(" ")];
+    const { kvnode, family } = await start(args);
+    kvnode.kill(signal);
+    await untilEnded(family);
+    expect((await kvnode.finished).code).toBe(code);
+  });
+});
+
+describe.skipIf(notLinux)("a command starts as it would under env(1)", () => {
+  /** Prints what commands inherit when `"$@"` starts them. The probe has no #! line. */
+  const SCRIPT = `
+    umask 027; trap '' HUP USR1
+    export https_proxy=http://127.0.0.1:1 NOT_TEXT=$(printf '\\377') PATH=:$PATH
+    env --block-signal=USR2 "$@" \\
+      grep -aE '^(Sig(Ign|Blk)|Umask|flags)|cmdline' /proc/self/{status,cmdline,fdinfo/1} | cat
+    "$@" probe <(echo substituted) 3<probe 4>&1 200<probe
+  `;
+  const PROBE = "cat $1; ls /proc/self/fd; env | grep -av '^KVNODE_LOCK_TOKEN=\\|^_='; exit 9";
+
+  test("with the same files, variables, signals, umask and arguments", async () => {
+    const cwd = newDirectory();
+    writeFileSync(join(cwd, "probe"), PROBE, { mode: 0o755 });
+    const launch = { command: ["bash", "-c", SCRIPT, "bash"], cwd, env: nodes.env };
+    const expected = await runKvnode(["env"], launch);
+    expect(expected).toMatchObject({ code: 9, stderr: "" });
+    expect(expected.stdout).toContain("substituted");
+    expect(await runKvnode([...KVNODE_COMMAND, "lock", "env", "--"], launch)).toEqual(expected);
+  });
+
+  test("also if kvnode inherits an ignored SIGCHLD", async () => {
+    const command = ["env", "--ignore-signal=CHLD", ...KVNODE_COMMAND];
+    const args = ["lock", "child", "--", "sh", "-c", "kill -USR1 $$"];
+    expect(await runKvnode(args, { command, env: nodes.env })).toMatchObject({ code: 138 });
+  });
+});
