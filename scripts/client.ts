@@ -1,28 +1,59 @@
-/** Builds what `import "kvnode"` gives: one file for every runtime, and its types. */
+/** Builds the client for `import` and `require`: one file each for every runtime, and the types. */
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** Where a package has it, as its package.json says it. */
-export const CLIENT_EXPORTS = {
-  ".": { types: "./types/client/connect.d.ts", default: "./client.js" },
-  "./package.json": "./package.json",
+const COMMONJS_TYPES = "./types/client/connect.d.ts";
+
+/** The fields of a package.json that lead to the client. */
+export const CLIENT_MANIFEST = {
+  // For tools that do not read `exports`, such as TypeScript with `"module": "commonjs"`.
+  main: "./client.cjs",
+  module: "./client.js",
+  types: COMMONJS_TYPES,
+  exports: {
+    ".": {
+      require: { types: COMMONJS_TYPES, default: "./client.cjs" },
+      default: { types: "./client.d.ts", default: "./client.js" },
+    },
+    "./package.json": "./package.json",
+  },
 };
 
-/** Writes both into the folder of a package. */
+/** Writes the client into the folder of a package. */
 export async function buildClient(folder: string): Promise<void> {
+  await bundle(folder, "esm", "client.js");
+  await bundle(folder, "cjs", "client.cjs");
+  declareTypes(folder);
+}
+
+async function bundle(outdir: string, format: "esm" | "cjs", entry: string): Promise<void> {
   const { success, logs } = await Bun.build({
     entrypoints: ["src/client/connect.ts"],
-    outdir: folder,
-    naming: { entry: "client.js" },
-    format: "esm",
+    outdir,
+    naming: { entry },
+    format,
     // It names nothing that only one runtime has.
     target: "browser",
     throw: false,
   });
   if (!success) throw new AggregateError(logs, "The client can't be bundled.");
-  const types = ["--noEmit", "false", "--declaration", "--emitDeclarationOnly", "--rootDir", "src"];
+}
+
+/** The types are declared once, as CommonJS: an ES module can import those, but not the reverse. */
+function declareTypes(folder: string): void {
+  const types = join(folder, "types");
+  const flags = ["--noEmit", "false", "--declaration", "--emitDeclarationOnly", "--rootDir", "src"];
   const compiler = Bun.spawnSync([
     ...[process.execPath, "node_modules/typescript/bin/tsc", "-p", "src/client"],
-    ...[...types, "--outDir", join(folder, "types")],
+    ...[...flags, "--outDir", types],
   ]);
   if (!compiler.success) throw new Error(`The client has no types: ${compiler.stdout}`);
+  // The compiler leaves `.ts` in import paths, which not every module resolution accepts.
+  for (const name of readdirSync(types, { recursive: true, encoding: "utf8" })) {
+    if (!name.endsWith(".d.ts")) continue;
+    const path = join(types, name);
+    writeFileSync(path, readFileSync(path, "utf8").replace(/("\.[^"]*)\.ts"/g, '$1.js"'));
+  }
+  writeFileSync(join(types, "package.json"), '{ "type": "commonjs" }\n');
+  writeFileSync(join(folder, "client.d.ts"), 'export * from "./types/client/connect.js";\n');
 }

@@ -8,7 +8,7 @@
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import packageJson from "../package.json" with { type: "json" };
-import { buildClient, CLIENT_EXPORTS } from "./client.ts";
+import { buildClient, CLIENT_MANIFEST } from "./client.ts";
 import { licencesOf } from "./licences.ts";
 import { PROGRAM } from "./program.ts";
 
@@ -49,7 +49,7 @@ const manifest = {
   ...{ name, version, description, license, type },
   engines: { node: engines.node },
   bin: { kvnode: "launch.mjs" },
-  exports: CLIENT_EXPORTS,
+  ...CLIENT_MANIFEST,
   optionalDependencies,
 };
 writeFileSync(join(STAGE, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);

@@ -1,6 +1,7 @@
 /** The calls of a client, each a method; what HTTP makes of them stays in here. */
 import { invalid, KvnodeError } from "./errors.ts";
 import type { Answer, Call } from "./exchange.ts";
+import { bodyOf } from "./json.ts";
 import { type Lock, type LockOptions, takeLock } from "./lock.ts";
 import { Nodes } from "./nodes.ts";
 import { Requests } from "./requests.ts";
@@ -24,7 +25,7 @@ import type {
   WatchOptions,
   Written,
 } from "./types.ts";
-import { bodyOf, sentOperation, withBytes } from "./values.ts";
+import { isBytes, sentOperation, withBytes } from "./values.ts";
 import { watchKeys } from "./watch.ts";
 
 export interface ConnectOptions extends Credentials {
@@ -75,18 +76,18 @@ export class Client {
       const { results: _, version, ...confirmed } = await this.#change(operation, options);
       return { key, version: version as string, ...confirmed };
     };
-    if (options.ttl !== undefined || value instanceof Uint8Array) return await change();
+    if (options.ttl !== undefined || isBytes(value)) return await change();
     const call = { method: "PUT", path: pathOf(key), body: bodyOf({ value }) } as const;
     return await this.#changeOrWrite(call, options, change);
   }
 
   /** Removes the key. */
-  delete(key: string, options: KeyOptions = {}): Promise<Deleted> {
+  async delete(key: string, options: KeyOptions = {}): Promise<Deleted> {
     const change = async () => {
       const { results, version, ...confirmed } = await this.#change({ delete: key }, options);
       return { key, version, existed: results[0]?.existed === true, ...confirmed };
     };
-    return this.#changeOrWrite({ method: "DELETE", path: pathOf(key) }, options, change);
+    return await this.#changeOrWrite({ method: "DELETE", path: pathOf(key) }, options, change);
   }
 
   /** Adds a whole number to the one that stands there; an absent key counts as 0. */
@@ -102,7 +103,8 @@ export class Client {
   }
 
   /** Carries out all of it or nothing. */
-  async batch(batch: Batch, { idempotencyKey }: ChangeOptions = {}): Promise<BatchAnswer> {
+  async batch(batch: Batch, options: ChangeOptions = {}): Promise<BatchAnswer> {
+    const idempotencyKey = idempotencyKeyOf(options);
     const [first] = batch.do;
     if (first === undefined) throw invalid('The batch is empty; name what to do in "do".');
     const body = bodyOf({ ...batch, do: batch.do.map(sentOperation) });
@@ -179,10 +181,11 @@ export class Client {
    */
   async #changeOrWrite<Done>(
     call: Omit<Call, "repeatable">,
-    { if: terms, idempotencyKey }: KeyOptions,
+    options: KeyOptions,
     change: () => Promise<Done>,
   ): Promise<Done> {
-    if (terms !== undefined || typeof idempotencyKey === "string") return await change();
+    const idempotencyKey = idempotencyKeyOf(options);
+    if (options.if !== undefined || typeof idempotencyKey === "string") return await change();
     if (idempotencyKey === undefined) {
       try {
         return await change();
@@ -193,6 +196,20 @@ export class Client {
     }
     return (await this.#requests.send({ ...call, repeatable: false })) as Done;
   }
+}
+
+/**
+ * A browser resends a request by itself when a reused connection closes, and no option turns that
+ * off. So there a change always gets an idempotency key, even if the caller wants none.
+ */
+function idempotencyKeyOf({ idempotencyKey }: ChangeOptions): string | null | undefined {
+  if (typeof idempotencyKey === "string" && /[^\t -~]/.test(idempotencyKey)) {
+    // `fetch` would throw, which looks like a request that was sent and lost.
+    throw invalid("An idempotency key has 1 to 64 visible ASCII characters, such as a UUID.");
+  }
+  const { navigator } = globalThis as { navigator?: { readonly userAgent?: string } };
+  const isBrowser = navigator?.userAgent?.startsWith("Mozilla/") === true;
+  return idempotencyKey === null && isBrowser ? undefined : idempotencyKey;
 }
 
 function keyOf(operation: Operation): string {

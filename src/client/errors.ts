@@ -19,6 +19,8 @@ export interface KvnodeErrorOptions {
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
+const BRAND = Symbol.for("kvnode.KvnodeError");
+
 /** A call that failed. */
 export class KvnodeError extends Error {
   readonly code: ClientErrorCode;
@@ -36,8 +38,17 @@ export class KvnodeError extends Error {
     this.code = code;
     this.outcome = outcome;
     this.details = details;
+    Object.defineProperty(this, BRAND, { value: true });
   }
 }
+
+// A program may load both the ES module and the CommonJS build; `instanceof` works across them.
+Object.defineProperty(KvnodeError, Symbol.hasInstance, {
+  value(this: unknown, error: unknown): boolean {
+    if (this !== KvnodeError) return Function.prototype[Symbol.hasInstance].call(this, error);
+    return typeof error === "object" && error !== null && BRAND in error;
+  },
+});
 
 /** The error for a call that no node could understand; nothing was sent. */
 export function invalid(message: string): KvnodeError {

@@ -1,6 +1,7 @@
 /** One request to one node: what it answers, or an error that says what became of the request. */
 import type { ErrorCode, Outcome } from "../base/errors.ts";
 import { causesOf, KvnodeError } from "./errors.ts";
+import { TIMER_MS_MAX } from "./time.ts";
 import { tlsErrorOf, withTlsHint } from "./tls-errors.ts";
 import type { Transport } from "./transport.ts";
 
@@ -32,11 +33,14 @@ const NEVER_SENT = new Set([
 /** Deno has no codes. */
 const NEVER_SENT_WORDS = /tcp connect error|dns error/;
 
+/** Renewing a key keeps its ETag, so a browser's cache would return the old time to live. */
+const UNCACHED = { cache: "no-store" } as const;
+
 /** Asks a node; throws KvnodeError for everything but success. */
 export async function exchange(route: Route, call: Call, limitMs: number): Promise<Answer> {
   const { node } = route;
   // Node takes only whole numbers.
-  const signal = AbortSignal.timeout(Math.max(1, Math.ceil(limitMs)));
+  const signal = AbortSignal.timeout(Math.min(Math.max(1, Math.ceil(limitMs)), TIMER_MS_MAX));
   const response = await reach(route, call, signal);
   const answer = await answerOf(response, node, call);
   if (response.ok && answer !== undefined) return answer;
@@ -67,6 +71,7 @@ async function reach(
     return await transport.send(node, path, {
       method,
       signal,
+      ...UNCACHED,
       headers: {
         ...(body === undefined ? {} : { "content-type": "application/json" }),
         ...(idempotencyKey === undefined ? {} : { "idempotency-key": idempotencyKey }),

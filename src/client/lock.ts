@@ -3,7 +3,7 @@
  * dies loses it when that is over; its version is higher than that of any holder before.
  */
 import { KvnodeError } from "./errors.ts";
-import { about, type Duration, msOf, pause } from "./time.ts";
+import { about, type Duration, msOf, pause, TIMER_MS_MAX } from "./time.ts";
 import type { Batch, BatchAnswer } from "./types.ts";
 
 export interface LockOptions {
@@ -47,7 +47,7 @@ export async function takeLock(
   name: string,
   { ttl = "30s", wait, value = true }: LockOptions,
 ): Promise<Lock> {
-  const ttlMs = msOf(ttl);
+  const heldMs = Math.min(msOf(ttl), TIMER_MS_MAX);
   const endMs = wait === undefined ? Number.POSITIVE_INFINITY : performance.now() + msOf(wait);
   for (;;) {
     // The time to live begins later, when the leader has the request.
@@ -57,8 +57,10 @@ export async function takeLock(
         if: [{ key: name, exists: false }],
         do: [{ put: name, value, ttl }],
       });
-      const lock = new HeldLock(calls, { name, version: version as string, ttl, ttlMs }, askedMs);
+      const lock = new HeldLock(calls, { name, version: version as string, ttl, heldMs }, askedMs);
       if (!lock.signal.aborted) return lock;
+      // It expired before the answer came.
+      if (performance.now() >= endMs) throw lock.signal.reason;
     } catch (error) {
       const isTaken = error instanceof KvnodeError && error.code === "condition_failed";
       if (!isTaken || performance.now() >= endMs) throw error;
@@ -71,7 +73,8 @@ interface Terms {
   readonly name: string;
   readonly version: string;
   readonly ttl: Duration;
-  readonly ttlMs: number;
+  /** How long a renewal counts: the time to live, or the longest timer if that is shorter. */
+  readonly heldMs: number;
 }
 
 class HeldLock implements Lock {
@@ -106,21 +109,21 @@ class HeldLock implements Lock {
     }
   }
 
-  /** It is held for the whole time to live from then on. */
+  /** The lock counts as held for `heldMs` from `askedMs`. */
   #renewed(askedMs: number): void {
     this.#stop();
-    const { ttlMs } = this.#terms;
-    const leftMs = askedMs + ttlMs - performance.now();
+    const { heldMs } = this.#terms;
+    const leftMs = askedMs + heldMs - performance.now();
     if (leftMs <= 0) {
       this.#lose();
       return;
     }
     this.#end = later(leftMs, () => this.#lose());
-    this.#renewal = later(Math.min(leftMs, ttlMs / RENEWALS), () => void this.#renew());
+    this.#renewal = later(Math.min(leftMs, heldMs / RENEWALS), () => void this.#renew());
   }
 
   async #renew(): Promise<void> {
-    const { name, version, ttl, ttlMs } = this.#terms;
+    const { name, version, ttl, heldMs } = this.#terms;
     const end = this.#end;
     const askedMs = performance.now();
     try {
@@ -131,7 +134,7 @@ class HeldLock implements Lock {
     } catch (error) {
       if (this.#end !== end || end === undefined) return;
       if (isGone(error)) this.#lose();
-      else this.#renewal = later(ttlMs / RENEWALS / RENEWALS, () => void this.#renew());
+      else this.#renewal = later(heldMs / RENEWALS / RENEWALS, () => void this.#renew());
     }
   }
 

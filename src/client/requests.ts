@@ -14,6 +14,9 @@ import type { Settled } from "./types.ts";
 /** A group remembers each idempotency key for a minute at least: no copy is sent after this. */
 const REPEATED_MS_MAX = 45_000;
 
+/** Nodes refuse an age of years; any age beyond ten minutes means the same to them. */
+const AGE_MS_MAX = 3_600_000;
+
 /** The part of the time that is kept for settling doubts, and that one copy may take. */
 const SETTLING_PART = 0.25;
 const COPY_PART = 0.5;
@@ -37,7 +40,7 @@ export class Requests {
    * only where nobody could be asked what became of it.
    */
   async sendOnce(call: Omit<Call, "repeatable">, key: string): Promise<Answer> {
-    const { idempotencyKey = crypto.randomUUID() } = call;
+    const { idempotencyKey = randomKey() } = call;
     const once: Call = { ...call, idempotencyKey, repeatable: true };
     const startedMs = performance.now();
     const endMs = startedMs + this.#timeoutMs;
@@ -74,7 +77,7 @@ export class Requests {
     const { idempotencyKey, key, startedMs } = doubt;
     const answer = await this.#repeat(() => {
       // As old as it may be when this arrives.
-      const age = `${Math.ceil(endMs - startedMs)}ms`;
+      const age = `${Math.ceil(Math.min(endMs - startedMs, AGE_MS_MAX))}ms`;
       const body = JSON.stringify({ idempotencyKey, key, age });
       return { method: "POST", path: "/settle", body, repeatable: true };
     }, endMs);
@@ -132,6 +135,12 @@ export class Requests {
       details: { nodes: [node] },
     });
   }
+}
+
+/** Not `crypto.randomUUID`: browsers offer that only to pages from https or localhost. */
+function randomKey(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
 function asRefused(error: KvnodeError): KvnodeError {

@@ -3,6 +3,9 @@ import { invalid } from "./errors.ts";
 
 const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const;
 
+/** The longest delay of a timer, about 25 days. Runtimes fire a longer one at once. */
+export const TIMER_MS_MAX = 2 ** 31 - 1;
+
 /** A number with its unit: `500ms`, `30s`, `5m`, `1.5h`. */
 export type Duration = `${number}${keyof typeof UNIT_MS}`;
 
@@ -10,7 +13,7 @@ export type Duration = `${number}${keyof typeof UNIT_MS}`;
 export function msOf(duration: Duration): number {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(duration) ?? [];
   if (amount !== undefined) return Number(amount) * UNIT_MS[unit as keyof typeof UNIT_MS];
-  throw invalid(`${JSON.stringify(duration)} is no duration; write it as "30s", with its unit.`);
+  throw invalid(`"${String(duration)}" is not a duration; write it with its unit, such as "30s".`);
 }
 
 /** Resolves after so many milliseconds. */

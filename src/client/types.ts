@@ -66,7 +66,7 @@ export interface ChangeOptions {
   /**
    * 1 to 64 visible characters, new for each request. Without one the client makes its own. With
    * null there is none: the group has nothing to remember, and the change is sent only once, so
-   * that a lost answer leaves it `indeterminate`.
+   * that a lost answer leaves it `indeterminate`. Browsers resend requests, so they ignore null.
    */
   readonly idempotencyKey?: string | null;
 }

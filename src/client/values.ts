@@ -1,5 +1,4 @@
 /** Values on their way: bytes travel as base64 beside JSON. */
-import { invalid } from "./errors.ts";
 import type { Operation } from "./types.ts";
 
 /** The fields of an answer that say what stands at a key. */
@@ -11,18 +10,14 @@ interface Standing {
 /** More arguments than this are too many for one call. */
 const CHUNK = 8_192;
 
-/** A request's body; throws `invalid_request` for what JSON has no words for. */
-export function bodyOf(request: object): string {
-  try {
-    return JSON.stringify(request);
-  } catch (error) {
-    throw invalid(`This can't be sent as JSON: ${error instanceof Error ? error.message : error}.`);
-  }
+/** Whether it is a Uint8Array or Buffer, even of another realm (a frame, a test runner). */
+export function isBytes(value: unknown): value is Uint8Array {
+  return ArrayBuffer.isView(value) && Reflect.get(value, Symbol.toStringTag) === "Uint8Array";
 }
 
 /** The operation as nodes read it. */
 export function sentOperation(operation: Operation): object {
-  if (!("put" in operation) || !(operation.value instanceof Uint8Array)) return operation;
+  if (!("put" in operation) || !isBytes(operation.value)) return operation;
   const { value, ...others } = operation;
   return { ...others, base64: toBase64(value) };
 }

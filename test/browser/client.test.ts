@@ -4,18 +4,23 @@ import { join } from "node:path";
 import type { Browser } from "playwright-core";
 import { hasBrowser, openPage, startBrowser } from "../support/browser.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startLosingProxy } from "../support/losing-proxy.ts";
 
 setDefaultTimeout(30_000);
 
 let browser: Browser;
 let group: HttpGroup;
 
-/** What the script gives, in the page of that node. */
-async function runAt(node: string, script: string): Promise<unknown> {
+async function clientScript(): Promise<string> {
   const entrypoints = [join(import.meta.dir, "client-in-page.ts")];
   const { outputs } = await Bun.build({ entrypoints, target: "browser", format: "iife" });
+  return (await outputs[0]?.text()) ?? "";
+}
+
+/** What the script gives, in the page of that node. */
+async function runAt(node: string, script: string): Promise<unknown> {
   const { page, faults, close } = await openPage(browser, node);
-  await page.evaluate((await outputs[0]?.text()) ?? "");
+  await page.evaluate(await clientScript());
   const result = await page.evaluate(`(async () => { ${script} })()`);
   expect(faults).toEqual([]);
   await close();
@@ -47,6 +52,33 @@ describe.skipIf(!hasBrowser)("the client in a browser", () => {
       }`,
     );
     expect(result).toEqual([2, "hello", "hello"]);
+  });
+
+  test("reads the new time to live after a renewal", async () => {
+    const result = await runAt(
+      group.leader.url,
+      `const kv = connect();
+      await kv.put("session", 1);
+      await kv.get("session");
+      await kv.renew("session", "1h");
+      return (await kv.get("session")).ttl;`,
+    );
+    expect(result).toMatch(/^(1h|359\ds)$/);
+  });
+
+  test("counts once when the browser resends, in a page without https or localhost", async () => {
+    const proxy = await startLosingProxy(group.leader.url, (call, before) =>
+      call === "POST /batch" && before === 0 ? "lose-answer" : undefined,
+    );
+    const page = await browser.newPage();
+    await page.goto(`${proxy.url}/health`);
+    // Such a page lacks this function.
+    await page.evaluate("delete Crypto.prototype.randomUUID");
+    await page.evaluate(await clientScript());
+    const added = await page.evaluate(`connect().add("resent", 1, { idempotencyKey: null })`);
+    await page.close();
+    await proxy.stop();
+    expect(added).toMatchObject({ value: 1 });
   });
 
   test("is told at once who leads, where a page may not ask that node", async () => {

@@ -14,7 +14,7 @@ import {
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { Subprocess } from "bun";
-import { buildClient, CLIENT_EXPORTS } from "../../scripts/client.ts";
+import { buildClient, CLIENT_MANIFEST } from "../../scripts/client.ts";
 import { connect } from "../../src/client/connect.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";
@@ -68,7 +68,7 @@ async function build(): Promise<string> {
   const folder = newDirectory();
   const packed = join(folder, "node_modules/kvnode");
   await buildClient(packed);
-  const manifest = { name: "kvnode", version: "0.0.0", type: "module", exports: CLIENT_EXPORTS };
+  const manifest = { name: "kvnode", version: "0.0.0", type: "module", ...CLIENT_MANIFEST };
   writeFileSync(join(packed, "package.json"), JSON.stringify(manifest));
   writeFileSync(join(folder, "package.json"), '{"dependencies":{"kvnode":"0.0.0"}}');
   return folder;
@@ -201,4 +201,49 @@ test("the built client has types, by which a strict program is told what is wron
   expect(errors.map(([, file, line]) => [file, Number(line)])).toEqual(
     wrong.map((line) => ["program.mts", line]),
   );
+});
+
+test.each([
+  ["commonjs", ["plain.ts"]],
+  ["node16", ["required.cts", "imported.mts"]],
+  ["preserve", ["bundled.ts"]],
+])("a TypeScript project with module %s finds the types", async (module, files) => {
+  const folder = await installBuilt();
+  const program = `import { type Client, connect } from "kvnode";
+    export const kv: Client = connect("a", { timeout: "30s" });`;
+  for (const file of files) writeFileSync(join(folder, file), program);
+  const flags = `--strict --noEmit --skipDefaultLibCheck --target es2020 --module ${module}`;
+  const compiler = join(ROOT, "node_modules/typescript/bin/tsc");
+  const child = Bun.spawn([process.execPath, compiler, ...flags.split(" "), ...files], {
+    cwd: folder,
+  });
+  expect([await child.stdout.text(), await child.exited]).toEqual(["", 0]);
+});
+
+describe.skipIf(Bun.which("node") === null)("a CommonJS program on Node", () => {
+  async function outputOf(code: string): Promise<string> {
+    const program = `const { connect, KvnodeError } = require("kvnode");
+      const url = "${group.leader.url}";
+      (async () => { ${code} })();`;
+    const folder = await installBuilt();
+    writeFileSync(join(folder, "program.cjs"), program);
+    const child = Bun.spawn(["node", "program.cjs"], { cwd: folder, stderr: "pipe" });
+    return (await Promise.all([child.stdout.text(), child.stderr.text()])).join("");
+  }
+
+  test("requires the client, and recognises the errors of an imported one", async () => {
+    const output = await outputOf(`const imported = await import("kvnode");
+      await connect(url).put("required", "yes");
+      const error = await imported.connect(url).add("required").catch((error) => error);
+      console.log(require.resolve("kvnode").endsWith(".cjs"), error instanceof KvnodeError,
+        new Error() instanceof KvnodeError, (await connect(url).get("required")).value);`);
+    expect(output).toBe("true true false yes\n");
+  });
+
+  test("may have a timeout beyond the longest timer", async () => {
+    const output = await outputOf(`for (const timeout of ["1200h", "999999h"]) {
+      console.log((await connect(url, { timeout }).add(timeout)).value);
+    }`);
+    expect(output).toBe("1\n1\n");
+  });
 });
