@@ -7,6 +7,7 @@
 import { type KvError, refusal } from "../base/errors.ts";
 import type { StoredValue } from "../base/value-bytes.ts";
 import type { Version } from "../entries/version.ts";
+import type { RequestId } from "./idempotency-key.ts";
 
 /** Ten years: whoever asks for more means something else. */
 export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
@@ -27,6 +28,10 @@ export interface Condition {
   readonly key: string;
   /** The version that must stand there, as clients write it: `1.42`. */
   readonly version?: string;
+  /** The key exists and has one of these versions. */
+  readonly versionIn?: readonly string[];
+  /** The key is absent or has none of these versions. */
+  readonly versionNotIn?: readonly string[];
   readonly exists?: boolean;
   /** As JSON text; compared as a JSON value. */
   readonly value?: string;
@@ -84,9 +89,7 @@ type LenientOperation =
   | ({ readonly do: "append"; readonly key: string; readonly bytesMax: number } & StoredValue);
 
 /** A request that is carried out once, however often it comes. */
-export interface Once {
-  /** 1–64 visible characters, chosen by the client. */
-  readonly idempotencyKey: string;
+export interface Once extends RequestId {
   /** Tells this request from others with the same key. */
   readonly fingerprint: string;
 }
@@ -139,8 +142,7 @@ export interface TransactionAnswer {
 }
 
 /** A request whose answer was lost. */
-export interface DoubtfulRequest {
-  readonly idempotencyKey: string;
+export interface DoubtfulRequest extends RequestId {
   /** A key that it named: in a partitioned cluster it says whom to ask. */
   readonly key: string;
   /** How long ago it was sent, in ms; absent: nobody says. */

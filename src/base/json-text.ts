@@ -81,6 +81,18 @@ export function isKeptByDouble(literal: string): boolean {
 }
 
 /**
+ * The whole number that a JSON number stands for, however it is written (`1`, `1.0`, `1e3`).
+ * Undefined for any other text, for a fraction however small, and beyond 2^53.
+ */
+export function wholeNumberOf(literal: string): number | undefined {
+  if (!/^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(literal)) return undefined;
+  const { digits, exponent } = toScientific(literal);
+  if (digits === "") return 0;
+  const number = Number(literal);
+  return exponent >= 0 && Number.isSafeInteger(number) ? number : undefined;
+}
+
+/**
  * The raw text of each member of a JSON object, by its name; of a repeated name the last one, as
  * JSON.parse does. The text must be a valid JSON object.
  */

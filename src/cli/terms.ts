@@ -5,6 +5,7 @@
  * has such a header also has something that those nodes refuse.
  */
 import { Option } from "commander";
+import { parseRequestId } from "../api/idempotency-key.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { NotAllowed, parseTimeout } from "../config/setting.ts";
 import { asOption } from "./client-options.ts";
@@ -49,9 +50,9 @@ export function idempotencyKeyOption(
   return new Option("--idempotency-key <text>", meaning).argParser(parse);
 }
 
-/** 1 to 64 visible characters of ASCII. */
+/** 1 to 64 visible ASCII characters, bare or in double quotes. */
 export function parseIdempotencyKey(text: string): string {
-  if (/^[\x21-\x7e]{1,64}$/.test(text)) return text;
+  if (parseRequestId(text) !== undefined) return text;
   throw new NotAllowed("allowed are 1 to 64 visible characters of ASCII, such as a UUID");
 }
 

@@ -3,10 +3,8 @@
  * write it: `\` has become `/`, `.` and `..` are resolved, and what is not UTF-8 is an escaped
  * U+FFFD. The call would be about another key, without a word; so it is refused.
  *
- * The runtime's router still sees the path as it came. So there are routes for longer paths, and
- * what they have matched is compared with the URL. A route costs a tenth of a read, so there is
- * none for paths of one or two segments (`/kv/{key}`): what comes past the routes must be such a
- * one. Only where `\` and dots make up for one another (`/kv/.\b`) is that not seen.
+ * The runtime's router still sees the path as it came. So there is a route for each shape of
+ * path, and the segments that it has matched are compared with the URL.
  */
 import { FORWARDED_HEADER } from "../api/forward-port.ts";
 import { errorAnswer } from "./answers.ts";
@@ -34,7 +32,7 @@ export function routesBySegments<Handler>(handler: Handler): Record<string, Hand
     const mayBeEmpty = index > 0 && index < WITH_EMPTY_MAX;
     const withEmpty = mayBeEmpty ? patterns.map((pattern) => `${pattern}/`) : [];
     for (const pattern of full) {
-      if (index > 1) routes[pattern] = handler;
+      routes[pattern] = handler;
       routes[`${pattern}/`] = handler;
     }
     for (const pattern of withEmpty) routes[pattern] = handler;
@@ -50,29 +48,27 @@ export function refuseMisread(
 ): Response | undefined {
   const { url } = request;
   const start = url.indexOf("/", url.indexOf("://") + 3);
-  if (segments === undefined && isPlain(url, start)) return undefined;
+  if (segments !== undefined && isPlain(url, start, segments)) return undefined;
   const query = url.indexOf("?", start);
   const path = query === -1 ? url.slice(start) : url.slice(start, query);
   const reason =
-    (segments === undefined ? misreadShort(path) : misreadLong(path, segments)) ??
+    (segments === undefined ? misreadUnrouted(path) : misreadRouted(path, segments)) ??
     misreadBytes(url, request.headers);
   return reason === undefined ? undefined : errorAnswer(invalidRequest(reason));
 }
 
-/** Whether nothing can be misread of a URL that no route has taken, as of nearly all of them. */
-function isPlain(url: string, start: number): boolean {
+/** The quick check for `/kv/{key}`: two segments sent, two shown, no backslash and no escape. */
+function isPlain(url: string, start: number, { s0, s1, s2 }: Segments): boolean {
+  if (s1 === undefined || s2 !== undefined || s1.includes("\\") || s0?.includes("\\")) return false;
   const second = url.indexOf("/", start + 1);
   return second !== -1 && isLast(url, second) && !url.includes("%");
 }
 
-/** Why a path that no route has taken was misread, if it was. */
-function misreadShort(path: string): string | undefined {
-  const second = path.indexOf("/", 1);
-  if (path !== "/" && (second === -1 || isLast(path, second))) return undefined;
+/** No route took the path as it was sent. If one would take it as it is shown, it was changed. */
+function misreadUnrouted(path: string): string | undefined {
   const shown = path.slice(1).split("/");
   const isUnknown = shown.length > (shown.includes("") ? WITH_EMPTY_MAX : SEGMENTS_MAX);
-  if (isUnknown || path.startsWith("//")) return undefined;
-  return shown.length > 2 ? BACKSLASH : DOTS;
+  return isUnknown || path.startsWith("//") ? undefined : DOTS;
 }
 
 /** Whether one segment follows the slash, and no other slash. */
@@ -80,7 +76,7 @@ function isLast(path: string, slash: number): boolean {
   return slash < path.length - 1 && path.indexOf("/", slash + 1) === -1;
 }
 
-function misreadLong(path: string, segments: Segments): string | undefined {
+function misreadRouted(path: string, segments: Segments): string | undefined {
   const sent = Object.values(segments);
   const backslashes = sent.join("").split("\\").length - 1;
   if (backslashes > 0 && backslashes > (path.match(BACKSLASHES)?.length ?? 0)) return BACKSLASH;

@@ -2,8 +2,9 @@
 
 import { checkKey } from "../api/keys.ts";
 import type { Condition, Operation, Transaction } from "../api/transaction.ts";
-import { elementTexts, memberTexts } from "../base/json-text.ts";
+import { elementTexts, memberTexts, wholeNumberOf } from "../base/json-text.ts";
 import { checkValue, invalidRequest, onlyFields, parseFields } from "./body.ts";
+import { VERSION_FORM } from "./terms.ts";
 import { ttlOfJson } from "./ttl.ts";
 
 /** How many operations and conditions a batch may have. */
@@ -56,7 +57,7 @@ function isObject(value: unknown): boolean {
 }
 
 function readCondition(fields: Fields, place: string): Condition {
-  onlyFields(fields, ["key", "version", "exists", "value"]);
+  onlyFields(fields, ["key", "version", "versionIn", "versionNotIn", "exists", "value"]);
   if (fields.size < 2) {
     throw invalidRequest(`${place} needs a key and one of version, exists and value.`, {
       field: place,
@@ -71,12 +72,26 @@ function readCondition(fields: Fields, place: string): Condition {
   if (exists !== undefined && exists !== "true" && exists !== "false") {
     throw invalidRequest(`${place}: exists is true or false.`, { field: place });
   }
+  // The order of the fields is part of a request's fingerprint; see `conditionsOf`.
   return {
     key: keyOf(fields, "key", place),
-    ...(version === undefined ? {} : { version: version.slice(1, -1) }),
     ...(exists === undefined ? {} : { exists: exists === "true" }),
+    ...(version === undefined ? {} : { version: version.slice(1, -1) }),
+    ...readVersions(fields, "versionIn", place),
+    ...readVersions(fields, "versionNotIn", place),
     ...(value === undefined ? {} : { value }),
   };
+}
+
+function readVersions(fields: Fields, name: "versionIn" | "versionNotIn", place: string) {
+  const text = fields.get(name);
+  if (text === undefined) return {};
+  const list: unknown = JSON.parse(text);
+  const isVersion = (item: unknown) => typeof item === "string" && VERSION_FORM.test(item);
+  if (Array.isArray(list) && list.every(isVersion)) return { [name]: list as string[] };
+  throw invalidRequest(`${place}: ${name} must be a list of versions, such as ["1.42", "1.43"].`, {
+    field: place,
+  });
 }
 
 function readOperation(fields: Fields, place: string, maxValueBytes: number): Operation {
@@ -128,8 +143,8 @@ function readPut(fields: Fields, place: string, maxValueBytes: number) {
 
 /** A whole number that a double keeps, from its JSON text. */
 export function wholeNumber(text: string, place: string): number {
-  const number = /^-?\d+$/.test(text) ? Number(text) : Number.NaN;
-  if (Number.isSafeInteger(number)) return number;
+  const number = wholeNumberOf(text);
+  if (number !== undefined) return number;
   throw invalidRequest(`${place}: what is added must be a whole number below 2^53.`, {
     field: place,
   });

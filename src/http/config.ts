@@ -3,6 +3,7 @@
 import { Elysia } from "elysia";
 import type { LabConfig } from "../api/service.ts";
 import { durationMs, formatDuration, readDuration } from "../base/duration.ts";
+import { wholeNumberOf } from "../base/json-text.ts";
 import { noteAsked } from "./access/audit.ts";
 import { jsonOf } from "./answers.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "./body.ts";
@@ -33,7 +34,6 @@ const PATCH_SCHEMA = {
     ...SCHEMA.properties,
     force: {
       type: "boolean",
-      default: false,
       description:
         "With a lower writeQuorum: it holds at once, also where it can't be committed under the " +
         "old one. Logged as possible loss.",
@@ -106,8 +106,8 @@ export function readForce(fields: ReadonlyMap<string, string>): boolean {
 
 /** A write quorum from JSON text; whether there are as many followers is the service's to say. */
 export function readQuorum(text: string, field: string): number {
-  const value: unknown = JSON.parse(text);
-  if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
+  const quorum = wholeNumberOf(text);
+  if (quorum !== undefined && quorum >= 0) return quorum;
   throw invalidRequest(
     `${field} must be a whole number from 0 to the number of followers, not ${text.slice(0, 40)}.`,
     { field },

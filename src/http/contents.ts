@@ -1,9 +1,11 @@
 /** `GET /digest` and `GET /dump`: what a node holds, as one short text and as a whole. */
 import { Elysia } from "elysia";
+import { wholeNumberOf } from "../base/json-text.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { ReadEntry } from "../entries/sealed-value.ts";
 import { jsonOf, quote } from "./answers.ts";
 import { invalidRequest } from "./body.ts";
+import { STORED } from "./kv-docs.ts";
 import { answerLike, describeRoute } from "./openapi.ts";
 import type { HttpParts } from "./parts.ts";
 import { queryOf, strictQuery } from "./query.ts";
@@ -80,8 +82,8 @@ const DUMPED = {
     type: "object",
     additionalProperties: {
       type: "object",
-      required: ["value", "version", "epoch"],
-      properties: { value: {}, version: { type: "integer" }, epoch: { type: "integer" } },
+      required: ["version", "epoch"],
+      properties: { ...STORED, version: { type: "integer" }, epoch: { type: "integer" } },
     },
   },
   example: { greeting: { value: "hello", version: 42, epoch: 1 } },
@@ -91,7 +93,8 @@ const DUMPED = {
 function partitionOfQuery(query: ReadonlyMap<string, string>): number | undefined {
   const text = query.get("partition");
   if (text === undefined) return undefined;
-  if (/^\d{1,9}$/.test(text)) return Number(text);
+  const partition = wholeNumberOf(text);
+  if (partition !== undefined && partition >= 0) return partition;
   throw invalidRequest("The partition must be a whole number from 0.", { field: "partition" });
 }
 

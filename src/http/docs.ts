@@ -118,7 +118,9 @@ function wildcardPaths(
     const template = templates[path] ?? `${path.slice(0, -1)}{key}`;
     const name = method.toLowerCase();
     paths[template] ??= {};
-    paths[template][name] = { operationId: `${name + path.slice(1, -2)}ByKey`, ...hooks.detail };
+    // Generators make function names of it, so it has no slashes.
+    const operationId = `${name + path.slice(1, -2).replaceAll("/", "_")}ByKey`;
+    paths[template][name] = { operationId, ...hooks.detail };
   }
   return paths;
 }

@@ -1,9 +1,37 @@
-/** Entity tags: what a client or a cache has already, and whether it still holds. */
+/** Entity tags and the headers that compare them, If-Match and If-None-Match (RFC 9110, 13.1). */
 import { errorAnswer, READS } from "./answers.ts";
 import { invalidRequest } from "./body.ts";
 import type { Fetch } from "./requests.ts";
 
-/** Whether an If-None-Match header names this tag (a weak one counts, as RFC 9110 says). */
+/** An entity tag without its quotes. */
+export interface EntityTag {
+  readonly text: string;
+  readonly weak: boolean;
+}
+
+/** One member of a list, with the empty members and spaces before it. A tag may contain commas. */
+const LISTED_TAG = /[ \t,]*(W\/)?"([^"\s]*)"[ \t]*(?:,[ \t,]*|$)/gy;
+
+/** Parses the value of the header `name`; throws `invalid_request` if it is malformed. */
+export function parseTags(name: string, header: string): "*" | EntityTag[] {
+  if (header === "*") return "*";
+  const matches = [...header.matchAll(LISTED_TAG)];
+  if (matches.length === 0 || matches.map(([whole]) => whole).join("") !== header) {
+    throw invalidRequest(
+      `${name} must be * or a list of versions in quotes, such as "1.42", "1.43".`,
+      { field: name },
+    );
+  }
+  return matches.map(([, weak, text = ""]) => ({ text, weak: weak !== undefined }));
+}
+
+/** Whether an If-Match header accepts this version. A weak tag never does. */
+export function acceptsVersion(header: string, version: string): boolean {
+  const tags = parseTags("If-Match", header);
+  return tags === "*" || tags.some(({ text, weak }) => !weak && text === version);
+}
+
+/** Whether the If-None-Match header of a read names this tag. Malformed members name nothing. */
 export function namesTag(header: string, tag: string): boolean {
   return header.split(",").some((each) => {
     const candidate = each.trim();

@@ -3,15 +3,19 @@ import { FORWARDED_HEADER, forwardedBy } from "../api/forward-port.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import { requestTo } from "../base/http-connection.ts";
 import { HttpPool } from "../base/http-pool.ts";
+import { memberTexts } from "../base/json-text.ts";
 import { NOT_STORED } from "./answers.ts";
 import { pathOfKey } from "./keys.ts";
 import type { HttpParts } from "./parts.ts";
+import { isRaw, rawAnswer } from "./raw.ts";
 
 /** The leader may take the whole time-out to say what went wrong; its answer is the better one. */
 const MARGIN_MS = 500;
 
 /** Headers of the leader's answer that the client sees. */
 const PASSED_HEADERS = new Set(["content-type", "etag", "cache-control"]);
+
+const CONDITIONS = ["if-match", "if-none-match"];
 
 export type LeaderRead = (request: Request, key: string) => Promise<Response>;
 
@@ -32,11 +36,11 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts): Lead
       );
     }
     const path = pathOfKey("/kv/", key);
-    const known = request.headers.get("if-none-match");
+    const conditions = CONDITIONS.filter((name) => request.headers.has(name));
     const asked = requestTo(leader, {
       method: "GET",
       path: `${path}${path.includes("?") ? "&" : "?"}level=linearizable`,
-      headers: known === null ? [mark] : [mark, `if-none-match: ${known}`],
+      headers: [mark, ...conditions.map((name) => `${name}: ${request.headers.get(name)}`)],
     });
     const exchange = await pool.exchange(leader, asked, forwardTimeoutMs + MARGIN_MS);
     if (exchange.kind !== "answer") {
@@ -47,8 +51,19 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts): Lead
       });
     }
     const { status, head, body } = exchange;
+    if (status === 200 && isRaw(request.url)) return rawAnswerOf(body);
     return new Response(status === 304 ? null : body, { status, headers: passedHeaders(head) });
   };
+}
+
+/** The leader is always asked for JSON, because the connection to it carries only text. */
+function rawAnswerOf(body: string): Response {
+  const fields = memberTexts(body);
+  const base64 = fields.get("base64");
+  const stored =
+    base64 === undefined ? { value: fields.get("value") } : { value: base64, raw: true as const };
+  // As JSON, the version is in quotes already.
+  return rawAnswer(stored, fields.get("version") ?? "");
 }
 
 function passedHeaders(head: string): Headers {

@@ -1,10 +1,17 @@
 /** How the calls on one key and the list are described in OpenAPI. */
 import type { Deleted, Entry, Written } from "../api/answers.ts";
-import { ANY_VALUE, describeRoute, KEY_IN_PATH, schemaOf } from "./openapi.ts";
-import { IDEMPOTENCY_KEY, IF_MATCH, REFUSED_TERMS, TERMS, TTL } from "./term-docs.ts";
+import { ANY_VALUE, closedObject, describeRoute, KEY_IN_PATH, schemaOf } from "./openapi.ts";
+import { IF_MATCH, REFUSED_TERMS, TERMS, TTL } from "./term-docs.ts";
 
 const ETAG = { etag: "The version as entity tag." };
 export const VERSION = { type: "string", description: "epoch.sequence", example: "1.42" };
+
+/** The fields that describe a stored value. */
+export const STORED = {
+  value: { description: "Any JSON value; absent if the key holds bytes." },
+  base64: { type: "string", format: "byte", description: "Instead of `value`: the key's bytes." },
+  ttl: { type: "string", description: "The remaining time to live, if any.", example: "30s" },
+};
 
 const WRITTEN = {
   ...{ key: "greeting", version: "1.42", acks: 3, required: 3, node: "leader" },
@@ -25,6 +32,12 @@ export const UNCERTAIN = [
   ...(["quorum_timeout", "quorum_unreachable", "leader_changed", "forward_lost"] as const),
 ];
 
+/** The body of a write. */
+export const PUT_BODY = {
+  schema: closedObject(["value"], { value: ANY_VALUE, ttl: TTL }),
+  example: { value: "hello" },
+};
+
 export const PUT_DOC = describeRoute({
   tag: "keys",
   summary: "Write a value",
@@ -35,15 +48,7 @@ export const PUT_DOC = describeRoute({
     "one counts. The body may come as gzip, deflate, br or zstd. With `?raw` it is the value, " +
     "byte for byte.",
   parameters: [KEY_IN_PATH, ...TERMS],
-  body: {
-    schema: {
-      type: "object",
-      required: ["value"],
-      additionalProperties: false,
-      properties: { value: ANY_VALUE, ttl: TTL },
-    },
-    example: { value: "hello" },
-  },
+  body: PUT_BODY,
   answers: {
     200: {
       description: "Acknowledged: the leader and at least `required` followers hold it.",
@@ -98,9 +103,12 @@ export const GET_DOC = describeRoute({
     {
       name: "raw",
       in: "query",
-      description: "The value as it is: bytes, a text without quotes, or JSON.",
+      description:
+        "Return only the value, instead of the object described below: bytes, a string without " +
+        "quotes, or JSON.",
       example: "",
     },
+    IF_MATCH,
     {
       name: "if-none-match",
       in: "header",
@@ -112,7 +120,8 @@ export const GET_DOC = describeRoute({
     200: {
       description: "The value and its version.",
       headers: ETAG,
-      schema: schemaOf(READ, Object.keys(READ), {
+      schema: schemaOf(READ, ["key", "version", "node"], {
+        ...STORED,
         version: VERSION,
         warning: {
           type: "string",
@@ -128,6 +137,7 @@ export const GET_DOC = describeRoute({
   errors: [
     "invalid_request",
     "not_found",
+    "condition_failed",
     ...NOT_NOW,
     "quorum_timeout",
     "leader_changed",
@@ -142,7 +152,7 @@ export const DELETE_DOC = describeRoute({
   tag: "keys",
   summary: "Remove a key",
   description: "As a write. An absent key costs no write; `existed` says which it was.",
-  parameters: [KEY_IN_PATH, IF_MATCH, IDEMPOTENCY_KEY],
+  parameters: [KEY_IN_PATH, ...TERMS],
   answers: {
     200: {
       description: "Acknowledged: the key is gone at the leader and at least `required` followers.",
@@ -187,7 +197,7 @@ export const LIST_DOC = describeRoute({
         properties: {
           items: {
             type: "array",
-            items: schemaOf(LISTED, Object.keys(LISTED), { version: VERSION }),
+            items: schemaOf(LISTED, ["key", "version"], { ...STORED, version: VERSION }),
           },
           next: { type: "string", nullable: true },
         },

@@ -1,12 +1,12 @@
 /** `PUT`, `GET` and `DELETE /kv/{key}`: the canonical calls on one key, and the hot path. */
 import { Elysia } from "elysia";
 import type { FoundEntry, ReadLevel } from "../api/service.ts";
-import { KvError } from "../base/errors.ts";
+import { KvError, refusal } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { formatVersion } from "../entries/version.ts";
-import { ASKED_AGAIN, errorAnswer, quote, taggedText, toKvError } from "./answers.ts";
+import { ASKED_AGAIN, errorAnswer, NOT_STORED, quote, taggedText, toKvError } from "./answers.ts";
 import { invalidRequest } from "./body.ts";
-import { namesTag } from "./entity-tags.ts";
+import { acceptsVersion, namesTag } from "./entity-tags.ts";
 import { createLeaderRead } from "./forward.ts";
 import { createKeyWrites } from "./key-writes.ts";
 import { keyOfPath } from "./keys.ts";
@@ -153,20 +153,28 @@ function answerRead(
   if (entry === undefined) throw notFound(key, undefined);
   const version = formatVersion(entry);
   if (entry.value === undefined) throw notFound(key, version);
+  const wanted = request.headers.get("if-match");
+  if (wanted !== null && !acceptsVersion(wanted, version)) throw otherVersion(key, version);
   const known = request.headers.get("if-none-match");
   const tag = `"${version}"`;
+  // The time to live changes while the tag stays, so a cached copy would show an old one.
+  const caching = entry.ttlMs === undefined ? ASKED_AGAIN : NOT_STORED;
   if (known !== null && namesTag(known, tag)) {
-    return new Response(null, {
-      status: 304,
-      headers: { etag: tag, "cache-control": ASKED_AGAIN },
-    });
+    return new Response(null, { status: 304, headers: { etag: tag, "cache-control": caching } });
   }
   if (request.url.includes("?") && isRaw(request.url)) return rawAnswer(entry, tag);
-  return taggedText(
+  const answer = taggedText(
     `{"key":${quote(key)},${valueField(entry)},"version":"${version}"${ttlField(entry)},` +
       `"node":${node}}`,
     tag,
   );
+  if (caching !== ASKED_AGAIN) answer.headers.set("cache-control", caching);
+  return answer;
+}
+
+function otherVersion(key: string, version: string): KvError {
+  const message = `The key has version ${version}, which If-Match does not name.`;
+  return refusal("condition_failed", message, { key, version });
 }
 
 function notFound(key: string, version: string | undefined): KvError {

@@ -60,7 +60,7 @@ function rounded(ms: number | undefined): number | null {
   return ms === undefined ? null : Math.round(ms * 1_000) / 1_000;
 }
 
-const MS = { type: ["number", "null"] };
+const MS = { type: "number", nullable: true };
 const EXAMPLE = {
   write: {
     key: "greeting",
@@ -113,7 +113,8 @@ const SCHEMA = {
   required: ["write", "next"],
   properties: {
     write: {
-      type: ["object", "null"],
+      type: "object",
+      nullable: true,
       properties: {
         key: { type: "string" },
         version: { type: "string" },
@@ -123,7 +124,8 @@ const SCHEMA = {
         storedMs: { ...MS, description: "The leader's own storage had it." },
         answeredMs: { ...MS, description: "Its client was answered; null: not, or not yet." },
         releasedBy: {
-          type: ["string", "null"],
+          type: "string",
+          nullable: true,
           description: "Whose confirmation the answer waited for last; the leader for its disk.",
         },
         copies: { type: "array", items: COPY_SCHEMA },

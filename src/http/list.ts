@@ -1,6 +1,7 @@
 /** `GET /kv?prefix=&after=&limit=`: live keys in order, a page at a time. */
 import { Elysia } from "elysia";
 import type { KeyService, ListPage } from "../api/service.ts";
+import { wholeNumberOf } from "../base/json-text.ts";
 import { formatVersion } from "../entries/version.ts";
 import { jsonText, quote } from "./answers.ts";
 import { invalidRequest } from "./body.ts";
@@ -58,7 +59,7 @@ function answerPage(page: ListPage): Response {
 
 function readLimit(text: string | undefined): number {
   if (text === undefined) return DEFAULT_LIMIT;
-  const limit = /^\d{1,5}$/.test(text) ? Number(text) : 0;
+  const limit = wholeNumberOf(text) ?? 0;
   if (limit < 1 || limit > MAX_LIMIT) {
     throw invalidRequest(`The limit must be a whole number from 1 to ${MAX_LIMIT}.`, {
       field: "limit",

@@ -45,6 +45,14 @@ export interface RouteDoc {
 /** Any JSON value. */
 export const ANY_VALUE: Schema = { description: "Any JSON value." };
 
+/** Any JSON object. Generators take a bare `type: "object"` for one that has no fields. */
+export const ANY_OBJECT: Schema = { type: "object", additionalProperties: true };
+
+/** An object with these fields and no others. */
+export function closedObject(required: readonly string[], properties: Schema): Schema {
+  return { type: "object", required, additionalProperties: false, properties };
+}
+
 /** The key in the path. */
 export const KEY_IN_PATH: ParameterDoc = {
   name: "key",
@@ -60,8 +68,10 @@ export const KEY_IN_PATH: ParameterDoc = {
 /** Turns a description into what Elysia and OpenAPI want. */
 export function describeRoute(doc: RouteDoc): DocumentDecoration {
   const responses: Record<string, unknown> = errorAnswers(doc.errors ?? []);
-  for (const [status, answer] of Object.entries(doc.answers))
-    responses[status] = toResponse(answer);
+  for (const [status, answer] of Object.entries(doc.answers)) {
+    const { content, ...bodiless } = toResponse(answer);
+    responses[status] = status === "304" ? bodiless : { ...bodiless, content };
+  }
   const detail = {
     tags: [doc.tag],
     summary: doc.summary,
@@ -82,7 +92,7 @@ export function describeRoute(doc: RouteDoc): DocumentDecoration {
 function toResponse(answer: AnswerDoc): Schema {
   const content = {
     [answer.contentType ?? "application/json"]: {
-      schema: answer.schema ?? { type: "object" },
+      schema: answer.schema ?? ANY_OBJECT,
       ...(answer.example === undefined ? {} : { example: answer.example }),
     },
   };
@@ -114,6 +124,7 @@ export function schemaOf(
 
 function typeOf(value: unknown): Schema {
   if (Array.isArray(value)) return { type: "array", items: typeOf(value[0] ?? "") };
+  if (typeof value === "object" && value !== null) return ANY_OBJECT;
   return { type: Number.isInteger(value) ? "integer" : typeof value };
 }
 

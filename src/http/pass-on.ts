@@ -6,7 +6,7 @@ import { NOT_STORED } from "./answers.ts";
 const CONNECT_MS_MAX = 1_000;
 
 const REQUEST_HEADERS = [
-  ...["content-type", "content-encoding", "if-none-match", "accept"],
+  ...["content-type", "content-encoding", "if-match", "if-none-match", "accept"],
   // The other node checks the token itself: this one lends the call none of its own rights.
   ...["idempotency-key", "authorization"],
 ];

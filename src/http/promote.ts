@@ -54,7 +54,7 @@ const DOC = describeRoute({
     schema: {
       type: "object",
       additionalProperties: false,
-      properties: { force: { type: "boolean", default: false } },
+      properties: { force: { type: "boolean" } },
     },
     example: { force: false },
   },

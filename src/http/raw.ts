@@ -32,7 +32,10 @@ export async function putRaw(request: Request, parts: HttpParts): Promise<Respon
 }
 
 /** The bytes of a raw value, a text without its quotes, any other value as its JSON text. */
-export function rawAnswer({ value = "null", raw }: FoundEntry, etag: string): Response {
+export function rawAnswer(
+  { value = "null", raw }: Pick<FoundEntry, "value" | "raw">,
+  etag: string,
+): Response {
   const isText = value.startsWith('"');
   const body = toBytes(value, raw);
   const type = raw ? "application/octet-stream" : isText ? "text/plain" : "application/json";

@@ -87,7 +87,7 @@ function docOf(extra: StatusExtra) {
     answers: {
       200: {
         description: "What the node knows now.",
-        schema: SCHEMA,
+        schema: schemaOf({ ...EXAMPLE, ...extra.example }, REQUIRED, FIELDS),
         example: { ...EXAMPLE, ...extra.example },
       },
     },
@@ -131,7 +131,7 @@ const EXAMPLE = {
 
 const REQUIRED = ["node", "role", "leader", "epoch", "watermark", "writeQuorum", "keys"];
 
-const SCHEMA = schemaOf(EXAMPLE, REQUIRED, {
+const FIELDS = {
   address: { nullable: true, description: "Where others reach this node." },
   role: {
     enum: ["leader", "follower", "candidate"],
@@ -142,4 +142,4 @@ const SCHEMA = schemaOf(EXAMPLE, REQUIRED, {
   durable: { description: "What it holds survives its process." },
   promised: { description: "The highest epoch it has promised." },
   reason: WHY_NOT_READY,
-});
+};

@@ -5,16 +5,16 @@ export const IDEMPOTENCY_KEY = {
   name: "idempotency-key",
   in: "header",
   description:
-    "1 to 64 visible characters, new for each request: the same request with the same key is " +
-    "done once and gets the first answer again. Remembered for 10 minutes.",
+    "1 to 64 visible characters, bare or in double quotes, new for each request. A repeated " +
+    "request is applied once and gets the first response again. Remembered for 10 minutes.",
   example: "b1f6c1d2-7a6e-4f0e-9a57-0d2f3a9a1c55",
 } as const;
 
-/** A header of writes to one key. */
+/** A header of requests for one key. */
 export const IF_MATCH = {
   name: "if-match",
   in: "header",
-  description: "Only if this version stands there, or `*` for any.",
+  description: "Only if the key has one of these versions, or with `*` any. Weak tags never match.",
   example: '"1.42"',
 } as const;
 
@@ -24,7 +24,7 @@ export const TERMS = [
   {
     name: "if-none-match",
     in: "header",
-    description: "`*`: only if there is no such key.",
+    description: "Only if the key has none of these versions, or with `*` does not exist.",
     example: "*",
   } as const,
   IDEMPOTENCY_KEY,

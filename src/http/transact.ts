@@ -4,7 +4,7 @@ import { checkKey } from "../api/keys.ts";
 import { BATCH_BYTES_MAX, KEY_STATES, type Transaction, TTL_MS_MAX } from "../api/transaction.ts";
 import { jsonOf } from "./answers.ts";
 import { checkValue, invalidRequest, readBody } from "./body.ts";
-import { answerLike, describeRoute } from "./openapi.ts";
+import { ANY_OBJECT, answerLike, describeRoute } from "./openapi.ts";
 import { type HttpParts, keysFor } from "./parts.ts";
 import { strictQuery } from "./query.ts";
 
@@ -104,7 +104,7 @@ const DOC = describeRoute({
   summary: "Carry out what a Redis client has asked of another node",
   description: "For nodes alone; its form may change. Clients use `POST /batch`.",
   body: {
-    schema: { type: "object" },
+    schema: ANY_OBJECT,
     example: { conditions: [], operations: [{ do: "get", key: "greeting" }], lenient: true },
   },
   answers: { 200: answerLike("Done.", { node: "leader", results: [{ key: "greeting" }] }) },

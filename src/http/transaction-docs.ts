@@ -1,8 +1,9 @@
 /** How conditional changes, batches and settled doubts are described in OpenAPI. */
 import type { BatchAnswer, Confirmed, Entry, Settled } from "../api/answers.ts";
-import { NOT_NOW, UNCERTAIN, VERSION } from "./kv-docs.ts";
-import { ANY_VALUE, describeRoute, KEY_IN_PATH, schemaOf } from "./openapi.ts";
-import { IDEMPOTENCY_KEY, IF_MATCH, REFUSED_TERMS, TTL } from "./term-docs.ts";
+import { OPERATIONS_MAX } from "./batch-body.ts";
+import { NOT_NOW, STORED, UNCERTAIN, VERSION } from "./kv-docs.ts";
+import { ANY_VALUE, closedObject, describeRoute, KEY_IN_PATH, schemaOf } from "./openapi.ts";
+import { IDEMPOTENCY_KEY, REFUSED_TERMS, TERMS, TTL } from "./term-docs.ts";
 
 const ERRORS = [
   ...(["invalid_request", "not_leader", "too_large"] as const),
@@ -23,7 +24,7 @@ export const PATCH_DOC = describeRoute({
     "`add` takes a whole number; an absent key is 0, and its time to live stays unless `ttl` " +
     "stands beside it. `ttl` alone renews the time to live (null removes it) and keeps value and " +
     "version.",
-  parameters: [KEY_IN_PATH, IF_MATCH, IDEMPOTENCY_KEY],
+  parameters: [KEY_IN_PATH, ...TERMS],
   body: {
     schema: {
       type: "object",
@@ -35,13 +36,47 @@ export const PATCH_DOC = describeRoute({
   answers: {
     200: {
       description: "What stands there now.",
-      schema: schemaOf(PATCHED, ["key", "value", "version", "acks", "required", "node"], {
+      schema: schemaOf(PATCHED, ["key", "version", "acks", "required", "node"], {
+        ...STORED,
         version: VERSION,
       }),
       example: PATCHED,
     },
   },
   errors: ["not_found", ...ERRORS],
+});
+
+const KEY = { type: "string", minLength: 1, description: "The key." };
+const VERSIONS = { type: "array", items: VERSION };
+
+const CONDITION = {
+  ...closedObject(["key"], {
+    key: KEY,
+    exists: { type: "boolean" },
+    version: VERSION,
+    versionIn: { ...VERSIONS, description: "The key has one of these versions." },
+    versionNotIn: { ...VERSIONS, description: "The key is absent or has another version." },
+    value: ANY_VALUE,
+  }),
+  minProperties: 2,
+};
+
+const OPERATION = {
+  oneOf: [
+    closedObject(["put", "value"], { put: KEY, value: ANY_VALUE, ttl: TTL }),
+    closedObject(["put", "base64"], { put: KEY, base64: STORED.base64, ttl: TTL }),
+    closedObject(["delete"], { delete: KEY }),
+    closedObject(["add"], { add: KEY, by: { type: "integer" }, ttl: TTL }),
+    closedObject(["get"], { get: KEY }),
+    closedObject(["renew", "ttl"], { renew: KEY, ttl: TTL }),
+  ],
+};
+
+const RESULT = schemaOf({}, ["key", "version"], {
+  key: KEY,
+  ...STORED,
+  version: { ...VERSION, nullable: true, description: "Null if the key does not exist." },
+  existed: { type: "boolean", description: "For a `delete`: whether the key existed." },
 });
 
 const BATCH = {
@@ -56,7 +91,7 @@ const DONE = {
   version: "1.44",
   results: [
     { key: "{shop}/sold", value: 12, version: "1.44" },
-    { key: "{shop}/order/7", value: "paid", version: "1.44" },
+    { key: "{shop}/order/7", version: "1.44" },
   ],
   ...{ acks: 3, required: 3, node: "leader" },
 } satisfies BatchAnswer;
@@ -71,15 +106,10 @@ export const BATCH_DOC = describeRoute({
     "must be in one partition: a part in braces chooses it.",
   parameters: [IDEMPOTENCY_KEY],
   body: {
-    schema: {
-      type: "object",
-      required: ["do"],
-      additionalProperties: false,
-      properties: {
-        if: { type: "array", items: { type: "object" } },
-        do: { type: "array", items: { type: "object" } },
-      },
-    },
+    schema: closedObject(["do"], {
+      if: { type: "array", maxItems: OPERATIONS_MAX, items: CONDITION },
+      do: { type: "array", minItems: 1, maxItems: OPERATIONS_MAX, items: OPERATION },
+    }),
     example: BATCH,
   },
   answers: {
@@ -87,10 +117,7 @@ export const BATCH_DOC = describeRoute({
       description: "All of it is done; a result for each operation, in order.",
       schema: schemaOf(DONE, Object.keys(DONE), {
         version: { ...VERSION, nullable: true },
-        results: {
-          type: "array",
-          items: { type: "object", properties: { value: ANY_VALUE, version: VERSION } },
-        },
+        results: { type: "array", items: RESULT },
       }),
       example: DONE,
     },

@@ -12,7 +12,7 @@ import { invalidRequest, onlyFields, parseFields, readBody } from "./body.ts";
 import { keyOfPath } from "./keys.ts";
 import { type HttpParts, keysFor } from "./parts.ts";
 import { strictQuery } from "./query.ts";
-import { checkIdempotencyKey, conditionsOf, hasTerms, onceOf } from "./terms.ts";
+import { conditionsOf, hasTerms, onceOf, requestIdOf } from "./terms.ts";
 import { BATCH_DOC, PATCH_DOC, SETTLE_DOC } from "./transaction-docs.ts";
 import {
   confirmedFields,
@@ -102,9 +102,9 @@ export function transactions(parts: HttpParts) {
     onlyFields(fields, ["idempotencyKey", "key", "age"]);
     const age = fields.get("age");
     const settled = await keysFor(request, parts).service.settle({
-      idempotencyKey: checkIdempotencyKey(textOf(fields, "idempotencyKey")),
+      ...requestIdOf(request, textOf(fields, "idempotencyKey")),
       key: checkKey(textOf(fields, "key")),
-      ...(age === undefined ? {} : { ageMs: ttlOf(textOf(fields, "age")) }),
+      ...(age === undefined ? {} : { ageMs: ttlOf(textOf(fields, "age"), "age") }),
     });
     const version =
       settled.outcome === "applied" ? `,"version":${versionText(settled.version)}` : "";

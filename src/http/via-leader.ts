@@ -8,6 +8,7 @@ import { refusal } from "../base/errors.ts";
 import { checkScope } from "../security/scope.ts";
 import { tokenOf } from "./access/caller.ts";
 import { keyOfPath } from "./keys.ts";
+import { NOT_NOW, PUT_BODY, UNCERTAIN } from "./kv-docs.ts";
 import { describeRoute } from "./openapi.ts";
 import type { HttpParts } from "./parts.ts";
 import { createPassOn } from "./pass-on.ts";
@@ -36,11 +37,11 @@ export function viaLeader({ service, forwardTimeoutMs }: HttpParts) {
     return passOn(request, target, url.slice(url.indexOf(PREFIX) + PREFIX.length));
   };
   return new Elysia({ name: "via-leader" })
-    .put(ROUTE, pass, { parse: "none", detail: docOf("Write at the leader") })
+    .put(ROUTE, pass, { parse: "none", detail: docOf("Write at the leader", PUT_BODY) })
     .delete(ROUTE, pass, { parse: "none", detail: docOf("Remove at the leader") });
 }
 
-function docOf(summary: string) {
+function docOf(summary: string, body?: typeof PUT_BODY) {
   return describeRoute({
     tag: "keys",
     summary,
@@ -50,7 +51,15 @@ function docOf(summary: string) {
     parameters: [
       { name: "key", in: "path", required: true, description: "The key.", example: "greeting" },
     ],
+    ...(body && { body }),
     answers: { 200: { description: "Whatever the leader answers.", example: {} } },
-    errors: ["recovering", "leader_unreachable", "forward_lost"],
+    errors: [
+      "invalid_request",
+      "not_leader",
+      "too_large",
+      "leader_unreachable",
+      ...NOT_NOW,
+      ...UNCERTAIN,
+    ],
   });
 }

@@ -7,7 +7,7 @@ import type { PartitionedService } from "../api/service.ts";
 import { ALL, type CopiesWatchOptions, type CopyEvent, NOW } from "../api/watch.ts";
 import { NOT_STORED } from "./answers.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "./body.ts";
-import { describeRoute } from "./openapi.ts";
+import { ANY_OBJECT, describeRoute } from "./openapi.ts";
 import type { HttpParts } from "./parts.ts";
 import { changeText } from "./watch.ts";
 import { streamOf } from "./watch-stream.ts";
@@ -89,7 +89,7 @@ const DOC = describeRoute({
       properties: {
         prefix: { type: "string", description: "Only keys that begin so." },
         exact: { type: "boolean", description: "Only the key that is the prefix." },
-        after: { type: "object", description: "The position by partition." },
+        after: { ...ANY_OBJECT, description: "The position by partition." },
       },
     },
     example: { prefix: "user/", after: { 7: 42 } },

@@ -3,6 +3,7 @@
  * store gets them: however a door has decoded one, the checked key is the used key.
  */
 import { hash } from "node:crypto";
+import type { RequestId } from "../api/idempotency-key.ts";
 import type { KeyService, Writes } from "../api/service.ts";
 import type { Watch } from "../api/watch.ts";
 import { type KvError, refusal } from "../base/errors.ts";
@@ -69,9 +70,10 @@ export function scopeService(service: KeyService, token: Token): KeyService {
 }
 
 /** An idempotency key belongs to a token's name: no other gets its answer, or makes it void. */
-function ownedBy<T extends { readonly idempotencyKey: string }>({ name }: Token, request: T): T {
-  const idempotencyKey = hash("sha256", `${name} ${request.idempotencyKey}`, "base64url");
-  return { ...request, idempotencyKey };
+function ownedBy<T extends RequestId>({ name }: Token, request: T): T {
+  const owned = (key: string) => hash("sha256", `${name} ${key}`, "base64url");
+  const { idempotencyKey, alias } = request;
+  return { ...request, idempotencyKey: owned(idempotencyKey), alias: alias && owned(alias) };
 }
 
 function until(revoked: AbortSignal, watch: Watch): Watch {

@@ -1,6 +1,7 @@
 /** Calls that a worker sends on, as the canonical HTTP calls with a header that says so. */
 
 import { forwardedBy, type LeaderForward, type Sent } from "../api/forward-port.ts";
+import { ALIAS_HEADER } from "../api/idempotency-key.ts";
 import type {
   FoundEntry,
   LabConfig,
@@ -31,6 +32,10 @@ export interface HttpForwardOptions {
 
 /** Text of a JSON answer → what the call gives. */
 type Reader<T> = (body: string) => T;
+
+function aliasHeader(alias: string | undefined): string[] {
+  return alias === undefined ? [] : [`${ALIAS_HEADER}: ${alias}`];
+}
 
 /** Keeps connections until `close`. */
 export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): LeaderForward {
@@ -71,14 +76,15 @@ export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): Le
         to,
         { method: "POST", path: "/batch", body: batchBody(transaction) },
         readBatchAnswer,
-        once && [`idempotency-key: ${once.idempotencyKey}`],
+        once && [`idempotency-key: ${once.idempotencyKey}`, ...aliasHeader(once.alias)],
       );
       return knowsCall(sent, to);
     },
-    settle: async (to, { ageMs, ...doubtful }) => {
+    settle: async (to, { ageMs, alias, ...doubtful }) => {
       const age = ageMs === undefined ? {} : { age: formatDuration(ageMs) };
       const body = JSON.stringify({ ...doubtful, ...age });
-      return knowsCall(await send(to, { method: "POST", path: "/settle", body }, readSettled), to);
+      const call = { method: "POST", path: "/settle", body };
+      return knowsCall(await send(to, call, readSettled, aliasHeader(alias)), to);
     },
     configure: (to, { writeQuorum, minDelayMs: minDelay, maxDelayMs: maxDelay }, { force }) => {
       const body = JSON.stringify({ writeQuorum, minDelay, maxDelay, ...(force && { force }) });

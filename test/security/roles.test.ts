@@ -165,6 +165,8 @@ describe.each(["leader", "follower", "worker"] as const)(
       expect(settled.body.outcome).toBe("void");
       expect([await add("app"), await add("write"), await add("app")]).toEqual([1, 2, 1]);
       expect((await ask("POST /settle", doubt)).body.outcome).toBe("applied");
+      const quoted = { key, idempotencyKey: `"${kind}"` };
+      expect((await ask("POST /settle", quoted)).body.outcome).toBe("applied");
     });
   },
 );

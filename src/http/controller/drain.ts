@@ -53,7 +53,7 @@ const DOC = describeRoute({
       required: ["worker"],
       properties: {
         worker: { type: "string", description: "The worker's id." },
-        undo: { type: "boolean", default: false },
+        undo: { type: "boolean" },
       },
     },
     example: { worker: "w1" },

@@ -5,7 +5,7 @@ import { KvError } from "../../base/errors.ts";
 import { noteAsked } from "../access/audit.ts";
 import { jsonOf } from "../answers.ts";
 import { type BodyLimits, invalidRequest, readBody } from "../body.ts";
-import { describeRoute, schemaOf } from "../openapi.ts";
+import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi.ts";
 import type { ControllerParts } from "../parts.ts";
 import { readHeartbeat } from "./heartbeat-body.ts";
 
@@ -48,7 +48,7 @@ const BODY_SCHEMA = {
   properties: {
     id: { type: "string", description: "The worker's name, its own for good." },
     address: { type: "string", description: "Where the others reach it." },
-    protocol: { type: "integer", default: 1 },
+    protocol: { type: "integer" },
     cluster: { type: "string", description: "Another one than the controller's is refused." },
     instance: { type: "string", description: "Another one means that it was restarted." },
     clusterId: { type: "string", description: "The cluster that its data belongs to." },
@@ -56,14 +56,14 @@ const BODY_SCHEMA = {
       type: "object",
       description: "partitions, replicas and writeQuorum, as it has them.",
     },
-    mapVersion: { type: "integer", default: 0, description: "The newest that it has taken in." },
-    stopping: { type: "boolean", default: false },
+    mapVersion: { type: "integer", description: "The newest that it has taken in." },
+    stopping: { type: "boolean" },
     copies: {
       type: "array",
-      items: { type: "object" },
+      items: ANY_OBJECT,
       description: "What it says of its copies.",
     },
-    complete: { type: "boolean", default: false, description: "`copies` are all that it has." },
+    complete: { type: "boolean", description: "`copies` are all that it has." },
   },
 };
 
@@ -88,7 +88,7 @@ const DOC = describeRoute({
       description: "It is heard, and what follows from that is stored.",
       schema: schemaOf(ANSWER, Object.keys(ANSWER), {
         status: { enum: ["ok"] },
-        assignments: { items: { type: "object" } },
+        assignments: { items: ANY_OBJECT },
         wantsAll: { description: "Send all reports with the next one." },
         successors: {
           type: "boolean",

@@ -3,7 +3,7 @@ import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
 import type { PartitionView } from "../../api/status.ts";
 import { jsonOf } from "../answers.ts";
-import { describeRoute, schemaOf } from "../openapi.ts";
+import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi.ts";
 import type { ControllerParts } from "../parts.ts";
 import { strictQuery } from "../query.ts";
 
@@ -72,7 +72,7 @@ const DOC = describeRoute({
         epoch: { description: "Rises with each change of primary or members." },
         primary: { nullable: true },
         mapVersion: { type: "integer" },
-        partitions: { type: "array", items: { type: "object" } },
+        partitions: { type: "array", items: ANY_OBJECT },
       }),
       example: EXAMPLE,
     },

@@ -1,11 +1,13 @@
 /** `GET /status`, all that a controller knows, and `GET /events`, what has happened lately. */
+
 import { Elysia } from "elysia";
 import { PARTITION_STATES } from "../../api/status.ts";
+import { wholeNumberOf } from "../../base/json-text.ts";
 import { CLUSTER_EVENTS } from "../../base/log-events.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { jsonOf } from "../answers.ts";
 import { invalidRequest } from "../body.ts";
-import { describeRoute, schemaOf } from "../openapi.ts";
+import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi.ts";
 import type { ControllerParts } from "../parts.ts";
 import { strictQuery } from "../query.ts";
 import { WORKER_EXAMPLE, WORKER_SCHEMA } from "./workers.ts";
@@ -38,7 +40,8 @@ export function status({ service }: ControllerParts) {
 
 function readNumber(text: string | undefined): number {
   if (text === undefined) return 0;
-  if (/^\d{1,15}$/.test(text)) return Number(text);
+  const number = wholeNumberOf(text);
+  if (number !== undefined && number >= 0) return number;
   throw invalidRequest("The parameter after must be the number of an event, such as 42.", {
     field: "after",
   });
@@ -145,7 +148,7 @@ const STATUS_DOC = describeRoute({
           uptimeMs: { type: "number" },
           workers: { items: WORKER_SCHEMA },
           partitions: { items: PARTITION_SCHEMA },
-          refused: { items: { type: "object" } },
+          refused: { items: ANY_OBJECT },
           events: EVENTS_SCHEMA,
           problem: { type: "string", nullable: true },
           advice: { type: "string", nullable: true },

@@ -4,7 +4,8 @@
  */
 import { Elysia } from "elysia";
 import { refusal } from "../../base/errors.ts";
-import { describeRoute, type ParameterDoc } from "../openapi.ts";
+import { NOT_NOW, UNCERTAIN } from "../kv-docs.ts";
+import { ANY_OBJECT, describeRoute, type ParameterDoc } from "../openapi.ts";
 import type { ControllerParts } from "../parts.ts";
 import { createPassOn } from "../pass-on.ts";
 
@@ -43,8 +44,8 @@ export function via({ service, forwardTimeoutMs }: ControllerParts) {
   };
   return new Elysia({ name: "controller-via" })
     .get("/via/*", pass, { detail: docOf("Read at a worker") })
-    .put("/via/*", pass, { parse: "none", detail: docOf("Write at a worker") })
-    .post("/via/*", pass, { parse: "none", detail: docOf("Call a worker") })
+    .put("/via/*", pass, { parse: "none", detail: docOf("Write at a worker", BODY) })
+    .post("/via/*", pass, { parse: "none", detail: docOf("Call a worker", BODY) })
     .delete("/via/*", pass, { parse: "none", detail: docOf("Remove at a worker") });
 }
 
@@ -72,7 +73,9 @@ const PARAMETERS: readonly ParameterDoc[] = [
   },
 ];
 
-function docOf(summary: string) {
+const BODY = { schema: ANY_OBJECT, example: { value: "hello" }, required: false };
+
+function docOf(summary: string, body?: typeof BODY) {
   return describeRoute({
     tag: "workers",
     summary,
@@ -80,7 +83,15 @@ function docOf(summary: string) {
       "The call is passed on as it is, and so is the worker's answer, its errors too: for the " +
       "page, whose browser may not reach the workers' addresses.",
     parameters: PARAMETERS,
+    ...(body && { body }),
     answers: { 200: { description: "Whatever the worker answers.", example: {} } },
-    errors: ["not_found", "worker_unreachable", "forward_lost"],
+    errors: [
+      "invalid_request",
+      "not_found",
+      "method_not_allowed",
+      "worker_unreachable",
+      ...NOT_NOW,
+      ...UNCERTAIN,
+    ],
   });
 }

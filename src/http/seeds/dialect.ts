@@ -5,6 +5,7 @@
 
 import { checkKey } from "../../api/keys.ts";
 import { type ErrorCode, KvError } from "../../base/errors.ts";
+import { wholeNumberOf } from "../../base/json-text.ts";
 import { jsonOf, toKvError } from "../answers.ts";
 import { checkValue, invalidRequest, parseFields, readBody } from "../body.ts";
 import { exampleOf } from "../error-docs.ts";
@@ -115,8 +116,8 @@ export function requiredParameter(query: ReadonlyMap<string, string>, name: stri
 /** A hand-made version from JSON text, undefined where none is given. */
 export function readVersion(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
-  const version = /^\d+$/.test(text) ? Number(text) : 0;
-  if (version >= 1 && Number.isSafeInteger(version)) return version;
+  const version = wholeNumberOf(text) ?? 0;
+  if (version >= 1) return version;
   throw invalidRequest("The version must be a whole number from 1.", { field: "version" });
 }
 

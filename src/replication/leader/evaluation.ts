@@ -146,11 +146,16 @@ function shownOf({ value, version, endsMs, raw }: Draft, clockMs: number) {
   return { value, version, ...(raw && { raw }), ...left };
 }
 
-function holds({ version, exists, value }: Condition, draft: Draft): boolean {
+function holds(condition: Condition, draft: Draft): boolean {
+  const { version, versionIn, versionNotIn, exists, value } = condition;
   const stands = draft.value !== undefined;
+  const isAmong = (versions: readonly string[]) =>
+    stands && versions.includes(versionText(draft) ?? "");
   return (
     (exists === undefined || exists === stands) &&
     (version === undefined || (stands && versionText(draft) === version)) &&
+    (versionIn === undefined || isAmong(versionIn)) &&
+    (versionNotIn === undefined || !isAmong(versionNotIn)) &&
     (value === undefined || (stands && !draft.raw && isSameJson(draft.value ?? "", value)))
   );
 }

@@ -1,6 +1,7 @@
 /** What one operation of a transaction makes of what stands at its key. Pure. */
 import type { Failure, Operation, TimeToLive } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
+import { wholeNumberOf } from "../../base/json-text.ts";
 import { addDecimals, isDecimal } from "../../base/long-double.ts";
 import { utf8Length } from "../../base/utf8.ts";
 import { concatenated, type StoredValue, toBytes } from "../../base/value-bytes.ts";
@@ -81,7 +82,7 @@ const WHOLE = /^(?:(-?\d+)|"(0|-?[1-9]\d*)")$/;
 
 function sum({ value = "0", raw }: Draft, by: number): StoredValue | Failure {
   const [, digits, inQuotes] = WHOLE.exec(value) ?? [];
-  const number = Number(digits ?? inQuotes);
+  const number = Number(digits ?? inQuotes ?? wholeNumberOf(value));
   if (raw || !(Math.abs(number) <= 2 ** 63)) return "no number";
   const isExact = Number.isSafeInteger(number) && Number.isSafeInteger(number + by);
   return isExact ? { value: String(number + by) } : "overflow";

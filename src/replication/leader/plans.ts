@@ -3,9 +3,11 @@
  * (the request's idempotency key, and that the group holds more than older builds can keep).
  */
 
+import type { RequestId } from "../../api/idempotency-key.ts";
 import { SHORTCUT } from "../../api/shortcut.ts";
 import type { Condition, DoubtfulRequest, Settled, Transaction } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
+import type { Entry } from "../../entries/entry.ts";
 import { FACTS_KEY, factsOf, factsToValue } from "../../entries/group-facts.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { type Evaluation, evaluate, keysRead } from "./evaluation.ts";
@@ -54,7 +56,7 @@ export function planWrite(key: string, value: string | undefined, beforeWrite?: 
  */
 export function planTransaction(transaction: Transaction, parts: PlanParts): Plan {
   const { conditions, operations, once } = transaction;
-  const record = once === undefined ? [] : [recordKeyOf(once.idempotencyKey)];
+  const record = once === undefined ? [] : recordKeysOf(once);
   return {
     keys: [...[...conditions, ...operations].map(({ key }) => key), ...record],
     reads: [...keysRead(transaction), ...record, FACTS_KEY],
@@ -62,7 +64,7 @@ export function planTransaction(transaction: Transaction, parts: PlanParts): Pla
       const { replica } = parts;
       const [recordKey] = record;
       if (recordKey !== undefined) {
-        const again = answerAgain(replica.get(recordKey), transaction);
+        const again = answerAgain(findRecord(replica, record), transaction);
         if (again !== undefined) {
           return again;
         }
@@ -93,14 +95,15 @@ export function planSettling(
   parts: PlanParts,
 ): Plan & { outcome(): Settled } {
   const key = recordKeyOf(doubtful.idempotencyKey);
+  const keys = recordKeysOf(doubtful);
   let outcome: Settled = { outcome: "unknown" };
   return {
-    keys: [key],
-    reads: [key, FACTS_KEY],
+    keys,
+    reads: [...keys, FACTS_KEY],
     outcome: () => outcome,
     decide() {
       const { replica } = parts;
-      const entry = replica.get(key);
+      const entry = findRecord(replica, keys);
       const record = readRecord(entry);
       const nothing: Evaluation = { writes: new Map(), results: [] };
       if (record !== undefined) {
@@ -122,6 +125,20 @@ export function planSettling(
       );
     },
   };
+}
+
+/** Where the request's record may be; a new one goes to the first. */
+function recordKeysOf({ idempotencyKey, alias }: RequestId): string[] {
+  return (alias === undefined ? [idempotencyKey] : [idempotencyKey, alias]).map(recordKeyOf);
+}
+
+/** Earlier releases may have left a record under each spelling; one of an applied request wins. */
+function findRecord(replica: Replica, keys: readonly string[]): Entry | undefined {
+  const found = keys.map((key) => replica.get(key)).filter((entry) => entry?.value !== undefined);
+  if (found.length < 2) {
+    return found[0];
+  }
+  return found.find((entry) => !("void" in (readRecord(entry) ?? {}))) ?? found[0];
 }
 
 /**

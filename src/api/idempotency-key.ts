@@ -1,0 +1,28 @@
+/**
+ * Idempotency keys. Clients write one bare (`abc`) or as an RFC 8941 string (`"abc"`), and both
+ * name the same request.
+ *
+ * A record is stored under the spelling that was sent and looked up under both. Earlier releases
+ * know only the spelling that was sent, so a retry finds its record on either side of an upgrade.
+ */
+
+/** A request's idempotency key. */
+export interface RequestId {
+  /** As the client wrote it. */
+  readonly idempotencyKey: string;
+  /** The other spelling of the same key. */
+  readonly alias?: string;
+}
+
+/** Carries the alias to the leader, which can't derive it once a token's name is hashed in. */
+export const ALIAS_HEADER = "x-kvnode-idempotency-alias";
+
+const BARE = /^[!-~]{1,64}$/;
+const QUOTED = /^"((?:[^"\\]|\\["\\])*)"$/;
+
+/** Undefined unless the key, without its quotes, has 1 to 64 visible ASCII characters. */
+export function parseRequestId(text: string): RequestId | undefined {
+  const unquoted = QUOTED.exec(text)?.[1]?.replace(/\\(.)/g, "$1");
+  if (!BARE.test(unquoted ?? text)) return undefined;
+  return { idempotencyKey: text, alias: unquoted ?? `"${text.replace(/["\\]/g, "\\$&")}"` };
+}
