@@ -19,6 +19,8 @@ export interface BackupHead {
   readonly format: number;
   /** When it began, by the node's clock; for people. */
   readonly made: string;
+  /** Read without a leader: it may lack acknowledged writes. */
+  readonly stale?: true;
 }
 
 export interface BackupEnd {

@@ -203,6 +203,10 @@ export interface PartitionedService {
   digest(partition: number): Generator<undefined, PartitionDigest>;
   /** As KvService.entries, of its own replica of one partition. */
   entries(partition: number): Iterable<ReadEntry>;
+  /** Whether its own replica of the partition holds data that may be read. */
+  hasReadableCopy(partition: number): boolean;
+  /** URLs of the workers that should have a replica of the partition. */
+  workersWith(partition: number): readonly string[];
   status(): WorkerStatus;
   /** Tells of its own replicas of these partitions. */
   watchCopies(options: CopiesWatchOptions): CopiesWatch;

@@ -2,12 +2,18 @@
 import { createHash } from "node:crypto";
 import { Elysia } from "elysia";
 import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../api/backup.ts";
+import type { KvService } from "../api/service.ts";
 import type { Watch, WatchEvent } from "../api/watch.ts";
 import { refusal } from "../base/errors.ts";
 import type { ReadEntry } from "../entries/sealed-value.ts";
 import { jsonOf, NOT_STORED, quote } from "./answers.ts";
+import { localBackup } from "./backup-local.ts";
+import { invalidRequest } from "./body.ts";
+import { partitionOfQuery } from "./contents.ts";
+import { createLeaderFallback } from "./leader-fallback.ts";
 import { answerLike, describeRoute } from "./openapi.ts";
 import type { HttpParts } from "./parts.ts";
+import { createPassOn } from "./pass-on.ts";
 import { strictQuery } from "./query.ts";
 import { othersFirst } from "./stream.ts";
 import { valueField } from "./transaction-text.ts";
@@ -19,45 +25,71 @@ const REST = { times: 20, msMax: 250 };
 /** Most of the work for a cluster's page is done before it is asked for, and by other workers. */
 const CLUSTER_REST = { times: 80, msMax: 1_000 };
 
+const FIRST_KEY = { prefix: "", after: null, limit: 1 };
+
 const encoder = new TextEncoder();
 
-export function backup({ service, connections }: HttpParts) {
+/** The routes for backup and restore, at any node of a group or any worker. */
+export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
+  const passOn = createPassOn(forwardTimeoutMs, { bodyMsMax: null });
+  const orAtLeader = createLeaderFallback(service, passOn);
+
+  function respond(request: Request, moment: Watch, stale: boolean): Response {
+    if (request.method === "HEAD") {
+      moment.close();
+      return new Response(null, { headers: HEADERS });
+    }
+    request.signal.addEventListener("abort", () => moment.close());
+    const rest = service.partitioned === undefined ? REST : CLUSTER_REST;
+    const text = new BackupText(moment, () => (connections?.busy ? rest : undefined));
+    return new Response(text.stream(stale), { headers: HEADERS });
+  }
+
+  async function save(request: Request): Promise<Response> {
+    const { isLocal, partition } = readQuery(request.url, service);
+    connections?.spare(request);
+    if (isLocal) {
+      return respond(request, await localBackup({ service, request, passOn, partition }), true);
+    }
+    // Fails if a partition has no primary; once the response has started, it could only stall.
+    if (service.partitioned !== undefined) await service.list(FIRST_KEY);
+    return orAtLeader(request, async () => respond(request, await service.moment(), false));
+  }
+
+  async function checkEmpty(request: Request): Promise<Response> {
+    strictQuery(request.url, []);
+    const check = async () => {
+      // Only a confirmed leader knows that there are no keys: a follower may lag.
+      const leading = service.here ?? service;
+      await leading.readLinearizable("restore");
+      const { items, next } = await leading.list(FIRST_KEY);
+      if (items.length === 0 && next === null) return jsonOf({ empty: true });
+      throw refusal(
+        "not_empty",
+        "There are keys here already, and a backup is restored only where there are none: " +
+          "begin with an empty group or cluster.",
+      );
+    };
+    // A follower that rejects writes rejects this too, which sends the client to the leader.
+    return service.here === undefined ? check() : orAtLeader(request, check);
+  }
+
   return new Elysia({ name: "backup" })
-    .get(
-      "/backup",
-      async ({ request }) => {
-        strictQuery(request.url, []);
-        const moment = await service.moment();
-        if (request.method === "HEAD") {
-          moment.close();
-          return new Response(null, { headers: HEADERS });
-        }
-        connections?.spare(request);
-        request.signal.addEventListener("abort", () => moment.close());
-        const rest = service.partitioned === undefined ? REST : CLUSTER_REST;
-        const text = new BackupText(moment, () => (connections?.busy ? rest : undefined));
-        return new Response(text.stream(), { headers: HEADERS });
-      },
-      { detail: BACKUP_DOC },
-    )
-    .post(
-      "/restore",
-      async ({ request }) => {
-        strictQuery(request.url, []);
-        // Any key will do: who was replaced without knowing it does not know what stands.
-        await service.readLinearizable("restore");
-        const { items, next } = await service.list({ prefix: "", after: null, limit: 1 });
-        if (items.length > 0 || next !== null) {
-          throw refusal(
-            "not_empty",
-            "There are keys here already, and a backup is restored only where there are none: " +
-              "begin with an empty group or cluster.",
-          );
-        }
-        return jsonOf({ empty: true });
-      },
-      { parse: "none", detail: RESTORE_DOC },
-    );
+    .get("/backup", ({ request }) => save(request), { detail: BACKUP_DOC })
+    .post("/restore", ({ request }) => checkEmpty(request), { parse: "none", detail: RESTORE_DOC });
+}
+
+function readQuery(url: string, { partitioned }: KvService) {
+  const query = strictQuery(url, partitioned === undefined ? ["level"] : ["level", "partition"]);
+  const level = query.get("level") ?? "linearizable";
+  if (level !== "local" && level !== "linearizable") {
+    throw invalidRequest("The level must be local or linearizable.", { field: "level" });
+  }
+  const partition = partitionOfQuery(query);
+  if (partition !== undefined && level !== "local") {
+    throw invalidRequest("A backup of one partition needs level=local.", { field: "partition" });
+  }
+  return { isLocal: level === "local", partition };
 }
 
 /** Writes the lines that src/api/backup.ts describes. */
@@ -78,9 +110,14 @@ class BackupText {
   }
 
   /** Breaks off without a last line where the node can't go on. */
-  stream(): ReadableStream<Uint8Array> {
+  stream(stale: boolean): ReadableStream<Uint8Array> {
     const made = new Date().toISOString();
-    const head: BackupHead = { kvnode: "backup", format: BACKUP_FORMAT, made };
+    const head: BackupHead = {
+      kvnode: "backup",
+      format: BACKUP_FORMAT,
+      made,
+      ...(stale && { stale }),
+    };
     return new ReadableStream<Uint8Array>({
       start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
       pull: async (controller) => {
@@ -88,7 +125,8 @@ class BackupText {
         const beganAtMs = performance.now();
         const events = await this.#moment.next();
         if (events.length === 0) {
-          controller.error(new Error("the node ended before the backup did"));
+          // With a reason, the runtime would print a stack trace into the log.
+          controller.error();
           return;
         }
         controller.enqueue(this.#bytes(events.map((event) => this.#lines(event)).join("")));
@@ -156,7 +194,19 @@ const BACKUP_DOC = describeRoute({
   summary: "Back everything up",
   description:
     "Everything that stood at one moment, while writes go on: lines of JSON, the last one with a " +
-    "sum over all others. `kvnode backup` saves it, and `kvnode restore` brings it back.",
+    "sum over all others. `kvnode backup` saves it, and `kvnode restore` brings it back. " +
+    "A follower forwards the request to its leader.",
+  parameters: [
+    {
+      name: "level",
+      in: "query",
+      description:
+        "`local` needs no leader: it reads this node's copy, which may lack recent writes. A " +
+        "worker fetches the partitions that it lacks from others, unless `partition` names one.",
+      example: "linearizable",
+      schema: { type: "string", enum: ["linearizable", "local"] },
+    },
+  ],
   answers: {
     200: {
       description: "The backup.",

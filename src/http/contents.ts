@@ -90,7 +90,7 @@ const DUMPED = {
 };
 
 /** Undefined where the query names none; whether the worker has a replica is its own to say. */
-function partitionOfQuery(query: ReadonlyMap<string, string>): number | undefined {
+export function partitionOfQuery(query: ReadonlyMap<string, string>): number | undefined {
   const text = query.get("partition");
   if (text === undefined) return undefined;
   const partition = wholeNumberOf(text);

@@ -17,6 +17,14 @@ const MARGIN_MS = 1_000;
 /** An answer may be long: a dump of everything. */
 const BODY_MS_MAX = 120_000;
 
+/** Marks a request that was passed on, so that it is not passed on again. It grants nothing. */
+export const PASSED_ON_HEADER = "x-kvnode-passed-on";
+
+export interface PassOnOptions {
+  /** How long the body of a response may take; null: for as long as the client waits for it. */
+  readonly bodyMsMax: number | null;
+}
+
 /** Who is asked. */
 export interface Target {
   readonly address: string;
@@ -35,7 +43,10 @@ export type PassOn = (request: Request, target: Target, path: string) => Promise
  * Follows no redirect, and is bounded in time. A call that reached nobody is refused; a write that
  * was sent and not answered is `forward_lost`, indeterminate.
  */
-export function createPassOn(forwardTimeoutMs: number): PassOn {
+export function createPassOn(
+  forwardTimeoutMs: number,
+  { bodyMsMax }: PassOnOptions = { bodyMsMax: BODY_MS_MAX },
+): PassOn {
   const ways = new Map<string, Way>();
   const locate = (address: string) => {
     const way = ways.get(address) ?? new Way(address);
@@ -48,7 +59,9 @@ export function createPassOn(forwardTimeoutMs: number): PassOn {
     if (location === undefined) throw notReached(target, method);
     const headers = chosen(request.headers, REQUEST_HEADERS);
     headers.set("host", new URL(target.address).host);
+    headers.set(PASSED_ON_HEADER, "1");
     const abort = new AbortController();
+    if (bodyMsMax === null) request.signal.addEventListener("abort", () => abort.abort());
     const timer = setTimeout(() => abort.abort(), forwardTimeoutMs + MARGIN_MS);
     try {
       const answer = await fetch(`${location}/${path}`, {
@@ -64,7 +77,9 @@ export function createPassOn(forwardTimeoutMs: number): PassOn {
       });
       clearTimeout(timer);
       return new Response(
-        bounded(answer.body, () => abort.abort()),
+        bodyMsMax === null
+          ? relayed(answer.body)
+          : bounded(answer.body, bodyMsMax, () => abort.abort()),
         {
           status: answer.status,
           // A worker of an older version names no cache-control.
@@ -115,10 +130,26 @@ function notReached({ name, address, details, unreachable }: Target, method: str
   });
 }
 
-/** The body, which is given up when it takes too long. */
-function bounded(body: Response["body"], giveUp: () => void): Response["body"] {
+/** The body, read as fast as the client takes it; if the other node breaks off, so does this. */
+function relayed(body: Response["body"]): Response["body"] {
   if (body === null) return null;
-  const timer = setTimeout(giveUp, BODY_MS_MAX);
+  const reader = body.getReader();
+  return new ReadableStream({
+    async pull(controller) {
+      const read = await reader.read().catch(() => undefined);
+      // With a reason, the runtime would print a stack trace into the log.
+      if (read === undefined) controller.error();
+      else if (read.done) controller.close();
+      else controller.enqueue(read.value);
+    },
+    cancel: () => reader.cancel().catch(() => {}),
+  });
+}
+
+/** The body, which is given up when it takes too long. */
+function bounded(body: Response["body"], msMax: number, giveUp: () => void): Response["body"] {
+  if (body === null) return null;
+  const timer = setTimeout(giveUp, msMax);
   timer.unref();
   const end = () => clearTimeout(timer);
   // `cancel` comes where either side breaks off; the types do not know it yet.

@@ -60,6 +60,8 @@ export class WorkerService extends LocalService {
       keys: () => keysOf(options.node),
       digest: (partition) => here.digestOf(partition),
       entries: (partition) => here.entriesOf(partition),
+      hasReadableCopy: (partition) => this.readableGroup(partition) !== undefined,
+      workersWith: (partition) => this.#workersWith(partition),
       status: () => workerStatusOf(options),
       pull: (asked) => pull(options, asked),
       watchCopies: (asked) => this.#watchOwn(asked),
