@@ -1,34 +1,39 @@
-/** `kvnode backup`: everything at one moment, in one file. */
+/** `kvnode backup`: a point-in-time copy of every key, in one file. */
 import type { Command } from "commander";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { count, printJson, printNote } from "./output.ts";
 import { BackupCheck } from "./transfer/backup-check.ts";
-import { checkedBackup, openBackup } from "./transfer/open-backup.ts";
+import { downloadBackup } from "./transfer/open-backup.ts";
+import { isStandardOutput } from "./transfer/open-target.ts";
 import { saveAs } from "./transfer/save-as.ts";
+import { type StaleOptions, staleOption } from "./transfer/stale.ts";
 
 /** Adds the command to the program. */
 export function addBackup(program: Command): void {
   const command = program
     .command("backup")
-    .summary("everything at one moment, in one file")
+    .summary("save a point-in-time copy of every key")
     .description(
-      "Saves every key of the group or cluster as it stood at one moment, with times to live, " +
-        "while writes go on. The file ends with a sum over all of it, and appears when it is " +
-        "whole. kvnode restore brings it back.",
+      "Saves every key of the group or cluster at one point in time, with its TTL, while writes " +
+        "continue. A file is replaced only once the backup is complete; pipes and devices are " +
+        "written to. Use kvnode restore to check or restore it.",
     )
-    .argument("<file>", "the file, or - for the standard output")
+    .argument("<file>", "the file (.gz and .zst are compressed), or - for the standard output")
+    .addOption(staleOption())
     .action(backup);
   addClientOptions(command, [
     "kvnode backup monday.kvbackup",
     "kvnode backup - | zstd > monday.zst",
+    "kvnode backup rescued.kvbackup --stale --node db2:5000",
   ]);
 }
 
-async function backup(file: string, options: ClientOptions): Promise<void> {
+async function backup(file: string, options: ClientOptions & StaleOptions): Promise<void> {
   const client = clientOf(options);
   const check = new BackupCheck(`The backup of ${client.url}`);
-  await saveAs(file, checkedBackup(await openBackup(client), check));
+  await saveAs(file, downloadBackup(client, check, options));
   const { entries } = check.end();
-  if (options.json && file !== "-") printJson({ file, entries });
+  const stale = check.head?.stale;
+  if (options.json && !isStandardOutput(file)) printJson({ file, entries, stale });
   else printNote(`Saved ${count(entries, "entry", "entries")}.`);
 }

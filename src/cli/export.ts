@@ -3,18 +3,21 @@ import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { ForbiddenError } from "./call-errors.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
+import type { NodeClient } from "./node-client.ts";
 import { count, printJson, printNote } from "./output.ts";
 import { BackupCheck } from "./transfer/backup-check.ts";
 import { type BackupEntry, RESET, readBackupEntry, ttlAt } from "./transfer/backup-entry.ts";
 import { type Form, formOfName, formOption } from "./transfer/forms.ts";
 import { linesOf } from "./transfer/lines.ts";
 import { listedEntries } from "./transfer/listed-entries.ts";
-import { checkedBackup, openBackup } from "./transfer/open-backup.ts";
+import { downloadBackup } from "./transfer/open-backup.ts";
+import { isStandardOutput } from "./transfer/open-target.ts";
 import type { StoredEntry } from "./transfer/put-text.ts";
 import { saveAs } from "./transfer/save-as.ts";
+import { type StaleOptions, staleOption } from "./transfer/stale.ts";
 import { writeEntries } from "./transfer/write-entries.ts";
 
-interface ExportOptions extends ClientOptions {
+interface ExportOptions extends ClientOptions, StaleOptions {
   readonly format?: Form;
   readonly prefix: string;
 }
@@ -32,6 +35,7 @@ export function addExport(program: Command): void {
     .argument("[file]", "the file, or - for the standard output", "-")
     .addOption(formOption())
     .option("--prefix <text>", "only keys that begin so", "")
+    .addOption(staleOption())
     .action(exportAll);
   addClientOptions(command, [
     "kvnode export users.csv --prefix user/",
@@ -41,30 +45,36 @@ export function addExport(program: Command): void {
 }
 
 async function exportAll(file: string, options: ExportOptions): Promise<void> {
-  const form = options.format ?? (file === "-" ? "jsonl" : formOfName(file));
+  const form = options.format ?? (isStandardOutput(file) ? "jsonl" : formOfName(file));
   if (form === undefined) {
     throw new CommandError(
-      `The name ${file} says no form: end it with .csv, .tsv, .json or .jsonl, or name a --format.`,
+      `The format of ${file} is unknown: use .csv, .tsv, .json or .jsonl, or add --format.`,
       EXIT.usage,
     );
   }
-  const entries = await readAll(options).catch(async (error: unknown) => {
-    if (!(error instanceof ForbiddenError)) throw error;
-    const listed = await Array.fromAsync(listedEntries(clientOf(options), options.prefix));
-    printNote("The token has a prefix: its keys were read page by page, not at one moment.");
-    return listed;
-  });
-  await saveAs(file, encoded(writeEntries(form, entries)));
-  if (options.json && file !== "-") printJson({ file, entries: entries.length });
+  const client = clientOf(options);
+  let entries: readonly StoredEntry[] = [];
+  // Runs once the target is open, so that a bad path fails before the store is read.
+  async function* content(format: Form): AsyncGenerator<Uint8Array> {
+    entries = await readAll(client, options).catch((error: unknown) => {
+      if (!(error instanceof ForbiddenError)) throw error;
+      return listedEntries(client, options);
+    });
+    yield* encoded(writeEntries(format, entries));
+  }
+  await saveAs(file, content(form));
+  if (options.json && !isStandardOutput(file)) printJson({ file, entries: entries.length });
   else printNote(`Exported ${count(entries.length, "entry", "entries")}.`);
 }
 
-/** What stood at one moment, in the order of the keys. */
-async function readAll(options: ExportOptions): Promise<readonly StoredEntry[]> {
-  const client = clientOf(options);
-  const check = new BackupCheck(`The answer of ${client.url}`);
+/** All entries at one point in time, sorted by key. */
+async function readAll(
+  client: NodeClient,
+  options: ExportOptions,
+): Promise<readonly StoredEntry[]> {
+  const check = new BackupCheck(`The response of ${client.url}`);
   const stands = new Map<string, BackupEntry>();
-  for await (const line of linesOf(checkedBackup(await openBackup(client), check))) {
+  for await (const line of linesOf(downloadBackup(client, check, options))) {
     if (line === RESET) stands.clear();
     else if (line.startsWith('{"key":')) {
       const entry = readBackupEntry(line);
@@ -82,7 +92,7 @@ async function readAll(options: ExportOptions): Promise<readonly StoredEntry[]> 
     .sort((one, other) => (one.key < other.key ? -1 : 1));
 }
 
-async function* encoded(texts: Iterable<string>): AsyncGenerator<Uint8Array> {
+function* encoded(texts: Iterable<string>): Generator<Uint8Array> {
   const encoder = new TextEncoder();
   let waiting = "";
   for (const text of texts) {

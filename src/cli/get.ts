@@ -5,7 +5,15 @@ import { memberTexts } from "../base/json-text.ts";
 import { requestAtLeader } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { pathOfKey, refusal, withQuery } from "./node-client.ts";
-import { count, printable, printLine, printNote, showKey, showTtl } from "./output.ts";
+import {
+  count,
+  onClosedOutput,
+  printable,
+  printLine,
+  printNote,
+  showKey,
+  showTtl,
+} from "./output.ts";
 
 interface GetOptions extends ClientOptions {
   readonly level?: string;
@@ -43,6 +51,7 @@ async function get(key: string, options: GetOptions): Promise<void> {
   const { level } = options;
   const path = withQuery(pathOfKey(key), level === undefined ? {} : { level });
   const reply = await requestAtLeader(clientOf(options), { path }, () => {});
+  onClosedOutput("fail");
   if (options.json) printLine(reply.text.trim());
   if (reply.status === 404 && reply.body.error === "not_found") {
     throw new CommandError(`There is no key ${showKey(key)} at ${options.node}.`, EXIT.no);

@@ -4,7 +4,7 @@ import { memberTexts } from "../base/json-text.ts";
 import { addClientOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
 import { printEntries, type ShownEntry } from "./entry-table.ts";
 import { type NodeClient, refusal, requestKeys } from "./node-client.ts";
-import { count, isPlainWord, printLine, printNote } from "./output.ts";
+import { count, isPlainWord, onClosedOutput, printLine, printNote } from "./output.ts";
 
 interface ListOptions extends ClientOptions {
   readonly prefix: string;
@@ -51,6 +51,7 @@ async function list(options: ListOptions): Promise<void> {
     after = page.next;
   } while (options.all && after !== null);
   if (options.json) {
+    onClosedOutput("fail");
     const texts = pages.map(({ itemsText }) => itemsText).filter((text) => text !== "");
     return printLine(`{"items":[${texts.join(",")}],"next":${JSON.stringify(after)}}`);
   }

@@ -3,7 +3,9 @@
 import picocolors from "picocolors";
 import { maxOf } from "../base/arrays.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
+import { EXIT } from "../base/exit-code.ts";
 import { duration } from "../base/words.ts";
+import { writeError } from "./write-error.ts";
 
 const { env, stdout } = process;
 
@@ -78,22 +80,36 @@ export function count(amount: number, noun: string, plural = `${noun}s`): string
   return `${amount} ${amount === 1 ? noun : plural}`;
 }
 
-let outlivesReaders = false;
-
 /**
- * For commands that run rather than answer: from now on they go on when nobody reads their output.
+ * What a command does when the reader of its standard output exits, as `head` does:
+ * - `finish`: discard the rest, and exit with the command's own code;
+ * - `stop`: exit with 0, for a command that would otherwise run for ever;
+ * - `fail`: exit with 1, for data that is useless unless it is complete;
+ * - `ignore`: keep running, even if the output fails for another reason.
  */
-export function goOnUnheard(): void {
-  outlivesReaders = true;
+type ClosedOutput = "finish" | "stop" | "fail" | "ignore";
+
+let closedOutput: ClosedOutput = "finish";
+
+/** Sets what happens from now on when the reader of the standard output exits. */
+export function onClosedOutput(action: ClosedOutput): void {
+  closedOutput = action;
 }
 
-/** A closed pipe (`kvnode list | head`) or terminal is no fault: who reads has seen enough. */
-export function endQuietlyOnClosedPipe(): void {
-  for (const stream of [process.stdout, process.stderr]) {
-    stream.on("error", (error: NodeJS.ErrnoException) => {
-      if (outlivesReaders) return;
-      if (error.code === "EPIPE" || error.code === "EIO") process.exit(0);
-      throw error;
-    });
-  }
+/** For commands that run rather than answer: they keep running when nobody reads their output. */
+export function goOnUnheard(): void {
+  onClosedOutput("ignore");
+}
+
+/** Turns a failure of the standard output into one sentence and an exit code. */
+export function handleOutputErrors(): void {
+  // There is nowhere left to report this, and it must not change the exit code.
+  process.stderr.on("error", () => {});
+  stdout.on("error", (error: NodeJS.ErrnoException) => {
+    const isClosed = error.code === "EPIPE" || (error.code === "EIO" && stdout.isTTY);
+    if (closedOutput === "ignore" || (isClosed && closedOutput === "finish")) return;
+    if (isClosed && closedOutput === "stop") process.exit(EXIT.ok);
+    printNote(`kvnode: ${writeError("the standard output", error).message}`);
+    process.exit(EXIT.no);
+  });
 }

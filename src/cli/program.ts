@@ -24,7 +24,7 @@ import type { LabPage } from "./lab/serve-lab.ts";
 import { addList } from "./list.ts";
 import type { StoredMembers } from "./local-cluster/kept-data.ts";
 import { addLock } from "./lock.ts";
-import { endQuietlyOnClosedPipe, printNote } from "./output.ts";
+import { handleOutputErrors, printNote } from "./output.ts";
 import { addPromote } from "./promote.ts";
 import { addProve } from "./prove.ts";
 import { forgetProxies } from "./proxies.ts";
@@ -96,7 +96,7 @@ export function createProgram(parts: ProgramParts): Command {
  */
 export async function runProgram(parts: ProgramParts, args: readonly string[]): Promise<number> {
   if (args[0] === GUARD_ARGUMENT && process.send !== undefined) await runGuard();
-  endQuietlyOnClosedPipe();
+  handleOutputErrors();
   forgetProxies(process.env);
   const program = createProgram(parts);
   try {

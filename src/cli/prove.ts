@@ -1,5 +1,4 @@
 /** `kvnode prove`: load, faults, and the linearizability checker judges what clients saw. */
-import { open } from "node:fs/promises";
 import { type Command, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { CommandEnd, CommandError, EXIT } from "../base/exit-code.ts";
@@ -27,6 +26,7 @@ import { findNodes, type TestedNodes } from "./prove/tested-nodes.ts";
 import { runTrial, type Trial } from "./prove/trial.ts";
 import { missingOf } from "./prove/whole.ts";
 import { incidentText, judgementOf } from "./prove/words.ts";
+import { refuseUnwritable, saveAs } from "./transfer/save-as.ts";
 
 interface ProveOptions extends ClientOptions, FaultCommands {
   /** In ms. */
@@ -106,7 +106,7 @@ async function prove(options: ProveOptions): Promise<void> {
   if (missing !== undefined) {
     throw new CommandError(`No fault is made where something is amiss. ${missing}`, EXIT.no);
   }
-  if (options.report !== undefined) await refuseUnwritable(options.report);
+  if (options.report !== undefined) refuseUnwritable(options.report);
   // Whoever reads its output may go; nodes have to be mended and keys removed all the same.
   goOnUnheard();
   const stopped = new AbortController();
@@ -130,8 +130,8 @@ async function prove(options: ProveOptions): Promise<void> {
     },
     stopped.signal,
   );
-  if (options.report !== undefined) await Bun.write(options.report, reportOf(trial));
   show(trial);
+  if (options.report !== undefined) await saveAs(options.report, [Buffer.from(reportOf(trial))]);
   conclude(trial, stopped.signal);
 }
 
@@ -147,15 +147,6 @@ async function refuseReadOnly({ all: [node] }: TestedNodes): Promise<void> {
   if (node === undefined || !transport().hasToken) return;
   const reply = await node.client.request({ method: "POST", path: "/batch", body: "{}" });
   if (isDenial(reply)) throw refusal(reply);
-}
-
-/** Better before the run than behind it. */
-async function refuseUnwritable(path: string): Promise<void> {
-  try {
-    await (await open(path, "a")).close();
-  } catch (error) {
-    throw new CommandError(`The report can't be written: ${(error as Error).message}.`, EXIT.usage);
-  }
 }
 
 function show(trial: Trial): void {

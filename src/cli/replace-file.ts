@@ -1,8 +1,9 @@
 /** Writes files that running nodes read: they see the old text or the new one, never a part. */
-import { randomUUID } from "node:crypto";
 import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { DraftFile } from "./draft-file.ts";
+import { isDiskFull, writeError } from "./write-error.ts";
 
 /** The file that a path leads to through symbolic links, whether it is there yet or not. */
 export function targetOf(path: string): string {
@@ -19,16 +20,14 @@ export function replaceFile(path: string, text: string | Buffer, mode: number): 
   if (before?.isFile() === false) {
     throw new CommandError(`${path} is not a plain file: name another.`, EXIT.usage);
   }
-  const draft = `${target}.${randomUUID()}`;
+  const draft = new DraftFile(target, mode);
   try {
-    fs.writeFileSync(draft, text, { flag: "wx", mode, flush: true });
-    if (before !== undefined) {
-      fs.chownSync(draft, before.uid, before.gid);
-      fs.chmodSync(draft, before.mode);
-    }
-    fs.renameSync(draft, target);
+    // A node that runs as the owner could no longer read a file that had changed hands.
+    if (before !== undefined) fs.fchownSync(draft.fd, before.uid, before.gid);
+    fs.writeFileSync(draft.fd, text);
+    draft.commit();
   } finally {
-    fs.rmSync(draft, { force: true });
+    draft.discard();
   }
 }
 
@@ -36,6 +35,7 @@ export function replaceFile(path: string, text: string | Buffer, mode: number): 
 export function explainFileError(error: unknown, path: string): unknown {
   const { code, syscall } = error as NodeJS.ErrnoException;
   if (syscall === undefined) return error;
+  if (isDiskFull(error)) return new CommandError(writeError(path, error).message, EXIT.usage);
   return new CommandError(
     `${path} can't be used (${code}): check the path, and run this as the owner of it and of ` +
       "its directory.",

@@ -1,54 +1,118 @@
-/** `kvnode restore`: begins a group or cluster with what a backup holds. */
+/** `kvnode restore`: checks a backup, and writes it into an empty group or cluster. */
 import type { Command } from "commander";
 import type { BackupEnd } from "../api/backup.ts";
+import { CommandError, EXIT } from "../base/exit-code.ts";
 import { refusalOfWrite, requestAtLeader } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { count, printJson, printNote } from "./output.ts";
+import type { NodeClient } from "./node-client.ts";
+import { count, printable, printJson, printLine, printNote } from "./output.ts";
 import { BackupCheck } from "./transfer/backup-check.ts";
 import { RESET, readBackupEntry, ttlAt } from "./transfer/backup-entry.ts";
+import { BackupSource } from "./transfer/backup-source.ts";
 import { type BulkOperation, BulkWriter } from "./transfer/bulk-writer.ts";
 import { linesOf } from "./transfer/lines.ts";
-import { openFile } from "./transfer/open-file.ts";
 import { putText } from "./transfer/put-text.ts";
+
+interface RestoreOptions extends ClientOptions {
+  readonly verify?: boolean;
+}
 
 /** Adds the command to the program. */
 export function addRestore(program: Command): void {
   const command = program
     .command("restore")
-    .summary("begins a group or cluster with a backup")
+    .summary("restore a backup into an empty group or cluster")
     .description(
-      "Writes everything that a file of kvnode backup holds into a running group or cluster " +
-        "without keys. The whole file is checked first. Keys with a time to live get what was " +
-        "left of it at the moment of the backup, and all entries get versions of their own.",
+      "Writes a backup into a running group or cluster that has no keys. The whole backup is " +
+        "checked before anything is written. Keys get the TTL that they had left at the time of " +
+        "the backup, and new versions.",
     )
-    .argument("<file>", "what kvnode backup has written")
+    .argument("<file>", "the backup (plain, gzip or zstd), or - for the standard input")
+    .option("--verify", "only check the backup; needs no node and no token")
     .action(restore);
-  addClientOptions(command, ["kvnode restore monday.kvbackup --node 127.0.0.1:5000"]);
+  addClientOptions(command, [
+    "kvnode restore monday.kvbackup --node 127.0.0.1:5000",
+    "kvnode restore --verify monday.kvbackup",
+    "ssh vault cat monday.kvbackup.zst | kvnode restore -",
+  ]);
 }
 
-async function restore(file: string, options: ClientOptions): Promise<void> {
-  const check = new BackupCheck(file);
-  for await (const bytes of openFile(file)) check.add(bytes);
+async function restore(file: string, options: RestoreOptions): Promise<void> {
+  const source = new BackupSource(file, { timeoutMs: options.timeout, twice: !options.verify });
+  const check = new BackupCheck(source.name);
+  for await (const bytes of source.read()) check.add(bytes);
   const end = check.end();
+  const { made, stale } = check.head ?? {};
+  if (stale) printNote("Warning: this backup was made with --stale and may lack some writes.");
+  if (options.verify) {
+    const entries = count(end.entries, "entry", "entries");
+    if (options.json) printJson({ file, entries: end.entries, made, stale });
+    else printLine(printable(`${source.name} is a complete backup: ${entries}, made ${made}.`));
+    return;
+  }
   const client = clientOf(options);
-  const empty = await requestAtLeader(client, { method: "POST", path: "/restore" }, () => {});
-  if (!empty.ok) throw refusalOfWrite(empty);
-  const writer = await BulkWriter.at(client, { distinct: false });
-  for await (const operation of operationsIn(file, end)) await writer.add(operation);
-  await writer.end();
-  if (options.json) printJson({ file, entries: writer.written });
-  else printNote(`Restored ${count(writer.written, "entry", "entries")}.`);
+  await refuseUnlessEmpty(client);
+  const entries = await writeAll(client, operationsIn(source, end));
+  if (options.json) printJson({ file, entries });
+  else printNote(`Restored ${count(entries, "entry", "entries")}.`);
 }
 
-/** What to do for the lines behind the last reset, in their order. */
-async function* operationsIn(file: string, end: BackupEnd): AsyncGenerator<BulkOperation> {
+async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
+  const request = { method: "POST", path: "/restore" } as const;
+  const reply = await requestAtLeader(client, request, () => {}).catch((error: unknown) => {
+    // The request is a POST, but it writes nothing.
+    if (!(error instanceof CommandError) || error.exitCode !== EXIT.indeterminate) throw error;
+    throw new CommandError(
+      `${client.url} did not answer, and nothing was restored: check kvnode status.`,
+      EXIT.unreachable,
+    );
+  });
+  if (!reply.ok) throw refusalOfWrite(reply);
+}
+
+/** Resolves with the number of entries written. */
+async function writeAll(
+  client: NodeClient,
+  operations: AsyncIterable<BulkOperation>,
+): Promise<number> {
+  const writer = await BulkWriter.at(client, { distinct: false });
+  try {
+    for await (const operation of operations) await writer.add(operation);
+    await writer.end();
+    return writer.written;
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    if (writer.written === 0 && error.exitCode !== EXIT.indeterminate) throw error;
+    // Advice for a single write does not apply.
+    const [cause] = error.message.split(/; |\.$/);
+    throw new CommandError(
+      `The restore stopped after ${count(writer.written, "entry", "entries")} (${cause}): ` +
+        "start again with an empty store.",
+      error.exitCode,
+    );
+  }
+}
+
+/** The operations for the lines after the last reset, in order. */
+async function* operationsIn(source: BackupSource, end: BackupEnd): AsyncGenerator<BulkOperation> {
   let [number, resets] = [0, 0];
-  for await (const line of linesOf(openFile(file))) {
+  for await (const line of linesOf(unchanged(source, end))) {
     number += 1;
-    if (number === 1) continue;
-    if (number > end.entries + 1) return;
+    if (number === 1 || number > end.entries + 1) continue;
     if (line === RESET) resets += 1;
     else if (resets === end.resets) yield operationOf(line, end.moment);
+  }
+}
+
+/** The second pass; throws if the file was overwritten in place since the first. */
+async function* unchanged(source: BackupSource, end: BackupEnd): AsyncGenerator<Uint8Array> {
+  const check = new BackupCheck(source.name);
+  for await (const bytes of source.read()) {
+    check.add(bytes);
+    yield bytes;
+  }
+  if (check.end().sha256 !== end.sha256) {
+    throw new CommandError(`${source.name} changed while it was read.`, EXIT.usage);
   }
 }
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import type { Command } from "commander";
 import { AnyNode } from "./any-node.ts";
 import { addExamples, addNodeOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { printNote } from "./output.ts";
+import { onClosedOutput, printNote } from "./output.ts";
 import { type Change, watchChanges } from "./watch/changes.ts";
 import { ExecCommand } from "./watch/exec.ts";
 
@@ -41,6 +41,7 @@ export function addWatch(program: Command): void {
 
 async function watch(prefix = "", options: WatchOptions): Promise<void> {
   const { state = false, exec } = options;
+  onClosedOutput("stop");
   const nodes = new AnyNode(clientOf(options));
   await using command = exec === undefined ? undefined : new ExecCommand(exec);
   for await (const change of watchChanges({ nodes, prefix, state })) {

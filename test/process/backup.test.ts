@@ -85,7 +85,7 @@ describe("a backup", () => {
       [whole.slice(0, -20), "is cut short"],
       [whole.replace('"x"', '"y"'), "was changed or damaged"],
       [whole.replace('"format":1', '"format":2'), "was made by a newer kvnode"],
-      ["key,value\na,1\n", "is no backup of kvnode"],
+      ["key,value\na,1\n", "is not a kvnode backup"],
     ];
     for (const [content = "", sentence] of cases) {
       await Bun.write(`${file}.wrong`, content);

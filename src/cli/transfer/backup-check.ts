@@ -1,16 +1,21 @@
-/** Looks whether a backup is whole, unchanged and of a kind that this kvnode knows. */
+/** Checks that a backup is complete, undamaged and in a format that this version reads. */
 import { createHash } from "node:crypto";
 import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { RESET } from "./backup-entry.ts";
 
 const LINE_FEED = 0x0a;
+const RESET_LINE = Buffer.from(RESET);
 /** The first line is shorter than that; a file of another kind may have none at all. */
 const HEAD_BYTES_MAX = 1_024;
 
+/** Checks a backup piece by piece, without keeping it. */
 export class BackupCheck {
   readonly #source: string;
   readonly #sum = createHash("sha256");
-  #headSeen = false;
+  #head: BackupHead | undefined;
+  /** Lines before the last one, and the resets among them. */
+  readonly #seen = { lines: 0, resets: 0 };
   /** The last line so far, whole or not: the sum is over all lines above it. */
   #last: Buffer<ArrayBufferLike> = Buffer.alloc(0);
 
@@ -22,14 +27,29 @@ export class BackupCheck {
   /** Takes the next bytes; throws CommandError where they can't be of a backup. */
   add(bytes: Uint8Array): void {
     const all = this.#last.length === 0 ? Buffer.from(bytes) : Buffer.concat([this.#last, bytes]);
-    if (!this.#headSeen && (all.includes(LINE_FEED) || all.length > HEAD_BYTES_MAX)) {
-      this.#checkHead(all);
-      this.#headSeen = true;
+    if (this.#head === undefined && (all.includes(LINE_FEED) || all.length > HEAD_BYTES_MAX)) {
+      this.#head = this.#readHead(all);
     }
     // A line feed at the very end belongs to the last line.
     const end = all.lastIndexOf(LINE_FEED, all.length - 2) + 1;
     this.#sum.update(all.subarray(0, end));
+    this.#count(all.subarray(0, end));
     this.#last = all.subarray(end);
+  }
+
+  /** The first line, once it has been read. */
+  get head(): BackupHead | undefined {
+    return this.#head;
+  }
+
+  #count(lines: Buffer): void {
+    for (let start = 0; start < lines.length; ) {
+      const end = lines.indexOf(LINE_FEED, start);
+      const isReset = end - start === RESET.length && RESET_LINE.equals(lines.subarray(start, end));
+      this.#seen.lines += 1;
+      if (isReset) this.#seen.resets += 1;
+      start = end + 1;
+    }
   }
 
   /** What the last line says; throws CommandError where it is not there, or is wrong. */
@@ -40,26 +60,33 @@ export class BackupCheck {
   #ended: BackupEnd | undefined;
 
   #readEnd(): BackupEnd {
-    if (!this.#headSeen) this.#checkHead(this.#last);
+    if (this.#last.length === 0) throw this.#wrong("is empty: check the command that produced it");
+    this.#head ??= this.#readHead(this.#last);
     const end = objectIn(this.#last.toString("utf8")) as Partial<BackupEnd> | undefined;
     if (end?.sha256 === undefined || this.#last.at(-1) !== LINE_FEED) {
-      throw this.#wrong("is cut short: its end is missing, so nothing of it was used");
+      throw this.#wrong("is cut short: use a complete copy or another backup");
     }
-    if (end.sha256 !== this.#sum.digest("hex")) {
-      throw this.#wrong("was changed or damaged after it was made, so nothing of it was used");
+    // The checksum does not cover the last line, whose counts decide what is restored.
+    const { lines, resets } = this.#seen;
+    const fits = end.entries === lines - 1 && end.resets === resets && Number.isInteger(end.moment);
+    if (!fits || end.sha256 !== this.#sum.digest("hex")) {
+      throw this.#wrong("was changed or damaged after it was made: use another copy or backup");
     }
     return end as BackupEnd;
   }
 
-  #checkHead(bytes: Buffer): void {
+  #readHead(bytes: Buffer): BackupHead {
     const line = bytes.subarray(0, Math.min(HEAD_BYTES_MAX, bytes.length)).toString("utf8");
     const head = objectIn(line.split("\n")[0] ?? "") as Partial<BackupHead> | undefined;
     if (head?.kvnode !== "backup") {
-      throw this.#wrong("is no backup of kvnode; kvnode import reads JSON, CSV and TSV");
+      throw this.#wrong(
+        "is not a kvnode backup (plain, gzip or zstd); for JSON, CSV and TSV use kvnode import",
+      );
     }
     if (Number(head.format) > BACKUP_FORMAT) {
       throw this.#wrong("was made by a newer kvnode: restore it with that one");
     }
+    return head as BackupHead;
   }
 
   #wrong(what: string): CommandError {

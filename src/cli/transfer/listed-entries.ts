@@ -1,13 +1,30 @@
-/** Entries by pages of the list, for a token with a prefix: that may ask for no backup. */
+/** Exports page by page, for a token with a prefix, which may not request a backup. */
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
-import { type NodeClient, refusal, requestKeys, withQuery } from "../node-client.ts";
+import { requestAtLeader } from "../at-leader.ts";
+import { type NodeClient, pathOfKey, refusal, requestKeys, withQuery } from "../node-client.ts";
+import { printNote } from "../output.ts";
 import type { StoredEntry } from "./put-text.ts";
+import { isLeaderless, NoLeaderError, type StaleOptions, warnStale } from "./stale.ts";
 
-/** In the order of the keys, with values as they were written. */
-export async function* listedEntries(
+/** Sorted by key, with values as they were written. */
+export async function listedEntries(
   client: NodeClient,
-  prefix: string,
-): AsyncGenerator<StoredEntry> {
+  { prefix, stale }: StaleOptions & { readonly prefix: string },
+): Promise<readonly StoredEntry[]> {
+  const entries = await Array.fromAsync(readPages(client, prefix));
+  const [first] = entries;
+  // A follower lists its own copy without saying so; a linearizable read needs a leader.
+  if (first !== undefined) {
+    const path = withQuery(pathOfKey(first.key), { level: "linearizable" });
+    const reply = await requestAtLeader(client, { path }, () => {});
+    if (isLeaderless(reply) && !stale) throw new NoLeaderError(client, reply);
+    if (isLeaderless(reply)) warnStale(client);
+  }
+  printNote("The token has a prefix: its keys were read page by page, not at one moment.");
+  return entries;
+}
+
+async function* readPages(client: NodeClient, prefix: string): AsyncGenerator<StoredEntry> {
   let after: string | null = null;
   do {
     const query = { limit: "1000", ...(prefix && { prefix }), ...(after && { after }) };

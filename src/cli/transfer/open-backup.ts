@@ -1,43 +1,93 @@
-/** Asks a node for a backup, and the leader where the node is a follower. */
+/** Downloads a backup from any node of a group or any worker of a cluster. */
+import { formatDuration } from "../../base/duration.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { refusalOfWrite } from "../at-leader.ts";
-import { type NodeClient, refuseController } from "../node-client.ts";
+import { isShutOut, NeverSentError } from "../call-errors.ts";
+import { type NodeClient, refusal, refuseController } from "../node-client.ts";
 import { clientOfNamed } from "../reach.ts";
 import type { BackupCheck } from "./backup-check.ts";
+import { isLeaderless, NoLeaderError, type StaleOptions, warnStale } from "./stale.ts";
+import { untilSilent } from "./until-silent.ts";
 
-/** Leaders may change meanwhile, but not for ever. */
+/** Bounds the redirects while leadership keeps changing. */
 const HOPS_MAX = 5;
 
-/** The lines that src/api/backup.ts describes, as bytes. */
-export async function openBackup(first: NodeClient): Promise<ReadableStream<Uint8Array>> {
-  let client = first;
-  for (let hops = 0; hops <= HOPS_MAX; hops++) {
-    const answer = await client.open("/backup");
-    if (answer instanceof ReadableStream) return answer;
-    await refuseController(client, answer);
-    const { error, leader } = answer.body;
-    if (error !== "not_leader" || typeof leader !== "string") throw refusalOfWrite(answer);
-    client = await clientOfNamed(client, leader);
-  }
-  throw new CommandError("The leader changes again and again: try again soon.", EXIT.no);
-}
-
-/** The same bytes; throws where they end before the backup does. */
-export async function* checkedBackup(
-  stream: ReadableStream<Uint8Array>,
+/** The lines described in src/api/backup.ts, as bytes; throws unless all of them arrive. */
+export async function* downloadBackup(
+  client: NodeClient,
   check: BackupCheck,
+  { stale }: StaleOptions,
 ): AsyncGenerator<Uint8Array> {
+  const stream = await openAtLeader(client).catch((error: unknown) => {
+    if (!stale || !mayLackLeader(error)) throw error;
+    return openStale(client);
+  });
+  const silence = new CommandError(
+    `${client.url} sent nothing for ${formatDuration(client.timeoutMs)} and the transfer is ` +
+      "incomplete: check kvnode status, or raise --timeout.",
+    EXIT.unreachable,
+  );
   try {
-    for await (const bytes of stream) {
+    for await (const bytes of untilSilent(stream, client.timeoutMs, () => silence)) {
       check.add(bytes);
       yield bytes;
     }
   } catch (error) {
-    if (error instanceof CommandError) throw error;
-    throw new CommandError(
-      "The node broke the backup off before it was whole, and nothing was saved: run it again.",
-      EXIT.unreachable,
-    );
+    throw error instanceof CommandError ? error : interrupted(client);
   }
-  check.end();
+  try {
+    check.end();
+  } catch {
+    throw interrupted(client);
+  }
+}
+
+function interrupted({ url }: NodeClient): CommandError {
+  return new CommandError(
+    `The transfer from ${url} ended before it was complete: run the command again.`,
+    EXIT.unreachable,
+  );
+}
+
+/** A follower names its leader if it can't reach it, or is too old to forward the request. */
+async function openAtLeader(first: NodeClient): Promise<ReadableStream<Uint8Array>> {
+  let answer = await first.open("/backup");
+  for (let hops = 0; !(answer instanceof ReadableStream); hops++) {
+    await refuseController(first, answer);
+    if (!isLeaderless(answer)) throw refusalOfWrite(answer);
+    const { error, leader } = answer.body;
+    if (error !== "not_leader" || typeof leader !== "string" || hops === HOPS_MAX) {
+      throw new NoLeaderError(first, answer);
+    }
+    answer = await clientOfNamed(first, leader)
+      .then((client) => client.open("/backup"))
+      .catch((failure: unknown) => {
+        throw isUnreachable(failure) ? new NoLeaderError(first) : failure;
+      });
+  }
+  return answer;
+}
+
+async function openStale(client: NodeClient): Promise<ReadableStream<Uint8Array>> {
+  const answer = await client.open("/backup?level=local");
+  if (answer instanceof ReadableStream) {
+    warnStale(client);
+    return answer;
+  }
+  if (answer.body.field !== "level") throw refusal(answer);
+  throw new CommandError(
+    `No leader is available, and ${client.url} is too old for --stale: upgrade it first.`,
+    EXIT.no,
+  );
+}
+
+/** A node that waits for its leader may take longer than --timeout to say so. */
+function mayLackLeader(error: unknown): boolean {
+  return (
+    error instanceof NoLeaderError || (isUnreachable(error) && !(error instanceof NeverSentError))
+  );
+}
+
+function isUnreachable(error: unknown): boolean {
+  return error instanceof CommandError && error.exitCode === EXIT.unreachable && !isShutOut(error);
 }

@@ -1,38 +1,48 @@
-/** Writes a file that appears under its name only when it is whole; .gz and .zst are compressed. */
-import { createWriteStream } from "node:fs";
-import { rename, rm } from "node:fs/promises";
-import { Readable } from "node:stream";
+/** Saves a stream under a name, compressed if the name ends in .gz or .zst. */
+
 import { pipeline } from "node:stream/promises";
 import { createGzip, createZstdCompress } from "node:zlib";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { onClosedOutput } from "../output.ts";
+import { writeError } from "../write-error.ts";
+import { checkTarget, isStandardOutput, openTarget } from "./open-target.ts";
 
-/** `-` is the standard output. What stood in the file before stays until then. */
-export async function saveAs(file: string, content: AsyncIterable<Uint8Array>): Promise<void> {
-  if (file === "-") {
-    for await (const bytes of content) await writeOut(bytes);
-    return;
-  }
-  const partial = `${file}.part`;
+type Content = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
+/**
+ * Resolves when everything is written and synced. A regular file keeps its old content until then.
+ * The content is not read before the target is open.
+ */
+export async function saveAs(file: string, content: Content): Promise<void> {
+  if (isStandardOutput(file)) onClosedOutput("fail");
   try {
-    const target = createWriteStream(partial, { flush: true });
-    const packer = packerFor(file);
-    if (packer === undefined) await pipeline(Readable.from(content), target);
-    else await pipeline(Readable.from(content), packer, target);
-    await rename(partial, file);
+    const target = openTarget(file);
+    try {
+      const write = async (pieces: Content) => {
+        for await (const bytes of pieces) await target.write(bytes);
+      };
+      const compressor = compressorFor(file);
+      await (compressor === undefined ? write(content) : pipeline(content, compressor, write));
+      target.commit();
+    } finally {
+      target.close();
+    }
   } catch (error) {
-    await rm(partial, { force: true });
-    if (error instanceof CommandError) throw error;
-    throw new CommandError(`${file} can't be written: ${(error as Error).message}.`, EXIT.no);
+    throw error instanceof CommandError ? error : writeError(file, error);
   }
 }
 
-function packerFor(file: string) {
-  if (/\.gz$/i.test(file)) return createGzip({ level: 3 });
-  return /\.zst$/i.test(file) ? createZstdCompress() : undefined;
+/** For a command that saves its result only after a long run. */
+export function refuseUnwritable(file: string): void {
+  try {
+    checkTarget(file);
+  } catch (error) {
+    if (error instanceof CommandError) throw error;
+    throw new CommandError(writeError(file, error).message, EXIT.usage);
+  }
 }
 
-/** Waits for a reader that is slower. */
-async function writeOut(bytes: Uint8Array): Promise<void> {
-  if (process.stdout.write(bytes)) return;
-  await new Promise<void>((resolve) => process.stdout.once("drain", () => resolve()));
+function compressorFor(file: string) {
+  if (/\.(gz|gzip)$/i.test(file)) return createGzip({ level: 3 });
+  return /\.(zst|zstd)$/i.test(file) ? createZstdCompress() : undefined;
 }

@@ -1,0 +1,108 @@
+/**
+ * The input of `kvnode restore`, which is read twice: once to check it, and once to write it. What
+ * can be read only once, such as a pipe, is kept in a temporary file in between.
+ */
+import { randomUUID } from "node:crypto";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { formatDuration } from "../../base/duration.ts";
+import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { writeError } from "../write-error.ts";
+import { decompressed } from "./backup-compression.ts";
+import { writeAll } from "./open-target.ts";
+import { unreadable } from "./read-bytes.ts";
+import { untilSilent } from "./until-silent.ts";
+
+const CHUNK_BYTES = 256 * 1024;
+
+const readSome = promisify(fs.read);
+
+export interface SourceOptions {
+  /** How long a pipe may stay silent. */
+  readonly timeoutMs: number;
+  /** Whether `read` will be called a second time. */
+  readonly twice: boolean;
+}
+
+export class BackupSource {
+  /** For the start of a sentence. */
+  readonly name: string;
+  readonly #file: string;
+  readonly #options: SourceOptions;
+  /** Stays open, so that both passes see the same file even if a new backup takes its name. */
+  #fd: number | undefined;
+
+  /** `-` is the standard input. */
+  constructor(file: string, options: SourceOptions) {
+    if (file === "-" && process.stdin.isTTY) {
+      throw new CommandError(
+        "The standard input is a terminal: pipe a backup into it, or name a file.",
+        EXIT.usage,
+      );
+    }
+    this.name = file === "-" ? "The standard input" : file;
+    this.#file = file;
+    this.#options = options;
+  }
+
+  /** The backup from its start, decompressed; throws CommandError. */
+  read(): AsyncIterable<Uint8Array> {
+    return decompressed(this.name, this.#readRaw());
+  }
+
+  async *#readRaw(): AsyncGenerator<Uint8Array> {
+    try {
+      if (this.#fd === undefined && this.#file !== "-") {
+        const stats = fs.statSync(this.#file);
+        // Reading a directory gives the right error.
+        if (stats.isFile() || stats.isDirectory()) this.#fd = fs.openSync(this.#file, "r");
+      }
+      yield* this.#fd === undefined ? this.#readStream() : chunksOf(this.#fd);
+    } catch (error) {
+      throw error instanceof CommandError ? error : unreadable(this.name, error);
+    }
+  }
+
+  async *#readStream(): AsyncGenerator<Uint8Array> {
+    const { timeoutMs, twice } = this.#options;
+    // The standard input may be a socket, which can't be opened by name.
+    const isStdin = ["-", "/dev/stdin", "/dev/fd/0"].includes(this.#file);
+    const stream = (isStdin ? Bun.stdin : Bun.file(this.#file)).stream();
+    const silence = () =>
+      new CommandError(
+        `${this.name} was silent for ${formatDuration(timeoutMs)}: check the command that ` +
+          "writes to it, or raise --timeout.",
+        EXIT.usage,
+      );
+    for await (const bytes of untilSilent(stream, timeoutMs, silence)) {
+      if (twice) await this.#keep(bytes);
+      yield bytes;
+    }
+  }
+
+  async #keep(bytes: Uint8Array): Promise<void> {
+    try {
+      if (this.#fd === undefined) {
+        const path = join(tmpdir(), `kvnode-restore-${randomUUID()}`);
+        this.#fd = fs.openSync(path, "wx+", 0o600);
+        // Without a name it disappears with the process, however that ends.
+        fs.unlinkSync(path);
+      }
+      await writeAll(this.#fd, bytes);
+    } catch (error) {
+      throw writeError(`a temporary file in ${tmpdir()} (TMPDIR)`, error);
+    }
+  }
+}
+
+async function* chunksOf(fd: number): AsyncGenerator<Uint8Array> {
+  for (let position = 0; ; ) {
+    const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+    const { bytesRead } = await readSome(fd, buffer, 0, CHUNK_BYTES, position);
+    if (bytesRead === 0) return;
+    position += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+  }
+}

@@ -1,0 +1,90 @@
+/** Backup and export through one node, with and without a leader. */
+import { afterAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { call } from "../support/call.ts";
+import { freePorts } from "../support/free-port.ts";
+import { startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
+import { startHttpWorkers } from "../support/http-workers.ts";
+import { runKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
+
+setDefaultTimeout(60_000);
+
+const stores: { stop(): Promise<void> }[] = [];
+afterAll(() => Promise.all(stores.map((store) => store.stop())));
+
+const ENTRIES = [
+  { key: "bytes", base64: "AP8K" },
+  ...Array.from({ length: 30 }, (_, index) => ({ key: `k${10 + index}`, value: index, ttl: "1h" })),
+];
+/** As an export has them. */
+const EXPORTED = ENTRIES.map((entry) =>
+  "ttl" in entry ? { ...entry, ttl: expect.stringMatching(/^3[56]\d{5}ms$/) } : entry,
+);
+
+async function fill(url: string): Promise<void> {
+  for (const { key, ...fields } of ENTRIES) {
+    const { status } = await call("POST", `${url}/batch`, { do: [{ put: key, ...fields }] });
+    expect(status).toBe(200);
+  }
+}
+
+async function exportFrom(url: string, ...flags: string[]) {
+  const finished = await runKvnode(["export", "--format", "json", "--node", url, ...flags]);
+  return { ...finished, entries: JSON.parse(finished.stdout || "null") as unknown };
+}
+
+test("with automatic failover, every node serves /backup and /restore", async () => {
+  const ports = freePorts(3);
+  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join(",");
+  const env = { HOST: "127.0.0.1", FAILOVER_TIMEOUT: "2s", MEMBERS };
+  const nodes = ports.map((port) => startNode({ ...env, NODE_ID: `n${port}`, PORT: `${port}` }));
+  stores.push(...nodes.map((node) => ({ stop: async () => node.kill("SIGKILL") })));
+  await Promise.all(nodes.map(waitUntilReady));
+  for (const { url } of nodes) expect((await call("POST", `${url}/restore`)).status).toBe(200);
+  await call("PUT", `${nodes[0]!.url}/kv/a`, { value: 1 });
+  for (const { url } of nodes) {
+    expect((await call("POST", `${url}/restore`)).body.error).toBe("not_empty");
+    expect(await (await fetch(`${url}/backup`)).text()).toMatch(/"key":"a".*"sha256"/s);
+  }
+});
+
+describe("--stale", () => {
+  test("uses a follower's copy only when there is no leader, and says so", async () => {
+    const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+    stores.push(group.followers[0]!);
+    const { url } = group.followers[0]!;
+    await fill(group.leader.url);
+    await waitUntilEqual(group);
+    expect((await exportFrom(url, "--stale")).stderr).toBe("Exported 31 entries.\n");
+
+    await group.leader.stop();
+    const refused = await runKvnode(["backup", "-", "--node", url]);
+    expect(refused).toMatchObject({ code: 3, stdout: "" });
+    expect(refused.stderr).toMatch(/^kvnode: No leader .*--stale.*\n$/);
+    const exported = await exportFrom(url, "--stale");
+    expect(exported).toMatchObject({ code: 0, entries: EXPORTED });
+    expect(exported.stderr).toContain("may lack recent writes");
+    const { stdout: stdin } = await runKvnode(["backup", "-", "--stale", "--node", url]);
+    const verified = await runKvnode(["restore", "--verify", "-", "--json"], { stdin });
+    expect(JSON.parse(verified.stdout)).toMatchObject({ entries: 31, stale: true });
+  });
+
+  test("gathers every partition of a cluster, or fails", async () => {
+    const shape = { workers: 3, replicas: 2, writeQuorum: 1, replicationTimeoutMs: 700 };
+    const { workers, controller } = await startHttpWorkers(shape);
+    const [asked, second, third] = workers;
+    stores.push(asked!);
+    const { url } = asked!;
+    await fill(url);
+    // Nobody can replace a primary now.
+    await controller.stop();
+    await third!.stop();
+    const refused = await exportFrom(url);
+    expect(refused.stderr).toMatch(/^kvnode: No leader .*--stale.*\n$/);
+    expect(await exportFrom(url, "--stale")).toMatchObject({ code: 0, entries: EXPORTED });
+
+    await second!.stop();
+    const partial = await exportFrom(url, "--stale");
+    expect(partial).toMatchObject({ code: 1, stdout: "" });
+    expect(partial.stderr).toMatch(/^kvnode: No reachable worker .* partition \d.*\n$/);
+  });
+});

@@ -1,0 +1,90 @@
+/** `kvnode restore` from pipes, and `--verify`. */
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { gzipSync, zstdCompressSync } from "node:zlib";
+import { call } from "../support/call.ts";
+import { freePorts } from "../support/free-port.ts";
+import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { runKvnode } from "../support/kvnode-process.ts";
+import { runShell } from "../support/shell.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+
+setDefaultTimeout(60_000);
+
+const newDirectory = temporaryDirectories();
+const cwd = newDirectory();
+let group: HttpGroup;
+let url: string;
+let plain: string;
+
+/** Returns the keys, and leaves the store empty. */
+async function takeKeys(): Promise<string[]> {
+  const items = (await call("GET", `${url}/kv`)).body.items as { key: string }[];
+  for (const { key } of items) await call("DELETE", `${url}/kv/${key}`);
+  return items.map(({ key }) => key);
+}
+
+beforeAll(async () => {
+  group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+  url = group.leader.url;
+  for (const key of "abc") await call("PUT", `${url}/kv/${key}`, { value: key.repeat(50_000) });
+  plain = await (await fetch(`${url}/backup`)).text();
+  await Bun.write(join(cwd, "plain"), plain);
+  await Bun.write(join(cwd, "gzip"), gzipSync(plain));
+  await Bun.write(join(cwd, "zstd"), zstdCompressSync(plain));
+  await takeKeys();
+});
+afterAll(() => group.stop());
+
+test.each([
+  "cat plain | kvnode restore -",
+  "kvnode restore - <gzip",
+  "kvnode restore <(cat zstd)",
+  "mkfifo pipe; cat gzip >pipe & kvnode restore pipe",
+])("%s restores every key and leaves no temporary file", async (script) => {
+  const TMPDIR = newDirectory();
+  const { code, stderr } = await runShell(script, { cwd, env: { KVNODE_URL: url, TMPDIR } });
+  expect({ code, stderr }).toEqual({ code: 0, stderr: "Restored 3 entries.\n" });
+  expect([await takeKeys(), readdirSync(TMPDIR)]).toEqual([["a", "b", "c"], []]);
+});
+
+test.each([
+  ["nothing", () => "", "is empty"],
+  ["a truncated backup", () => plain.slice(0, -1), "is cut short"],
+  ["gzip without its last byte", () => gzipSync(plain).subarray(0, -1), "is cut short"],
+  ["zstd without its end", () => unfinishedZstd(plain), "is cut short"],
+  ["a wrong number of entries", () => plain.replace('"entries":3', '"entries":1'), "damaged"],
+  ["a wrong number of resets", () => plain.replace('"resets":0', '"resets":1'), "damaged"],
+])("a stream with %s writes nothing", async (_, stdin, reason) => {
+  const { code, stderr } = await runKvnode(["restore", "-", "--node", url], { stdin: stdin() });
+  expect(stderr).toMatch(new RegExp(`^kvnode: The standard input .*${reason}.*\n$`));
+  expect([code, await takeKeys()]).toEqual([2, []]);
+});
+
+/** All of the text decompresses, so only the decoder can notice that a frame is unfinished. */
+function unfinishedZstd(text: string): Buffer {
+  return Buffer.concat([zstdCompressSync(text), zstdCompressSync("more").subarray(0, 6)]);
+}
+
+test.each([
+  ["a pipe without a writer", "mkfifo p; kvnode restore p"],
+  ["a writer that stalls", "mkfifo p; exec 3<>p; head -c 20 $GZIP >&3; kvnode restore - <p"],
+])("restore gives up on %s", async (_, script) => {
+  const launch = { cwd: newDirectory(), env: { KVNODE_URL: url, GZIP: join(cwd, "gzip") } };
+  const { code, stderr } = await runShell(`${script} --timeout 300ms`, launch);
+  expect(stderr).toMatch(/^kvnode: .* was silent for 300ms: .*--timeout\.\n$/);
+  expect(code).toBe(2);
+});
+
+test("--verify checks a backup without a node", async () => {
+  const launch = { cwd, env: { KVNODE_URL: `127.0.0.1:${freePorts(1)[0]}` } };
+  const good = await runKvnode(["restore", "--verify", "zstd", "--json"], launch);
+  expect([good.code, JSON.parse(good.stdout)]).toEqual([
+    0,
+    { file: "zstd", entries: 3, made: expect.any(String) },
+  ]);
+  const stdin = plain.replace("bbb", "bcb");
+  const bad = await runKvnode(["restore", "--verify", "-"], { ...launch, stdin });
+  expect([bad.code, bad.stdout, bad.stderr]).toEqual([2, "", expect.stringContaining("damaged")]);
+});
