@@ -1,0 +1,105 @@
+/** The nightly backup: the commands of the systemd unit and of the crontab entry, really run. */
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import * as fs from "node:fs";
+import { join, resolve } from "node:path";
+import { freePorts } from "../../support/free-port.ts";
+import { type HttpGroup, startHttpGroup } from "../../support/http-group.ts";
+import { runKvnode } from "../../support/kvnode-process.ts";
+import { KVNODE_IN_SHELL } from "../../support/shell.ts";
+import { temporaryDirectories } from "../../support/temporary-directory.ts";
+
+setDefaultTimeout(60_000);
+
+const ROOT = resolve(import.meta.dir, "../../..");
+const OLD = [1, 2, 3].map((day) => `kv-2020010${day}T030000Z.kvbackup.zst`);
+const newDirectory = temporaryDirectories();
+const program = join(newDirectory(), "kvnode");
+let group: HttpGroup;
+
+beforeAll(async () => {
+  fs.writeFileSync(program, `#!/bin/sh\nexec ${KVNODE_IN_SHELL} "$@"\n`, { mode: 0o755 });
+  group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+});
+afterAll(() => group.stop());
+
+function read(file: string): string {
+  return fs.readFileSync(join(ROOT, file), "utf8").replaceAll("/usr/local/bin/kvnode", program);
+}
+
+/** A directory with these files, all of them years old. */
+function directoryWith(names: readonly string[]): string {
+  const directory = newDirectory();
+  for (const name of names) {
+    fs.writeFileSync(join(directory, name), "");
+    fs.utimesSync(join(directory, name), 0, 0);
+  }
+  return directory;
+}
+
+/** Runs the unit's commands as systemd does; resolves with the exit code and the files left. */
+async function runUnit(names: readonly string[], settings: Record<string, string>) {
+  const unit = read("deploy/systemd/kvnode-backup.service").replaceAll("\\\n", " ");
+  const env = { KVNODE_URL: group.leader.url, STATE_DIRECTORY: directoryWith(names), ...settings };
+  let code = 0;
+  for (const [, line = ""] of unit.matchAll(/^ExecStart=(.*)$/gm)) {
+    // systemd would expand a single $ or % itself.
+    expect(line.replace(/\$\$|%%/g, "")).not.toMatch(/[$%\\]/);
+    const words = line.replace(/([$%])\1/g, "$1").match(/'[^']*'|\S+/g) ?? [];
+    const command = words.map((word) => word.replaceAll("'", ""));
+    const finished = await runKvnode([], { command, env });
+    code = finished.code;
+    if (code !== 0) break;
+  }
+  return { code, files: fs.readdirSync(env.STATE_DIRECTORY).sort() };
+}
+
+test("the unit keeps the newest backups and files that are not its own", async () => {
+  const abandoned = `.${OLD[0]}.0123456789ab.part`;
+  expect(await runUnit([...OLD, abandoned, "kv-manual.kvbackup.zst"], { KEEP: "2" })).toEqual({
+    code: 0,
+    files: [OLD[2]!, expect.stringMatching(/^kv-\d{8}T\d{6}Z/), "kv-manual.kvbackup.zst"],
+  });
+});
+
+test("the unit deletes nothing if the backup fails, or KEEP is wrong", async () => {
+  const broken = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: ({ url }) => {
+      const { pathname } = new URL(url);
+      if (pathname !== "/backup") return fetch(group.leader.url + pathname);
+      return Response.json({ error: "storage_failed" }, { status: 503 });
+    },
+  });
+  const failed = await runUnit(OLD, { KEEP: "1", KVNODE_URL: broken.url.origin });
+  await broken.stop(true);
+  expect(failed).toEqual({ code: 1, files: OLD });
+  expect(await runUnit(OLD, { KEEP: "0" })).toEqual({
+    code: 2,
+    files: [...OLD, expect.any(String)],
+  });
+});
+
+test.skipIf(Bun.which("systemd-analyze") === null)("systemd accepts the unit and its timer", () => {
+  const directory = newDirectory();
+  const files = ["kvnode-backup.service", "kvnode-backup.timer"].map((name) => {
+    fs.writeFileSync(join(directory, name), read(`deploy/systemd/${name}`));
+    return join(directory, name);
+  });
+  const { exitCode, stderr } = Bun.spawnSync(["systemd-analyze", "verify", ...files]);
+  expect({ exitCode, said: stderr.toString() }).toEqual({ exitCode: 0, said: "" });
+});
+
+test("the crontab entry of the docs deletes old backups only after a new one", async () => {
+  const [, entry = ""] = /^0 3 \* \* \* (.*)$/m.exec(read("docs/backup.md")) ?? [];
+  // cron ends the command at the first % that is not escaped.
+  const [line = ""] = entry.split(/(?<!\\)%/);
+  async function filesAfter(node: string): Promise<string[]> {
+    const directory = directoryWith(OLD);
+    const script = line.replaceAll("\\%", "%").replaceAll("/backups", directory);
+    await runKvnode([script.replace("db1:5000", node)], { command: ["sh", "-c"] });
+    return fs.readdirSync(directory).sort();
+  }
+  expect(await filesAfter(`127.0.0.1:${freePorts(1)[0]}`)).toEqual(OLD);
+  expect(await filesAfter(group.leader.url)).toEqual([expect.stringMatching(/^kv-\d{4}-\d\d-/)]);
+});
