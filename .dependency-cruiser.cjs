@@ -204,6 +204,8 @@ module.exports = {
         inside("cli", "base", "config", "linearizability"),
         // Where a key belongs, how a worker is asked for itself alone, and how a backup is written.
         "^src/api/(placement|forward-port|backup)\\.ts$",
+        // The limits of keys and TTLs, which an import checks before it writes.
+        "^src/api/(keys|transaction)\\.ts$",
         // How tokens are written, and how `kvnode cluster` reaches the nodes that it has started.
         "^src/security/(tokens-file|certificates|secure-dialler)\\.ts$",
         "^package\\.json$",

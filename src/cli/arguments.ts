@@ -37,6 +37,7 @@ export function isAssignment(arg: string): boolean {
 export function withoutSecretArguments(text: string): string {
   return text
     .replace(/(--token|--peer-secret|KVNODE_TOKEN|PEER_SECRET)=[^\s']+/g, "$1=…")
+    .replace(/(rediss?:\/\/)\S+@/g, "$1…@")
     .replace(/(:\/\/[^\s:/]*:)\S+@/g, "$1…@");
 }
 

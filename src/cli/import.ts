@@ -1,88 +1,78 @@
-/** `kvnode import`: the rows of a file as keys and values. */
+/** `kvnode import`: writes the entries of a file, or the strings of a running Redis. */
 import { type Command, Option } from "commander";
-import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { printEntries } from "./entry-table.ts";
-import { count, printJson, printNote } from "./output.ts";
-import { BulkWriter } from "./transfer/bulk-writer.ts";
-import type { FileEntry } from "./transfer/entry-rows.ts";
+import { CommandError, EXIT } from "../base/exit-code.ts";
+import { addClientOptions, parseCount } from "./client-options.ts";
+import { type FileImportOptions, importFile } from "./import/import-file.ts";
+import { importRedis, type RedisImportOptions } from "./import/redis/import-redis.ts";
+import { durationOption } from "./terms.ts";
 import { formOption } from "./transfer/forms.ts";
-import { Progress } from "./transfer/progress.ts";
-import { putText } from "./transfer/put-text.ts";
-import { type ReadOptions, readEntries } from "./transfer/read-entries.ts";
 
-const SHOWN = 10;
-
-interface ImportOptions extends ClientOptions, ReadOptions {
-  readonly dryRun?: boolean;
+interface ImportOptions extends FileImportOptions, RedisImportOptions {
+  readonly from?: string;
 }
 
 /** Adds the command to the program. */
 export function addImport(program: Command): void {
   const command = program
     .command("import")
-    .summary("the rows of a file as keys and values")
+    .summary("import keys from a file or a running Redis")
     .description(
-      "Writes what a file of JSON Lines, JSON, CSV or TSV holds. A table needs the columns key " +
-        "and value; values are texts unless a column type says json. The whole file is checked " +
-        "before the first row is written. A run that broke off may be made again: it writes the " +
-        "same values.",
+      "Imports CSV, TSV, JSON or JSON Lines, including the output of kvnode list --json, " +
+        "etcdctl get -w json and consul kv export. The whole file is checked before anything is " +
+        "written. With --from, copies the strings of a running Redis and their TTLs. An " +
+        "interrupted import is safe to rerun.",
     )
-    .argument("<file>", "the file, compressed or not, or - for the standard input")
-    .addOption(formOption())
-    .addOption(new Option("--encoding <name>", "of a file that is not Unicode: windows-1252 …"))
-    .option("--dry-run", "show the first rows as they would be stored, and write nothing")
-    .action(importFile);
+    .argument("[file]", "the file, compressed or not, or - for the standard input")
+    .option("--dry-run", "show the first entries as they would be stored, and write nothing")
+    .option("--skip-unsupported", "accept that some Redis, etcd or Consul keys are left out");
+  for (const option of fileOptions()) command.addOption(option.conflicts("from"));
+  command
+    .option("--from <url>", "redis[s]://[user:password@]host[:port][/db] (env: REDISCLI_AUTH)")
+    .option("--from-ca <file>", "the CA certificate of a rediss:// server")
+    .option("--from-cert <file>", "a client certificate for a rediss:// server")
+    .option("--from-key <file>", "the private key of --from-cert")
+    .action(runImport);
   addClientOptions(command, [
     "kvnode import users.csv --dry-run",
-    "kvnode import users.csv",
+    "kvnode import users.csv --key-column id --value-column email",
     "kvnode import old.csv --encoding windows-1252",
-    "zcat users.jsonl.gz | kvnode import - --format jsonl",
+    'etcdctl get "" --prefix -w json | kvnode import -',
+    "kvnode import --from redis://127.0.0.1:6379/0",
   ]);
 }
 
-async function importFile(file: string, options: ImportOptions): Promise<void> {
-  const entries = await readEntries(file, options);
-  if (options.dryRun) return preview(entries, options);
-  const writer = await BulkWriter.at(clientOf(options), { distinct: true });
-  const progress = new Progress(entries.length);
-  try {
-    for (const entry of largestFirst(entries)) {
-      await writer.add({ key: entry.key, text: putText(entry) });
-      progress.show(writer.written);
-    }
-    await writer.end();
-  } catch (error) {
-    progress.end(writer.written);
-    if (writer.written > 0) {
-      printNote(`${writer.written} of ${entries.length} rows are written: run it again for all.`);
-    }
-    throw error;
-  }
-  const rate = progress.end(writer.written);
-  if (options.json) printJson({ file, entries: entries.length });
-  else printNote(`Imported ${count(entries.length, "entry", "entries")}${rate}.`);
+function fileOptions(): Option[] {
+  return [
+    formOption(),
+    new Option("--encoding <name>", "the encoding of a non-Unicode file, such as windows-1252"),
+    new Option("--key-column <name>", "the column or JSON field with the keys (default: key)"),
+    new Option(
+      "--value-column <name>",
+      "the column or JSON field with the values (default: value)",
+    ),
+    new Option("--ttl-column <name>", "the column or JSON field with the TTLs (default: ttl)"),
+    new Option("--no-ttl-column", "ignore a column named ttl"),
+    new Option("--skip-lines <count>", "ignore this many lines at the top").argParser(
+      parseCount(0, 1_000_000),
+    ),
+    new Option(
+      "--plain-object",
+      "store each member of a JSON object, even if it looks like an export",
+    ),
+    durationOption("--lease-ttl <duration>", "the TTL for etcd keys that have a lease"),
+  ];
 }
 
-/** A node that takes no value so large refuses it before anything is written. */
-function* largestFirst(entries: readonly FileEntry[]): Generator<FileEntry> {
-  let [largest] = entries;
-  for (const entry of entries) {
-    if (entry.value.length > (largest?.value.length ?? 0)) largest = entry;
+async function runImport(file: string | undefined, options: ImportOptions): Promise<void> {
+  const { from } = options;
+  // Caught here because a message about a missing file would repeat the password.
+  if (file !== undefined && /^(rediss?|valkeys?):\/\//i.test(file)) {
+    throw new CommandError("To import from Redis, put --from before its URL.", EXIT.usage);
   }
-  if (largest !== undefined) yield largest;
-  for (const entry of entries) if (entry !== largest) yield entry;
-}
-
-function preview(entries: readonly FileEntry[], { json }: ImportOptions): void {
-  const shown = entries.slice(0, SHOWN).map(({ key, value, raw, ttl }) => ({
-    key,
-    [raw ? "base64" : "value"]: JSON.parse(value) as unknown,
-    ...(ttl && { ttl }),
-  }));
-  if (json) {
-    printJson({ entries: entries.length, first: shown });
-    return;
-  }
-  printEntries(shown.map((entry) => ({ ...entry, version: "-" }) as never));
-  printNote(`${count(entries.length, "entry", "entries")}; nothing was written.`);
+  if (from !== undefined && file === undefined) return importRedis(from, options);
+  if (from === undefined && file !== undefined) return importFile(file, options);
+  throw new CommandError(
+    "Name one source: a file, - for the standard input, or --from redis://HOST:PORT.",
+    EXIT.usage,
+  );
 }

@@ -35,6 +35,17 @@ interface Lane {
 
 class ManyPartitionsError extends CommandError {}
 
+/** The node rejected a batch because a value exceeds MAX_VALUE_BYTES. */
+export class TooLargeError extends CommandError {
+  /** The limit, if the node named it. */
+  readonly maxValueBytes: number | undefined;
+
+  constructor({ message, exitCode }: CommandError, maxValueBytes: unknown) {
+    super(message, exitCode);
+    this.maxValueBytes = typeof maxValueBytes === "number" ? maxValueBytes : undefined;
+  }
+}
+
 export interface BulkOptions {
   /** No key comes twice, so that batches need no order among each other. */
   readonly distinct: boolean;
@@ -81,7 +92,18 @@ export class BulkWriter {
     if (lane.texts.length === BATCH_MAX.operations) await this.#flush(lane);
   }
 
-  /** Resolves when everything has been confirmed. */
+  /** Writes one operation now, in a batch of its own. Its failure does not stop the writer. */
+  async writeAlone({ text }: BulkOperation): Promise<void> {
+    this.#check();
+    await this.#send([text]);
+  }
+
+  /** Waits for the batches in flight, whether they succeed or not, and sends no more. */
+  async settle(): Promise<void> {
+    await Promise.all(this.#underWay);
+  }
+
+  /** Sends what is buffered, and resolves when everything added so far has been confirmed. */
   async end(): Promise<void> {
     await Promise.all(
       [...this.#lanes.values()].map(async (lane) => {
@@ -153,6 +175,7 @@ export class BulkWriter {
       if (reply.body.error === "many_partitions") {
         return new ManyPartitionsError(refusal.message, refusal.exitCode);
       }
+      if (reply.status === 413) return new TooLargeError(refusal, reply.body.maxValueBytes);
       const passes = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);
       return passes ? new CommandError(refusal.message, EXIT.unreachable) : refusal;
     } catch (error) {

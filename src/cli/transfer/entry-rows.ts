@@ -13,24 +13,3 @@ export function wrongFile(file: string, what: string, line?: number): CommandErr
   const place = line === undefined ? file : `${file}, line ${line}`;
   return new CommandError(`${place}: ${what}`, EXIT.usage);
 }
-
-/** Counts lines up to places in a text that are asked for in order. */
-export class LineCounter {
-  readonly #text: string;
-  #at = 0;
-  #line: number;
-
-  constructor(text: string, firstLine = 1) {
-    this.#text = text;
-    this.#line = firstLine;
-  }
-
-  lineAt(place: number): number {
-    for (;;) {
-      const feed = this.#text.indexOf("\n", this.#at);
-      if (feed === -1 || feed >= place) return this.#line;
-      this.#at = feed + 1;
-      this.#line += 1;
-    }
-  }
-}

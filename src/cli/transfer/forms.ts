@@ -15,14 +15,6 @@ export function formOfName(name: string): Form | undefined {
   return BY_ENDING[/\.([a-z]+)$/.exec(plain)?.[1] ?? ""];
 }
 
-/** By how the text begins. */
-export function formOfText(text: string): Form {
-  const start = text.trimStart();
-  if (start.startsWith("[")) return "json";
-  if (!start.startsWith("{")) return "csv";
-  return /^\{.*"(value|base64)".*\}\r?$/m.test(start.split("\n", 1)[0] ?? "") ? "jsonl" : "json";
-}
-
 export function formOption(): Option {
   return new Option("--format <form>", "what the file is (default: as its name says)").choices(
     FORMS,

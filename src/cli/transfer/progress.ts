@@ -1,30 +1,33 @@
-/** How far a long command is: a line on a terminal that is written over and over. */
-import { colors } from "../output.ts";
+/** Shows how far a long command is: one updated line on a terminal, occasional lines in a log. */
+import { colors, printNote } from "../output.ts";
 
-const EVERY_MS = 200;
+const INTERVAL_MS = { terminal: 200, log: 5_000 };
 
 export class Progress {
-  readonly #whole: number;
-  readonly #beganAtMs = performance.now();
-  #shownAtMs = 0;
+  readonly #total: number;
+  readonly #startedAtMs = performance.now();
+  readonly #isTerminal = Boolean(process.stderr.isTTY);
+  #shownAtMs = this.#isTerminal ? Number.NEGATIVE_INFINITY : this.#startedAtMs;
 
-  /** Of so many entries. */
-  constructor(whole: number) {
-    this.#whole = whole;
+  /** `total` may be an estimate. */
+  constructor(total: number) {
+    this.#total = total;
   }
 
   show(done: number): void {
     const nowMs = performance.now();
-    if (!process.stderr.isTTY || nowMs - this.#shownAtMs < EVERY_MS) return;
+    if (nowMs - this.#shownAtMs < INTERVAL_MS[this.#isTerminal ? "terminal" : "log"]) return;
     this.#shownAtMs = nowMs;
-    const share = Math.floor((100 * done) / Math.max(1, this.#whole));
-    process.stderr.write(`\r${colors.dim(`${share} %  ${done} of ${this.#whole}`)}`);
+    const total = Math.max(done, this.#total);
+    const text = `${Math.floor((100 * done) / Math.max(1, total))} %  ${done} of ${total}`;
+    if (this.#isTerminal) process.stderr.write(`\r${colors.dim(text)}`);
+    else printNote(text);
   }
 
-  /** Takes the line away; ` in 2.1 s (47,000 a second)`. */
+  /** Erases the line, and returns ` in 2.1 s (47,000 a second)`. */
   end(done: number): string {
-    if (this.#shownAtMs > 0) process.stderr.write("\r\x1b[K");
-    const seconds = Math.max(0.001, (performance.now() - this.#beganAtMs) / 1_000);
+    if (this.#isTerminal && this.#shownAtMs > 0) process.stderr.write("\r\x1b[K");
+    const seconds = Math.max(0.001, (performance.now() - this.#startedAtMs) / 1_000);
     const rate = Math.round(done / seconds).toLocaleString("en-US");
     return ` in ${seconds.toFixed(1)} s (${rate} a second)`;
   }

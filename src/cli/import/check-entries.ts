@@ -1,0 +1,82 @@
+/** Checks every entry of a file before the first one is written. */
+import { isUtf8 } from "node:buffer";
+import { checkKey, MAX_KEY_BYTES } from "../../api/keys.ts";
+import { TTL_MS_MAX } from "../../api/transaction.ts";
+import { durationMs, readDuration } from "../../base/duration.ts";
+import { findUnkeepable } from "../../base/json-text.ts";
+import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
+import { quote } from "./quote.ts";
+
+/** Throws CommandError for an entry that no node would accept, and for a duplicate key. */
+export function checkEntries(file: string, entries: readonly FileEntry[]): void {
+  const lines = new Map<string, number>();
+  for (const entry of entries) {
+    const { key, value, raw, ttl, line } = entry;
+    const problem =
+      keyProblem(key) ??
+      (ttl === undefined ? undefined : ttlProblem(ttl)) ??
+      (raw ? base64Problem(value) : jsonProblem(value));
+    if (problem !== undefined) throw wrongFile(file, `${problem}.`, line);
+    const first = lines.get(key);
+    if (first !== undefined) {
+      const what = `the key ${quote(key)} already appears in line ${first}`;
+      throw wrongFile(file, `${what}; keep only one of them.`, line);
+    }
+    lines.set(key, line);
+  }
+}
+
+/** Why a binary-safe key of another store cannot be a kvnode key; undefined if it can. */
+export function keyBytesProblem(key: Buffer): string | undefined {
+  return isUtf8(key) ? keyProblem(key.toString()) : "the key is not UTF-8";
+}
+
+/** A TTL as nodes accept it: a bare number means seconds. */
+export function withTtlUnit(ttl: string): string {
+  const read = readDuration(ttl);
+  return read !== undefined && read.unit === undefined ? `${ttl.trim()}s` : ttl;
+}
+
+/** Why nodes would reject this result of `withTtlUnit`; undefined if they accept it. */
+function ttlProblem(ttl: string): string | undefined {
+  const read = readDuration(ttl);
+  const ms = read?.unit === undefined ? 0 : durationMs(read.amount, read.unit);
+  if (ms > TTL_MS_MAX) {
+    return `the ttl ${quote(ttl)} is longer than ten years; give the time left, not a timestamp`;
+  }
+  if (ms >= 1) return undefined;
+  return `the ttl ${quote(ttl)} is not a positive duration; write 30, 30s or 1h, or leave it out`;
+}
+
+/** The bytes of standard, padded base64; undefined for anything else. */
+export function decodeBase64(text: unknown): Buffer | undefined {
+  if (typeof text !== "string") return undefined;
+  const bytes = Buffer.from(text, "base64");
+  return bytes.toString("base64") === text ? bytes : undefined;
+}
+
+function keyProblem(key: string): string | undefined {
+  try {
+    checkKey(key);
+    return undefined;
+  } catch {
+    if (key === "") return "the key is empty";
+    if (Buffer.byteLength(key) > MAX_KEY_BYTES)
+      return `the key is over ${MAX_KEY_BYTES} bytes long`;
+    return key.isWellFormed() ? "the key is reserved by kvnode" : "the key is not valid Unicode";
+  }
+}
+
+function jsonProblem(value: string): string | undefined {
+  try {
+    JSON.parse(value);
+  } catch {
+    return `the value ${quote(value)} is not valid JSON; use the type text to store it as a string`;
+  }
+  const lost = findUnkeepable(value);
+  return lost === undefined ? undefined : `the value cannot be stored exactly: ${lost}`;
+}
+
+function base64Problem(value: string): string | undefined {
+  return decodeBase64(JSON.parse(value)) ? undefined : "the value is not valid base64";
+}

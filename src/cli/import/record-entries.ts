@@ -1,0 +1,105 @@
+/** Turns JSON records into entries: kvnode's own, those with selected fields, and foreign ones. */
+import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
+import { withTtlUnit } from "./check-entries.ts";
+import { foreignEntry, foreignStoreOf, refuseKeysOnly } from "./foreign-records.ts";
+import { type InputFile, selectsColumns } from "./input-file.ts";
+import { fieldOf, type JsonRecord } from "./json-record.ts";
+import { quote, quoteAll } from "./quote.ts";
+
+/** `version`, `epoch`, `node` and `warning` are what kvnode's own responses add to an entry. */
+const OWN_FIELDS = ["key", "value", "base64", "ttl", "version", "epoch", "node", "warning"];
+
+/** Collects the entries of one file. Records are recognised one by one, so `jq` may unwrap them. */
+export class RecordEntries {
+  readonly #file: InputFile;
+  readonly #entries: FileEntry[] = [];
+  readonly #ignoredFields = new Set<string>();
+  readonly #etcd = { keys: 0, values: 0 };
+  #hasTtlField = false;
+
+  constructor(file: InputFile) {
+    this.#file = file;
+  }
+
+  add(record: JsonRecord): void {
+    const file = this.#file;
+    const store = foreignStoreOf(record);
+    if (store === undefined) {
+      this.#entries.push(selectsColumns(file.options) ? this.#selected(record) : this.#own(record));
+      return;
+    }
+    if (store.name === "etcd") {
+      this.#etcd.keys += 1;
+      if (record.fields.has("value")) this.#etcd.values += 1;
+    }
+    const entry = foreignEntry(file, record, store);
+    if (entry !== undefined) this.#entries.push(entry);
+  }
+
+  end(): FileEntry[] {
+    if (this.#etcd.keys > 0 && this.#etcd.values === 0) refuseKeysOnly(this.#file);
+    const { ttlColumn } = this.#file.options;
+    if (typeof ttlColumn === "string" && !this.#hasTtlField && this.#entries.length > 0) {
+      const what = `no entry has the field ${quote(ttlColumn)}; check --ttl-column.`;
+      throw wrongFile(this.#file.name, what);
+    }
+    if (this.#ignoredFields.size > 0) {
+      this.#file.notes.add(`Ignored the fields ${quoteAll([...this.#ignoredFields])}.`);
+    }
+    return this.#entries;
+  }
+
+  #own(record: JsonRecord): FileEntry {
+    const { fields, line } = record;
+    const fail = (problem: string) => wrongFile(this.#file.name, problem, line);
+    for (const name of fields.keys()) {
+      if (OWN_FIELDS.includes(name)) continue;
+      throw fail(
+        `the field ${quote(name)} is unknown; an entry has key, value and optionally ttl. To ` +
+          "choose fields and ignore the others, use --key-column and --value-column.",
+      );
+    }
+    const key = fieldOf(record, "key");
+    if (typeof key !== "string") throw fail('expected a string in the field "key".');
+    const [value, base64] = [fields.get("value"), fields.get("base64")];
+    if ((value === undefined) === (base64 === undefined)) {
+      throw fail('expected either the field "value" or, for raw bytes, "base64".');
+    }
+    const raw = base64 === undefined ? undefined : ({ raw: true } as const);
+    return { key, value: value ?? base64 ?? "", ...raw, ...expiryOf(record, "ttl"), line };
+  }
+
+  #selected(record: JsonRecord): FileEntry {
+    const { name, options, notes } = this.#file;
+    const { keyColumn = "key", valueColumn = "value", ttlColumn } = options;
+    const { fields, line } = record;
+    const isRaw = options.valueColumn === undefined && !fields.has("value") && fields.has("base64");
+    const valueField = isRaw ? "base64" : valueColumn;
+    const [keyText, value] = [fields.get(keyColumn), fields.get(valueField)];
+    if (keyText === undefined || value === undefined) {
+      const expected = `expected the fields ${quote(keyColumn)} and ${quote(valueColumn)}`;
+      throw wrongFile(name, `${expected}, but found ${quoteAll([...fields.keys()])}.`, line);
+    }
+    // A numeric id becomes the key as it is written, with all its digits.
+    const key = /^-?\d/.test(keyText) ? keyText : fieldOf(record, keyColumn);
+    if (typeof key !== "string") {
+      throw wrongFile(name, `expected a string or number in the field ${quote(keyColumn)}.`, line);
+    }
+    const ttlField = ttlColumn ?? (keyColumn !== "ttl" && valueColumn !== "ttl" && "ttl");
+    const expiry = ttlField === false ? undefined : expiryOf(record, ttlField);
+    if (expiry !== undefined && ttlColumn === undefined) {
+      notes.add('Keys expire as the field "ttl" says; use --no-ttl-column to ignore it.');
+    }
+    if (ttlField !== false && fields.has(ttlField)) this.#hasTtlField = true;
+    for (const field of fields.keys()) {
+      if (![keyColumn, valueField, ttlField].includes(field)) this.#ignoredFields.add(field);
+    }
+    return { key, value, ...(isRaw && { raw: true }), ...expiry, line };
+  }
+}
+
+function expiryOf(record: JsonRecord, field: string): { ttl: string } | undefined {
+  const ttl = fieldOf(record, field);
+  if (ttl === null) return undefined;
+  return { ttl: withTtlUnit(typeof ttl === "string" ? ttl : JSON.stringify(ttl)) };
+}

@@ -1,0 +1,121 @@
+/** Imports the strings of a running Redis, writing while it scans. */
+import { CommandError, EXIT } from "../../../base/exit-code.ts";
+import { type ClientOptions, clientOf } from "../../client-options.ts";
+import { count, printNote } from "../../output.ts";
+import { BulkWriter } from "../../transfer/bulk-writer.ts";
+import { Progress } from "../../transfer/progress.ts";
+import type { StoredEntry } from "../../transfer/put-text.ts";
+import { readBytes } from "../../transfer/read-bytes.ts";
+import { PREVIEW_ENTRIES, printImported, printIncomplete, printPreview } from "../report.ts";
+import { SkippedKeys } from "../skipped-keys.ts";
+import type { RedisTarget } from "./connection.ts";
+import { EntrySink } from "./entry-sink.ts";
+import { type ScannedKey, scanKeys, VALUE_TOO_LARGE } from "./scan.ts";
+import { openServers, type RedisServers } from "./servers.ts";
+import { parseRedisUrl, showAddress } from "./source-url.ts";
+
+export interface RedisImportOptions extends ClientOptions {
+  readonly dryRun?: boolean;
+  readonly skipUnsupported?: boolean;
+  readonly fromCa?: string;
+  readonly fromCert?: string;
+  readonly fromKey?: string;
+}
+
+interface Tally {
+  entries: number;
+  /** Keys that expired or were deleted between SCAN and the write. */
+  gone: number;
+  readonly first: StoredEntry[];
+  readonly skipped: SkippedKeys;
+}
+
+/** Like `cp`, it copies what it can, names what it cannot, and then fails unless told not to. */
+export async function importRedis(url: string, options: RedisImportOptions): Promise<void> {
+  const target = await targetOf(url, options);
+  const servers = await openServers(target);
+  const progress = new Progress(servers.keyCount);
+  const tally: Tally = { entries: 0, gone: 0, first: [], skipped: new SkippedKeys() };
+  let writer: BulkWriter | undefined;
+  try {
+    for (const note of servers.notes) printNote(note);
+    if (!options.dryRun) writer = await BulkWriter.at(clientOf(options), { distinct: true });
+    await copy(servers, { sink: writer && new EntrySink(writer), tally, progress });
+    await writer?.end();
+  } catch (error) {
+    await writer?.settle();
+    progress.end(0);
+    printIncomplete(writer?.written ?? 0, servers.keyCount);
+    throw error;
+  } finally {
+    servers.close();
+  }
+  const { entries, gone, first, skipped } = tally;
+  const rate = progress.end(entries);
+  if (gone > 0) printNote(`${count(gone, "key")} expired or disappeared during the scan.`);
+  const outcome = { entries, skipped, json: options.json };
+  if (options.dryRun) printPreview(first, outcome);
+  else printImported({ from: showAddress(target) }, rate, outcome);
+  if (skipped.total > 0 && !options.skipUnsupported) {
+    throw new CommandError(
+      `${count(skipped.total, "key")} cannot be imported; use --skip-unsupported to accept that.`,
+      EXIT.no,
+    );
+  }
+}
+
+async function copy(
+  servers: RedisServers,
+  { sink, tally, progress }: { sink: EntrySink | undefined; tally: Tally; progress: Progress },
+): Promise<void> {
+  // The servers take turns, so that none closes its connection for being idle.
+  const scans = new Set(servers.connections.map(scanKeys));
+  while (scans.size > 0) {
+    for (const scan of scans) {
+      const { done, value: group } = await scan.next();
+      if (done) scans.delete(scan);
+      else for (const scanned of group) await copyKey(scanned, sink, tally);
+      await sink?.flushIfDue();
+      progress.show(tally.entries + tally.gone + tally.skipped.total);
+    }
+  }
+  await servers.checkUnchanged();
+}
+
+async function copyKey(scanned: ScannedKey, sink: EntrySink | undefined, tally: Tally) {
+  if (scanned.kind === "unsupported") return tally.skipped.add(scanned.key, scanned.reason);
+  const entry = scanned.kind === "gone" ? undefined : entryOf(scanned);
+  if (entry === undefined) {
+    tally.gone += 1;
+  } else if (sink !== undefined && !(await sink.add(entry))) {
+    tally.skipped.add(scanned.key, VALUE_TOO_LARGE);
+  } else {
+    tally.entries += 1;
+    if (tally.first.length < PREVIEW_ENTRIES) tally.first.push(entry);
+  }
+}
+
+/** With the TTL that is left now; undefined if it has run out. */
+function entryOf({ key, stored, expiresAtMs }: ScannedKey & { kind: "string" }) {
+  const entry: StoredEntry = { key: key.toString(), ...stored };
+  if (expiresAtMs === undefined) return entry;
+  const leftMs = Math.ceil(expiresAtMs - performance.now());
+  return leftMs > 0 ? { ...entry, ttl: `${leftMs}ms` } : undefined;
+}
+
+async function targetOf(text: string, options: RedisImportOptions): Promise<RedisTarget> {
+  const url = parseRedisUrl(text, process.env.REDISCLI_AUTH);
+  const { fromCa, fromCert, fromKey } = options;
+  if (!url.usesTls && (fromCa ?? fromCert ?? fromKey) !== undefined) {
+    throw new CommandError("--from-ca, --from-cert and --from-key need rediss://.", EXIT.usage);
+  }
+  if ((fromCert === undefined) !== (fromKey === undefined)) {
+    throw new CommandError("Give --from-cert and --from-key together.", EXIT.usage);
+  }
+  const read = async (file: string) => Buffer.from(await readBytes(file));
+  const tls = {
+    ...(fromCa && { ca: await read(fromCa) }),
+    ...(fromCert && fromKey && { cert: await read(fromCert), key: await read(fromKey) }),
+  };
+  return { ...url, tls, timeoutMs: options.timeout };
+}

@@ -1,0 +1,107 @@
+/** Finds the servers that hold the keys: the one in the URL, or every primary of its cluster. */
+import { CommandError, EXIT } from "../../../base/exit-code.ts";
+import { count } from "../../output.ts";
+import { RedisConnection, type RedisTarget } from "./connection.ts";
+import { type RedisAddress, showAddress } from "./source-url.ts";
+
+const CLUSTER_SLOTS = 16_384;
+
+/** A row of CLUSTER SLOTS, up to its primary. */
+type SlotRange = [first: number, last: number, primary: [host: Buffer | null, port: number]];
+
+export interface RedisServers {
+  /** Connections to servers whose keys do not overlap. */
+  readonly connections: readonly RedisConnection[];
+  /** How many keys they held at the start. */
+  readonly keyCount: number;
+  /** Sentences about keys that a scan of these servers does not see. */
+  readonly notes: readonly string[];
+  /** Throws if a cluster has moved slots since the start, because a scan may then miss keys. */
+  checkUnchanged(): Promise<void>;
+  close(): void;
+}
+
+/** Connects to all of them, so that an unreachable one is found before anything is written. */
+export async function openServers(target: RedisTarget): Promise<RedisServers> {
+  const first = await RedisConnection.open(target);
+  const opened = [first];
+  const close = () => {
+    for (const connection of opened) connection.close();
+  };
+  try {
+    const info = await readInfo(first);
+    if (info.mode === "sentinel") {
+      const message = `${first.name} is a Sentinel; use the address of the Redis primary.`;
+      throw new CommandError(message, EXIT.usage);
+    }
+    const cluster = info.mode === "cluster" ? await readCluster(first, target) : undefined;
+    for (const address of cluster?.primaries ?? []) {
+      opened.push(await RedisConnection.open({ ...target, ...address }));
+    }
+    const connections = cluster === undefined ? [first] : opened.slice(1);
+    let keyCount = 0;
+    for (const connection of connections) keyCount += Number(await connection.call("dbsize"));
+    const checkUnchanged = async () => {
+      if (cluster === undefined) return;
+      const now = await readCluster(connections.at(-1) ?? first, target);
+      if (now.layout === cluster.layout) return;
+      throw new CommandError(
+        "The Redis cluster moved slots during the import, so keys may be missing; run it again.",
+        EXIT.no,
+      );
+    };
+    const notes = cluster === undefined ? notesOf(info.text, target) : [];
+    return { connections, keyCount, notes, checkUnchanged, close };
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+/** An ACL may forbid INFO and Redis 5 lacks HELLO, so both are asked for the mode. */
+async function readInfo(connection: RedisConnection) {
+  const [hello, info] = await connection.pipeline([["hello", "2"], ["info"]]);
+  const text = Buffer.isBuffer(info) ? info.toString() : "";
+  const fields = Array.isArray(hello) ? hello.map(String) : [];
+  const mode = fields.includes("mode")
+    ? fields[fields.indexOf("mode") + 1]
+    : /^redis_mode:(\w+)/m.exec(text)?.[1];
+  return { mode, text };
+}
+
+async function readCluster(connection: RedisConnection, target: RedisTarget) {
+  const [reply] = await connection.pipeline([["cluster", "slots"]]);
+  if (reply instanceof Error && reply.message.startsWith("NOPERM")) {
+    const message = `${connection.name} is a cluster; add the ACL rule +cluster|slots to the user.`;
+    throw new CommandError(message, EXIT.no);
+  }
+  const primaries = new Map<string, RedisAddress>();
+  const ranges: string[] = [];
+  let slots = 0;
+  for (const [first, last, [host, port]] of connection.expect(reply) as SlotRange[]) {
+    // A node that does not know its own address reports none.
+    const address = { host: host?.toString() || target.host, port };
+    primaries.set(showAddress(address), address);
+    ranges.push(`${first}-${last} ${showAddress(address)}`);
+    slots += last - first + 1;
+  }
+  if (slots < CLUSTER_SLOTS) {
+    throw new CommandError(
+      `The Redis cluster serves only ${slots} of ${CLUSTER_SLOTS} slots; repair it first.`,
+      EXIT.no,
+    );
+  }
+  return { primaries: [...primaries.values()], layout: ranges.sort().join() };
+}
+
+function notesOf(info: string, { database }: RedisTarget): string[] {
+  const others = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].filter(([, index]) => index !== "0");
+  const notes = (database === undefined ? others : []).map(
+    ([, db, keys]) =>
+      `Database ${db} has ${count(Number(keys), "key")}; to import it, add /${db} to the URL.`,
+  );
+  if (/^master_link_status:down/m.test(info)) {
+    notes.push("This Redis is a replica that is cut off from its primary; its data may be stale.");
+  }
+  return notes;
+}

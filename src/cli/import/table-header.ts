@@ -1,0 +1,104 @@
+/** Finds the header of a table, and accounts for every line above it. */
+import { wrongFile } from "../transfer/entry-rows.ts";
+import { csvRows } from "./csv-rows.ts";
+import type { InputFile, ReadOptions } from "./input-file.ts";
+import { quote, quoteAll } from "./quote.ts";
+
+const DELIMITERS = [",", ";", "\t", "|"];
+/** A title and some empty rows may precede the header. */
+const HEADER_WITHIN_LINES = 30;
+/** Excel's way to name the delimiter. */
+const SEP_LINE = /^"?sep=(.)"?[\r\n]*$/i;
+
+export interface Header {
+  /** The line as it is in the file. */
+  readonly text: string;
+  readonly delimiter: string;
+  /** From 1. */
+  readonly line: number;
+  /** The index in the file's text at which the rows start. */
+  readonly end: number;
+  /** The result of `columnName` for each cell. */
+  readonly names: readonly string[];
+}
+
+/** A column name as it is compared: case and surrounding whitespace do not matter. */
+export function columnName(cell: string): string {
+  return cell.trim().toLowerCase();
+}
+
+/** The first line that names the key and value columns. Throws CommandError if none does. */
+export function findHeader(file: InputFile, text: string): Header {
+  const limit = HEADER_WITHIN_LINES + (file.options.skipLines ?? 0);
+  const lines: string[] = [];
+  for (const [line] of text.matchAll(/[^\r\n]*(?:\r\n?|\n|$)/g)) {
+    if (lines.push(line) === limit) break;
+  }
+  const [, declared] = SEP_LINE.exec(lines[0] ?? "") ?? [];
+  const delimiters = declared === undefined ? DELIMITERS : [declared];
+  const required = requiredNames(file.options);
+  let end = 0;
+  for (const [index, line] of lines.entries()) {
+    end += line.length;
+    for (const delimiter of delimiters) {
+      const names = cellsOf(line, delimiter).map(columnName);
+      if (!required.every((name) => names.includes(name))) continue;
+      const header = { text: line, delimiter, line: index + 1, end, names };
+      checkLinesAbove(file, lines.slice(0, index), header);
+      return header;
+    }
+  }
+  throw missingHeader(file, lines, delimiters);
+}
+
+function requiredNames({ keyColumn = "key", valueColumn = "value" }: ReadOptions): string[] {
+  return [keyColumn, valueColumn].map(columnName);
+}
+
+function cellsOf(line: string, delimiter: string): readonly string[] {
+  try {
+    return csvRows(line, { delimiter, isPadded: true })[0]?.cells ?? [];
+  } catch {
+    return line.trim().split(delimiter);
+  }
+}
+
+/** Sorting a file moves data rows above its header, so only a title or comment is skipped. */
+function checkLinesAbove(file: InputFile, lines: readonly string[], header: Header): void {
+  for (const [index, line] of lines.entries()) {
+    const filled = cellsOf(line, header.delimiter).filter((cell) => cell.trim() !== "");
+    if (filled.length === 0 || SEP_LINE.test(line)) continue;
+    if (filled.length > 1 && !line.startsWith("# ")) {
+      throw wrongFile(
+        file.name,
+        `this looks like a data row, but the header is below it in line ${header.line}; move the ` +
+          `header to the top, or use --skip-lines ${header.line - 1} to ignore the lines above it.`,
+        index + 1,
+      );
+    }
+    file.notes.add(`Skipped line ${index + 1} above the header: ${quote(line.trim())}`);
+  }
+}
+
+function missingHeader(file: InputFile, lines: readonly string[], delimiters: readonly string[]) {
+  const expected = `expected the columns ${requiredNames(file.options).map(quote).join(" and ")}`;
+  const rows = lines.flatMap((text, index) => {
+    if (text.trim() === "" || SEP_LINE.test(text)) return [];
+    const cells = delimiters
+      .map((delimiter) => cellsOf(text, delimiter).filter((cell) => cell !== ""))
+      .reduce((most, other) => (other.length > most.length ? other : most));
+    return [{ text, cells, line: index + 1 }];
+  });
+  const [first] = rows;
+  if (first === undefined) return wrongFile(file.name, `it is empty; ${expected}.`);
+  if (/^\s*[[{]/.test(first.text)) {
+    return wrongFile(file.name, "this looks like JSON; use --format json or --format jsonl.");
+  }
+  const { cells, line } = rows.find((row) => row.cells.length > 1) ?? first;
+  return wrongFile(
+    file.name,
+    `${expected}, but found ${quoteAll(cells)}; choose columns with --key-column and ` +
+      "--value-column, or add a header line.",
+    line,
+  );
+}

@@ -1,0 +1,72 @@
+/** Decompresses a file. The format is recognised by content, because names are often wrong. */
+import { brotliDecompressSync, gunzipSync, type Zlib } from "node:zlib";
+import { CommandError } from "../../base/exit-code.ts";
+import { wrongFile } from "../transfer/entry-rows.ts";
+import { type NamedBytes, unzip } from "./unzip.ts";
+
+/** A download may add a layer to a compressed file; an archive may also contain itself. */
+const LAYERS_MAX = 3;
+
+type Compression = "gzip" | "zstd" | "zip" | "brotli";
+
+/** The content and its name. Throws CommandError unless the data is complete and intact. */
+export function unpack(file: string, bytes: Buffer): NamedBytes {
+  let content: NamedBytes = { name: file, bytes };
+  for (let layer = 0; layer < LAYERS_MAX; layer++) {
+    const compression = compressionOf(content);
+    if (compression === undefined) break;
+    try {
+      content = decompress(file, compression, content);
+    } catch (error) {
+      if (error instanceof CommandError) throw error;
+      const isTooLarge = (error as NodeJS.ErrnoException).code === "ERR_BUFFER_TOO_LARGE";
+      throw wrongFile(
+        file,
+        isTooLarge
+          ? "its content is too large to import at once; split it into several files."
+          : `the ${compression} data is damaged or truncated; copy or create the file again.`,
+      );
+    }
+  }
+  return content;
+}
+
+function compressionOf({ name, bytes }: NamedBytes): Compression | undefined {
+  const magic = bytes.toString("hex", 0, 4);
+  if (magic.startsWith("1f8b")) return "gzip";
+  // A zstd file may start with a skippable frame, as those of pzstd do.
+  if (/^(28b52ffd|5.2a4d18)/.test(magic)) return "zstd";
+  if (/^504b(0304|0506|0708)/.test(magic)) return "zip";
+  if (/\.br$/i.test(name)) return "brotli";
+  // Too short for its magic number, and otherwise taken for an export without entries.
+  if (bytes.length >= 4) return undefined;
+  if (/\.(gz|gzip)$/i.test(name)) return "gzip";
+  if (/\.zstd?$/i.test(name)) return "zstd";
+  return /\.zip$/i.test(name) ? "zip" : undefined;
+}
+
+function decompress(file: string, compression: Compression, packed: NamedBytes): NamedBytes {
+  const { bytes } = packed;
+  if (bytes.length === 0) throw new Error("no data");
+  const name = packed.name.replace(/\.(gz|gzip|zst|zstd|br)$/i, "");
+  switch (compression) {
+    case "zip":
+      return unzip(file, bytes);
+    case "zstd":
+      // Not node:zlib's: that one accepts a truncated frame and ignores what follows the last one.
+      return { name, bytes: Bun.zstdDecompressSync(bytes) };
+    case "gzip":
+      return { name, bytes: decompressAll(gunzipSync, bytes) };
+    case "brotli":
+      return { name, bytes: decompressAll(brotliDecompressSync, bytes) };
+  }
+}
+
+/** zlib may stop before the end of its input without an error; only padding may be left over. */
+function decompressAll(run: (bytes: Buffer, options: object) => unknown, bytes: Buffer): Buffer {
+  const { buffer, engine } = run(bytes, { info: true }) as { buffer: Buffer; engine: Zlib };
+  if (bytes.subarray(engine.bytesWritten).some((byte) => byte !== 0)) {
+    throw new Error("data after the end of the stream");
+  }
+  return buffer;
+}

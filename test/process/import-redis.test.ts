@@ -1,0 +1,211 @@
+/** `kvnode import --from`, from real Redis servers into a real node. */
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import type { Subprocess } from "bun";
+import { Redis } from "ioredis";
+import { duplicateFilter } from "../../src/cli/import/redis/scan.ts";
+import { call } from "../support/call.ts";
+import { Credentials } from "../support/credentials.ts";
+import { freePort } from "../support/free-port.ts";
+import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
+import { runKvnode } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+// Each command is a process, and starts slowly on a busy machine.
+setDefaultTimeout(60_000);
+
+const PASSWORD = "p@ss/w0rd";
+const newDirectory = temporaryDirectories();
+
+test("keys that SCAN repeats are dropped, and only recent keys are remembered", () => {
+  const isNew = duplicateFilter();
+  const keys = Array.from({ length: 50_000 }, (_, index) => Buffer.from(`k${index}`));
+  expect(keys.every(isNew)).toBe(true);
+  expect(keys.slice(-20_000).some(isNew)).toBe(false);
+  expect(isNew(Buffer.from("k0"))).toBe(true);
+});
+
+describe.skipIf(!Bun.which("redis-server"))("an import from Redis", () => {
+  const servers: { child: Subprocess; client: Redis }[] = [];
+  const [port, tlsPort] = [freePort(), freePort()];
+  const { tls } = new Credentials(newDirectory());
+  let group: HttpGroup;
+  let redis: Redis;
+
+  async function startRedis(at: number, settings: Record<string, string | number>) {
+    const all = { port: at, bind: "127.0.0.1", save: "", requirepass: PASSWORD, ...settings };
+    const flags = Object.entries(all).flatMap(([name, value]) => [`--${name}`, String(value)]);
+    const child = Bun.spawn(["redis-server", ...flags], { cwd: newDirectory(), stdout: "ignore" });
+    const client = new Redis(at, "127.0.0.1", { password: PASSWORD, retryStrategy: () => 20 });
+    client.on("error", () => {});
+    servers.push({ child, client });
+    await waitUntil(() => client.ping(), { what: "Redis to start" });
+    return client;
+  }
+
+  const urlOf = (at: number, database = "") =>
+    `redis://:${encodeURIComponent(PASSWORD)}@127.0.0.1:${at}/${database}`;
+  const run = (url: string, flags: string[] = [], env = {}) =>
+    runKvnode(["import", "--from", url, "--node", group.leader.url, ...flags], { env });
+  const stored = async (prefix: string) => {
+    const { body } = await call("GET", `${group.leader.url}/kv?limit=1000&prefix=${prefix}`);
+    return (body.items as Record<string, unknown>[]).map(({ version: _, ...item }) => item);
+  };
+  const manyKeys = (prefix: string, length: number) =>
+    Array.from({ length }, (_, index) => [`${prefix}${index}`, "v"]).flat();
+
+  /** Runs the import through a proxy that calls `act` before it forwards a given command. */
+  async function runIntercepted(
+    database: string,
+    when: (request: string) => boolean,
+    act: (client: Socket) => unknown,
+  ) {
+    const proxy = createServer((client) => {
+      const server = connect(port, "127.0.0.1");
+      server.pipe(client).on("error", () => {});
+      client.on("close", () => server.destroy());
+      client.on("data", async (bytes) => {
+        client.pause();
+        if (when(bytes.toString())) await act(client);
+        if (!client.destroyed) server.write(bytes);
+        client.resume();
+      });
+    });
+    await new Promise<void>((resolve) => proxy.listen(freePort(), "127.0.0.1", resolve));
+    const result = await run(urlOf((proxy.address() as AddressInfo).port, database));
+    proxy.close();
+    return result;
+  }
+
+  beforeAll(async () => {
+    group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+    redis = await startRedis(port, {
+      "tls-port": tlsPort,
+      "tls-cert-file": tls.TLS_CERT,
+      "tls-key-file": tls.TLS_KEY,
+      "tls-ca-cert-file": tls.TLS_CA,
+    });
+  });
+  afterAll(async () => {
+    for (const { child, client } of servers) {
+      client.disconnect();
+      child.kill("SIGKILL");
+    }
+    await Promise.all([group.stop(), ...servers.map(({ child }) => child.exited)]);
+  });
+
+  test("copies strings, bytes and TTLs, after a dry run that writes nothing", async () => {
+    await redis.select(1);
+    await redis.mset(manyKeys("many/", 2_500));
+    await redis.mset("a/bytes", Buffer.from([255, 0]), "a/empty", "", "a/ü", "007");
+    await redis.set("a/session", "x", "EX", 600);
+    const dry = await run(urlOf(port, "1"), ["--dry-run", "--json"]);
+    expect(JSON.parse(dry.stdout).entries).toBe(2_504);
+    expect(await stored("a/")).toEqual([]);
+
+    const { code, stdout } = await run(urlOf(port, "1"), ["--json"]);
+    expect([code, JSON.parse(stdout)]).toEqual([0, { from: `127.0.0.1:${port}`, entries: 2_504 }]);
+    expect((await call("GET", `${group.leader.url}/digest`)).body.keys).toBe(2_504);
+    expect(await stored("a/")).toEqual([
+      { key: "a/bytes", base64: "/wA=" },
+      { key: "a/empty", value: "" },
+      { key: "a/session", value: "x", ttl: expect.stringMatching(/^5\d\d(\d{3}ms|(\.\d)?s)$/) },
+      { key: "a/ü", value: "007" },
+    ]);
+    expect((await run(urlOf(port))).stderr).toContain("Database 1 has 2504 keys");
+  });
+
+  test("names every kind of key that it cannot copy, and fails unless told not to", async () => {
+    await redis.select(2);
+    await redis.mset("b/fine", "1", "b/large", "x".repeat(MAX_VALUE_BYTES), "", "1");
+    await redis.mset(Buffer.from([255]), "1", "b".repeat(1_025), "1");
+    await redis.set("b/far", "1", "EX", 20 * 365 * 86_400);
+    await redis.hset("b/hash", "field", "1");
+    const { code, stderr } = await run(urlOf(port, "2"));
+    expect(code).toBe(1);
+    expect(stderr).toContain('Skipped 1 key (type hash): "b/hash"');
+    expect(stderr).toContain("6 keys cannot be imported");
+    expect(await stored("b/")).toEqual([{ key: "b/fine", value: "1" }]);
+    const accepted = await run(urlOf(port, "2"), ["--skip-unsupported", "--json"]);
+    expect(accepted.code).toBe(0);
+    expect(Object.keys(JSON.parse(accepted.stdout).skipped).sort()).toEqual([
+      "the TTL is longer than ten years",
+      "the key is empty",
+      "the key is not UTF-8",
+      "the key is over 1024 bytes long",
+      "the value is larger than MAX_VALUE_BYTES",
+      "type hash",
+    ]);
+  });
+
+  test("counts a key that disappears during the scan", async () => {
+    await redis.select(3);
+    await redis.mset("c/stays", "1", "c/goes", "1");
+    const isGet = (request: string) => request.includes("\r\nget\r\n");
+    const { code, stderr } = await runIntercepted("3", isGet, () => redis.del("c/goes"));
+    expect([code, stderr]).toEqual([0, expect.stringContaining("1 key expired or disappeared")]);
+    expect(await stored("c/")).toEqual([{ key: "c/stays", value: "1" }]);
+  });
+
+  test("fails when the connection is lost", async () => {
+    await redis.select(4);
+    await redis.mset(manyKeys("d/", 2_500));
+    let scans = 0;
+    const isThirdScan = (request: string) => request.includes("\r\nscan\r\n") && ++scans === 3;
+    const { code, stderr } = await runIntercepted("4", isThirdScan, (client) => client.destroy());
+    expect(code).toBe(1);
+    expect(stderr).toMatch(/stopped after writing \d+ of 2500 keys[\s\S]*was lost/);
+  });
+
+  test("works over TLS as a read-only user, and checks the server's certificate", async () => {
+    await redis.select(5);
+    await redis.set("e/1", "1");
+    await redis.call("acl", "setuser", "reader", "on", ">secret", "~*", "+@read", "+@connection");
+    const [url, env] = [`rediss://reader@127.0.0.1:${tlsPort}/5`, { REDISCLI_AUTH: "secret" }];
+    const certificate = ["--from-cert", tls.TLS_CERT, "--from-key", tls.TLS_KEY];
+    expect((await run(url, certificate, env)).code).toBe(3);
+    expect((await run(url, [...certificate, "--from-ca", tls.TLS_CA], env)).code).toBe(0);
+    expect(await stored("e/")).toHaveLength(1);
+  });
+
+  test("explains a wrong URL without repeating the password", async () => {
+    const results = await Promise.all([
+      run(`redis://127.0.0.1:${port}`),
+      run(`redis://:w0rd@127.0.0.1:${port}`, [], { DEBUG: "*" }),
+      run(urlOf(port, "99")),
+      run(`redis://:${PASSWORD}@127.0.0.1:${port}`),
+      run(urlOf(freePort())),
+      runKvnode(["import", urlOf(port)]),
+      runKvnode(["import", `--form=redis://w0rd@127.0.0.1:${port}`]),
+    ]);
+    expect(results.map(({ code, stderr }) => [code, stderr])).toEqual([
+      [1, expect.stringContaining("REDISCLI_AUTH")],
+      [1, expect.stringContaining("rejected the credentials")],
+      [1, expect.stringContaining("check the database number")],
+      [2, expect.stringContaining("percent-encode")],
+      [3, expect.stringContaining("Cannot connect to Redis at 127.0.0.1")],
+      [2, expect.stringContaining("--from")],
+      [2, expect.stringContaining("unknown option")],
+    ]);
+    expect(JSON.stringify(results)).not.toContain("w0rd");
+  });
+
+  test("reads every primary of a Redis cluster", async () => {
+    const nodes = await Promise.all(
+      [0, 8_192].map(async (firstSlot) => {
+        const [at, bus] = [freePort(), freePort()];
+        const client = await startRedis(at, { "cluster-enabled": "yes", "cluster-port": bus });
+        await client.call("cluster", "addslotsrange", firstSlot, firstSlot + 8_191);
+        return { at, bus, client };
+      }),
+    );
+    const [one, other] = nodes as [(typeof nodes)[0], (typeof nodes)[0]];
+    await one.client.call("cluster", "meet", "127.0.0.1", other.at, other.bus);
+    // "f/{b}" is in slot 3300, and "f/{a}" in slot 15495.
+    await waitUntil(() => one.client.set("f/{b}", "1"), { what: "the cluster to form" });
+    await waitUntil(() => other.client.set("f/{a}", "2"), { what: "the cluster to form" });
+    expect((await run(urlOf(one.at))).code).toBe(0);
+    expect(await stored("f/")).toHaveLength(2);
+  });
+});

@@ -1,0 +1,103 @@
+/** `kvnode import` of what the real programs print, into a real node. */
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { call } from "../support/call.ts";
+import { freePort } from "../support/free-port.ts";
+import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
+import { runKvnode } from "../support/kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+// Each command is a process, and starts slowly on a busy machine.
+setDefaultTimeout(60_000);
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+let group: HttpGroup;
+
+beforeAll(async () => {
+  group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+});
+afterAll(() => group.stop());
+
+function importText(stdin: string, ...flags: string[]) {
+  return runKvnode(["import", "-", "--node", group.leader.url, ...flags], { stdin });
+}
+
+async function stored(prefix: string) {
+  const { body } = await call("GET", `${group.leader.url}/kv?prefix=${prefix}`);
+  return (body.items as Record<string, unknown>[]).map(({ version: _, ...item }) => item);
+}
+
+test("selected columns are stored, and kvnode list --json is imported again", async () => {
+  const columns = ["--key-column", "id", "--value-column", "name"];
+  const first = await importText("Users\nid,name,city,ttl\nold/1,Ada,Rome,600\n", ...columns);
+  expect(first.stderr).toMatch(/Skipped line 1.*\nIgnored the columns "city"/);
+  const listing = await runKvnode([
+    "list",
+    "--json",
+    "--prefix",
+    "old/",
+    "--node",
+    group.leader.url,
+  ]);
+  expect((await importText(listing.stdout.replace("old/", "new/"))).code).toBe(0);
+  expect(await stored("new/")).toEqual([{ key: "new/1", value: "Ada", ttl: expect.any(String) }]);
+});
+
+test("a value that is too large is named, and nothing is written", async () => {
+  // The value with the most characters is not the one with the most bytes.
+  const rows = Array.from({ length: 1_500 }, (_, index) => `size/${index},1\n`).join("");
+  const long = `size/long,${"x".repeat(MAX_VALUE_BYTES - 2)}\n`;
+  const large = `size/large,${"ü".repeat(MAX_VALUE_BYTES / 2)}\n`;
+  const { code, stderr } = await importText(`key,value\n${long}${rows}${large}`);
+  expect([code, stderr]).toEqual([
+    1,
+    expect.stringContaining('line 1503: the value of "size/large"'),
+  ]);
+  expect(await stored("size/")).toEqual([]);
+});
+
+test.skipIf(!Bun.which("etcd") || !Bun.which("etcdctl"))("etcdctl get -w json", async () => {
+  const [url, peer] = [`http://127.0.0.1:${freePort()}`, `http://127.0.0.1:${freePort()}`];
+  const etcd = Bun.spawn(
+    [
+      ...["etcd", "--listen-client-urls", url, "--advertise-client-urls", url],
+      ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
+      ...[
+        "--initial-cluster",
+        `default=${peer}`,
+        "--heartbeat-interval=10",
+        "--election-timeout=100",
+      ],
+    ],
+    { cwd: newDirectory(), stdout: "ignore", stderr: "ignore" },
+  );
+  const etcdctl = (...args: string[]) => Bun.$`etcdctl --endpoints ${url} ${args}`.text();
+  const get = (...flags: string[]) => etcdctl("get", "", "--prefix", "-w", "json", ...flags);
+  try {
+    await waitUntil(async () => (await fetch(`${url}/health`)).ok, { what: "etcd to start" });
+    const lease = (await etcdctl("lease", "grant", "600")).split(" ")[1];
+    await etcdctl("put", "etcd/lock", "me", `--lease=${lease}`);
+    await etcdctl("put", "etcd/empty", "--", "");
+    await Bun.$`etcdctl --endpoints ${url} put etcd/bytes < ${Buffer.from([255, 0])}`.quiet();
+    const refusals = await Promise.all([
+      importText(await get()),
+      importText(await get("--limit=1")),
+      importText(await get("--keys-only"), "--lease-ttl", "600"),
+    ]);
+    expect(refusals.map(({ code, stderr }) => [code, stderr])).toEqual([
+      [2, expect.stringContaining("--lease-ttl")],
+      [2, expect.stringContaining("incomplete")],
+      [2, expect.stringContaining("--keys-only")],
+    ]);
+    expect(await stored("etcd/")).toEqual([]);
+    await importText(await get("--hex"), "--lease-ttl", "600");
+    expect(await stored("etcd/")).toEqual([
+      { key: "etcd/bytes", base64: "/wA=" },
+      { key: "etcd/empty", value: "" },
+      { key: "etcd/lock", value: "me", ttl: expect.any(String) },
+    ]);
+  } finally {
+    etcd.kill("SIGKILL");
+    await etcd.exited;
+  }
+});
