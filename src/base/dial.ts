@@ -129,7 +129,7 @@ export async function whyClosed(address: string, socket?: Socket): Promise<Error
   return new DialError(
     triedTls
       ? `${host} closed the connection: if it has TLS_CLIENT_CA, give this node a certificate ` +
-          "with clientAuth from the nodes' authority"
+          "with clientAuth from the nodes' authority, followed by any intermediate CA certificates"
       : `${host} speaks TLS, and this node plain HTTP: set TLS_CA, TLS_CERT and TLS_KEY here`,
   );
 }

@@ -15,7 +15,7 @@ const CERTIFICATE_FAULTS = [
   ],
   [
     /CERT_HAS_EXPIRED|certificate: (Expired|certificate expired)/,
-    "has a certificate that has expired; renew it, or check this machine's clock",
+    "has a certificate that has expired, or its CA has; renew it, or check this machine's clock",
   ],
   [
     /CERT_NOT_YET_VALID|NotValidYet|certificate not valid yet/,
@@ -25,10 +25,18 @@ const CERTIFICATE_FAULTS = [
     /ALTNAME|HOSTNAME_MISMATCH|NotValidForName|certificate not valid for name/,
     "has a certificate for another name; use a name that is in it, or make a new one",
   ],
-  [/INVALID_PURPOSE/, "has a certificate that is not for servers; give it one with serverAuth"],
+  [
+    /INVALID_PURPOSE/,
+    "has a certificate that is not for servers; give it one with serverAuth, issued by a CA",
+  ],
+  [
+    /PATH_LENGTH|CHAIN_TOO_LONG|CONSTRAINT_TYPE|_VIOLATION|CRITICAL_EXTENSION|\bUNSPECIFIED\b/,
+    "has an invalid certificate chain; find the faulty certificate with openssl verify",
+  ],
   [
     /SELF_SIGNED|_ISSUER|_SIGNATURE|CERT_UNTRUSTED|INVALID_CA|UnknownIssuer|BadSignature/,
-    "has a certificate of an unknown authority; give that authority's certificate as tls.ca",
+    "has a certificate of an unknown authority; give that authority's certificate as tls.ca, " +
+      "followed by the other CA certificates of the chain",
   ],
 ] as const;
 

@@ -30,8 +30,10 @@ export function createTlsFetch(options: TlsOptions): Fetch {
   } catch {
     throw invalid("The option tls can't be used; give whole PEM files, and the key of tls.cert.");
   }
-  if (bun !== undefined) return fetchWith({ tls });
-  if (load !== undefined) return createNodeFetch(load, tls);
+  // As at the nodes, tls.ca may be an intermediate CA.
+  const trusting = { ...tls, allowPartialTrustChain: true };
+  if (bun !== undefined) return fetchWith({ tls: trusting });
+  if (load !== undefined) return createNodeFetch(load, trusting);
   throw invalid(
     "The option tls needs Node 20.16, Bun or Deno 2; in a browser, install the certificates there.",
   );

@@ -2,6 +2,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import type { Logger } from "../base/log.ts";
+import { TRUST_INTERMEDIATES } from "../base/tls-failure.ts";
 import { type FileText, followFiles } from "./followed-files.ts";
 
 const HOUR_MS = 3_600_000;
@@ -32,6 +33,9 @@ export interface ServerTls {
 /** A file of TLS can't be used: `message` says which, and what to do. */
 export class CertificateError extends Error {}
 
+/** The certificate is outside its validity period, which a renewal or a clock sync can change. */
+export class CertificateDateError extends CertificateError {}
+
 export class Certificates implements Disposable {
   readonly #logger: Logger;
   readonly #stack = new DisposableStack();
@@ -56,7 +60,7 @@ export class Certificates implements Disposable {
     const { own, authority = "", clientAuthority } = this.material;
     if (own === undefined || clientAuthority === undefined) return own;
     const ca = `${clientAuthority}\n${authority}`;
-    return { ...own, ca, requestCert: true, rejectUnauthorized: true };
+    return { ...own, ...TRUST_INTERMEDIATES, ca, requestCert: true, rejectUnauthorized: true };
   }
 
   /** Tells a listener of each change. */
@@ -106,13 +110,15 @@ export class Certificates implements Disposable {
 const RETRY_MS = 10_000;
 
 function materialOf(paths: TlsPaths, texts: readonly FileText[]): TlsMaterial {
-  const wrong = (name: keyof TlsPaths, what: string) =>
-    new CertificateError(`${name} (${paths[name]}) ${what}.`);
+  const wrong = (name: keyof TlsPaths, what: string, cause?: unknown) =>
+    new CertificateError(`${name} (${paths[name]}) ${what}.`, { cause });
+  const outOfDate = (what: string) => new CertificateDateError(wrong("TLS_CERT", what).message);
   function read<T>(name: keyof TlsPaths, parse: (text: string) => T, wanted: string) {
     const found = texts[Object.keys(paths).indexOf(name)];
     if (found === undefined) return undefined;
     if (typeof found !== "string") {
-      throw wrong(name, `can't be read (${found.unreadable}): check its path and who may read it`);
+      const { unreadable: code } = found;
+      throw wrong(name, `can't be read (${code}): check its path and who may read it`, { code });
     }
     // Editors on Windows put a mark of byte order first.
     const text = found.trimStart();
@@ -124,19 +130,26 @@ function materialOf(paths: TlsPaths, texts: readonly FileText[]): TlsMaterial {
   }
   const whole = "whole certificates in PEM (-----BEGIN CERTIFICATE-----)";
   const authorities = {
-    authority: read("TLS_CA", firstCertificate, whole)?.text,
-    clientAuthority: read("TLS_CLIENT_CA", firstCertificate, whole)?.text,
+    authority: read("TLS_CA", parseChain, whole)?.text,
+    clientAuthority: read("TLS_CLIENT_CA", parseChain, whole)?.text,
   };
-  const cert = read("TLS_CERT", firstCertificate, whole);
+  const cert = read("TLS_CERT", parseChain, whole);
   const key = read("TLS_KEY", createPrivateKey, "a private key in PEM, without a passphrase");
   if (cert === undefined || key === undefined) return authorities;
-  if (!cert.parsed.checkPrivateKey(key.parsed)) {
+  const place = cert.parsed.findIndex((one) => one.checkPrivateKey(key.parsed));
+  if (place > 0) {
+    throw wrong(
+      "TLS_CERT",
+      "is in the wrong order: put the certificate of TLS_KEY first, then the CA certificates",
+    );
+  }
+  if (place < 0) {
     throw wrong("TLS_KEY", "is not the key of the first certificate in TLS_CERT: name that one's");
   }
-  const { validFromDate: from, validToDate: to } = cert.parsed;
-  if (to < new Date()) throw wrong("TLS_CERT", `has expired on ${to.toISOString()}: renew it`);
+  const { validFromDate: from, validToDate: to } = cert.parsed[0];
+  if (to < new Date()) throw outOfDate(`has expired on ${to.toISOString()}: renew it`);
   if (from > new Date()) {
-    throw wrong("TLS_CERT", `is not valid before ${from.toISOString()}: check the clock`);
+    throw outOfDate(`is not valid before ${from.toISOString()}: check the clock`);
   }
   const own = { cert: cert.text, key: key.text };
   read("TLS_KEY", () => createSecureContext(own), "a key that TLS can use: RSA or ECDSA");
@@ -144,9 +157,9 @@ function materialOf(paths: TlsPaths, texts: readonly FileText[]): TlsMaterial {
 }
 
 /** Throws unless all of them can be read: a chain that is cut off would fail at the clients. */
-function firstCertificate(text: string): X509Certificate {
+function parseChain(text: string): [X509Certificate, ...X509Certificate[]] {
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?/g) ?? [];
-  const [first] = blocks.map((block) => new X509Certificate(block));
+  const [first, ...others] = blocks.map((block) => new X509Certificate(block));
   if (first === undefined) throw new Error("no certificate");
-  return first;
+  return [first, ...others];
 }

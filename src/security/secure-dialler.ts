@@ -4,7 +4,7 @@ import { type ConnectionOptions, checkServerIdentity } from "node:tls";
 import { type Connect, DialError, type Dialler } from "../base/dial.ts";
 import type { Logger } from "../base/log.ts";
 import { hostnameOf } from "../base/loopback.ts";
-import { tlsFailureOf, whyUntrusted } from "../base/tls-failure.ts";
+import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../base/tls-failure.ts";
 import type { TlsMaterial } from "./certificates.ts";
 import { shakeHands } from "./peer-handshake.ts";
 
@@ -32,7 +32,7 @@ export class SecureDialler implements Dialler {
     if (authority === undefined) return undefined;
     const name = hostnameOf(address);
     return {
-      ...{ ...own, ca: authority, rejectUnauthorized: true },
+      ...{ ...own, ...TRUST_INTERMEDIATES, ca: authority, rejectUnauthorized: true },
       ...(isIP(name) === 0 && { servername: name }),
       // The name that was meant counts, whichever address the connection was made to.
       checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),

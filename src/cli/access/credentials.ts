@@ -61,7 +61,11 @@ export function readPair(cert: Given, key: Given | undefined): { cert: string; k
     throw wrong(cert, "needs its private key: name it by --key or KVNODE_CERT_KEY");
   const pair = { cert: certificateIn(cert), key: contentOf(key) };
   if (isPair(pair)) return pair;
-  throw wrong(key, `must name the private key of ${cert.label}, in PEM and without a passphrase`);
+  throw wrong(
+    key,
+    `must name the private key of ${cert.label} (of its first certificate, if it holds a chain), ` +
+      "in PEM and without a passphrase",
+  );
 }
 
 /** Whether both can be read, and belong together. */

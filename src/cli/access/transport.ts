@@ -1,6 +1,6 @@
 /** How the calls of this process travel: with which token, and over which TLS. */
 import { speaksTls } from "../../base/dial.ts";
-import { tlsFailureOf, whyUntrusted } from "../../base/tls-failure.ts";
+import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../../base/tls-failure.ts";
 import { NeverSentError, UntrustedError } from "../call-errors.ts";
 
 export interface Call {
@@ -65,7 +65,7 @@ export class ClientTransport implements Transport {
   }
 
   async #fetch(url: string, call: Call): Promise<Response> {
-    const { tls = {} } = this.#identity;
+    const tls = { ...TRUST_INTERMEDIATES, ...this.#identity.tls };
     try {
       // The runtime would send a write again by itself when a used connection closes under it.
       const once = { redirect: "manual", keepalive: false } as const;
