@@ -7,6 +7,8 @@ export const EXIT = {
   unreachable: 3,
   indeterminate: 4,
   fault: 70,
+  /** EX_TEMPFAIL of sysexits.h. Only `kvnode serve` uses it. */
+  temporary: 75,
 } as const;
 
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];

@@ -73,6 +73,7 @@ export class PortError extends Error {
       code === "EADDRINUSE"
         ? `port ${port} is taken by another process; stop it or choose another ${setting}.`
         : `can't listen on ${host}:${port} (${code ?? String(cause)}); check HOST and ${setting}.`,
+      { cause },
     );
     this.name = "PortError";
   }

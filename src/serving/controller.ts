@@ -10,7 +10,8 @@ import { createControllerApp } from "../http/controller/app.ts";
 import { createControllerMetrics } from "../http/controller/metrics.ts";
 import { openControllerStore } from "../storage/sqlite-controller.ts";
 import { faultsBy } from "./faults.ts";
-import { type Asked, orRefuse, serveProcess } from "./process.ts";
+import { type Asked, serveProcess } from "./process.ts";
+import { orRefuse } from "./start-failure.ts";
 
 /** Throws CommandError where the port, the directory or a setting can't be used. */
 export function serveController(

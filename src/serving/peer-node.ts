@@ -25,7 +25,8 @@ import {
   type LinkMeter,
 } from "../transport/web-socket-network.ts";
 import { faultsBy } from "./faults.ts";
-import { type Asked, orRefuse, serveProcess } from "./process.ts";
+import { type Asked, serveProcess } from "./process.ts";
+import { orRefuse } from "./start-failure.ts";
 
 /** A node that is told to stop finishes what is under way within this time. */
 export const DRAIN_MS = 1_500;

@@ -3,20 +3,15 @@
 import type { Server } from "bun";
 import { version } from "../../package.json";
 import type { KvService } from "../api/service.ts";
-import { StorageError } from "../api/storage.ts";
-import { CommandError, EXIT } from "../base/exit-code.ts";
 import type { Listeners } from "../base/listeners.ts";
-import { PortError } from "../base/listeners.ts";
 import type { CountingLogger } from "../base/log.ts";
 import { stopSignals } from "../base/stop-signals.ts";
 import type { ReadSettings } from "../config/read-settings.ts";
 import type { CommonSettings } from "../config/settings.ts";
-import { ClusterSettingError } from "../controller/identity.ts";
 import { Connections } from "../http/connections.ts";
 import { listen, type PeerSockets } from "../http/server.ts";
-import { CertificateError } from "../security/certificates.ts";
-import { OtherClusterError } from "../worker/other-cluster.ts";
 import { type Security, startSecurity } from "./security.ts";
+import { orRefuse } from "./start-failure.ts";
 
 /** Time for the last answers; connections that clients keep open are closed after it. */
 const LAST_ANSWERS_MS = 100;
@@ -96,23 +91,6 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     for (const store of stores) store.close();
   }
   logger.info("node.stopped");
-}
-
-/** A port, a directory or a setting that can't be used is the person's to mend, not a fault. */
-export function orRefuse<T>(start: () => T): T {
-  try {
-    return start();
-  } catch (error) {
-    const theirs = [
-      PortError,
-      CertificateError,
-      StorageError,
-      ClusterSettingError,
-      OtherClusterError,
-    ].some((kind) => error instanceof kind);
-    if (theirs) throw new CommandError((error as Error).message, EXIT.usage);
-    throw error;
-  }
 }
 
 function nextStopSignal(): Promise<NodeJS.Signals> {

@@ -45,7 +45,13 @@ function sentenceOf(error: unknown, path: string, mend: string): string | undefi
     return `${path} can't be written (${detail}); check who owns it and how it is mounted.`;
   }
   if (code.startsWith("SQLITE_CANTOPEN")) {
-    return `${path} can't be opened (${detail}); check who owns it and what kind of file it is.`;
+    return (
+      `${path} can't be opened (${detail}); check who owns it, what kind of file it is, and that ` +
+      "its disk has free space and inodes."
+    );
+  }
+  if (code === "SQLITE_NOMEM") {
+    return `There is not enough memory to use ${path} (${detail}); free some, or raise the limit.`;
   }
   if (code.startsWith("SQLITE_BUSY") || code.startsWith("SQLITE_LOCKED")) {
     return `${path} is locked by another program (${detail}); end that program.`;

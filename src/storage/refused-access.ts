@@ -53,14 +53,18 @@ function ownerOf(directory: string): number | undefined {
 export function checkAccess(directory: string): void {
   const { R_OK, W_OK, X_OK } = constants;
   check(directory, R_OK | W_OK | X_OK, directory);
-  for (const name of readdirSync(directory)) {
+  for (const name of attempt(directory, directory, () => readdirSync(directory))) {
     if (name.startsWith("kvnode.")) check(join(directory, name), R_OK | W_OK, directory);
   }
 }
 
 function check(path: string, mode: number, directory: string): void {
+  attempt(path, directory, () => accessSync(path, mode));
+}
+
+function attempt<T>(path: string, directory: string, access: () => T): T {
   try {
-    accessSync(path, mode);
+    return access();
   } catch (error) {
     const code = String((error as { code?: unknown }).code);
     const advice = adviceFor(code, directory) ?? `look at its disk, ${ELSEWHERE}`;

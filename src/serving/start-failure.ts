@@ -1,0 +1,44 @@
+/**
+ * The exit code of a process that can't start. A service manager must keep restarting it while the
+ * cause can pass without a change of settings, and should give up when it can't.
+ */
+import { StorageError } from "../api/storage.ts";
+import { CommandError, EXIT } from "../base/exit-code.ts";
+import { PortError } from "../base/listeners.ts";
+import { ClusterSettingError } from "../controller/identity.ts";
+import { CertificateDateError, CertificateError } from "../security/certificates.ts";
+import { OtherClusterError } from "../worker/other-cluster.ts";
+
+const EXPECTED = [
+  PortError,
+  CertificateError,
+  StorageError,
+  ClusterSettingError,
+  OtherClusterError,
+];
+
+/**
+ * System and SQLite codes for a wrong path, missing permissions or a damaged file. Every other code
+ * counts as temporary, because a needless restart costs less than a node that stays down.
+ */
+const PERMANENT =
+  /^(EACCES|EPERM|EEXIST|ENOTDIR|EISDIR|ELOOP|ENAMETOOLONG|SQLITE_(CORRUPT.*|NOTADB|ERROR|PERM))$/;
+
+/** Runs one step of the start, and turns its expected errors into a CommandError. */
+export function orRefuse<T>(start: () => T): T {
+  try {
+    return start();
+  } catch (error) {
+    if (!(error instanceof Error) || !EXPECTED.some((kind) => error instanceof kind)) throw error;
+    throw new CommandError(error.message, isTemporary(error) ? EXIT.temporary : EXIT.usage);
+  }
+}
+
+function isTemporary(error: Error): boolean {
+  if (error instanceof CertificateDateError) return true;
+  const code = (error.cause as { code?: unknown } | undefined)?.code;
+  if (typeof code !== "string") return error instanceof PortError;
+  // The data directory is created if it is missing, so there ENOENT means a missing mount.
+  if (code === "ENOENT") return error instanceof StorageError;
+  return !PERMANENT.test(code);
+}

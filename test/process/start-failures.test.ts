@@ -1,0 +1,52 @@
+/** A start that fails for a passing reason ends with a code after which systemd tries again. */
+import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Credentials } from "../support/credentials.ts";
+import { freePort } from "../support/free-port.ts";
+import { GuardedNodes, untilLogged } from "../support/guarded-nodes.ts";
+import { mountSmallDisk } from "../support/small-disk.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+
+setDefaultTimeout(30_000);
+
+const makeDirectory = temporaryDirectories();
+const credentials = new Credentials(makeDirectory());
+const nodes = new GuardedNodes(credentials);
+const disk = mountSmallDisk(4_096);
+
+afterAll(async () => {
+  await nodes[Symbol.asyncDispose]();
+  if (typeof disk !== "string") disk.unmount();
+});
+
+test("the systemd unit gives up only after exit code 2", () => {
+  const unit = readFileSync(join(import.meta.dir, "../../deploy/systemd/kvnode.service"), "utf8");
+  expect(unit.match(/^(Restart|RestartPrevent\w+|StartLimit\w+)=.*/gm)).toEqual([
+    "StartLimitIntervalSec=0",
+    "Restart=always",
+    "RestartPreventExitStatus=2",
+  ]);
+});
+
+test.skipIf(typeof disk === "string")("a full disk is temporary in every role", async () => {
+  if (typeof disk === "string") return;
+  const filler = join(disk.path, "filler");
+  expect(() => writeFileSync(filler, Buffer.alloc(5 << 20))).toThrow("ENOSPC");
+  const roles = ["leader", "worker", "controller"].map((ROLE) => ({
+    ...{ ROLE, DATA_DIR: join(disk.path, ROLE) },
+    ...(ROLE === "worker" && { CONTROLLER: `127.0.0.1:${freePort()}` }),
+  }));
+  for (const end of await Promise.all(roles.map((env) => nodes.start(env).finished))) {
+    expect(end).toMatchObject({ code: 75, stderr: expect.stringContaining("full") });
+  }
+  rmSync(filler);
+  await untilLogged(nodes.start({ DATA_DIR: join(disk.path, "leader") }), "node.started");
+});
+
+test("a certificate that is not valid yet is temporary, a misspelt path is not", async () => {
+  credentials.renew({ notBefore: new Date(Date.now() + 3_600_000) });
+  const starts = [credentials.tls, { ...credentials.tls, TLS_CERT: join(makeDirectory(), "no") }];
+  const ends = await Promise.all(starts.map((env) => nodes.start(env).finished));
+  expect(ends.map(({ code }) => code)).toEqual([75, 2]);
+});
