@@ -5,6 +5,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { Entry } from "../entries/entry.ts";
+import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import type { ValueBytes } from "../entries/packed-entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { ReadEntry } from "../entries/sealed-value.ts";
@@ -138,6 +139,8 @@ export interface KvService {
   entries(): Iterable<ReadEntry>;
   status(): NodeStatus;
   counters?(): NodeCounters;
+  /** For each replica on this node; of the keys that `status` counts. */
+  expiryStats?(): readonly ExpiryStats[];
   /**
    * Leader only (else `not_leader`). What was seen of the last write under the microscope, or
    * undefined; the next write is put there. Left out by a worker of a partitioned cluster.

@@ -34,6 +34,10 @@ export interface NodeStatus {
   readonly members: readonly string[];
   /** Sentences for people: what may have been lost, and through whom. Empty in good times. */
   readonly possibleLoss: readonly string[];
+  /** It has FAILOVER_TIMEOUT. Missing at workers and at nodes of earlier versions. */
+  readonly automaticFailover?: boolean;
+  /** Its disk is full or failing, so it can't be promoted. Missing as `automaticFailover` is. */
+  readonly storageFailed?: boolean;
 }
 
 /** What a leader says of one follower. */

@@ -3,6 +3,7 @@
 import type { Command } from "commander";
 import type { StatusAnswer } from "../api/status.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { configCommand } from "./advised-commands.ts";
 import { addClientOptions, type ClientOptions } from "./client-options.ts";
 import { lookUntil, NodeClient, type Reply, refusal } from "./node-client.ts";
 import { colors, printJson, printLine, printNote } from "./output.ts";
@@ -52,7 +53,7 @@ async function promote(options: PromoteOptions): Promise<void> {
   const force = options.forceUnclean ?? false;
   if (force) printNote(colors.yellow(WARNING));
   const leading = await takeOver(options, force);
-  const { ready, reason, advice } = await waitUntilReady(options.node);
+  const { ready, reason, advice } = await waitUntilReady(options);
   if (options.json) return printJson({ ...leading, ready, reason });
   printLine(`${leading.node} (${leading.leader ?? options.node}) leads in epoch ${leading.epoch}.`);
   if (!ready) printNote(colors.yellow(`It can't take writes yet: ${reason}${advice}`));
@@ -70,14 +71,14 @@ interface Readiness {
  * Waits for the followers, which come to their new leader one by one; who is missing then, a person
  * has to look after.
  */
-async function waitUntilReady(node: string): Promise<Readiness> {
-  const client = new NodeClient(node, ASK_TIMEOUT_MS);
+async function waitUntilReady(options: PromoteOptions): Promise<Readiness> {
+  const client = new NodeClient(options.node, ASK_TIMEOUT_MS);
   const look = async (): Promise<Readiness> => {
     try {
       const status = (await client.get("/status?data=false")) as unknown as StatusAnswer;
       // A node of an earlier version does not say it.
       if (status.ready !== false) return { ready: true, reason: null, advice: "" };
-      return { ready: false, reason: status.reason ?? null, advice: lowerQuorum(node, status) };
+      return { ready: false, reason: status.reason ?? null, advice: lowerQuorum(options, status) };
     } catch (error) {
       // It has taken over, whatever became of it since.
       if (!(error instanceof CommandError)) throw error;
@@ -91,14 +92,11 @@ async function waitUntilReady(node: string): Promise<Readiness> {
  * Advice for followers that are gone for good. It says `force`, as a lower quorum would be refused
  * too.
  */
-function lowerQuorum(node: string, { followers, writeQuorum }: StatusAnswer): string {
+function lowerQuorum(options: PromoteOptions, { followers, writeQuorum }: StatusAnswer): string {
   const there = followers.filter(({ connected }) => connected).length;
   if (writeQuorum === null || there >= writeQuorum) return "";
-  const body = JSON.stringify({ writeQuorum: there, force: true });
-  return (
-    ` If they are gone for good, go on with a write quorum of ${there}: ` +
-    `curl -X PATCH ${node}/config -d '${body}'`
-  );
+  const command = configCommand(options.node, { writeQuorum: there, force: true }, options);
+  return ` If they are permanently lost, lower the write quorum to ${there}: ${command}`;
 }
 
 async function takeOver(options: PromoteOptions, force: boolean): Promise<Leading> {

@@ -8,6 +8,7 @@ import { findGroup, type Group, type Member, nameOf } from "./group.ts";
 import { colors, printJson, printLine, printNote, printTable } from "./output.ts";
 import { findPartitioned } from "./partitioned/cluster-status.ts";
 import { showCluster } from "./partitioned/show-status.ts";
+import { leaderAdvice, quorumWarning } from "./status-advice.ts";
 
 interface StatusOptions extends ClientOptions {
   readonly partitions?: boolean;
@@ -65,7 +66,10 @@ async function showGroup(options: ClientOptions): Promise<void> {
     group.members.map((member) => rowOf(member, group)),
   );
   for (const reason of said(group, notReady)) printNote(colors.yellow(`not ready: ${reason}`));
-  if (!leader) printNote(whyNotAsked(group) ?? whoMayLead(group));
+  const advice = leader ? undefined : (whyNotAsked(group) ?? leaderAdvice(group, options));
+  if (advice !== undefined) printNote(advice);
+  const risk = quorumWarning(group, options);
+  if (risk !== undefined) printNote(colors.yellow(`warning: ${risk}`));
   for (const loss of said(group, ({ possibleLoss }) => possibleLoss)) {
     printNote(colors.yellow(`warning: ${loss}`));
   }
@@ -123,14 +127,6 @@ function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
 function whyNotAsked({ members, believed }: Group): string | undefined {
   const isHeard = members.some(({ status: own }) => own?.role === "follower" && own.ready);
   return isHeard ? members.find(({ address }) => address === believed)?.problem : undefined;
-}
-
-function whoMayLead({ members, believed }: Group): string {
-  const last = believed === null ? "the one that has FOLLOWERS" : `the last leader, ${believed}`;
-  const able = members.find(({ status: own }) => own !== undefined && !own.blank);
-  const orElse =
-    able === undefined ? "." : `, or let another one take over: kvnode promote --node ${able.url}`;
-  return `Nobody leads: start ${last}${orElse}`;
 }
 
 /** Each sentence once, with the nodes that say it. */

@@ -7,6 +7,7 @@
  * distributed and however long the node has been running.
  */
 import { DeadlineHeap } from "../base/deadline-heap.ts";
+import { type ExpiryStats, ExpiryTotals } from "./expiry-totals.ts";
 
 const FIRST_CAPACITY = 16;
 
@@ -17,10 +18,16 @@ export class ExpiryIndex {
   /** By record number, its position in the heap plus one; 0 if it is not in the index. */
   #positions = new Int32Array(FIRST_CAPACITY);
   #size = 0;
+  readonly #totals = new ExpiryTotals();
 
   /** How many records have a TTL. */
   get size(): number {
     return this.#size;
+  }
+
+  /** The number of records and their total TTL, in constant time. */
+  stats(nowMs: () => number): ExpiryStats {
+    return this.#totals.at(nowMs);
   }
 
   /** Adds a record that is not in the index. */
@@ -33,6 +40,7 @@ export class ExpiryIndex {
       positions.set(this.#positions);
       this.#positions = positions;
     }
+    this.#totals.add(expiresAtMs);
     this.#size += 1;
     this.#siftUp(this.#size - 1, record, expiresAtMs);
   }
@@ -43,6 +51,7 @@ export class ExpiryIndex {
     if (hole < 0) {
       return;
     }
+    this.#totals.remove(this.#timeAt(hole));
     this.#positions[record] = 0;
     this.#size -= 1;
     if (hole < this.#size) {

@@ -13,6 +13,7 @@ import type { Digest } from "./digest.ts";
 import { DigestWalk } from "./digest-walk.ts";
 import type { Entry } from "./entry.ts";
 import { ExpiryIndex } from "./expiry-index.ts";
+import type { ExpiryStats } from "./expiry-totals.ts";
 import { isInternal } from "./internal-keys.ts";
 import { compareKeys } from "./key-order.ts";
 import { unpacked, type ValueBytes } from "./packed-entry.ts";
@@ -97,6 +98,12 @@ export class Replica {
   get someEnd(): boolean {
     this.flush();
     return this.#expiries.size + this.#internalExpiries.size > 0;
+  }
+
+  /** Of the clients' keys; `nowMs` reads the group's clock. */
+  expiryStats(nowMs: () => number): ExpiryStats {
+    this.flush();
+    return this.#expiries.stats(nowMs);
   }
 
   /** How many keys the group keeps for itself. */

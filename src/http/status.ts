@@ -123,6 +123,8 @@ const EXAMPLE = {
   promised: 1,
   members: ["http://127.0.0.1:5000", "http://127.0.0.1:5001"],
   possibleLoss: [],
+  automaticFailover: false,
+  storageFailed: false,
   ready: true,
   reason: null,
   minDelay: "0.1ms",
@@ -140,6 +142,8 @@ const FIELDS = {
   leader: { nullable: true },
   writeQuorum: { nullable: true },
   durable: { description: "What it holds survives its process." },
+  automaticFailover: { description: "It has FAILOVER_TIMEOUT." },
+  storageFailed: { description: "Its disk is full or failing." },
   promised: { description: "The highest epoch it has promised." },
   reason: WHY_NOT_READY,
 };

@@ -12,6 +12,7 @@ import type { WatchOptions } from "../api/watch.ts";
 import type { KvError } from "../base/errors.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
+import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import { FACTS_KEY } from "../entries/group-facts.ts";
 import type { ValueBytes } from "../entries/packed-entry.ts";
 import type { QuorumState } from "../entries/quorum-entry.ts";
@@ -99,6 +100,10 @@ export class Group implements Participant {
   /** What stands at the key in this replica, as a reader gets it. */
   read(key: string): ReadEntry | undefined {
     return readAt(this.#state.shown.get(key), this.#clockMs);
+  }
+
+  get expiryStats(): ExpiryStats {
+    return this.replica.expiryStats(this.#clockMs);
   }
 
   /** See Replica.peek. */

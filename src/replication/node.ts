@@ -86,6 +86,8 @@ export class Node {
   readonly #stored: Map<number, StoredGroup>;
   /** Called when this node begins or ceases to lead a group, or a follower of it is synced. */
   groupChanged: (group: number) => void = () => {};
+  /** Why this node is not a member of the group that it names; set by MembershipCheck. */
+  notMember: string | undefined;
   readonly #leaderless = new Leaderless();
   #stopBeating: Cancel = () => {};
   #stopping = false;
@@ -146,9 +148,14 @@ export class Node {
     return group;
   }
 
+  /** The greeting with which this node opens a link. */
+  get hello(): HelloMessage {
+    return this.#hello;
+  }
+
   /** Why this follower's data may be old, in a sentence for people; undefined: it is not. */
   get warning(): string | undefined {
-    return this.#leaderless.warning;
+    return this.notMember ?? this.#leaderless.warning;
   }
 
   /** All groups of which this node has a replica, by their number. */

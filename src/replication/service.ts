@@ -22,6 +22,7 @@ import type { WriteTrace } from "../api/write-trace.ts";
 import { KvError } from "../base/errors.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import { generationOf } from "../entries/epoch.ts";
+import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import type { ValueBytes } from "../entries/packed-entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { ReadEntry } from "../entries/sealed-value.ts";
@@ -139,7 +140,13 @@ export class NodeService implements KvService {
       promised: generationOf(record.promised),
       members: record.identity?.members ?? [],
       possibleLoss: group.possibleLoss,
+      automaticFailover: settings.failoverMs !== undefined,
+      storageFailed: this.#node.journal.failure !== undefined,
     };
+  }
+
+  expiryStats(): readonly ExpiryStats[] {
+    return [this.#group.expiryStats];
   }
 
   get readLevel(): ReadLevel | undefined {
@@ -231,7 +238,8 @@ export class NodeService implements KvService {
         : { ready: false, reason: refusal.message, error: refusal.code };
     }
     if (group.follower.leadership === undefined) {
-      const reason = group.waitsFor?.message ?? whyLeaderless(this.#node.asFollower());
+      const reason =
+        this.#node.notMember ?? group.waitsFor?.message ?? whyLeaderless(this.#node.asFollower());
       return { ready: false, reason, error: "recovering" };
     }
     if (group.follower.core.synced) {
@@ -281,6 +289,10 @@ export class NodeService implements KvService {
     if (waitsFor !== undefined) {
       return waitsFor;
     }
+    const { notMember } = this.#node;
+    if (notMember !== undefined) {
+      return new KvError({ code: "not_leader", message: notMember, outcome: "refused" });
+    }
     const { address } = this.#node.settings;
     if (leaderAddress !== null && isSamePlace(leaderAddress, address)) {
       return new KvError({
@@ -326,6 +338,7 @@ export class NodeService implements KvService {
       throw new KvError({
         code: "recovering",
         message:
+          this.#node.notMember ??
           "This node holds nothing yet; read at another one, or again when it is up to date.",
       });
     }

@@ -2,6 +2,7 @@
 import { systemClock } from "../base/clock.ts";
 import { systemRandom } from "../base/random.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
+import { MembershipCheck } from "../replication/follower/membership-check.ts";
 import { Node } from "../replication/node.ts";
 import { NodeService } from "../replication/service.ts";
 import { createHttpForward } from "../transport/http-forward.ts";
@@ -30,12 +31,17 @@ export function serveGroupNode(
       const node = new Node({ ...parts, clock: systemClock, random: systemRandom, logger });
       const forward = createHttpForward({ nodeId, timeoutMs });
       const anyKey = new AnyNodeService(node, { forward, clock: systemClock });
+      const membership = new MembershipCheck({ ...parts, node, clock: systemClock, logger });
       return {
         accept: node.accept,
         service: heals ? anyKey : new NodeService(node),
         anyKey,
-        start: () => node.start(),
+        start: () => {
+          node.start();
+          membership.start();
+        },
         end: async () => {
+          membership.stop();
           await node.handOver(HAND_OVER_MS);
           await node.drain(DRAIN_MS);
           node.stop();

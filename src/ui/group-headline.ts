@@ -1,7 +1,13 @@
 /** One sentence on how a group is, as one of its nodes sees it. */
 import { count, list } from "../base/words.ts";
 import type { Headline } from "./cluster-headline.ts";
-import type { NodeStatus } from "./node-status.ts";
+import { type NodeStatus, riskOf } from "./node-status.ts";
+
+const FOLLOWING: Headline = {
+  tone: "ok",
+  title: "All is well.",
+  sentence: "It follows its leader.",
+};
 
 /** What stands out, the worst first. */
 export function groupHeadline(status: NodeStatus): Headline {
@@ -11,8 +17,11 @@ export function groupHeadline(status: NodeStatus): Headline {
     return { tone: "bad", title: "Writes may have been lost.", sentence: possibleLoss.join(" ") };
   }
   if (role === "worker") return workerHeadline(status);
-  if (role === "leader") return leaderHeadline(status);
-  return { tone: "ok", title: "All is well.", sentence: "It follows its leader." };
+  const headline = role === "leader" ? leaderHeadline(status) : FOLLOWING;
+  const risk = riskOf(status, status.writeQuorum);
+  if (risk === undefined) return headline;
+  const title = headline.tone === "ok" ? "No safe failover." : headline.title;
+  return { tone: "warn", title, sentence: risk };
 }
 
 /** The node itself says why. */

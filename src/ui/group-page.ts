@@ -9,6 +9,7 @@ import { followerCard, followersCard, workerCard } from "./group-view.ts";
 import { KeyForms } from "./key-forms.ts";
 import { keyFormsView } from "./key-forms-view.ts";
 import { Lab } from "./lab.ts";
+import { questionBefore } from "./lab-questions.ts";
 import { labCard } from "./lab-view.ts";
 import { Live } from "./live.ts";
 import { Microscope } from "./microscope.ts";
@@ -20,7 +21,7 @@ import { h, type Tree } from "./tree.ts";
 
 /** What to do about a node that does not answer, by what it was. */
 const WHILE_SILENT: Readonly<Record<string, string>> = {
-  leader: "Start it again, or promote one of its followers.",
+  leader: "Start it again, or run kvnode status against another node to see how to replace it.",
   worker: "Start it again; other workers take over what it led.",
 };
 
@@ -115,6 +116,8 @@ export class GroupPage implements Page {
     if (name === "promote") await this.#promote(false);
     if (name === "promote-anyway") await this.#promote(true);
     if (name === "look") await this.#microscope.write();
+    const question = questionBefore(name, fields, this.#status);
+    if (question !== undefined && !(await this.#confirmation.ask(question))) return;
     await this.#lab.act(name, fields);
     await this.#forms.act(name, fields);
   }
@@ -135,7 +138,8 @@ export class GroupPage implements Page {
     const { node, role, epoch, writeQuorum } = status;
     const quorum = writeQuorum === null ? [] : [`write quorum ${writeQuorum}`];
     const shared = {
-      whileSilent: WHILE_SILENT[role] ?? "Start it again; the others of its group go on.",
+      whileSilent:
+        WHILE_SILENT[role] ?? "Start it again; kvnode status at another node shows the group.",
       live: this.live,
       confirmation: this.#confirmation,
       doing: keyFormsView(this.#forms),

@@ -1,4 +1,5 @@
 /** What `/status` says of a node of a group or of a worker, as the page reads it. */
+import { quorumRisk } from "../api/quorum-risk.ts";
 import type { StatusAnswer, WorkerStatus } from "../api/status.ts";
 
 /** Both in one; what the other kind of node has alone is as in UNKNOWN_NODE. */
@@ -29,6 +30,7 @@ export const UNKNOWN_NODE: NodeStatus = {
   durable: false,
   members: [],
   possibleLoss: [],
+  automaticFailover: false,
   ready: false,
   reason: "It has not answered yet.",
   controller: null,
@@ -37,6 +39,13 @@ export const UNKNOWN_NODE: NodeStatus = {
   primaries: 0,
   partitions: [],
 };
+
+/** A warning if this write quorum would make failover unsafe or impossible in the node's group. */
+export function riskOf(status: NodeStatus, writeQuorum: number | null): string | undefined {
+  const { members, automaticFailover = false } = status;
+  if (writeQuorum === null) return undefined;
+  return quorumRisk({ nodes: members.length, writeQuorum, automaticFailover });
+}
 
 /** Reads an answer; what a node of another role leaves out is as before the first answer. */
 export function toNodeStatus(body: Readonly<Record<string, unknown>>): NodeStatus {

@@ -27,7 +27,7 @@ import type { Node } from "../replication/node.ts";
 import { NodeService } from "../replication/service.ts";
 import { keysOf } from "./listing.ts";
 import { type PullMap, pull } from "./pull.ts";
-import { GROUP_REFUSALS, type Whereabouts } from "./refusals.ts";
+import { groupRefusals, type Whereabouts } from "./refusals.ts";
 import { mayPass, Router } from "./router.ts";
 
 /** The number of the one group, as a partition. */
@@ -47,7 +47,7 @@ export class AnyNodeService extends NodeService {
     this.#forward = parts.forward;
     this.here = new NodeService(node);
     this.#router = new Router({
-      ...{ node, clock: parts.clock, refusals: GROUP_REFUSALS },
+      ...{ node, clock: parts.clock, refusals: groupRefusals(() => this.#whyNoLeader()) },
       timeoutMs: node.settings.replicationTimeoutMs,
       whereabouts: () => this.#whereabouts(),
       outdated() {},
@@ -133,6 +133,11 @@ export class AnyNodeService extends NodeService {
   #atLeader<T>(here: () => Promise<T>, there: (to: string) => Promise<Sent<T>>): Promise<T> {
     // What it refuses at once has to reach the router as a rejection.
     return this.#router.run(ONLY, { writes: true, here: async () => here(), there });
+  }
+
+  #whyNoLeader(): string {
+    const readiness = this.readiness();
+    return readiness.ready ? "Try again." : readiness.reason;
   }
 
   /** A leader that this node only remembers is not asked: it may be frozen. */

@@ -40,21 +40,20 @@ export const PARTITION_REFUSALS: RouterRefusals = {
   readLost: (to, { partition }) => readLost(to, { partition, primary: to }),
 };
 
-/** Of a node in a group that heals itself. */
-export const GROUP_REFUSALS: RouterRefusals = {
-  none(_where, why) {
-    const how =
-      typeof why === "object"
-        ? `${why.unreachable} can't be reached`
-        : "another one is being found";
-    return refusal(
-      "recovering",
-      `The group has no leader now (${how}); try again, and if it lasts see kvnode status.`,
-    );
-  },
-  writeLost: (to) => forwardLost(to, { leader: to }),
-  readLost: (to) => readLost(to, { leader: to }),
-};
+/** Of a node in a group with automatic failover; `whyNoLeader` gives that node's own reason. */
+export function groupRefusals(whyNoLeader: () => string): RouterRefusals {
+  return {
+    none(_where, why) {
+      const message =
+        typeof why === "object"
+          ? `The leader at ${why.unreachable} can't be reached; try again, or see kvnode status.`
+          : `No leader is available. ${whyNoLeader()}`;
+      return refusal("recovering", message);
+    },
+    writeLost: (to) => forwardLost(to, { leader: to }),
+    readLost: (to) => readLost(to, { leader: to }),
+  };
+}
 
 /** Nobody is the partition's primary now, or this worker does not know who. */
 function noPrimary(where: Whereabouts, why: string): KvError {

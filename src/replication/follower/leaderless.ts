@@ -66,9 +66,12 @@ export function whyLeaderless({ address, leaderAddress, record }: Follower): str
     );
   }
   if (record.identity === undefined) {
-    return "It waits for the leader that has it in FOLLOWERS: start that one, or see its log.";
+    return (
+      "No leader has contacted this node. Start the leader; if the group is already running, " +
+      "check that this node is one of its members, and see the leader's log."
+    );
   }
   const leader =
-    leaderAddress === null ? "Nobody leads its group" : `Its leader ${leaderAddress} is not heard`;
-  return `${leader}: start who is missing, or let another node take over (kvnode promote).`;
+    leaderAddress === null ? "It knows of no leader" : `Its leader ${leaderAddress} is not heard`;
+  return `${leader}: kvnode status shows which nodes to start or promote.`;
 }

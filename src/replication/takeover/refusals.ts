@@ -48,8 +48,8 @@ export function unsafeTakeover(missing: Missing, asked: boolean): KvError {
   // A leader that looks for the others where they are not would have nobody to confirm a write.
   const forceHelps = asked && moved === undefined;
   const force =
-    " If they are gone for good, kvnode promote --force-unclean leads without them, and what " +
-    "only they held of the acknowledged writes is lost.";
+    " If they are permanently lost, repeat kvnode promote with --force-unclean; writes stored " +
+    "only there will be lost.";
   return refused(
     "unsafe",
     `Acknowledged writes could be lost if this node led now: ${whatItTakes(missing)}` +
@@ -64,7 +64,7 @@ export function tooFewNodes(silent: readonly string[], needed: number): KvError 
   const who = silent.length === 0 ? "the others" : anyOf(silent, Math.max(1, needed));
   return refused(
     "recovering",
-    `The group has no leader, and too few nodes are here to find one: start ${who}.`,
+    `Too few nodes are reachable to elect a leader: start ${who}, or see kvnode status.`,
     { missing: silent, needed },
   );
 }

@@ -16,6 +16,7 @@ const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = 
   newest: (it) => it.newest,
   forgotten: (it) => it.forgotten,
   tombstones: (it) => it.tombstones,
+  expiryStats: (it) => it.expiryStats(() => 0),
   someEnd: (it) => it.someEnd,
   internalKeys: (it) => it.internalKeys,
   mayLack: (it) => it.mayLack(3),

@@ -1,0 +1,40 @@
+/** What a write quorum means for the loss of the leader. The page and `kvnode status` show it. */
+
+export interface QuorumSetup {
+  /** All members, including the leader. */
+  readonly nodes: number;
+  readonly writeQuorum: number;
+  readonly automaticFailover: boolean;
+}
+
+/** How many nodes that still have their data a takeover needs in order to lose nothing. */
+export function nodesToPromote({ nodes, writeQuorum }: QuorumSetup): number {
+  return nodes - writeQuorum;
+}
+
+/** An automatic election also needs enough nodes to accept writes afterwards. */
+export function nodesToElect(setup: QuorumSetup): number {
+  return Math.max(nodesToPromote(setup), setup.writeQuorum + 1);
+}
+
+/** A warning if this quorum makes failover unsafe or impossible. */
+export function quorumRisk(setup: QuorumSetup): string | undefined {
+  const { nodes, writeQuorum, automaticFailover } = setup;
+  if (nodes < 2) return undefined;
+  if (writeQuorum === 0) {
+    return (
+      "With write quorum 0, an acknowledged write may exist only on the leader. If the leader is " +
+      "lost, the group stops until it returns or you force a promotion, which can lose writes."
+    );
+  }
+  if (!automaticFailover || nodesToElect(setup) < nodes) return undefined;
+  return (
+    `With write quorum ${writeQuorum}, every node must confirm each write. If any node is lost, ` +
+    "writes stop and no leader can be elected."
+  );
+}
+
+/** The quorum that tolerates the most lost nodes; undefined if no quorum tolerates one. */
+export function safestQuorum({ nodes, automaticFailover }: QuorumSetup): number | undefined {
+  return automaticFailover && nodes < 3 ? undefined : Math.floor(nodes / 2);
+}

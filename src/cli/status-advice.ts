@@ -1,0 +1,76 @@
+/** What `kvnode status` advises. It counts nodes as a takeover does, so the advice is accepted. */
+import {
+  nodesToElect,
+  nodesToPromote,
+  type QuorumSetup,
+  quorumRisk,
+  safestQuorum,
+} from "../api/quorum-risk.ts";
+import type { StatusAnswer } from "../api/status.ts";
+import { anyOf, list } from "../base/words.ts";
+import type { TlsFlags } from "./access/credentials.ts";
+import { configCommand, promoteCommand } from "./advised-commands.ts";
+import type { Group, Member } from "./group.ts";
+
+type Answering = Member & { readonly status: StatusAnswer };
+
+/** A warning, and the command that removes it, if the leader's quorum rules out a safe failover. */
+export function quorumWarning({ leader }: Group, flags: TlsFlags): string | undefined {
+  if (leader?.status === undefined) return undefined;
+  const setup = setupOf(leader.status);
+  const risk = quorumRisk(setup);
+  if (risk === undefined) return undefined;
+  const writeQuorum = safestQuorum(setup);
+  return writeQuorum === undefined
+    ? `${risk} Automatic failover needs a group of at least three nodes.`
+    : `${risk} To change that: ${configCommand(leader.url, { writeQuorum }, flags)}`;
+}
+
+/**
+ * How to get a leader. Undefined if no member with data answers: each node's own reason for not
+ * being ready then says all that is known.
+ */
+export function leaderAdvice({ members }: Group, flags: TlsFlags): string | undefined {
+  const answering = members.filter((member): member is Answering => member.status !== undefined);
+  const holders = answering.filter(canVote).toSorted(newestFirst);
+  const [best] = holders;
+  if (best === undefined) return undefined;
+  const { members: addresses, durable, leader: last } = best.status;
+  const setup = setupOf(best.status);
+  const silent = addresses.filter((one) => !answering.some(({ address }) => address === one));
+  const promote = promoteCommand(best.url, flags);
+  const lacking = nodesToPromote(setup) - holders.length;
+  // Without disks no node can come back with more data, so a takeover only waits for answers.
+  if (lacking > 0 && (durable || silent.length > 0)) {
+    const force = `${promote} --force-unclean`;
+    return silent.length < lacking && durable
+      ? "There is no leader, and too few nodes still have their data for a safe takeover. " +
+          `Restore their disks, or accept that acknowledged writes may be lost: ${force}`
+      : `There is no leader, and a safe takeover needs more nodes: start ${
+          durable ? anyOf(silent, lacking) : list(silent)
+        }. If that is impossible, accept that acknowledged writes may be lost: ${force}`;
+  }
+  if (!setup.automaticFailover) {
+    const restart = last !== null && silent.includes(last) ? `Start ${last} again, or p` : "P";
+    return `There is no leader. ${restart}romote a node: ${promote}`;
+  }
+  const absent = nodesToElect(setup) - (addresses.length - silent.length);
+  return absent > 0
+    ? `There is no leader, and an election needs more nodes: start ${anyOf(silent, absent)}, or ` +
+        `promote a node and then lower the write quorum: ${promote}`
+    : "There is no leader yet, but enough nodes are running to elect one. If none leads after " +
+        `FAILOVER_TIMEOUT, check the network between them, or promote one: ${promote}`;
+}
+
+function setupOf({ members, writeQuorum, automaticFailover = false }: StatusAnswer): QuorumSetup {
+  return { nodes: members.length, writeQuorum: writeQuorum ?? 0, automaticFailover };
+}
+
+/** A node that has moved answers here, but not at the address at which the others ask it. */
+function canVote({ address, status }: Answering): boolean {
+  return !status.blank && !status.storageFailed && status.members.includes(address);
+}
+
+function newestFirst({ status: one }: Answering, { status: other }: Answering): number {
+  return other.epoch - one.epoch || other.watermark - one.watermark;
+}

@@ -1,0 +1,39 @@
+/** How many keys have a TTL and when they expire on average, kept up to date in constant time. */
+
+/** Times are summed in two parts, so that the sum stays exact beyond 2^53 and never drifts. */
+const SPLIT_MS = 2 ** 20;
+
+/** The keys that have a TTL. */
+export interface ExpiryStats {
+  readonly keys: number;
+  /** The sum of the time that they have left. */
+  readonly totalTtlMs: number;
+}
+
+export class ExpiryTotals {
+  #keys = 0;
+  #high = 0;
+  #low = 0;
+
+  add(endsMs: number): void {
+    this.#count(endsMs, 1);
+  }
+
+  remove(endsMs: number): void {
+    this.#count(endsMs, -1);
+  }
+
+  /** `nowMs` is asked only if some key has a TTL. */
+  at(nowMs: () => number): ExpiryStats {
+    const keys = this.#keys;
+    if (keys === 0) return { keys, totalTtlMs: 0 };
+    return { keys, totalTtlMs: Math.max(0, this.#high * SPLIT_MS + this.#low - keys * nowMs()) };
+  }
+
+  #count(endsMs: number, sign: 1 | -1): void {
+    const high = Math.floor(endsMs / SPLIT_MS);
+    this.#keys += sign;
+    this.#high += sign * high;
+    this.#low += sign * (Math.floor(endsMs) - high * SPLIT_MS);
+  }
+}
