@@ -14,8 +14,22 @@ import type { Rewind } from "./rewind.ts";
 export interface Server extends RedisParts {
   readonly cursors: Cursors;
   readonly clients: Set<Client>;
-  /** Since the start; `heldBytes` now, see `pendingBytes`. */
-  readonly counts: { connections: number; refused: number; commands: number; heldBytes: number };
+  readonly counts: Counts;
+}
+
+/** Totals since the start, unless noted. */
+export class Counts {
+  connections = 0;
+  refused = 0;
+  commands = 0;
+  /** Keys that a command looked up in order to read them, found and not found. */
+  hits = 0;
+  misses = 0;
+  receivedBytes = 0;
+  /** Clients that are in a WAIT now. */
+  blocked = 0;
+  /** Now; see `pendingBytes`. */
+  heldBytes = 0;
 }
 
 /** A command on keys, as operations of the store. */

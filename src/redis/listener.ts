@@ -4,7 +4,7 @@ import type { Socket, SocketHandler, TCPSocketListener } from "bun";
 import type { RedisCounts } from "../api/service.ts";
 import { Listeners, PortError } from "../base/listeners.ts";
 import type { Certificates, ServerTls } from "../security/certificates.ts";
-import type { Server } from "./client.ts";
+import { Counts, type Server } from "./client.ts";
 import { Connection } from "./connection.ts";
 import { Cursors } from "./cursors.ts";
 import type { RedisParts } from "./parts.ts";
@@ -35,7 +35,7 @@ export class RedisListener {
   /** Listens at once; throws PortError if it can't. */
   constructor(options: RedisListenerOptions) {
     const { certificates } = options;
-    const counts = { connections: 0, refused: 0, commands: 0, heldBytes: 0 };
+    const counts = new Counts();
     this.#options = options;
     this.#server = { ...options, counts, cursors: new Cursors(), clients: new Set() };
     this.#listeners = new Listeners(this.#listen(certificates.server, false));
@@ -65,6 +65,7 @@ export class RedisListener {
 
   #listen(tls: ServerTls | undefined, reusePort: boolean): TCPSocketListener<Data> {
     const { host: hostname, port, received } = this.#options;
+    const { counts } = this.#server;
     const socket: SocketHandler<Data> = {
       open: (opened) => this.#accept(opened, tls === undefined),
       handshake(opened, succeeded, error) {
@@ -74,6 +75,7 @@ export class RedisListener {
       },
       data({ data: connection }, bytes) {
         received(bytes.length);
+        counts.receivedBytes += bytes.length;
         connection?.received(bytes);
       },
       timeout(silent) {

@@ -30,6 +30,7 @@ import { KvError, refusal } from "../base/errors.ts";
 import { Digest } from "../entries/digest.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
+import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { ReadEntry } from "../entries/sealed-value.ts";
 import type { Version } from "../entries/version.ts";
@@ -186,6 +187,10 @@ export class LocalService implements KvService {
     const generation = group.report().synced;
     const { keys } = digest;
     return { partition, generation, watermark, keys, digest: digest.toHex() };
+  }
+
+  expiryStats(): readonly ExpiryStats[] {
+    return [...this.options.node.groups.values()].map((group) => group.expiryStats);
   }
 
   /** The sums over all replicas; fields that mean nothing for a worker are 0 or empty. */

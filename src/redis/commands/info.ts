@@ -3,9 +3,7 @@ import type { Client, Commands } from "../client.ts";
 import { compileGlob } from "../glob.ts";
 import type { Words } from "../parser.ts";
 import { array, bulk, map, type Reply, verbatim } from "../reply.ts";
-
-/** The Redis whose replies these are. */
-export const REDIS_VERSION = "7.0.15";
+import { sectionsOf } from "./info-sections.ts";
 
 const EVERY_SECTION = ["default", "all", "everything"];
 
@@ -25,35 +23,6 @@ function info(words: Words, client: Client): Reply {
       return `# ${name}\r\n${lines.join("")}`;
     });
   return verbatim(client.protocol, sections.join("\r\n"));
-}
-
-function sectionsOf({ server, token }: Client): Record<string, object> {
-  const { service, clients, counts } = server;
-  const ofHandshakes = {
-    Server: {
-      ...{ redis_version: REDIS_VERSION, redis_mode: "standalone", tcp_port: server.port },
-      ...{ kvnode_version: server.version, uptime_in_seconds: Math.floor(process.uptime()) },
-    },
-    Persistence: { loading: 0, aof_enabled: Number(server.durable) },
-    Replication: { role: "master" },
-    Cluster: { cluster_enabled: 0 },
-  };
-  if (token?.prefix) return ofHandshakes;
-  const { role, keys, followers } = service.status();
-  const connected = followers.filter((follower) => follower.connected).length;
-  const memory = process.memoryUsage.rss();
-  return {
-    ...ofHandshakes,
-    Replication: { role: "master", connected_slaves: connected, kvnode_role: role },
-    Clients: { connected_clients: clients.size, maxclients: server.maxConnections },
-    Memory: { used_memory: memory, used_memory_rss: memory, maxmemory_policy: "noeviction" },
-    Stats: {
-      total_connections_received: counts.connections,
-      total_commands_processed: counts.commands,
-      rejected_connections: counts.refused,
-    },
-    Keyspace: keys === 0 ? {} : { db0: `keys=${keys}` },
-  };
 }
 
 function config(words: Words, { server, protocol }: Client): Reply {

@@ -15,7 +15,7 @@ import {
   verbatim,
 } from "../reply.ts";
 import { toInteger } from "../words.ts";
-import { REDIS_VERSION } from "./info.ts";
+import { REDIS_VERSION } from "./info-sections.ts";
 
 const needs = "read";
 

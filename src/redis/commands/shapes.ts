@@ -9,9 +9,16 @@ import { toKey } from "../words.ts";
 
 const ONE_KEY = [1, 1, 1] as const;
 
+/** Counts a read as a hit or a miss for INFO, and returns what it found. */
+export function counted(found: Found | undefined, { server: { counts } }: Client): Found {
+  if (found?.value === undefined) counts.misses += 1;
+  else counts.hits += 1;
+  return found ?? {};
+}
+
 /** A command that reads one key. */
 export function reading(replyTo: (found: Found, client: Client) => Reply): Command {
-  const reply: Plan["reply"] = (results, client) => replyTo(results[0] ?? {}, client);
+  const reply: Plan["reply"] = (results, client) => replyTo(counted(results[0], client), client);
   const plan = (words: Words): Plan => ({
     operations: [{ do: "get", key: toKey(words[1]) }],
     reply,
@@ -64,7 +71,7 @@ export function valueOrNil({ value, raw }: Found, { protocol }: Client): Reply {
 
 /** What the first operation has found. */
 export function firstValue(results: readonly Found[], client: Client): Reply {
-  return valueOrNil(results[0] ?? {}, client);
+  return valueOrNil(counted(results[0], client), client);
 }
 
 /** Another time to live; with none left the key goes. */

@@ -19,6 +19,7 @@ import {
   valueTooLarge,
 } from "../words.ts";
 import {
+  counted,
   firstValue,
   forEachKey,
   guarded,
@@ -34,9 +35,11 @@ const remove = forEachKey("delete", (all) => integer(all.filter(({ existed }) =>
 
 export const STRINGS: Commands = {
   get: { ...reading(valueOrNil), fastPath: getStored },
-  mget: forEachKey("get", (all, client) => array(all.map((one) => valueOrNil(one, client)))),
-  exists: forEachKey("get", (all) =>
-    integer(all.filter(({ value }) => value !== undefined).length),
+  mget: forEachKey("get", (all, client) =>
+    array(all.map((one) => valueOrNil(counted(one, client), client))),
+  ),
+  exists: forEachKey("get", (all, client) =>
+    integer(all.filter((one) => counted(one, client).value !== undefined).length),
   ),
   type: reading(({ value }) => (value === undefined ? "+none\r\n" : "+string\r\n")),
   strlen: reading(lengthOf),
@@ -56,7 +59,9 @@ export const STRINGS: Commands = {
 
 function getStored(words: Words, client: Client): Reply | undefined {
   const stored = client.keyspace.peek(toKey(words[1]));
-  return stored && storedBulk(stored);
+  const reply = stored && storedBulk(stored);
+  if (reply !== undefined) client.server.counts.hits += 1;
+  return reply;
 }
 
 function put(key: string, word: string | undefined, client: Client): Operation & { do: "put" } {
@@ -116,8 +121,8 @@ function getAndRenew(key: string, words: Words): Plan {
     return getAnd(key, guarded([{ key, is: "present" }], [renewal(key, ttlMs)]));
   } catch (error) {
     // Redis looks at the time only where there is such a key.
-    const reply: Plan["reply"] = ([found], { protocol }) => {
-      if (found?.value === undefined) return nil(protocol);
+    const reply: Plan["reply"] = ([found], client) => {
+      if (counted(found, client).value === undefined) return nil(client.protocol);
       throw error;
     };
     return { ...getAnd(key, []), reply };

@@ -23,7 +23,12 @@ function wait(words: Words, client: Client, blocks: boolean): Reply | Promise<Re
   if (timeoutMs < 0) throw new ReplyError("ERR timeout is negative");
   const { acks } = client.keyspace;
   if (acks !== undefined && acks >= wanted) return integer(acks);
-  return waitFor(wanted, blocks ? timeoutMs || Number.POSITIVE_INFINITY : 0, client);
+  if (!blocks) return waitFor(wanted, 0, client);
+  const { counts } = client.server;
+  counts.blocked += 1;
+  return waitFor(wanted, timeoutMs || Number.POSITIVE_INFINITY, client).finally(() => {
+    counts.blocked -= 1;
+  });
 }
 
 async function waitFor(wanted: number, timeoutMs: number, client: Client): Promise<Reply> {

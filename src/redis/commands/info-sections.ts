@@ -1,0 +1,102 @@
+/**
+ * The sections of INFO. Each field has the meaning that it has in Redis; one that kvnode does not
+ * measure is left out. Nothing here depends on the number of keys.
+ */
+import type { FollowerStatus, NodeStatus } from "../../api/status.ts";
+import { hostnameOf } from "../../base/loopback.ts";
+import type { Client, Server } from "../client.ts";
+
+/** The Redis whose replies these are. */
+export const REDIS_VERSION = "7.0.15";
+
+type Fields = Readonly<Record<string, string | number>>;
+
+const SECONDS_A_DAY = 86_400;
+
+/** By their headings. A token with a prefix gets only what clients need for their handshake. */
+export function sectionsOf({ server, token }: Client): Readonly<Record<string, Fields>> {
+  const uptime = Math.floor(process.uptime());
+  const ofHandshakes = {
+    Server: {
+      ...{ redis_version: REDIS_VERSION, redis_mode: "standalone", tcp_port: server.port },
+      ...{ kvnode_version: server.version, uptime_in_seconds: uptime },
+      uptime_in_days: Math.floor(uptime / SECONDS_A_DAY),
+    },
+    Persistence: { loading: 0, aof_enabled: Number(server.durable) },
+    Replication: { role: "master" },
+    Cluster: { cluster_enabled: 0 },
+  };
+  if (token?.prefix) return ofHandshakes;
+  const { service, clients, counts, maxConnections } = server;
+  const status = service.status();
+  const { user, system } = process.cpuUsage();
+  return {
+    Server: { ...ofHandshakes.Server, process_id: process.pid },
+    Clients: {
+      connected_clients: clients.size,
+      maxclients: maxConnections,
+      blocked_clients: counts.blocked,
+    },
+    Memory: memory(),
+    Persistence: {
+      ...ofHandshakes.Persistence,
+      ...{ rdb_bgsave_in_progress: 0, aof_rewrite_in_progress: 0 },
+      ...(status.storageFailed !== undefined && {
+        aof_last_write_status: status.storageFailed ? "err" : "ok",
+      }),
+    },
+    Stats: {
+      total_connections_received: counts.connections,
+      total_commands_processed: counts.commands,
+      total_net_input_bytes: counts.receivedBytes,
+      rejected_connections: counts.refused,
+      evicted_keys: 0,
+      keyspace_hits: counts.hits,
+      keyspace_misses: counts.misses,
+    },
+    Replication: replication(status),
+    CPU: { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) },
+    Cluster: ofHandshakes.Cluster,
+    Keyspace: keyspace(status, server),
+  };
+}
+
+function memory(): Fields {
+  const bytes = process.memoryUsage.rss();
+  return {
+    used_memory: bytes,
+    used_memory_human: `${(bytes / 2 ** 20).toFixed(2)}M`,
+    used_memory_rss: bytes,
+    used_memory_peak: Math.max(bytes, 1_024 * process.resourceUsage().maxRSS),
+    maxmemory: 0,
+    maxmemory_policy: "noeviction",
+  };
+}
+
+/** Offsets are sequence numbers, not bytes. */
+function replication({ role, followers, watermark }: NodeStatus): Fields {
+  const connected = followers.filter((follower) => follower.connected);
+  return {
+    role: "master",
+    connected_slaves: connected.length,
+    ...Object.fromEntries(connected.map((follower, at) => [`slave${at}`, describe(follower)])),
+    master_repl_offset: watermark,
+    kvnode_role: role,
+  };
+}
+
+/** The port is the follower's HTTP port: a leader does not know its Redis port. */
+function describe({ address, synced, watermark, lagMs }: FollowerStatus): string {
+  const place = `ip=${hostnameOf(address)},port=${new URL(address).port || 80}`;
+  const state = synced ? "online" : "send_bulk";
+  return `${place},state=${state},offset=${watermark},lag=${Math.floor(lagMs / 1_000)}`;
+}
+
+function keyspace({ keys }: NodeStatus, { service }: Server): Fields {
+  if (keys === 0) return {};
+  const replicas = service.expiryStats?.() ?? [];
+  const expires = replicas.reduce((sum, replica) => sum + replica.keys, 0);
+  const totalTtlMs = replicas.reduce((sum, replica) => sum + replica.totalTtlMs, 0);
+  const meanTtlMs = expires === 0 ? 0 : Math.round(totalTtlMs / expires);
+  return { db0: `keys=${keys},expires=${expires},avg_ttl=${meanTtlMs}` };
+}
