@@ -13,7 +13,14 @@ import type { PeerLinks } from "../links/peer-links.ts";
 import type { HereMessage } from "../messages.ts";
 import { type Appointed, type Candidacy, copyOf } from "./candidacy.ts";
 import { HANDOVER_MS } from "./handover.ts";
-import { anotherLeads, conflict, notMember, tooFewNodes, unsafeTakeover } from "./refusals.ts";
+import {
+  anotherLeads,
+  conflict,
+  ledWithoutThisNode,
+  notMember,
+  tooFewNodes,
+  unsafeTakeover,
+} from "./refusals.ts";
 import { Takeover, type TakeoverDecision } from "./takeover.ts";
 import { waitsOf } from "./waits.ts";
 
@@ -129,7 +136,11 @@ export class Hearing {
       return undefined;
     }
     const leader = livingLeader(this.#answers, address);
-    return leader === undefined ? heard : { step: "wait", reason: anotherLeads(leader) };
+    if (leader !== undefined) {
+      return { step: "wait", reason: anotherLeads(leader) };
+    }
+    const other = [...this.#answers.values()].find(led)?.leader;
+    return other === undefined ? heard : { step: "wait", reason: ledWithoutThisNode(other) };
   }
 
   /** Somebody has not answered yet, and may. */

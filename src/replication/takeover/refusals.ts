@@ -111,6 +111,15 @@ export function anotherLeads(leader: string): KvError {
   });
 }
 
+/** The others have a leader and do not list this node, so starting nodes would not help. */
+export function ledWithoutThisNode(leader: string): KvError {
+  return refused(
+    "recovering",
+    `The other nodes follow ${leader}, and their group does not list this node's address; check ` +
+      "ADDRESS and MEMBERS.",
+  );
+}
+
 /** The others remember a group in which this node has no place. */
 export function notMember({ members }: GroupIdentity, address: string): KvError {
   return refused(
