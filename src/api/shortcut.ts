@@ -39,6 +39,8 @@ export const TRANSACTION_SHORTCUTS = {
   "once-forgotten": "a takeover forgets the idempotency keys that it finds uncommitted",
   "removal-unseen": "a key whose tombstone is gone counts as never written",
   "watch-uncommitted": "who watches is shown writes that are not committed",
+  "watch-overtaken": "a watcher is shown a batch without the entries that later writes replaced",
+  "gap-unannounced": "a watcher is sent merged writes or a reset without a catching-up event",
 } as const;
 
 /** Those that only a cluster with a controller can make. */

@@ -1,7 +1,13 @@
 /** What somebody who watches a group is told. */
 import type { ReadEntry } from "../entries/sealed-value.ts";
 
+/**
+ * A watch starts in a gap, and `catching-up` opens each later one. Outside gaps, a watcher that has
+ * applied whole events holds a state that the group had; in a cluster, that each partition had.
+ */
 export type WatchEvent =
+  /** Writes may be skipped or merged until `caught-up`. It does not move the position. */
+  | { readonly type: "catching-up"; readonly token?: undefined }
   /** What came before may lack removals: the whole state follows. */
   | { readonly type: "reset"; readonly token: string }
   /** All that was committed up to here has been told. */
@@ -28,6 +34,8 @@ export interface WatchOptions {
    * The token of the last event that was taken in, or NOW; undefined: the whole state comes first.
    */
   readonly after: string | undefined;
+  /** Refuse the watch, or end it, when this node is cut off from the group's writes. */
+  readonly requireLeader?: boolean;
   /** How many watches its reader has, of one group each: they share what may wait for him. */
   readonly watches?: number;
 }
@@ -43,6 +51,10 @@ export interface Watch {
 /** What a worker is told who watches copies of another one. */
 export type CopyEvent = { readonly partition: number } & (
   | {
+      /**
+       * Opens a gap that `caught-up` closes, at the start and whenever the copy has to catch up
+       * again. Older workers ignore a repeated `begins`, but restart the watch at an unknown type.
+       */
       readonly type: "begins";
       /** Positions in the partition count for this life of it alone. */
       readonly life: string;
@@ -60,7 +72,8 @@ export type CopyEvent = { readonly partition: number } & (
     }
 );
 
-export interface CopiesWatchOptions extends Pick<WatchOptions, "prefix" | "exact"> {
+export interface CopiesWatchOptions
+  extends Pick<WatchOptions, "prefix" | "exact" | "requireLeader"> {
   /** By partition. */
   readonly after: ReadonlyMap<number, CopyStart>;
 }

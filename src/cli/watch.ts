@@ -4,8 +4,9 @@ import type { Command } from "commander";
 import { AnyNode } from "./any-node.ts";
 import { addExamples, addNodeOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { onClosedOutput, printNote } from "./output.ts";
-import { type Change, watchChanges } from "./watch/changes.ts";
+import { type Change, watchChanges, withPlainStart } from "./watch/changes.ts";
 import { ExecCommand } from "./watch/exec.ts";
+import { holdBackGaps } from "./watch/hold-back.ts";
 
 interface WatchOptions extends ClientOptions {
   readonly state?: boolean;
@@ -18,10 +19,10 @@ export function addWatch(program: Command): void {
     .command("watch")
     .summary("see changes as they come")
     .description(
-      "Prints each change as one line of JSON, until Ctrl-C ends it. After a broken connection " +
-        "it goes on where it was, also at another node of the group. What a batch has changed " +
-        'has one version. {"event":"reset"} says: forget what you know, everything that stands ' +
-        "follows.",
+      "Prints each change as one line of JSON until Ctrl-C. After a lost connection it resumes, " +
+        'at another node if necessary. "more":true marks each line of a batch but the last. ' +
+        'Between {"event":"catching-up"} and {"event":"caught-up"} the state may be incomplete, ' +
+        'and --exec waits. After {"event":"reset"}, discard your state: every key follows.',
     )
     .argument("[prefix]", "only keys that begin so")
     .option("--state", "first everything that stands already")
@@ -44,7 +45,8 @@ async function watch(prefix = "", options: WatchOptions): Promise<void> {
   onClosedOutput("stop");
   const nodes = new AnyNode(clientOf(options));
   await using command = exec === undefined ? undefined : new ExecCommand(exec);
-  for await (const change of watchChanges({ nodes, prefix, state })) {
+  const changes = watchChanges({ nodes, prefix, state });
+  for await (const change of command ? holdBackGaps(changes) : withPlainStart(changes)) {
     if (command === undefined) await print(change);
     else if (change.event !== "reset") await command.run(change);
     else printNote("What was removed meanwhile is not known; every key that stands follows.");

@@ -131,8 +131,8 @@ export class Client {
   }
 
   /**
-   * What stands there, then `caught-up`, then each change as it is committed, without an end. Where
-   * a node is lost, it goes on at another one, however long it takes to find it.
+   * The current state, then `caught-up`, then each change as it commits, without an end. If a node
+   * is lost or cut off, it reports `catching-up` and resumes at another, however long that takes.
    */
   watch<Value = unknown>(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Value>, void> {
     const limits = { timeoutMs: this.#timeoutMs, silenceMs: SILENCE_MS };

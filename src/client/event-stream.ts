@@ -2,7 +2,8 @@
 
 export interface StreamEvent {
   readonly event: string;
-  readonly id: string;
+  /** Undefined for `catching-up`, which does not move the position. */
+  readonly id: string | undefined;
   readonly data: string;
 }
 
@@ -32,6 +33,6 @@ function eventOf(block: string): StreamEvent[] {
     if (colon > 0) fields.set(line.slice(0, colon), line.slice(colon + 2));
   }
   const [event, id, data] = [fields.get("event"), fields.get("id"), fields.get("data")];
-  if (event === undefined || id === undefined || data === undefined) return [];
+  if (event === undefined || data === undefined) return [];
   return [{ event, id, data }];
 }

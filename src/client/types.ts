@@ -125,9 +125,12 @@ export interface Change<Value = unknown> {
 
 /** What a watch tells. */
 export interface WatchEvent<Value = unknown> {
-  /** `caught-up`: all that was committed so far has been told. `reset`: the whole state follows. */
-  readonly type: "changes" | "caught-up" | "reset";
-  /** What was written together; empty for the other types. */
+  /**
+   * From `caught-up` until the next `catching-up`, the state after each event is one that the store
+   * had. `catching-up` also comes when the connection is lost. `reset`: the whole state follows.
+   */
+  readonly type: "changes" | "catching-up" | "caught-up" | "reset";
+  /** Changes to apply together, in this order; empty for the other types. */
   readonly changes: readonly Change<Value>[];
   /** To go on behind this event later, at any node. */
   readonly token: string;

@@ -29,22 +29,43 @@ export async function* watchKeys<Value>(
   let token = after;
   let endMs = performance.now() + limits.timeoutMs;
   let rounds = new Rounds(nodes);
+  /** The caller may think that it is up to date, so the next gap has to be announced. */
+  let caughtUp = after !== undefined && after !== "now";
+  function* openGap(): Generator<WatchEvent<Value>> {
+    if (caughtUp && token !== undefined) yield { type: "catching-up", changes: [], token };
+    caughtUp = false;
+  }
   while (!signal?.aborted) {
     const node = rounds.next();
     const route = nodes.routeTo(node);
     const query = new URLSearchParams({ prefix, ...(token !== undefined && { after: token }) });
+    let isConnected = false;
     try {
       for await (const event of eventsAt(route, `/watch?${query}`, { ...limits, signal })) {
-        token = event.id;
         endMs = Number.POSITIVE_INFINITY;
-        rounds = new Rounds(nodes, node);
-        yield watchEventOf(event);
+        // Older nodes announce neither a resumed stream nor a `reset`.
+        if (!isConnected || event.event === "catching-up" || event.event === "reset") {
+          yield* openGap();
+        }
+        isConnected = true;
+        if (event.event === "caught-up") {
+          caughtUp = true;
+          // Only now: two nodes that never catch up must not keep a third from being tried.
+          rounds = new Rounds(nodes, node);
+        }
+        const told = watchEventOf<Value>(event);
+        if (told !== undefined && !signal?.aborted) {
+          token = told.token;
+          yield told;
+        }
         if (signal?.aborted) return;
       }
     } catch (error) {
       if (signal?.aborted) return;
       if (!(error instanceof KvnodeError) || !passes(error)) throw error;
       nodes.refused(node, error);
+      // The first attempt to reconnect has failed, so the caller's state is getting old.
+      if (!isConnected && endMs === Number.POSITIVE_INFINITY) yield* openGap();
       if (!(await rounds.goOn(endMs, error))) throw error;
     }
   }
@@ -93,8 +114,11 @@ function within<T>(limitMs: number, promise: Promise<T>, connection: AbortContro
   });
 }
 
-function watchEventOf<Value>({ event, id, data }: StreamEvent): WatchEvent<Value> {
+/** Undefined for `catching-up`, and for events that a later release may add. */
+function watchEventOf<Value>({ event, id, data }: StreamEvent): WatchEvent<Value> | undefined {
+  if (id === undefined) return undefined;
   if (event === "caught-up" || event === "reset") return { type: event, changes: [], token: id };
+  if (event !== "put" && event !== "delete" && event !== "batch") return undefined;
   const parsed = JSON.parse(data);
   const changes: Change<Value>[] = event === "batch" ? parsed.changes : [parsed];
   return { type: "changes", changes: changes.map(withBytes), token: id };

@@ -7,12 +7,13 @@
  * through the ring, which holds no more than what is being committed.
  */
 import type { Entry } from "./entry.ts";
+import { compareVersions } from "./version.ts";
 
 /** One entry of a write; a batch has several under one sequence. */
 interface Put {
   readonly entry: Entry;
   /** What stood there before; undefined: nothing. */
-  readonly replaced: Entry | undefined;
+  replaced: Entry | undefined;
   /** Of the same write. */
   next: Put | undefined;
 }
@@ -51,6 +52,23 @@ export class Recent {
       this.#slots[sequence & (this.#slots.length - 1)] = put;
     } else {
       lastOf(first).next = put;
+    }
+  }
+
+  /**
+   * Records an entry that the replica rejected because a later write to its key arrived first.
+   * Without it the entry's batch would be incomplete, and the key's earlier states wrong.
+   */
+  putOvertaken(entry: Entry): void {
+    for (const later of this.#above(entry.sequence)) {
+      if (later.entry.key === entry.key) {
+        const { replaced } = later;
+        if (replaced === undefined || compareVersions(replaced, entry) < 0) {
+          later.replaced = entry;
+          this.put(entry, replaced);
+        }
+        return;
+      }
     }
   }
 

@@ -178,6 +178,9 @@ export class Replica {
         entry.epoch > epoch ||
         (entry.epoch === epoch && entry.sequence > this.#store.sequence(standing));
       if (!isNewer) {
+        if (entry.epoch > 0) {
+          this.#recent?.putOvertaken(unpacked(entry));
+        }
         return false;
       }
     }

@@ -164,6 +164,7 @@ class BackupText {
         this.#entries += 1;
         this.#resets += 1;
         return '{"reset":true}\n';
+      case "catching-up":
       case "caught-up":
         return "";
     }

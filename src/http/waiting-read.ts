@@ -62,33 +62,42 @@ async function readChanged(
   wanted: { key: string; waitMs: number; isKnown(version: string): boolean },
 ): Promise<FoundEntry | undefined> {
   const { key, waitMs, isKnown } = wanted;
-  const watching = service.watch({ prefix: key, exact: true, after: undefined });
+  const options = { prefix: key, exact: true, after: undefined, requireLeader: true };
+  const watching = service.watch(options);
   connections?.spare(request);
   let found: FoundEntry | undefined;
-  let [isTold, isWhole, wasThere] = [false, true, false];
-  const timer = setTimeout(() => watching.close(), waitMs);
-  request.signal.addEventListener("abort", () => watching.close());
+  /** What was committed at the key when the watch was last outside a gap. */
+  let committed: { readonly entry: FoundEntry | undefined } | undefined;
+  let [caughtUp, isOver] = [false, false];
+  const end = () => {
+    isOver = true;
+    watching.close();
+  };
+  const timer = setTimeout(end, waitMs);
+  request.signal.addEventListener("abort", end);
+  if (request.signal.aborted) end();
   try {
-    for (;;) {
-      const events = await watching.next();
-      // A node that has not heard yet what is committed answers as any local read does.
-      if (events.length === 0) return isTold ? found : service.readLocal(key);
-      isTold = true;
+    for (let events = await watching.next(); events.length > 0; events = await watching.next()) {
       for (const event of events) {
-        // Another worker tells of it from now on, and first what stands there.
-        if (event.type === "reset") found = undefined;
-        isWhole = event.type !== "reset" && (isWhole || event.type === "caught-up");
-        if (event.type !== "changes") continue;
-        found = event.entries.find((entry) => entry.key === key) ?? found;
+        if (event.type === "changes") {
+          found = event.entries.find((entry) => entry.key === key) ?? found;
+        } else {
+          caughtUp = event.type === "caught-up";
+          if (event.type === "reset") found = undefined;
+        }
       }
-      if (!isWhole) continue;
-      const stands = found?.value !== undefined;
-      if (found !== undefined && stands && !isKnown(formatVersion(found))) return found;
-      if (wasThere && !stands) return found;
-      wasThere = stands;
+      if (!caughtUp) continue;
+      const exists = found?.value !== undefined;
+      if (found !== undefined && exists && !isKnown(formatVersion(found))) return found;
+      if (committed?.entry?.value !== undefined && !exists) return found;
+      committed = { entry: found };
     }
   } finally {
     clearTimeout(timer);
     watching.close();
   }
+  // The node ended the watch. If that is because it is cut off, this throws the refusal.
+  if (!isOver) service.watch(options).close();
+  // A node that does not know what is committed answers as any local read does.
+  return committed !== undefined && (caughtUp || isOver) ? committed.entry : service.readLocal(key);
 }

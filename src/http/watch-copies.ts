@@ -30,7 +30,8 @@ export function watchCopies(
     "/watch",
     async ({ request }) => {
       const body = await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies });
-      const watching = watch(readOptions(body));
+      const requireLeader = new URL(request.url).searchParams.get("stale") !== "true";
+      const watching = watch({ ...readOptions(body), requireLeader });
       connections?.spare(request);
       const { signal } = request;
       const events = streamOf(watching, { signal, bytesOf, signs: SIGNS_OF_LIFE });
@@ -81,7 +82,16 @@ const DOC = describeRoute({
     "What workers ask of each other, so that `GET /watch` shows the whole cluster at each. " +
     "A line of JSON for each event, with its partition and the position there. `after` has the " +
     "last position in each partition that is asked for; `all` begins with what stands, `now` " +
-    "with the next change. `gone` and `forgotten`: this worker can't tell of the partition.",
+    "with the next change. `gone` and `forgotten`: this worker can't tell of the partition. " +
+    "`begins` is repeated when the copy has to catch up again.",
+  parameters: [
+    {
+      name: "stale",
+      in: "query",
+      description: "`true`: also serve copies that are cut off from their partition.",
+      example: "true",
+    },
+  ],
   body: {
     schema: {
       type: "object",

@@ -33,6 +33,8 @@ export function streamOf<Event>(
       timer = setInterval(() => {
         if ((controller.desiredSize ?? 0) > 0) controller.enqueue(encoder.encode(signs.later));
       }, signs.everyMs);
+      // The client may have left while its request was being read.
+      if (signal.aborted) end();
     },
     async pull(controller) {
       const events = await watching.next();

@@ -32,7 +32,8 @@ export function watch(parts: HttpParts) {
       // A browser's EventSource repeats its URL, and says here how far it has come since.
       const after = request.headers.get("last-event-id") ?? query.get("after");
       const { service, connections } = keysFor(request, parts);
-      const watching = service.watch({ prefix: query.get("prefix") ?? "", after });
+      const prefix = query.get("prefix") ?? "";
+      const watching = service.watch({ prefix, after, requireLeader: true });
       if (request.method === "HEAD") {
         watching.close();
         return new Response(null, { headers: HEADERS });
@@ -64,6 +65,8 @@ class Encoded {
 }
 
 function eventText(event: WatchEvent): string {
+  // No id: older clients skip such an event, but would take an unknown one with an id for a change.
+  if (event.type === "catching-up") return "event: catching-up\ndata: {}\n\n";
   const [name, data] = event.type === "changes" ? changesOf(event.entries) : [event.type, "{}"];
   return `event: ${name}\nid: ${event.token}\ndata: ${data}\n\n`;
 }
@@ -91,11 +94,12 @@ const WATCH_DOC = describeRoute({
   tag: "keys",
   summary: "Watch keys",
   description:
-    "Server-sent events: `put`, `delete`, `batch` (what was written together), `caught-up` and " +
-    "`reset`. First comes the whole state, or with `after` what has changed since, then " +
-    "`caught-up`; from then on each committed write. Behind `reset` the whole state follows. " +
-    "`after` (or `Last-Event-ID`) may be the id of an event from another node, or `now` for " +
-    "nothing but what changes from now on. A worker tells of the whole cluster.",
+    "Server-sent events: `put`, `delete`, `batch` (changes to apply together), `catching-up`, " +
+    "`caught-up` and `reset`. The whole state comes first, or with `after` what has changed " +
+    "since, then `caught-up`, then each committed write. From `catching-up` to the next " +
+    "`caught-up`, writes may be merged and the state may be incomplete. After `reset` the whole " +
+    "state follows. `after` (or `Last-Event-ID`) takes the id of an event from any node, or " +
+    "`now`. A worker reports the whole cluster. A node that is cut off ends the stream.",
   parameters: [
     { name: "prefix", in: "query", description: "Only keys that begin so.", example: "user:" },
     { name: "after", in: "query", description: "The id of the last event.", example: "now" },

@@ -28,6 +28,7 @@ import type { PeerLinks } from "./links/peer-links.ts";
 import type { DialerMessage } from "./messages.ts";
 import { Acceptor } from "./takeover/acceptor.ts";
 import { Succession } from "./takeover/succession.ts";
+import { Contact } from "./watching/contact.ts";
 import { Feed, type FeedSource } from "./watching/feed.ts";
 import type { GroupWatch } from "./watching/group-watch.ts";
 import { Patience } from "./watching/patience.ts";
@@ -38,6 +39,7 @@ export class Group implements Participant {
   readonly #succession: Succession;
   readonly #acceptor: Acceptor;
   readonly #patience: Patience;
+  readonly #contact: Contact;
   /** Tells those who watch; there is one as soon as somebody has. */
   #feed: Feed | undefined;
   #stopped = false;
@@ -46,6 +48,7 @@ export class Group implements Participant {
     this.#state = new GroupState(options, this);
     this.#state.committed = () => this.#told();
     this.#patience = new Patience(options.clock);
+    this.#contact = new Contact(this.#state);
     this.#succession = new Succession(this.#state);
     this.#acceptor = new Acceptor(this.#state, this.#succession);
   }
@@ -155,6 +158,9 @@ export class Group implements Participant {
         const { replica, commitWatermark } = state.holding;
         return SHORTCUT === "watch-uncommitted" ? replica.newest : commitWatermark;
       },
+      get compactedTo() {
+        return state.leader === undefined ? state.follower.core.compactedTo : 0;
+      },
       get life() {
         return watchedLife(state.record);
       },
@@ -204,6 +210,11 @@ export class Group implements Participant {
     return this.#feed?.idle === false;
   }
 
+  /** It has been out of touch with the group for longer than a failover takes. */
+  get cutOff(): boolean {
+    return this.#contact.cutOff;
+  }
+
   /** The life of the group as watchers know it: another one where committed writes were lost. */
   get watchedLife(): string {
     return watchedLife(this.record);
@@ -226,6 +237,10 @@ export class Group implements Participant {
   beat(): void {
     this.#state.hearClock();
     this.#succession.beat();
+    this.#contact.check();
+    if (this.cutOff) {
+      this.#feed?.cutOff();
+    }
   }
 
   /** What the controller has decided: it leads, follows, or brings others up to date. */

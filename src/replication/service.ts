@@ -31,6 +31,7 @@ import { whyLeaderless } from "./follower/leaderless.ts";
 import type { Group } from "./group.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 import type { Node } from "./node.ts";
+import { cutOffError } from "./watching/contact.ts";
 
 /** The longest delay that can be simulated: whoever asks for more means another unit. */
 export const DELAY_MS_MAX = 60_000;
@@ -63,6 +64,9 @@ export class NodeService implements KvService {
 
   watch(options: WatchOptions): Watch {
     this.#checkReadable();
+    if (options.requireLeader && this.#group.cutOff) {
+      throw cutOffError();
+    }
     return this.#group.watch(options);
   }
 

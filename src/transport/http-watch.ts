@@ -38,11 +38,13 @@ export function watchOverHttp(
 /** Reads no faster than it is asked, so that the other worker keeps what a slow client leaves. */
 async function* readEvents(
   to: string,
-  { after, ...asked }: CopiesWatchOptions,
+  { after, requireLeader, ...asked }: CopiesWatchOptions,
   { mark, timeoutMs, connection }: HttpWatchOptions & { readonly connection: AbortController },
 ): AsyncGenerator<readonly CopyEvent[], void> {
   const body = JSON.stringify({ ...asked, after: Object.fromEntries(after) });
-  const request = { method: "POST", path: "/watch", headers: [mark], body };
+  // In the query, because older workers reject unknown fields in the body.
+  const path = requireLeader ? "/watch" : "/watch?stale=true";
+  const request = { method: "POST", path, headers: [mark], body };
   const stream = streamFrom(to, request, connection.signal);
   const decoder = new TextDecoder();
   let rest: string[] = [];

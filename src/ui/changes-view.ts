@@ -56,8 +56,9 @@ export function changesCard(changes: Changes, refusal?: string): TreeElement {
   );
 }
 
-function stateOf({ paused, stands }: Changes): string {
+function stateOf({ paused, stands, catchingUp }: Changes): string {
   if (paused) return "Paused: what changes meanwhile comes when you resume.";
+  if (stands && catchingUp) return "Catching up: missed writes may be shown merged.";
   return stands
     ? "Each write stands here as it is committed."
     : "Not connected; it is tried again.";

@@ -31,7 +31,7 @@ const KEYS_OF_BATCH_MAX = 5;
 /** So that a stream of many changes leaves the browser its time. */
 const DRAW_AFTER_MS = 100;
 
-const TYPES = ["put", "delete", "batch", "caught-up", "reset"];
+const TYPES = ["put", "delete", "batch", "catching-up", "caught-up", "reset"];
 
 interface Unread extends HeardEvent {
   readonly number: number;
@@ -52,6 +52,7 @@ export class Changes {
   #caughtUp = false;
   /** What comes is the whole state and no change. */
   #isState = false;
+  #inGap = false;
   #count = 0;
   /** The newest last. */
   #unread: Unread[] = [];
@@ -73,6 +74,11 @@ export class Changes {
   /** Whether changes would be heard, if there were any. */
   get stands(): boolean {
     return this.#stands;
+  }
+
+  /** The node is sending what was missed, and may merge writes. */
+  get catchingUp(): boolean {
+    return this.#inGap;
   }
 
   /** How many were heard, those included that are no longer shown. */
@@ -149,10 +155,21 @@ export class Changes {
   }
 
   #hear(event: HeardEvent): void {
+    // It has no id, so it does not move the position.
+    if (event.type === "catching-up") {
+      this.#caughtUp = false;
+      this.#inGap = true;
+      this.#parts.redraw();
+      return;
+    }
     this.#after = event.id;
     if (event.type === "caught-up") {
       this.#caughtUp = true;
       this.#isState = false;
+      if (this.#inGap) {
+        this.#inGap = false;
+        this.#parts.redraw();
+      }
       return;
     }
     if (this.#isState) return;

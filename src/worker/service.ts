@@ -25,6 +25,7 @@ import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { stopping } from "../replication/service.ts";
+import { cutOffError } from "../replication/watching/contact.ts";
 import { holdHere } from "./hold-here.ts";
 import { keysOf, listEverywhere } from "./listing.ts";
 import { LocalService, type LocalServiceOptions, readAt, removeAt } from "./local-service.ts";
@@ -165,7 +166,19 @@ export class WorkerService extends LocalService {
     const only = this.partitionOf(options.prefix);
     const isOne = options.exact || (map.cluster && partitionOfPrefix(map.cluster, options.prefix));
     const partitions = isOne ? [only] : this.#allPartitions();
+    if (options.requireLeader && this.#isCutOffFrom(partitions)) {
+      throw cutOffError();
+    }
     return this.#watchAt(options, partitions, (partition) => this.#workersWith(partition));
+  }
+
+  /** This worker has copies of some of these partitions, and none of them hears its primary. */
+  #isCutOffFrom(partitions: readonly number[]): boolean {
+    const { groups, settings } = this.#options.node;
+    const own = partitions
+      .filter((partition) => this.#workersWith(partition).includes(settings.address))
+      .flatMap((partition) => groups.get(partition) ?? []);
+    return own.length > 0 && own.every((group) => group.cutOff && !group.follower.leadership);
   }
 
   override async moment(): Promise<Watch> {
@@ -233,7 +246,7 @@ export class WorkerService extends LocalService {
 
   #watchOwn(asked: CopiesWatchOptions): CopiesWatch {
     const groupOf = (partition: number) => this.readableGroup(partition);
-    return new OwnCopies({ ...asked, clock: this.#options.clock, groupOf });
+    return new OwnCopies({ ...asked, groupOf });
   }
 
   /** URLs of the members of the partition that may have something to tell. */

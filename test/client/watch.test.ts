@@ -119,6 +119,15 @@ describe("watch", () => {
     await silent.stop(true);
   });
 
+  test("reports catching-up when its node is lost and no other answers", async () => {
+    const own = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+    const watch = connect(own.leader.url).watch();
+    const { token } = await nextOf(watch);
+    await own.stop();
+    expect(await nextOf(watch)).toEqual({ type: "catching-up", changes: [], token });
+    await watch.return();
+  });
+
   test("refuses what is no token", async () => {
     const error = await errorOf(kv.watch({ after: "yesterday" }).next());
     expect(error.code).toBe("invalid_request");

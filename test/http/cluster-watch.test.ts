@@ -63,7 +63,9 @@ describe("a watcher of the whole cluster", () => {
       expect((await call("POST", `${urlOf(0)}/batch`, { do: operations })).status).toBe(200);
     }
     const events = await watch(urlOf(1), `prefix={empty&after=${id}`).upTo("caught-up");
-    expect(new Set(events.map(({ event }) => event))).toEqual(new Set(["batch", "caught-up"]));
+    expect(new Set(events.map(({ event }) => event))).toEqual(
+      new Set(["catching-up", "batch", "caught-up"]),
+    );
     expect(heldAfter(events).size).toBe(40);
   });
 
@@ -100,6 +102,7 @@ describe("a watcher of the whole cluster", () => {
       const after = watch(url, "prefix=on/&after=now", { "last-event-id": id });
       const events = await after.upTo("caught-up");
       expect(events.map(({ event, data }) => [event, data.key, data.value]).sort()).toEqual([
+        ["catching-up", undefined, undefined],
         ["caught-up", undefined, undefined],
         ["delete", "on/k3", undefined],
         ["put", "on/k2", 3],
@@ -123,7 +126,12 @@ describe("a watcher of the whole cluster", () => {
     await put("known", 1);
     for (const after of ["4f1c.43", "AQAAAAAAAAAHCA"]) {
       const events = await watch(urlOf(0), `prefix=known&after=${after}`).upTo("caught-up");
-      expect(events.map(({ event }) => event)).toEqual(["reset", "put", "caught-up"]);
+      expect(events.map(({ event }) => event)).toEqual([
+        "catching-up",
+        "reset",
+        "put",
+        "caught-up",
+      ]);
     }
   });
 
@@ -173,7 +181,8 @@ describe("a wait for one key", () => {
     const { others, partition } = placesOf(cluster, "left");
     const watched = () =>
       cluster.workers.filter(({ worker }) => worker.node.groups.get(partition)?.watched === true);
-    expect(watched()).toHaveLength(0);
+    // An earlier wait in this partition is answered before the other worker sees its relay close.
+    await waitUntil(() => watched().length === 0, { what: "earlier watches to end" });
     const end = new AbortController();
     const url = `${others[0]!.url}/kv/left?wait=1m`;
     const waiting = fetch(url, { signal: end.signal }).catch(() => "gone");

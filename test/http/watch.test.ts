@@ -84,6 +84,7 @@ describe.each(["leader", "follower"])("a watcher at a %s", (where) => {
       changes.push(...(event === "batch" ? data.changes : [data]));
     }
     expect(changes.map(({ key, value }) => [key, value])).toEqual([
+      [undefined, undefined],
       [`${prefix}on/b`, 2],
       [`${prefix}on/a`, undefined],
       [undefined, undefined],
@@ -94,10 +95,16 @@ describe.each(["leader", "follower"])("a watcher at a %s", (where) => {
     await put(`${prefix}kept`, 1);
     const reader = watch(url(), `prefix=${prefix}kept&after=another.7`);
     expect((await reader.upTo("caught-up")).map(({ event }) => event)).toEqual([
+      "catching-up",
       "reset",
       "put",
       "caught-up",
     ]);
+  });
+
+  test("is sent catching-up without an id, so that older clients skip it", async () => {
+    const event = await watch(url(), "after=another.7").next();
+    expect(event).toEqual({ event: "catching-up", id: "", data: {} });
   });
 
   test("that sends no token at all is refused", async () => {

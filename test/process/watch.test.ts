@@ -48,7 +48,7 @@ async function keysUntil(watching: KvnodeProcess, key: string): Promise<string[]
   const told = await waitUntil(
     () => {
       const lines = watching.stdout().split("\n").slice(0, -1);
-      const keys = lines.map((line) => (JSON.parse(line) as Line).key ?? line);
+      const keys = lines.flatMap((line) => (JSON.parse(line) as Line).key ?? []);
       return keys.includes(key) ? keys : undefined;
     },
     { what: `a change of ${key}` },
@@ -129,6 +129,15 @@ describe("kvnode watch", () => {
     expect(watching.stderr()).toContain("The command has ended with 1 for put e/2.\n");
   });
 
+  test("--exec does not run before the initial state is complete", async () => {
+    for (const key of ["held/1", "held/2"]) await write(key, '{"value":1}');
+    const watching = watch("held/", "--state", "--exec", 'echo "ran $KVNODE_KEY" >&2; cat');
+    const lines = await linesOf(watching, 2);
+    expect(lines.map((line) => JSON.parse(line).more)).toEqual([true, undefined]);
+    await end(watching);
+    expect(watching.stderr()).toMatch(/^Watching \S+\nran held\/1\nran held\/2\n/);
+  });
+
   test("goes on at another node of the group when its own ends, and misses nothing", async () => {
     const pair = await startGroup({ followers: 2, env: { WRITE_QUORUM: "1" } });
     const [gone] = pair.followers;
@@ -141,6 +150,8 @@ describe("kvnode watch", () => {
     await untilWatching(watching, 2);
     await put(pair.leader.url, "after", '{"value":1}');
     expect(await keysUntil(watching, "after")).toEqual(["before", "meanwhile", "after"]);
+    expect(watching.stdout().split("\n")[1]).toBe('{"event":"catching-up"}');
+    expect(watching.stdout()).toContain('{"event":"caught-up"}\n');
     await end(watching);
     await pair.stop();
   });

@@ -9,12 +9,19 @@ import { printNote } from "../output.ts";
 import { pause } from "../pause.ts";
 import { readEvents, type ServerEvent } from "./server-events.ts";
 
-export interface Change {
-  /** `reset`: what was told before may have gone without a word; everything that stands follows. */
-  readonly event: "put" | "delete" | "reset";
+export interface KeyChange {
+  readonly event: "put" | "delete";
   /** All about it as one line of JSON, the value as it was written. */
   readonly text: string;
 }
+
+/** `catching-up` and `caught-up` enclose a gap. After `reset` the whole state follows. */
+export interface Marker {
+  readonly event: "catching-up" | "caught-up" | "reset";
+  readonly text: string;
+}
+
+export type Change = KeyChange | Marker;
 
 export interface Watched {
   readonly nodes: AnyNode;
@@ -27,6 +34,7 @@ const RETRY_MS = 250;
 
 /**
  * Goes on for ever, after a broken connection behind the last event and at whichever node answers.
+ * The initial state counts as a gap, even if it is empty.
  * Throws CommandError where the first node refuses or does not answer, where the token is revoked,
  * and where no node can be trusted any more.
  */
@@ -34,19 +42,29 @@ export async function* watchChanges({ nodes, prefix, state }: Watched): AsyncGen
   let after = state ? undefined : "now";
   let stream: ReadableStream<Uint8Array> | undefined = await open(nodes.client, prefix, after);
   await nodes.learn();
+  let inGap = true;
+  function* openGap(): Generator<Change> {
+    if (!inGap) yield marker("catching-up");
+    inGap = true;
+  }
+  yield marker("catching-up");
   for (;;) {
     const { url } = nodes.client;
     let isNew = true;
     for await (const event of stream === undefined ? [] : readEvents(stream)) {
+      // Older nodes send `reset` unannounced.
+      if (event.name === "catching-up" || event.name === "reset") yield* openGap();
       yield* changesIn(event);
-      after = event.id;
-      if (isNew && event.name === "caught-up") {
-        printNote(`Watching ${url}.`);
-        isNew = false;
-      }
+      after = event.id ?? after;
+      if (event.name !== "caught-up") continue;
+      if (isNew) printNote(`Watching ${url}.`);
+      if (inGap) yield marker("caught-up");
+      [isNew, inGap] = [false, false];
     }
-    if (stream !== undefined)
-      printNote(`The connection to ${url} is broken; going on at whichever node answers.`);
+    if (stream !== undefined) {
+      printNote(`The connection to ${url} has ended; continuing at any node that answers.`);
+      yield* openGap();
+    }
     nodes.skip();
     await pause(RETRY_MS);
     stream = await reopen(nodes, prefix, after);
@@ -84,17 +102,47 @@ function changesIn({ name, data }: ServerEvent): readonly Change[] {
     case "delete":
       return [changeOf(name, data)];
     case "batch":
-      return elementTexts(memberTexts(data).get("changes") ?? "[]").map((text) => {
+      return elementTexts(memberTexts(data).get("changes") ?? "[]").map((text, index, all) => {
         const members = memberTexts(text);
-        return changeOf(members.has("value") || members.has("base64") ? "put" : "delete", text);
+        const event = members.has("value") || members.has("base64") ? "put" : "delete";
+        return withMore(changeOf(event, text), index < all.length - 1);
       });
     case "reset":
-      return [{ event: "reset", text: '{"event":"reset"}' }];
+      return [marker("reset")];
     default:
       return [];
   }
 }
 
-function changeOf(event: "put" | "delete", text: string): Change {
+function changeOf(event: "put" | "delete", text: string): KeyChange {
   return { event, text: `{"event":"${event}",${text.slice(1)}` };
+}
+
+function marker(event: Marker["event"]): Marker {
+  return { event, text: `{"event":"${event}"}` };
+}
+
+const MORE = ',"more":true}';
+
+/** Sets or clears `"more":true`, which says that the next line belongs to the same state. */
+export function withMore({ event, text }: KeyChange, more: boolean): KeyChange {
+  const members = text.slice(0, text.endsWith(MORE) ? -MORE.length : -1);
+  return { event, text: members + (more ? MORE : "}") };
+}
+
+/**
+ * Shows the initial state like one batch, without `catching-up` and `caught-up`: scripts expect
+ * nothing but changes from an undisturbed watch. After a `reset` it is an ordinary gap.
+ */
+export async function* withPlainStart(changes: AsyncGenerator<Change>): AsyncGenerator<Change> {
+  let last: KeyChange | undefined;
+  for (let next = await changes.next(); !next.done; next = await changes.next()) {
+    const change = next.value;
+    if (change.event === "catching-up") continue;
+    if (last !== undefined) yield withMore(last, change.event !== "caught-up");
+    if (change.event === "reset") yield* [marker("catching-up"), change];
+    if (change.event !== "put" && change.event !== "delete") break;
+    last = change;
+  }
+  yield* changes;
 }

@@ -2,7 +2,8 @@
 
 export interface ServerEvent {
   readonly name: string;
-  readonly id: string;
+  /** Undefined for `catching-up`, which does not move the position. */
+  readonly id: string | undefined;
   readonly data: string;
 }
 
@@ -45,7 +46,7 @@ function parseEvent(block: string): ServerEvent | undefined {
     }),
   );
   const [name, id, data] = [fields.get("event"), fields.get("id"), fields.get("data")];
-  if (name === undefined || id === undefined || data === undefined) return undefined;
+  if (name === undefined || data === undefined) return undefined;
   return { name, id, data };
 }
 

@@ -46,6 +46,7 @@ export class Follower {
   /** Its process ended in the middle of a catch-up, and what it showed until then is gone. */
   #half: boolean;
   #leaderSequence = 0;
+  #compactedTo = 0;
   #beat = 0;
   #above: number[] = [];
   #somethingToSay = false;
@@ -92,6 +93,19 @@ export class Follower {
 
   get synced(): boolean {
     return !this.blank && this.#incoming === undefined;
+  }
+
+  /** Its leader is still sending what it has missed. */
+  get catchingUp(): boolean {
+    return !this.synced || this.#before !== undefined;
+  }
+
+  /**
+   * Catch-up brings only the newest entry of each key, so the group's states before this sequence
+   * cannot be reconstructed here.
+   */
+  get compactedTo(): number {
+    return this.#compactedTo;
   }
 
   get holding(): Holding {
@@ -161,6 +175,7 @@ export class Follower {
     }
     if (target === this.#base && page.upTo > target.watermark.value) {
       this.#keepShownFor(page);
+      this.#compactedTo = Math.max(this.#compactedTo, page.needs);
     }
     for (const entry of page.entries) {
       // Below the watermark a page that comes late could bring back a key that is forgotten.
@@ -380,6 +395,7 @@ export class Follower {
       this.#base = incoming.over(replica);
     }
     this.#incoming = undefined;
+    this.#compactedTo = 0;
     this.#isWhole();
   }
 

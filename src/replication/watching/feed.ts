@@ -8,7 +8,12 @@
  *
  * When another leader's state has come, everybody scans from where he was: what was committed is
  * there too, at the same sequence or under a later one.
+ *
+ * A takeover and a follower's catch-up keep only the newest entry of each key, so they deliver
+ * batches with entries missing. The feed never reports a position inside such a range: it waits
+ * until all of the range is committed, and watchers scan across it.
  */
+import { SHORTCUT } from "../../api/shortcut.ts";
 import { NOW, type WatchOptions } from "../../api/watch.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
@@ -27,6 +32,8 @@ export interface FeedSource {
   readonly epoch: number;
   /** Everything up to here is held and committed. */
   readonly committed: number;
+  /** Writes up to here may have arrived with entries missing. */
+  readonly compactedTo: number;
   /** Another one where the group has lost something that was committed, or is another group. */
   readonly life: string;
   read(entries: Iterable<Entry>): ReadEntry[];
@@ -40,6 +47,7 @@ export class Feed implements WatchedFeed {
   readonly #watches = new Watches();
   #replica: Replica | undefined;
   #epoch = 0;
+  #compactedTo = 0;
   #recent = new Recent(0);
   /** Live watchers have been told everything up to here. */
   #position = 0;
@@ -65,15 +73,16 @@ export class Feed implements WatchedFeed {
 
   /** It knows what is committed, and watchers may scan. */
   get started(): boolean {
-    return this.#started;
+    // The replica changes before `turn` is called, which a failing disk can delay.
+    return this.#started && !this.#isOutdated();
   }
 
   watch(options: WatchOptions): GroupWatch {
-    const { after, prefix, exact = false, watches } = options;
+    const { after, prefix, exact = false, requireLeader = false, watches } = options;
     const asked = after === undefined || after === NOW ? undefined : readToken(after);
     const isKnown = asked?.life === shorten(this.#source.life);
     const watch = new GroupWatch({
-      ...{ prefix, exact, fromNow: after === NOW, watches },
+      ...{ prefix, exact, fromNow: after === NOW, requireLeader, watches },
       position: isKnown ? asked.sequence : 0,
       whole: isKnown,
       reset: asked !== undefined && !isKnown,
@@ -87,6 +96,11 @@ export class Feed implements WatchedFeed {
   /** Ends every watch: this replica is there no more. */
   end(): void {
     this.#watches.end();
+  }
+
+  /** Ends the watches that require a leader. */
+  cutOff(): void {
+    this.#watches.end((watch) => watch.requireLeader);
   }
 
   leave(watch: GroupWatch): void {
@@ -107,16 +121,16 @@ export class Feed implements WatchedFeed {
 
   /** Called when something may have been written or committed. */
   turn(): void {
-    const { replica, epoch, committed } = this.#source;
+    const { epoch, committed, compactedTo } = this.#source;
     if (this.idle) {
       return;
     }
-    if (epoch === 0) {
+    if (epoch === 0 || committed < compactedTo) {
       this.#pause();
       return;
     }
-    if (replica !== this.#replica || epoch !== this.#epoch) {
-      this.#begin(replica, epoch);
+    if (this.#isOutdated()) {
+      this.#begin();
     }
     if (!this.#started && committed >= this.#knownFrom) {
       this.#started = true;
@@ -139,7 +153,7 @@ export class Feed implements WatchedFeed {
   /** The next page for a watcher that scans from this position; undefined where it has to wait. */
   scan(position: number, prefix: string): Page | undefined {
     const replica = this.#replica;
-    if (replica === undefined || !this.#started) {
+    if (replica === undefined || !this.started) {
       return undefined;
     }
     const upTo = this.#position;
@@ -180,7 +194,14 @@ export class Feed implements WatchedFeed {
     }
   }
 
-  #begin(replica: Replica, epoch: number): void {
+  #isOutdated(): boolean {
+    const { replica, epoch, compactedTo } = this.#source;
+    return replica !== this.#replica || epoch !== this.#epoch || compactedTo !== this.#compactedTo;
+  }
+
+  #begin(): void {
+    const { replica, epoch, compactedTo } = this.#source;
+    this.#compactedTo = compactedTo;
     this.#replica?.record(undefined);
     this.#replica = replica;
     this.#epoch = epoch;
@@ -201,16 +222,22 @@ export class Feed implements WatchedFeed {
     for (let sequence = this.#position + 1; sequence <= committed; sequence++) {
       const write = this.#recent.write(sequence);
       if (write === undefined) {
-        // Catch-up has brought the newest entries only: who is live scans over the others.
-        this.#begin(this.#source.replica, this.#source.epoch);
+        // No entry has this sequence, as after a takeover: live watchers scan across it.
+        this.#begin();
         this.turn();
         return;
       }
-      this.#watches.tell(write, (entries) => {
+      this.#watches.tell(this.#shown(write), (entries) => {
         return { type: "changes", token: this.token(sequence), entries: this.read(entries) };
       });
     }
     this.#moveTo(committed);
+  }
+
+  #shown(write: readonly Entry[]): readonly Entry[] {
+    return SHORTCUT === "watch-overtaken"
+      ? write.filter(({ key, sequence }) => this.#replica?.get(key)?.sequence === sequence)
+      : write;
   }
 }
 

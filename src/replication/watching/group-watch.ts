@@ -2,7 +2,7 @@
  * One who watches a group: what it has been told, and what waits to be read. It keeps a bounded
  * amount: who reads too slowly is told later what has changed by then.
  */
-
+import { SHORTCUT } from "../../api/shortcut.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { pushAll } from "../../base/arrays.ts";
 import type { Entry } from "../../entries/entry.ts";
@@ -55,6 +55,7 @@ export interface GroupWatchOptions {
   readonly whole: boolean;
   /** What it knows is of another group. */
   readonly reset: boolean;
+  readonly requireLeader: boolean;
   /** How many watches its reader has; undefined: this one. */
   readonly watches?: number | undefined;
 }
@@ -69,6 +70,7 @@ const NOTHING: Size = { entries: 0, units: 0 };
 
 export class GroupWatch implements Watch {
   readonly prefix: string;
+  readonly requireLeader: boolean;
   /** Called when there may be more to take, or when it has ended. */
   woken: () => void = () => {};
   readonly #feed: Feed;
@@ -79,6 +81,8 @@ export class GroupWatch implements Watch {
   /** Its reader has a whole state, which must not be mixed with half of a later one. */
   #whole: boolean;
   #live = false;
+  /** A gap has begun, and the reader has not been told yet. */
+  #owesGap: boolean;
   #waiting: WatchEvent[] = [];
   #waitingSize = NOTHING;
   /** Changes that a scan has found for a reader with a whole state. */
@@ -104,6 +108,8 @@ export class GroupWatch implements Watch {
     this.prefix = prefix;
     this.#position = position;
     this.#whole = whole;
+    this.#owesGap = whole || reset;
+    this.requireLeader = options.requireLeader;
     if (reset) {
       this.#waiting.push({ type: "reset", token: feed.token(0) });
     }
@@ -130,6 +136,13 @@ export class GroupWatch implements Watch {
 
   /** What there is to tell at once; nothing more comes before it is woken. */
   take(): readonly WatchEvent[] {
+    const opensGap = this.#owesGap && SHORTCUT !== "gap-unannounced";
+    this.#owesGap = false;
+    const events = this.#takeEvents();
+    return opensGap ? [{ type: "catching-up" }, ...events] : events;
+  }
+
+  #takeEvents(): readonly WatchEvent[] {
     for (;;) {
       const from = this.#position;
       const events = this.#waiting.length > 0 || this.#live ? this.#takeWaiting() : this.#scan();
@@ -173,6 +186,7 @@ export class GroupWatch implements Watch {
     if (this.#live) {
       this.#position = this.#readUpTo();
       this.#live = false;
+      this.#owesGap = true;
       this.#waiting = [];
       this.#waitingSize = NOTHING;
     }
@@ -229,7 +243,7 @@ export class GroupWatch implements Watch {
         return [this.#reset()];
       }
       this.#position = position;
-      return live ? this.#caughtUp(token, [this.#gathered]) : this.#scan();
+      return live ? this.#caughtUp(token, [this.#gathered]) : [];
     }
     const begin = isFirst ? BEGUN : feed.token(this.#position);
     this.#position = position;
@@ -237,7 +251,7 @@ export class GroupWatch implements Watch {
     const events = live ? this.#caughtUp(token, each) : this.#eventsOf(token, each);
     // Who breaks off inside the page goes on where it began.
     return events.map((event, index) =>
-      index < events.length - 1 ? { ...event, token: begin } : event,
+      event.type === "changes" && index < events.length - 1 ? { ...event, token: begin } : event,
     );
   }
 

@@ -74,8 +74,9 @@ export class Watches {
     this.#each((watch) => watch.scanAgain());
   }
 
-  end(): void {
-    this.#each((watch) => watch.close());
+  /** Closes the watches that match; by default all. */
+  end(matches: (watch: GroupWatch) => boolean = () => true): void {
+    this.#each((watch) => matches(watch) && watch.close());
   }
 
   #each(call: (watch: GroupWatch) => void): void {

@@ -5,6 +5,9 @@
  * come, each with the position in every partition as its token. Where the past of one partition
  * can't be told (it was lost and has begun anew, or the watcher was away for too long) everything
  * is told anew: that is rare, and a watcher knows nothing of partitions.
+ *
+ * The watch is in a gap while any partition lags. If a gap makes no progress, this worker may be
+ * the one that is cut off, so the watch ends and its client tries another worker.
  */
 import {
   ALL,
@@ -17,9 +20,16 @@ import {
 } from "../../api/watch.ts";
 import { checkOf, formatClusterToken, NOWHERE, readClusterToken } from "./cluster-token.ts";
 import { EventsToCome } from "./events-to-come.ts";
+import { Lagging } from "./lagging.ts";
 import { Sources, type SourcesOptions, type Told } from "./sources.ts";
 
-export interface ClusterWatchOptions extends Omit<SourcesOptions, "prefix" | "exact"> {
+/**
+ * How long a gap may make no progress: enough for a failover, or to try each copy of a partition.
+ * A watcher without a position would have to read everything again, so it is given longer.
+ */
+const STALL_MS_MAX = { resumable: 15_000, fresh: 60_000 };
+
+export interface ClusterWatchOptions extends Omit<SourcesOptions, keyof WatchOptions> {
   /** Those that are watched: one after the other in the cluster's order. */
   readonly partitions: readonly number[];
   /** Called once, when it ends. */
@@ -29,6 +39,7 @@ export interface ClusterWatchOptions extends Omit<SourcesOptions, "prefix" | "ex
 export class ClusterWatch implements Watch, Told {
   readonly #options: ClusterWatchOptions;
   readonly #exact: boolean;
+  readonly #requireLeader: boolean;
   readonly #sources: Sources;
   /** All that was committed up to here has been told, by partition. */
   readonly #positions = new Map<number, number>();
@@ -36,7 +47,9 @@ export class ClusterWatch implements Watch, Told {
   /** Over all lives, once they are known or the watcher has brought it. */
   #check: number | undefined;
   /** Partitions of which more stands than has been told. */
-  readonly #behind = new Set<number>();
+  readonly #behind: Lagging;
+  /** `caught-up` was sent, and no gap has begun since. */
+  #live = false;
   /** Of these, keys were told without any position. */
   readonly #begun = new Set<number>();
   /** How many copies of a partition have forgotten what the watcher would have to know. */
@@ -49,10 +62,13 @@ export class ClusterWatch implements Watch, Told {
   readonly #coming = new EventsToCome<WatchEvent>();
 
   /** Throws `invalid_request` for a token that is none. */
-  constructor(options: ClusterWatchOptions, { prefix, exact = false, after }: WatchOptions) {
+  constructor(options: ClusterWatchOptions, asked: WatchOptions) {
+    const { prefix, exact = false, requireLeader = false, after } = asked;
     this.#options = options;
     this.#exact = exact;
-    this.#sources = new Sources({ ...options, prefix, exact }, this);
+    this.#requireLeader = requireLeader;
+    this.#behind = new Lagging(options.clock, this.#coming.wake);
+    this.#sources = new Sources({ ...options, prefix, exact, requireLeader }, this);
     this.#sources.woken = this.#coming.wake;
     if (after === NOW) {
       this.#start = NOW;
@@ -69,13 +85,16 @@ export class ClusterWatch implements Watch, Told {
   close(): void {
     if (this.#coming.close()) {
       this.#sources.close();
+      this.#behind.close();
       this.#options.closed();
     }
   }
 
   /** Tells `caught-up` once more, when all that is committed by now has been told. */
   catchUp(): void {
-    this.#begin();
+    if (!this.#coming.closed) {
+      this.#begin();
+    }
   }
 
   startIn(partition: number): CopyStart {
@@ -89,6 +108,7 @@ export class ClusterWatch implements Watch, Told {
   #goOn(after: string): void {
     const { partitions } = this.#options;
     const known = readClusterToken(after);
+    this.#told.push({ type: "catching-up" });
     if (known?.first !== partitions[0] || known?.positions.length !== partitions.length) {
       this.#told.push({ type: "reset", token: NOWHERE });
       return;
@@ -103,9 +123,17 @@ export class ClusterWatch implements Watch, Told {
   #begin(): void {
     const { partitions } = this.#options;
     for (const partition of partitions) {
-      this.#behind.add(partition);
+      this.#fallBehind(partition);
     }
     this.#sources.begin(partitions);
+  }
+
+  #fallBehind(partition: number): void {
+    this.#behind.add(partition);
+    if (this.#live) {
+      this.#live = false;
+      this.#told.push({ type: "catching-up" });
+    }
   }
 
   /** What the watcher knows may be wrong: it is to forget it, and is told everything. */
@@ -117,14 +145,15 @@ export class ClusterWatch implements Watch, Told {
     this.#check = undefined;
     this.#whole = false;
     this.#start = ALL;
-    this.#told.push({ type: "reset", token: NOWHERE });
     this.#begin();
+    this.#told.push({ type: "reset", token: NOWHERE });
   }
 
   #take(): readonly WatchEvent[] {
     while (this.#told.length === 0) {
       const heard = this.#sources.take();
       if (heard === undefined) {
+        this.#endIfStalled();
         break;
       }
       for (const event of heard) {
@@ -139,19 +168,30 @@ export class ClusterWatch implements Watch, Told {
     return events;
   }
 
+  /** Called only when nothing is left to read, so a slow reader does not count as a stall. */
+  #endIfStalled(): void {
+    const { resumable, fresh } = STALL_MS_MAX;
+    const limitMs = this.#whole || this.#exact ? resumable : fresh;
+    if (this.#requireLeader && this.#behind.isStalled(limitMs)) {
+      this.close();
+    }
+  }
+
   /** False where everything has to be told anew. */
   #hear(event: CopyEvent): boolean {
     const { partition } = event;
     switch (event.type) {
       case "begins":
+        this.#fallBehind(partition);
         return this.#isSameLife(partition, event.life);
       case "gone":
-        this.#behind.add(partition);
+        this.#fallBehind(partition);
         return !this.#begun.has(partition);
       case "forgotten":
-        this.#behind.add(partition);
+        this.#fallBehind(partition);
         return !this.#begun.has(partition) && this.#mayAskOthers(partition);
       case "changes":
+        this.#behind.advance(partition);
         this.#moveTo(partition, event.position);
         this.#told.push({ type: "changes", token: this.#token(), entries: event.entries });
         return true;
@@ -161,7 +201,8 @@ export class ClusterWatch implements Watch, Told {
         if (!this.#exact) {
           this.#begun.delete(partition);
         }
-        if (this.#behind.delete(partition) && this.#behind.size === 0) {
+        if (this.#behind.remove(partition)) {
+          this.#live = true;
           this.#whole = true;
           this.#told.push({ type: "caught-up", token: this.#token() });
         }

@@ -7,7 +7,7 @@ export class EventsToCome<T> {
   async next(take: () => readonly T[]): Promise<readonly T[]> {
     while (!this.#closed) {
       const events = take();
-      if (events.length > 0) {
+      if (events.length > 0 || this.#closed) {
         return events;
       }
       await new Promise<void>((resolve) => {
@@ -15,6 +15,10 @@ export class EventsToCome<T> {
       });
     }
     return [];
+  }
+
+  get closed(): boolean {
+    return this.#closed;
   }
 
   /** There may be events. */

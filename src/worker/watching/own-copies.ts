@@ -13,7 +13,6 @@ import {
   type WatchEvent,
 } from "../../api/watch.ts";
 import { pushAll } from "../../base/arrays.ts";
-import type { Clock } from "../../base/clock.ts";
 import type { Group } from "../../replication/group.ts";
 import type { GroupWatch } from "../../replication/watching/group-watch.ts";
 import { formatToken, readToken } from "../../replication/watching/token.ts";
@@ -21,21 +20,17 @@ import { EventsToCome } from "./events-to-come.ts";
 
 /** So many events without a value go out together. */
 const TOGETHER_MAX = 1_000;
-const LOOK_EVERY_MS = 1_000;
-/** A replica that hears no primary for so long is behind, and another one should be asked. */
-const ALONE_LOOKS_MAX = 5;
 
 export interface OwnCopiesOptions extends CopiesWatchOptions {
-  readonly clock: Clock;
   /** This worker's replica, where it is one to read from. */
   readonly groupOf: (partition: number) => Group | undefined;
 }
 
 interface Watched {
-  readonly group: Group;
+  readonly life: string;
   readonly watch: GroupWatch;
-  /** How often in a row it was seen without a primary. */
-  aloneLooks: number;
+  /** Until then the first `begins` announces the gap. */
+  caughtUpOnce: boolean;
 }
 
 export class OwnCopies implements CopiesWatch {
@@ -44,14 +39,11 @@ export class OwnCopies implements CopiesWatch {
   readonly #woken = new Set<number>();
   #told: CopyEvent[] = [];
   readonly #coming = new EventsToCome<CopyEvent>();
-  readonly #stopLooking: () => void;
 
   constructor(options: OwnCopiesOptions) {
-    const { after, clock } = options;
-    for (const [partition, start] of after) {
+    for (const [partition, start] of options.after) {
       this.#begin(partition, start, options);
     }
-    this.#stopLooking = clock.every(LOOK_EVERY_MS, () => this.#look());
   }
 
   next(): Promise<readonly CopyEvent[]> {
@@ -60,7 +52,6 @@ export class OwnCopies implements CopiesWatch {
 
   close(): void {
     if (this.#coming.close()) {
-      this.#stopLooking();
       for (const { watch } of this.#watched.values()) {
         watch.close();
       }
@@ -70,22 +61,22 @@ export class OwnCopies implements CopiesWatch {
   #begin(
     partition: number,
     start: CopyStart,
-    { prefix, exact, groupOf, after: all }: OwnCopiesOptions,
+    { prefix, exact = false, requireLeader = false, groupOf, after: all }: OwnCopiesOptions,
   ): void {
     const group = groupOf(partition);
-    if (group === undefined) {
+    if (group === undefined || (requireLeader && group.cutOff)) {
       this.#told.push({ partition, type: "gone" });
       return;
     }
     const life = group.watchedLife;
     const token = typeof start === "number" ? formatToken({ life, sequence: start }) : start;
     const after = token === ALL ? undefined : token;
-    const watch = group.watch({ prefix, ...(exact && { exact }), after, watches: all.size });
+    const watch = group.watch({ prefix, exact, requireLeader, after, watches: all.size });
     watch.woken = () => {
       this.#woken.add(partition);
       this.#coming.wake();
     };
-    this.#watched.set(partition, { group, watch, aloneLooks: 0 });
+    this.#watched.set(partition, { life, watch, caughtUpOnce: false });
     this.#woken.add(partition);
     this.#told.push({ partition, type: "begins", life });
   }
@@ -97,10 +88,11 @@ export class OwnCopies implements CopiesWatch {
     for (const partition of this.#woken) {
       // It comes last from now on, if it has more.
       this.#woken.delete(partition);
-      const watch = this.#watched.get(partition)?.watch;
-      if (watch === undefined) {
+      const watched = this.#watched.get(partition);
+      if (watched === undefined) {
         continue;
       }
+      const { watch } = watched;
       const told = watch.closed ? [] : watch.take();
       const isLost = told.some(({ type }) => type === "reset");
       if (watch.closed || isLost) {
@@ -113,7 +105,7 @@ export class OwnCopies implements CopiesWatch {
         this.#woken.add(partition);
         pushAll(
           events,
-          told.map((event) => copyEvent(partition, event)),
+          told.flatMap((event) => copyEvents(partition, watched, event)),
         );
       }
       if (events.length > TOGETHER_MAX || told.some(({ type }) => type === "changes")) {
@@ -122,23 +114,16 @@ export class OwnCopies implements CopiesWatch {
     }
     return events;
   }
-
-  /** Ends the watch of those that can't know what is written. */
-  #look(): void {
-    for (const watched of this.#watched.values()) {
-      const { group, watch } = watched;
-      const isLed = (group.leader ?? group.follower.leadership) !== undefined;
-      watched.aloneLooks = isLed ? 0 : watched.aloneLooks + 1;
-      if (watched.aloneLooks > ALONE_LOOKS_MAX) {
-        watch.close();
-      }
-    }
-  }
 }
 
-function copyEvent(partition: number, event: WatchEvent): CopyEvent {
+function copyEvents(partition: number, watched: Watched, event: WatchEvent): CopyEvent[] {
+  if (event.type === "catching-up") {
+    return watched.caughtUpOnce ? [{ partition, type: "begins", life: watched.life }] : [];
+  }
   const { sequence: position } = readToken(event.token);
-  return event.type === "changes"
-    ? { partition, type: "changes", position, entries: event.entries }
-    : { partition, type: "caught-up", position };
+  if (event.type === "changes") {
+    return [{ partition, type: "changes", position, entries: event.entries }];
+  }
+  watched.caughtUpOnce = true;
+  return [{ partition, type: "caught-up", position }];
 }

@@ -6,7 +6,7 @@
 import type { CopiesWatch, CopiesWatchOptions, CopyEvent, CopyStart } from "../../api/watch.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 
-export interface SourcesOptions extends Pick<CopiesWatchOptions, "prefix" | "exact"> {
+export interface SourcesOptions extends Omit<CopiesWatchOptions, "after"> {
   readonly clock: Clock;
   /** Own URL. */
   readonly address: string;
@@ -170,11 +170,11 @@ export class Sources {
   }
 
   #open(to: string, partitions: Set<number>): void {
-    const { prefix, exact, open } = this.#options;
+    const { prefix, exact, requireLeader = false, open } = this.#options;
     const after = new Map(
       [...partitions].map((partition) => [partition, this.#told.startIn(partition)]),
     );
-    const watch = open(to, { prefix, ...(exact && { exact }), after });
+    const watch = open(to, { prefix, ...(exact && { exact }), requireLeader, after });
     const stream: Stream = { to, watch, partitions, events: undefined };
     this.#streams.add(stream);
     this.#read(stream);

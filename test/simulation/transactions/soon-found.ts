@@ -8,4 +8,6 @@ export const SOON_FOUND: readonly (keyof typeof TRANSACTION_SHORTCUTS)[] = [
   "once-forgotten",
   "removal-unseen",
   "watch-uncommitted",
+  "watch-overtaken",
+  "gap-unannounced",
 ];

@@ -1,16 +1,20 @@
 /**
  * One who watches everything, now at this node and now at that one, and goes on from the last event
- * that it has heard. Whatever it is told is committed: the write has happened by then. Half of a
- * batch is never told. When all is over it knows the state of the store.
+ * that it has heard. Whatever it is told is committed: the write has happened by then. Outside
+ * announced gaps it gets single writes, and its state is one that the store had. When all is over
+ * it knows the state of the store.
  */
 import type { Watch, WatchEvent } from "../../../src/api/watch.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
+import type { ReadEntry } from "../../../src/entries/sealed-value.ts";
+import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
 import { createStream, pick, untilNextMs } from "../draw.ts";
 import type { SimulatedProcess } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import type { RequestLog } from "./request-log.ts";
 import { PAIR } from "./requests.ts";
+import { MIXED, SUM } from "./wishes.ts";
 
 /** How often it goes to another node in a second. */
 const MOVES_PER_SECOND = 1;
@@ -24,10 +28,10 @@ export class Watcher {
   readonly #log: RequestLog;
   readonly #random: Random;
   /** What stands, as far as it was told. */
-  readonly #known = new Map<string, string>();
+  readonly #known = new Map<string, ReadEntry>();
   #token: string | undefined;
-  /** It has been told everything since its last new beginning. */
-  #whole = false;
+  /** Only events change this: moving to another node does not, so resuming must be announced. */
+  #caughtUp = false;
   #watch: Watch | undefined;
   #moves = 0;
 
@@ -73,7 +77,7 @@ export class Watcher {
 
   #watchAt(process: SimulatedProcess): void {
     try {
-      const watch = process.service.watch({ prefix: "", after: this.#token });
+      const watch = process.service.watch({ prefix: "", after: this.#token, requireLeader: true });
       this.#watch = watch;
       this.#listen(watch, process).catch((error) => this.#world.faulty(process.name, error));
     } catch (error) {
@@ -96,38 +100,64 @@ export class Watcher {
   }
 
   #hear(event: WatchEvent, name: string): void {
-    this.#token = event.token;
-    if (event.type === "caught-up") {
-      this.#whole = true;
+    this.#token = event.token ?? this.#token;
+    if (event.type === "changes") {
+      this.#apply(event.entries);
     } else if (event.type === "reset") {
-      this.#whole = false;
       this.#known.clear();
     } else {
-      for (const { key, value } of event.entries) {
-        if (value === undefined) {
-          this.#known.delete(key);
-        } else {
-          this.#known.set(key, value);
-          this.#log.shown(key, value);
-        }
+      this.#caughtUp = event.type === "caught-up";
+    }
+    const fault = this.#caughtUp ? (unannouncedGap(event) ?? this.#impossibleState()) : undefined;
+    if (fault !== undefined) {
+      this.#world.broken("batch", `a caught-up watcher at ${name} ${fault}`, PAIR[0]);
+    }
+  }
+
+  #apply(entries: readonly ReadEntry[]): void {
+    for (const entry of entries) {
+      const { key, value } = entry;
+      if (value === undefined) {
+        this.#known.delete(key);
+      } else {
+        this.#known.set(key, entry);
+        this.#log.shown(key, value);
       }
     }
-    const [one, other] = PAIR.map((key) => this.#known.get(key));
-    if (this.#whole && one !== other) {
-      const told = `${one ?? "nothing"} and ${other ?? "nothing"}`;
-      this.#world.broken("batch", `who watches at ${name} is told ${told} of one batch`, PAIR[0]);
+  }
+
+  /** A batch writes the pair, MIXED and SUM under one version; plain writes change only MIXED. */
+  #impossibleState(): string | undefined {
+    const entries = [...PAIR, MIXED, SUM].map((key) => this.#known.get(key));
+    const [one, other, mixed, sum] = entries;
+    const isCurrent = (entry: ReadEntry | undefined) =>
+      [one, sum].every((part) => !part || (entry && compareVersions(entry, part) >= 0));
+    if (one?.value === other?.value && isCurrent(mixed) && (one === undefined || isCurrent(one))) {
+      return undefined;
     }
+    const held = entries.flatMap((entry) => (entry ? `${entry.key} ${formatVersion(entry)}` : []));
+    return `holds part of a batch: ${held.join(", ")}`;
   }
 
   #differenceTo({ service }: SimulatedProcess): string {
     const standing = new Map([...service.entries()].map(({ key, value }) => [key, value]));
-    const keys = new Set([...standing.keys(), ...this.#known.keys()]);
+    const held = new Map([...this.#known].map(([key, { value }]) => [key, value]));
+    const keys = new Set([...standing.keys(), ...held.keys()]);
     return [...keys]
-      .filter((key) => standing.get(key) !== this.#known.get(key))
+      .filter((key) => standing.get(key) !== held.get(key))
       .map((key) => {
-        const [stands, known] = [standing, this.#known].map((each) => each.get(key)?.slice(0, 20));
+        const [stands, known] = [standing, held].map((each) => each.get(key)?.slice(0, 20));
         return `${key} is ${stands ?? "absent"} and not ${known ?? "absent"}`;
       })
       .join(", ");
   }
+}
+
+/** Describes an event that may come only inside a gap. */
+function unannouncedGap(event: WatchEvent): string | undefined {
+  if (event.type === "reset") {
+    return "is sent a reset without catching-up";
+  }
+  const merged = event.type === "changes" && new Set(event.entries.map(formatVersion)).size > 1;
+  return merged ? "is sent several writes as one without catching-up" : undefined;
 }

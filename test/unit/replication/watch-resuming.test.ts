@@ -33,6 +33,7 @@ describe("a watcher that goes on by its last id", () => {
     const { service } = place === "leader" ? group.leader : group.follower(0);
     const events = await untilCaughtUp(group, service.watch({ prefix: "", after }));
     expect(events).toMatchObject([
+      { type: "catching-up" },
       { type: "changes", entries: [{ key: "b", value: "2" }] },
       { type: "caught-up" },
     ]);
@@ -49,6 +50,7 @@ test("a watcher that knows an empty group gets its first batch as one event", as
   await group.outcome(service.transact({ conditions: [], operations }));
   const after = empty[0]?.token;
   expect(await untilCaughtUp(group, service.watch({ prefix: "", after }))).toMatchObject([
+    { type: "catching-up" },
     { type: "changes", entries: [{ key: "a" }, { key: "b" }] },
     { type: "caught-up" },
   ]);

@@ -5,7 +5,7 @@ import { Feed } from "../../../../src/replication/watching/feed.ts";
 
 test("it is told nothing until this node knows as much, and then only what is new", async () => {
   const replica = new Replica();
-  const source = { replica, epoch: 1, committed: 0, life: "life" };
+  const source = { replica, epoch: 1, committed: 0, compactedTo: 0, life: "life" };
   const take = (sequence: number) => {
     replica.apply({ key: `k${sequence}`, value: "1", epoch: 1, sequence });
     source.committed = sequence;
@@ -14,6 +14,7 @@ test("it is told nothing until this node knows as much, and then only what is ne
   const feed = new Feed(Object.assign(source, { read: <T>(entries: Iterable<T>) => [...entries] }));
   take(1);
   const watch = feed.watch({ prefix: "", after: "life.2" });
+  expect(await watch.next()).toEqual([{ type: "catching-up" }]);
   const next = watch.next();
   take(2);
   expect(await next).toEqual([{ type: "caught-up", token: "life.2" }]);

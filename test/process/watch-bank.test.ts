@@ -1,0 +1,96 @@
+/** Bank transfers at real nodes, with network delay, a paused follower and a killed leader. */
+import { expect, test } from "bun:test";
+import { connect } from "../../src/client/connect.ts";
+import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../support/bank.ts";
+import { freePorts } from "../support/free-port.ts";
+import { startKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+interface Status {
+  readonly role: string;
+  readonly followers: readonly { readonly connected: boolean }[];
+}
+
+async function statusOf(url: string): Promise<Status> {
+  return (await (await fetch(`${url}/status?data=false`)).json()) as Status;
+}
+
+/** Follows the output of `kvnode watch` as a script would. */
+function ledgerOf(output: string): Ledger {
+  const ledger = new Ledger();
+  let changes: { key: string; value: number }[] = [];
+  ledger.caughtUp = true;
+  for (const line of output.split("\n").slice(0, -1)) {
+    const { event, key, value, more } = JSON.parse(line);
+    if (key !== undefined) changes.push({ key, value });
+    if (more) continue;
+    ledger.take(event, changes);
+    changes = [];
+  }
+  return ledger;
+}
+
+test("outside gaps, watchers of bank transfers always see the same total", async () => {
+  const ports = freePorts(3);
+  const urls = ports.map((port) => `http://127.0.0.1:${port}`);
+  const env = { MEMBERS: urls.join(), FAILOVER_TIMEOUT: "1s", MIN_DELAY: "0ms", MAX_DELAY: "10ms" };
+  const nodes = ports.map((port, at) => startNode({ ...env, PORT: `${port}`, ADDRESS: urls[at]! }));
+  await Promise.all(nodes.map((node) => waitUntilReady(node)));
+  const roles = await Promise.all(urls.map(statusOf));
+  const leader = nodes[roles.findIndex(({ role }) => role === "leader")]!;
+  const [paused, other] = nodes.filter((node) => node !== leader);
+  const kv = connect([other!.url, leader.url]);
+  const { version } = await kv.batch({ do: ACCOUNTS.map((put) => ({ put, value: BALANCE })) });
+
+  const end = new AbortController();
+  const ledgers = nodes.map(() => new Ledger());
+  for (const url of urls) {
+    // A follower may not know yet that the accounts are committed.
+    await fetch(`${url}/kv/${encodeURIComponent(ACCOUNTS[0]!)}?atleast=${version}&wait=10s`);
+  }
+  const watching = nodes.map(async ({ url }, at) => {
+    for await (const { type, changes } of connect([url, ...urls]).watch({ signal: end.signal })) {
+      ledgers[at]!.take(type, changes);
+    }
+  });
+  const cli = startKvnode(["watch", "--state", "--node", paused!.url]);
+  await waitUntil(() => cli.stdout() !== "" && ledgers.every(({ caughtUp }) => caughtUp), {
+    what: "all watchers to catch up",
+  });
+
+  let transfers = 0;
+  const move = async (count: number) => {
+    for (let left = count; left > 0; left--) {
+      await kv.batch({ do: transfer(transfers++).map(({ key, by }) => ({ add: key, by })) });
+    }
+  };
+  const moveMany = () => Promise.all([move(15), move(15), move(15), move(15)]);
+  await moveMany();
+  paused!.kill("SIGSTOP");
+  await waitUntil(async () => (await statusOf(leader.url)).followers.some((f) => !f.connected), {
+    what: "the leader to drop the paused follower",
+  });
+  await move(3);
+  paused!.kill("SIGCONT");
+  await moveMany();
+  const during = moveMany();
+  leader.kill("SIGKILL");
+  await during;
+
+  const expected = new Map(ACCOUNTS.map((key) => [key, BALANCE]));
+  for (let n = 0; n < transfers; n++) {
+    for (const { key, by } of transfer(n)) expected.set(key, expected.get(key)! + by);
+  }
+  const all = () => [...ledgers, ledgerOf(cli.stdout())];
+  await waitUntil(
+    () => all().every(({ caughtUp, balances }) => caughtUp && Bun.deepEquals(balances, expected)),
+    { what: "all watchers to hold the final balances" },
+  );
+  for (const { totals, gaps } of all()) {
+    expect([...totals]).toEqual([TOTAL]);
+    expect(gaps).toBeGreaterThan(0);
+  }
+  end.abort();
+  await Promise.all(watching);
+  for (const each of [cli, ...nodes]) each.kill("SIGKILL");
+}, 60_000);
