@@ -17,7 +17,7 @@ export interface Knobs {
 
 const CALL_MS_MAX = 10_000;
 /** How long nodes may differ after the last write before the check fails. */
-const EQUAL_MS_MAX = 20_000;
+export const EQUAL_MS_MAX = 20_000;
 const POLL_MS = 10;
 
 /** A leader and its followers by their addresses, `http://host:port`. */
@@ -44,8 +44,8 @@ export class Lab {
     }
     if (followers !== undefined && followers.length !== addresses.length) {
       throw new BenchError(
-        `--followers names ${followers.length}, and ${leader} has ${addresses.length}: ` +
-          "name them all.",
+        `--followers lists ${followers.length}, but ${leader} has ${addresses.length}; ` +
+          "list every follower.",
       );
     }
     const lab = new Lab(leader, followers ?? addresses);
@@ -73,7 +73,7 @@ export class Lab {
     await call(this.leader, "/config", { method: "PATCH", body });
     const holds = async () => (await this.knobs()).writeQuorum === knobs.writeQuorum;
     if (await until(CALL_MS_MAX, holds)) return;
-    throw new BenchError(`${this.leader} did not take the write quorum ${knobs.writeQuorum}.`);
+    throw new BenchError(`${this.leader} did not apply write quorum ${knobs.writeQuorum}.`);
   }
 
   /** Waits until all nodes hold the same; false if they do not become equal. */
@@ -85,15 +85,15 @@ export class Lab {
     });
   }
 
-  /** Compares all nodes key by key. */
+  /** Compares all nodes key by key. Reads them at once, so that no follower gets extra time. */
   async compare(): Promise<Consistency> {
-    const reference = (await call(this.leader, "/dump")) as Dump;
-    const followers = await Promise.all(
-      this.followers.map(async (follower) => ({
-        follower,
-        differences: compareDumps(reference, (await call(follower, "/dump")) as Dump),
-      })),
-    );
+    const nodes = [this.leader, ...this.followers];
+    const dumps = await Promise.all(nodes.map((node) => call(node, "/dump") as Promise<Dump>));
+    const [reference = {}, ...replicas] = dumps;
+    const followers = this.followers.map((follower, index) => ({
+      follower,
+      differences: compareDumps(reference, replicas[index] ?? {}),
+    }));
     return { keys: Object.keys(reference).length, followers };
   }
 
@@ -103,8 +103,8 @@ export class Lab {
         await call(follower, "/digest");
       } catch {
         throw new BenchError(
-          `The follower ${follower} can't be reached from here: give the followers' addresses as ` +
-            "they are reached from here with --followers.",
+          `Cannot reach follower ${follower}. Start it, or use --followers to list addresses ` +
+            "that are reachable from this machine.",
         );
       }
     }
@@ -127,7 +127,7 @@ async function call(
     });
     answer = await response.json();
   } catch {
-    throw new BenchError(`${node} gives no answer to ${path}: is it a running kvnode?`);
+    throw new BenchError(`${node} did not respond to ${path}; check that kvnode is running there.`);
   }
   if (typeof answer !== "object" || answer === null) {
     throw new BenchError(`${node} does not answer ${path} as a kvnode does: check the address.`);
@@ -135,7 +135,7 @@ async function call(
   const fields = answer as Record<string, unknown>;
   if (!response.ok) {
     const said = typeof fields.message === "string" ? fields.message : `status ${response.status}`;
-    throw new BenchError(`${node} refuses ${path}: ${said}`);
+    throw new BenchError(`${node} rejected ${path}: ${said}`);
   }
   return fields;
 }

@@ -13,9 +13,12 @@ import { BenchError } from "../runner/bench-error.ts";
 const ROOT = resolve(import.meta.dir, "../..");
 const EXECUTABLE = join(ROOT, "dist/kvnode");
 export const HOST = "127.0.0.1";
-/** Above 32767 the system hands ports to outgoing connections, such as the driver's own. */
-const PORT_LOWEST = 15_000;
-const PORT_HIGHEST = 32_000;
+/**
+ * Ports above 32767 are left to outgoing connections, such as the load generator's. TEST_PORTS
+ * selects another range, as it does for the tests, several of which run a benchmark.
+ */
+const PORT_RANGE = process.env.TEST_PORTS ?? "15000-32000";
+const [PORT_LOWEST = 0, PORT_HIGHEST = 0] = PORT_RANGE.split("-").map(Number);
 
 export interface NodeProcess {
   readonly name: string;

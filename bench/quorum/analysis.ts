@@ -1,21 +1,21 @@
-/** The analysis itself: step by step at a cluster, in the planned order, until it is over. */
+/** Runs the planned steps against a cluster. */
 import { createSeededRandom } from "../../src/base/random.ts";
 import type { Lab } from "../cluster/lab.ts";
 import type { Bench } from "../runner/bench.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import type { Growing } from "../runner/question.ts";
 import { count } from "../runner/words.ts";
+import { measureLag } from "./consistency.ts";
+import { milliseconds } from "./format.ts";
 import { planSteps, type ReadStep, type Step, type WriteStep } from "./plan.ts";
 import type { Results, Setting } from "./results.ts";
 import { runStaleReads } from "./stale-run.ts";
 import { type RunOptions, runWrites, toRun } from "./write-run.ts";
 
-/** A node's code is compiled in steps, the last after some ten thousand writes. */
+/** The JIT compiler needs tens of thousands of writes to optimize a node fully. */
 const WARM_UP = { writesMax: 100_000, clients: 20 };
 
-/**
- * Adds to the results as it goes, and compares all nodes; ends early once the signal is aborted.
- */
+/** Appends each step to `results`, then compares all nodes. Stops early on Ctrl-C. */
 export async function analyse(lab: Lab, results: Growing<Results>, bench: Bench): Promise<void> {
   const { setting } = results;
   const { signal } = bench;
@@ -26,13 +26,16 @@ export async function analyse(lab: Lab, results: Growing<Results>, bench: Bench)
 
   const writes = async (step: WriteStep) => {
     const record = await runWrites(step, { ...load, onProgress: (done) => progress.update(done) });
-    // An unfinished run does not count: it has fewer writes than the others.
+    // An interrupted run has fewer writes than the others, so it is not comparable.
     if (signal.aborted && record.requests < step.writes) return;
-    const run = toRun(step, record, await lab.waitUntilEqual());
+    // This comes before any other work, while the last writes may still be replicating.
+    const lag = step.series === "quorum" ? await measureLag(lab) : undefined;
+    const run = toRun(step, record, { lag, equal: await lab.waitUntilEqual() });
     results.runs.push(run);
     const failed = run.failures === 0 ? "" : `, ${count(run.failures)} failed`;
     const rate = `${count(run.throughputPerSecond)} writes/s`;
-    progress.finish(`mean ${run.statistics.mean.toFixed(3)} ms, ${rate}${failed}`);
+    const mean = run.success === 0 ? "" : `mean ${milliseconds(run.statistics.mean)}, `;
+    progress.finish(`${mean}${rate}${failed}`);
   };
   const reads = async ({ quorum, reads: wanted }: ReadStep) => {
     const found = await runStaleReads({
@@ -41,7 +44,10 @@ export async function analyse(lab: Lab, results: Growing<Results>, bench: Bench)
       onProgress: (done) => progress.update(done),
     });
     if (found.length === 0 && !signal.aborted) {
-      throw new BenchError(`No read at a follower succeeded at quorum ${quorum}.`);
+      throw new BenchError(
+        `Could not measure stale reads at quorum ${quorum}, because every write or read failed. ` +
+          "Check the cluster, or skip this step with --stale-reads 0.",
+      );
     }
     results.staleReads.push(...found);
     const stale = found.filter((read) => read.stale).length;
@@ -63,7 +69,7 @@ export async function analyse(lab: Lab, results: Growing<Results>, bench: Bench)
   results.consistency = await lab.compare();
 }
 
-/** Writes that are not counted, so that nodes and driver are compiled and their caches warm. */
+/** Sends unmeasured writes to warm up the nodes and the load generator. */
 async function warmUp(
   lab: Lab,
   { minDelayMs, maxDelayMs, quorums, writes }: Setting,
@@ -81,6 +87,6 @@ async function warmUp(
 function labelOf(step: Step, setting: Setting): string {
   const { quorum } = step;
   if (step.kind === "reads") return `quorum ${quorum}, stale reads`;
-  if (step.series === "no-delay") return `quorum ${quorum}, no delay, repeat ${step.repeat}`;
-  return `quorum ${quorum}, ${step.clients} clients, repeat ${step.repeat} of ${setting.repeats}`;
+  if (step.series === "no-delay") return `quorum ${quorum}, no delay, run ${step.repeat}`;
+  return `quorum ${quorum}, ${step.clients} clients, run ${step.repeat} of ${setting.repeats}`;
 }

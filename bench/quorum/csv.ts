@@ -1,4 +1,4 @@
-/** The rows of the CSV files, the heads first. */
+/** The rows of the CSV files, each starting with its header. */
 import type { Cell, Rows } from "../runner/tables.ts";
 import type { Results, Run } from "./results.ts";
 import { binStaleReads, STALE_BINS, staleHorizonMs, staleQuorums } from "./stale-share.ts";
@@ -9,12 +9,12 @@ const RUN_COLUMNS = [
   ...["success", "failures", "acknowledgements_mean", "nodes_equal"],
 ];
 
-/** `quorum.csv`: a row for each quorum and repeat. */
+/** `quorum.csv`: one row per run of the main series. */
 export function runRows({ runs }: Results): Rows {
   return [RUN_COLUMNS, ...runs.filter(({ series }) => series === "quorum").map(runCells)];
 }
 
-/** `series.csv`: the same for the series beside the analysis itself. */
+/** `series.csv`: one row per run of the additional series. */
 export function seriesRows({ runs }: Results): Rows {
   return [
     ["series", "clients", ...RUN_COLUMNS],
@@ -24,7 +24,7 @@ export function seriesRows({ runs }: Results): Rows {
   ];
 }
 
-/** `latencies.csv`: every acknowledged write of the analysis. */
+/** `latencies.csv`: every acknowledged write of the main series. */
 export function latencyRows({ runs }: Results): Rows {
   return [
     ["quorum", "repeat", "latency_ms"],
@@ -33,6 +33,19 @@ export function latencyRows({ runs }: Results): Rows {
       .flatMap(({ quorum, repeat, latenciesMs }) =>
         Array.from(latenciesMs, (latencyMs) => [quorum, repeat, latencyMs.toFixed(4)]),
       ),
+  ];
+}
+
+/** `consistency.csv`: the state of the followers after each run of the main series. */
+export function lagRows({ runs }: Results): Rows {
+  return [
+    ["quorum", "repeat", "followers_behind", "keys_behind_max", "check_ms", "nodes_equal"],
+    ...runs
+      .filter(({ series }) => series === "quorum")
+      .map(({ quorum, repeat, lag, equal }) => [
+        ...[quorum, repeat, lag?.followers ?? "", lag?.keys ?? ""],
+        ...[lag?.checkMs.toFixed(3) ?? "", String(equal)],
+      ]),
   ];
 }
 

@@ -1,4 +1,4 @@
-/** The order of the runs: shuffled, so that a machine that warms up or tires favours no quorum. */
+/** Plans the runs. Their order is shuffled so that drift in machine speed favours no quorum. */
 import type { Random } from "../../src/base/random.ts";
 import { shuffled } from "../runner/shuffled.ts";
 import type { Series, Setting } from "./results.ts";
@@ -14,7 +14,7 @@ export interface WriteStep {
   readonly writes: number;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
-  /** For the time left only. */
+  /** Used only to estimate the remaining time. */
   readonly expectedMs: number;
 }
 
@@ -23,20 +23,21 @@ export interface ReadStep {
   readonly kind: "reads";
   readonly quorum: number;
   readonly reads: number;
-  /** For the time left only. */
+  /** Used only to estimate the remaining time. */
   readonly expectedMs: number;
 }
 
 export type Step = WriteStep | ReadStep;
 
-const FEW_CLIENTS = 5;
-/** The point at which the nodes' own speed is compared with other systems. */
+/** Clients in the `few-clients` series. */
+export const FEW_CLIENTS = 5;
+/** The load at which kvnode is also compared with other systems. */
 const NO_DELAY = { clients: 20, quorum: 3, repeats: 3 };
-/** What a node and the driver add to the network's own delay, roughly. */
+/** Roughly what the nodes and the load generator add to the simulated delay. */
 const OVERHEAD_MS = 0.3;
 const NO_DELAY_WRITES_PER_MS = 30;
 
-/** Every step of the analysis in the order in which it is to be done. */
+/** All steps of the benchmark, in execution order. */
 export function planSteps(setting: Setting, random: Random): Step[] {
   const { minDelayMs, maxDelayMs, clients, writes } = setting;
   const steps: Step[] = [];
@@ -47,7 +48,7 @@ export function planSteps(setting: Setting, random: Random): Step[] {
     const expectedMs = (step.writes * eachMs) / step.clients;
     return { kind: "writes" as const, minDelayMs, maxDelayMs, expectedMs, ...step };
   };
-  // Each repeat is a shuffled block of all quorums, so that a slow drift meets all alike.
+  // Each repeat is a shuffled block of all quorums, so that drift affects them equally.
   for (let repeat = 1; repeat <= setting.repeats; repeat++) {
     const block = setting.quorums.flatMap((quorum) => [
       writeStep({ series: "quorum", quorum, repeat, clients, writes }),
@@ -63,7 +64,7 @@ export function planSteps(setting: Setting, random: Random): Step[] {
   }
   steps.push(...planReads(setting, random));
   const quorum = Math.min(NO_DELAY.quorum, setting.followers);
-  // Without the delay a run must be longer in writes to be as long in time.
+  // Without the delay, a run needs more writes to last equally long.
   const noDelayWrites = writes * 10;
   for (let repeat = 1; repeat <= Math.min(NO_DELAY.repeats, setting.repeats); repeat++) {
     steps.push({
@@ -89,5 +90,5 @@ function planReads(setting: Setting, random: Random): ReadStep[] {
     reads: setting.staleReads,
     expectedMs: setting.staleReads * eachMs,
   }));
-  return setting.staleReads === 0 ? [] : shuffled(steps, random);
+  return setting.staleReads === 0 || setting.followers === 0 ? [] : shuffled(steps, random);
 }

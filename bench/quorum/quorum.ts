@@ -1,4 +1,4 @@
-/** `bun run bench`: what does the write quorum cost, and what does it buy? */
+/** `npm run bench`: write latency by quorum, and whether the replicas match the leader. */
 import { join } from "node:path";
 import { FOLLOWERS_MAX, parseAddress, parseAddressList } from "../../src/config/address.ts";
 import { parseDelay } from "../../src/config/setting.ts";
@@ -11,6 +11,7 @@ import { describeEnvironment } from "../runner/environment.ts";
 import {
   type Chosen,
   common,
+  flag,
   numberList,
   option,
   optional,
@@ -18,52 +19,58 @@ import {
   wholeNumber,
 } from "../runner/options.ts";
 import { defineQuestion, type Growing } from "../runner/question.ts";
+import { plural } from "../runner/words.ts";
 import { analyse } from "./analysis.ts";
-import { latencyRows, runRows, seriesRows, staleRows } from "./csv.ts";
-import { describeResults, differ, summaryMarkdown } from "./page.ts";
-import { latencyPlot, throughputPlot } from "./plots/by-quorum.ts";
+import { hasMismatch } from "./consistency.ts";
+import { lagRows, latencyRows, runRows, seriesRows, staleRows } from "./csv.ts";
 import { distributionPlot } from "./plots/distribution.ts";
+import { latencyPlot } from "./plots/latency.ts";
+import { percentilesPlot } from "./plots/percentiles.ts";
 import { stalenessPlot } from "./plots/staleness.ts";
+import { throughputPlot } from "./plots/throughput.ts";
 import type { Results } from "./results.ts";
+import { summaryMarkdown } from "./summary.ts";
+import { terminalReport } from "./terminal.ts";
 
-/** A cluster of the analysis's own has this many followers, and the lab's delays. */
+/** The cluster that the benchmark starts unless --target is given. */
 const OWN_FOLLOWERS = 5;
 const OWN_DELAY_MS = { min: 0.1, max: 1 };
-const DELAY_TEXT = "delay of the simulated network (default: 0.1ms to 1ms, or the target's own)";
+const DELAY_TEXT = "simulated delay (default: 0.1ms to 1ms, or the target's current delay)";
 const delay = parseOption(parseDelay(DELAY_MS_MAX));
 
 const OPTIONS = {
-  writes: option("--writes <count>", "writes of one run", wholeNumber(1, 1e7), { usual: 10_000 }),
-  keys: option("--keys <count>", "keys that they go to", wholeNumber(1, 1e6), { usual: 100 }),
-  clients: option("--clients <count>", "clients at once", wholeNumber(1, 2_000), { usual: 15 }),
+  writes: option("--writes <count>", "writes per run", wholeNumber(1, 1e7), { usual: 10_000 }),
+  keys: option("--keys <count>", "number of distinct keys", wholeNumber(1, 1e6), { usual: 100 }),
+  clients: option("--clients <count>", "concurrent clients", wholeNumber(1, 2_000), { usual: 15 }),
   quorums: option("--quorums <list>", "write quorums to measure", numberList(0, 30), {
     usual: [1, 2, 3, 4, 5],
   }),
-  repeats: option("--repeats <count>", "runs of each", wholeNumber(1, 1_000), { usual: 5 }),
+  repeats: option("--repeats <count>", "runs per quorum", wholeNumber(1, 1_000), { usual: 5 }),
   staleReads: optional(
     "--stale-reads <count>",
-    "reads at a random follower, for each quorum; 0 for none (default: 0.3 of --writes)",
+    "follower reads per quorum; 0 skips them (default: 30% of --writes)",
     wholeNumber(0, 1e6),
   ),
   minDelay: optional("--min-delay <time>", `shortest ${DELAY_TEXT}`, delay),
   maxDelay: optional("--max-delay <time>", `longest ${DELAY_TEXT}`, delay),
-  out: common.out("where the results go", "bench/out/quorum"),
+  out: common.out("directory for the results", "bench/out/quorum"),
   target: optional(
     "--target <url>",
-    "leader of a running cluster to measure",
+    "measure the running cluster with this leader; overwrites key-0, key-1, …",
     parseOption(parseAddress),
   ),
   followers: optional(
     "--followers <list>",
-    "where the target's followers are reached from here (default: as its leader does)",
+    "addresses of the target's followers (default: those that its leader uses)",
     parseOption(parseAddressList(FOLLOWERS_MAX)),
   ),
-  seed: common.seed("for the order of the runs"),
+  seed: common.seed("random seed for the order of the runs"),
+  showTargets: flag("--show-targets", "also report the project's own performance targets"),
 };
 
 type QuorumOptions = Chosen<typeof OPTIONS>;
 
-/** A cluster to measure, and how to leave it. */
+/** The cluster under test. `leave` stops it, or restores the settings of a --target. */
 interface Subject {
   readonly lab: Lab;
   readonly name: string;
@@ -73,22 +80,22 @@ interface Subject {
 export const quorum = defineQuestion({
   command: "bench",
   about:
-    "Measures what the write quorum costs and buys: latency, throughput, stale reads. Starts a " +
-    "cluster of its own unless --target names one, and leaves tables and plots in --out.",
+    "Plots mean write latency against the write quorum and checks that the replicas match the " +
+    "leader. Also measures percentiles, throughput and stale reads. Starts its own cluster " +
+    "unless --target is given.",
   options: OPTIONS,
   check(options) {
     const { target, followers, quorums } = options;
     if (target === undefined && followers !== undefined) {
-      throw new BenchError("--followers belongs to --target: name the leader too.", EXIT_USAGE);
+      throw new BenchError("--followers requires --target with the leader's address.", EXIT_USAGE);
     }
     if (target === undefined) {
-      checkQuorums(quorums, `there are ${OWN_FOLLOWERS} followers to confirm`, OWN_FOLLOWERS);
+      checkQuorums(quorums, OWN_FOLLOWERS);
     }
     const { minDelayMs = 0, maxDelayMs = minDelayMs } = delaysOf(options);
     if (minDelayMs <= maxDelayMs) return;
     throw new BenchError(
-      `--min-delay is ${minDelayMs}ms and --max-delay ${maxDelayMs}ms: ` +
-        "the first must not be longer.",
+      `--min-delay (${minDelayMs}ms) must not be longer than --max-delay (${maxDelayMs}ms).`,
       EXIT_USAGE,
     );
   },
@@ -97,7 +104,7 @@ export const quorum = defineQuestion({
     const { lab, name, leave } = await takeSubject(options);
     try {
       const followers = lab.followers.length;
-      checkQuorums(options.quorums, `the cluster has ${followers} followers to confirm`, followers);
+      checkQuorums(options.quorums, followers);
       const held = await lab.knobs();
       const asked = delaysOf(options);
       found.results = {
@@ -115,7 +122,7 @@ export const quorum = defineQuestion({
       await leave();
     }
   },
-  report({ results }, { out }) {
+  report({ results }, { out, showTargets }) {
     if (results === undefined) return undefined;
     return {
       csv: {
@@ -123,28 +130,34 @@ export const quorum = defineQuestion({
         series: seriesRows(results),
         latencies: latencyRows(results),
         stale: staleRows(results),
+        consistency: lagRows(results),
       },
-      plots: [
-        ...[latencyPlot(results), distributionPlot(results), throughputPlot(results)],
-        stalenessPlot(results),
-      ],
-      ownPlots: ["latency", "distribution", "throughput", "staleness"],
-      summary: (plots) => summaryMarkdown(results, plots),
-      text: `${describeResults(results)}\n\nTables and plots: ${out}`,
-      failed: differ(results),
+      plots: [latencyPlot, percentilesPlot, distributionPlot, throughputPlot, stalenessPlot].map(
+        (draw) => draw(results),
+      ),
+      ownPlots: ["latency", "percentiles", "distribution", "throughput", "staleness"],
+      summary: (plots) => summaryMarkdown(results, { plots, showTargets }),
+      text:
+        `${terminalReport(results, { showTargets })}\n\n` +
+        `Full report with plots: ${join(out, "summary.md")}`,
+      failed: hasMismatch(results),
     };
   },
 });
 
-function checkQuorums(quorums: readonly number[], there: string, followers: number): void {
+function checkQuorums(quorums: readonly number[], followers: number): void {
   const most = Math.max(...quorums);
   if (most <= followers) return;
-  throw new BenchError(`--quorums asks for ${most}, and ${there}.`, EXIT_USAGE);
+  throw new BenchError(
+    `--quorums includes ${most}, but the cluster has ${plural(followers, "follower")}; ` +
+      `use quorums from 0 to ${followers}.`,
+    EXIT_USAGE,
+  );
 }
 
 /**
- * Undefined where a running cluster's own are kept. The defaults bend to the one that was given:
- * `--max-delay 0ms` alone means no delay at all.
+ * The delays to set; empty if a --target keeps its own. If only one bound is given, the other
+ * adapts to it, so `--max-delay 0ms` alone turns the delay off.
  */
 function delaysOf({ target, minDelay, maxDelay }: QuorumOptions) {
   if (target !== undefined && minDelay === undefined && maxDelay === undefined) return {};

@@ -1,41 +1,52 @@
-/** What the analysis has measured, and what a reader wants of it: one row for each quorum. */
+/** The benchmark's measurements, and their aggregation into one row per quorum. */
 import { mean, standardDeviation } from "simple-statistics";
 import type { Consistency } from "../cluster/lab.ts";
 import { type LatencyStatistics, summarize } from "../load/statistics.ts";
-import { describeDelay, plural } from "../runner/words.ts";
 import { type DelayModel, meanLatencyMs } from "./theory.ts";
 
 /**
- * Which question a run belongs to: `quorum` is the analysis itself, `few-clients` the same with few
- * clients, so that little but the network's delay is left, `no-delay` the nodes' own speed.
+ * The experiment that a run belongs to. `quorum` is the main one, `few-clients` repeats it with
+ * less queueing, and `no-delay` measures the nodes without the simulated delay.
  */
 export type Series = "quorum" | "few-clients" | "no-delay";
 
-/** One run: some thousand writes at one quorum. */
+/** How far the followers were behind the leader right after the last write of a run. */
+export interface Lag {
+  /** Followers that differed from the leader. */
+  readonly followers: number;
+  /** The most keys in which a single follower differed. */
+  readonly keys: number;
+  /** How long it took to read and compare the nodes. */
+  readonly checkMs: number;
+}
+
+/** One run of writes at one quorum. */
 export interface Run {
   readonly series: Series;
   readonly quorum: number;
-  /** Counts from 1. */
+  /** Starts at 1. */
   readonly repeat: number;
   readonly clients: number;
-  /** Of the acknowledged writes, in the order of their start. */
+  /** Latencies of the acknowledged writes, in the order they were sent. */
   readonly latenciesMs: Float64Array;
   readonly statistics: LatencyStatistics;
   readonly throughputPerSecond: number;
   readonly success: number;
   readonly failures: number;
-  /** What the failures were, for people: `504 quorum_timeout`, and how often. */
+  /** Failure counts by description, such as `504 quorum_timeout`. */
   readonly failureKinds: ReadonlyMap<string, number>;
-  /** Followers that had confirmed by the answer, on average; NaN where no write succeeded. */
+  /** Mean number of confirmations at the time of the reply; NaN if no write succeeded. */
   readonly acknowledgementsMean: number;
-  /** Whether all nodes held the same after it. */
+  /** Measured in the main series only; undefined if a node could not be read. */
+  readonly lag: Lag | undefined;
+  /** Whether all nodes held the same data once the followers had time to catch up. */
   readonly equal: boolean;
 }
 
 /** One read at a random follower after an acknowledged write. */
 export interface StaleRead {
   readonly quorum: number;
-  /** From the acknowledgement to the middle of the read's round trip. */
+  /** Time from the acknowledgement to the midpoint of the read's round trip. */
   readonly sinceMs: number;
   readonly stale: boolean;
 }
@@ -46,41 +57,38 @@ export interface Setting extends DelayModel {
   readonly clients: number;
   readonly quorums: readonly number[];
   readonly repeats: number;
-  /** Of each quorum; 0 leaves the experiment out. */
+  /** Reads per quorum; 0 skips the experiment. */
   readonly staleReads: number;
   readonly seed: number;
 }
 
 export interface Results {
   readonly setting: Setting;
-  /** What was measured and on what, one line each: name and text. */
+  /** The machine and software, as names and descriptions. */
   readonly environment: ReadonlyMap<string, string>;
   readonly runs: readonly Run[];
   readonly staleReads: readonly StaleRead[];
-  /** The check of all nodes at the end; undefined if the run ended before. */
+  /** The final key-by-key comparison; undefined if the benchmark stopped early. */
   readonly consistency: Consistency | undefined;
 }
 
-/** The repeats of one quorum taken together. */
+/** All runs of one quorum, aggregated. */
 export interface QuorumRow {
   readonly quorum: number;
   readonly repeats: number;
-  /** The mean of the repeats' means, and their standard deviation; 0 for one repeat. */
+  /** The mean of the runs' means, and their standard deviation (0 for a single run). */
   readonly meanMs: number;
   readonly meanSpreadMs: number;
-  /** Of all the repeats' latencies together. */
+  /** Statistics over the latencies of all runs. */
   readonly pooled: LatencyStatistics;
   readonly theoryMs: number;
   readonly throughputPerSecond: number;
   readonly throughputSpread: number;
   readonly success: number;
   readonly failures: number;
-  readonly acknowledgementsMean: number;
-  /** Whether all nodes were equal after each repeat. */
-  readonly equal: boolean;
 }
 
-/** A row for each quorum of the series that was measured, in the order of the quorums. */
+/** One row for each quorum that was run in the series, in ascending order. */
 export function quorumRows(results: Results, series: Series): QuorumRow[] {
   const runs = results.runs.filter((run) => run.series === series);
   const quorums = [...new Set(runs.map((run) => run.quorum))].sort((one, other) => one - other);
@@ -100,13 +108,16 @@ export function quorumRows(results: Results, series: Series): QuorumRow[] {
       throughputSpread: spreadOf(rates),
       success: own.reduce((sum, run) => sum + run.success, 0),
       failures: own.reduce((sum, run) => sum + run.failures, 0),
-      acknowledgementsMean: meanOf(answered.map((run) => run.acknowledgementsMean)),
-      equal: own.every((run) => run.equal),
     };
   });
 }
 
-/** All the latencies of a quorum in a series, in the order of the runs. */
+/** The rows that have a latency, which takes at least one acknowledged write. */
+export function measuredRows(results: Results, series: Series): QuorumRow[] {
+  return quorumRows(results, series).filter((row) => row.success > 0);
+}
+
+/** All latencies of one quorum in a series, in run order. */
 export function pooledLatenciesMs(
   results: Results,
   of: { series: Series; quorum: number },
@@ -131,12 +142,4 @@ function meanOf(values: number[]): number {
 
 function spreadOf(values: number[]): number {
   return values.length < 2 ? 0 : standardDeviation(values);
-}
-
-/** What was measured, for a subtitle. */
-export function describeSetting(setting: Setting): string {
-  const nodes = `1 leader, ${plural(setting.followers, "follower")}`;
-  const delay = `simulated network ${describeDelay(setting)}`;
-  const load = `${plural(setting.clients, "client")}, ${plural(setting.writes, "write")}`;
-  return `${nodes}, ${delay}; ${load} × ${plural(setting.repeats, "repeat")}`;
 }

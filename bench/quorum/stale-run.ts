@@ -1,9 +1,9 @@
 /**
- * One run of stale reads: write a key, wait a random time from the moment of its acknowledgement,
- * read the key at a random follower, and see whether its version is older than the acknowledged.
+ * Measures stale reads: write a key, wait a random time after the acknowledgement, read the key at
+ * a random follower, and check whether its version is older than the acknowledged one.
  *
- * The exact time at which the follower looked up the key is unknown; the middle of the read's round
- * trip is taken instead.
+ * The exact moment of the follower's lookup is unknown, so the midpoint of the read's round trip
+ * stands in for it.
  */
 import { randomBelow } from "../../src/base/random.ts";
 import { compareVersions, type Version } from "../../src/entries/version.ts";
@@ -16,7 +16,7 @@ import type { RunOptions } from "./write-run.ts";
 
 const CLIENT = { timeoutMs: 5_000, keepBodies: true };
 const NEVER_WOKEN = new Int32Array(new SharedArrayBuffer(4));
-/** Draws more of the early times, where the share changes: the horizon times u to this power. */
+/** Waits are horizon × u^EARLY, which favours short waits, where the share changes fastest. */
 const EARLY = 2;
 
 export interface StaleRunOptions extends RunOptions {
@@ -26,7 +26,7 @@ export interface StaleRunOptions extends RunOptions {
   readonly maxDelayMs: number;
 }
 
-/** Makes the reads; one whose write or read failed is left out. */
+/** Takes the samples, omitting those whose write or read failed. */
 export async function runStaleReads(options: StaleRunOptions): Promise<StaleRead[]> {
   const client = (address: string) => new Client(address, CLIENT);
   const writer = client(options.leader);
@@ -78,9 +78,9 @@ async function readOnce(
 }
 
 /**
- * Sleeps to the moment, or a little past it, without an event loop: no timer of it is finer than a
- * millisecond. Spinning would be more exact and would take one of two cores from the nodes, whose
- * followers are then late; the exact time is measured anyway.
+ * Blocks the thread until `at`, because event-loop timers have only millisecond resolution.
+ * Spinning would be more precise, but it takes a core from the nodes and delays the followers.
+ * Oversleeping is harmless, since the actual time is measured.
  */
 function sleepUntil(at: number): void {
   for (;;) {

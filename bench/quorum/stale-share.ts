@@ -1,31 +1,31 @@
-/** The share of stale reads by the time since the acknowledgement, with its uncertainty. */
+/** The share of stale reads by time since the acknowledgement, with confidence intervals. */
 import type { StaleRead } from "./results.ts";
 
 export interface StaleBin {
   readonly fromMs: number;
   readonly toMs: number;
-  /** The mean of its reads' times. */
+  /** Mean time of the reads in this bin. */
   readonly sinceMs: number;
   readonly reads: number;
   readonly stale: number;
   /** Between 0 and 1. */
   readonly share: number;
-  /** The Wilson interval at 95 %: true also near 0, where reads are many and stale ones none. */
+  /** The 95% Wilson score interval, which remains valid for shares near 0. */
   readonly low: number;
   readonly high: number;
 }
 
 const Z_95 = 1.96;
 
-/** Into how many bins the plot and the table part the time up to the horizon. */
+/** Number of time bins in the plot and in `stale.csv`. */
 export const STALE_BINS = 15;
 
-/** How long after the acknowledgement reads are made: until all followers should have the write. */
+/** The longest wait before a read; by then every follower should have the write. */
 export function staleHorizonMs(setting: { maxDelayMs: number }): number {
   return 1.5 * (setting.maxDelayMs > 0 ? setting.maxDelayMs : 1);
 }
 
-/** Bins of equal width from 0; an empty bin is left out, reads behind the last one too. */
+/** Equal-width bins starting at 0. Omits empty bins, and reads later than the last bin. */
 export function binStaleReads(
   reads: readonly StaleRead[],
   bins: { widthMs: number; count: number },
@@ -45,7 +45,7 @@ export function binStaleReads(
   return all;
 }
 
-/** Edwin B. Wilson, 1927: the shares from which this one is within z standard errors. */
+/** The Wilson score interval: all true shares within z standard errors of the observed one. */
 function wilson(share: number, reads: number): { low: number; high: number } {
   const z2 = Z_95 * Z_95;
   const middle = share + z2 / (2 * reads);
@@ -54,7 +54,7 @@ function wilson(share: number, reads: number): { low: number; high: number } {
   return { low: Math.max(0, (middle - half) / scale), high: Math.min(1, (middle + half) / scale) };
 }
 
-/** The quorums for which there are stale reads, in rising order. */
+/** The quorums at which reads were sampled, in ascending order. */
 export function staleQuorums(reads: readonly StaleRead[]): number[] {
   return [...new Set(reads.map((read) => read.quorum))].sort((one, other) => one - other);
 }

@@ -1,37 +1,38 @@
 /**
- * What the laboratory should show, from probability alone: no processing time, no network but the
- * simulated one. The n messages that carry a write to the followers take independent times D, each
- * uniform on [a, b], and the write is acknowledged at the k-th smallest of them, X.
+ * The theoretical model, which counts only the simulated delay. A write reaches each of the n
+ * followers after an independent delay D, uniform on [a, b]. It is acknowledged at X, the k-th
+ * shortest of those delays.
  */
 import { meanOfKth } from "../../src/base/order-statistic.ts";
 
-/** The setting that a formula speaks of. */
+/** The parameters of the model. */
 export interface DelayModel {
-  /** n, at least 1. */
+  /** n in the formulas. */
   readonly followers: number;
-  /** a and b of the simulated network, in milliseconds. */
+  /** The bounds a and b of the delay, in milliseconds. */
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
 }
 
 /**
  * The mean time to the k-th confirmation: E[X] = a + (b - a) k / (n + 1), the mean of the k-th
- * order statistic of n uniform variables. 0 for k = 0, where no follower is waited for.
+ * order statistic of n uniform variables. It is 0 for k = 0, which waits for no follower.
  */
 export function meanLatencyMs(model: DelayModel, quorum: number): number {
   const { followers: count, minDelayMs: from, maxDelayMs: to } = model;
   return meanOfKth({ count, from, to }, quorum);
 }
 
-/** The chance that the k-th of n has come by this time: that at least k of n uniform ones have. */
+/** The probability that at least k of the n followers have the write by `timeMs`. */
 export function latencyShareBy(model: DelayModel, quorum: number, timeMs: number): number {
   const { followers, minDelayMs, maxDelayMs } = model;
+  if (quorum === 0) return 1;
   if (timeMs < minDelayMs) return 0;
   if (timeMs >= maxDelayMs) return 1;
   const one = (timeMs - minDelayMs) / (maxDelayMs - minDelayMs);
   let share = 0;
-  for (let come = quorum; come <= followers; come++) {
-    share += binomial(followers, come) * one ** come * (1 - one) ** (followers - come);
+  for (let arrived = quorum; arrived <= followers; arrived++) {
+    share += binomial(followers, arrived) * one ** arrived * (1 - one) ** (followers - arrived);
   }
   return share;
 }
@@ -42,19 +43,19 @@ export function latencyShareBy(model: DelayModel, quorum: number, timeMs: number
  *   share(t) = (n - k)/n * E[ max(0, 1 - t/(b - X)) ]
  *
  * k of the n messages have arrived by the acknowledgement. Each of the others is, given X, uniform
- * on [X, b], so it is still under way t later with probability 1 - t/(b - X). The remaining stretch
+ * on [X, b], so it is still in flight t later with probability 1 - t/(b - X). The remaining fraction
  * Y = (b - X)/(b - a) has a Beta(n - k + 1, k) distribution, so with s = t/(b - a) the expectation
  * is
  *
  *   1/B * Integral over y in [s, 1] of (1 - s/y) y^(n-k) (1 - y)^(k-1)
  *
- * whose last factor is expanded here, so that what remains are powers of y.
+ * The code expands the last factor, which leaves only powers of y to integrate.
  */
 export function staleShare(model: DelayModel, quorum: number, sinceMs: number): number {
   const { followers, minDelayMs, maxDelayMs } = model;
   const behind = followers - quorum;
   const spreadMs = maxDelayMs - minDelayMs;
-  // Quorum 0 is answered before any message has left, so a follower misses the write for all of D.
+  // Quorum 0 is acknowledged before any message is sent, so a follower misses the write for all of D.
   if (quorum === 0) return sinceMs <= minDelayMs ? 1 : clamp((maxDelayMs - sinceMs) / spreadMs);
   if (behind <= 0 || spreadMs <= 0 || sinceMs >= spreadMs) return 0;
   const s = Math.max(0, sinceMs) / spreadMs;
@@ -66,7 +67,7 @@ export function staleShare(model: DelayModel, quorum: number, sinceMs: number): 
     const missed = (s * (1 - s ** exponent)) / exponent;
     integral += sign * binomial(quorum - 1, power) * (whole - missed);
   }
-  // 1/B(n - k + 1, k) = k * (n over k)
+  // 1/B(n - k + 1, k) = k * (n choose k)
   const expectation = quorum * binomial(followers, quorum) * integral;
   return (behind / followers) * clamp(expectation);
 }

@@ -1,4 +1,4 @@
-/** One run of writes: a closed loop of PUTs, and what its answers say. */
+/** One run of writes: a closed loop of PUT requests, and the statistics of their responses. */
 import { type Random, randomBelow } from "../../src/base/random.ts";
 import { runClosedLoop } from "../load/closed-loop.ts";
 import { toTarget } from "../load/load.ts";
@@ -8,10 +8,10 @@ import { countStatus, latenciesWithStatus, summarize } from "../load/statistics.
 import type { WriteStep } from "./plan.ts";
 import type { Run } from "./results.ts";
 
-/** More than the node's own time-out, so that its answer is heard. */
+/** Longer than the node's default write timeout, so that its error response is recorded. */
 const TIMEOUT_MS = 10_000;
 
-/** What runs of writes and of reads need. */
+/** Options shared by write runs and stale-read runs. */
 export interface RunOptions {
   /** The leader's address. */
   readonly leader: string;
@@ -21,7 +21,7 @@ export interface RunOptions {
   readonly onProgress: (settled: number) => void;
 }
 
-/** Makes the writes of this step; the caller checks whether the nodes are equal afterwards. */
+/** Sends the writes of one step, each to a random key. */
 export async function runWrites(
   step: Pick<WriteStep, "clients" | "writes">,
   options: RunOptions,
@@ -38,8 +38,12 @@ export async function runWrites(
   });
 }
 
-/** The row that a record makes. */
-export function toRun(step: WriteStep, record: LoadRecord, equal: boolean): Run {
+/** Combines the responses of a run with the consistency checks that followed it. */
+export function toRun(
+  step: WriteStep,
+  record: LoadRecord,
+  checks: Pick<Run, "lag" | "equal">,
+): Run {
   const latenciesMs = latenciesWithStatus(record, 200);
   const success = countStatus(record, 200);
   return {
@@ -54,14 +58,14 @@ export function toRun(step: WriteStep, record: LoadRecord, equal: boolean): Run 
     failures: record.requests - success,
     failureKinds: countFailures(record),
     acknowledgementsMean: meanAcknowledgements(record),
-    equal,
+    ...checks,
   };
 }
 
 function countFailures(record: LoadRecord): Map<string, number> {
   const kinds = new Map<string, number>();
   for (const [failure, count] of Object.entries(record.failures)) {
-    if (count > 0) kinds.set(`no answer (${failure})`, count);
+    if (count > 0) kinds.set(`no response (${failure})`, count);
   }
   for (let row = 0; row < record.requests; row++) {
     const status = record.status[row] ?? 0;

@@ -7,10 +7,13 @@ export function describeEnvironment(nodes: string): Map<string, string> {
   const gigabytes = (totalmem() / 2 ** 30).toFixed(1);
   const model = processors[0]?.model.trim() ?? "unknown processor";
   return new Map([
-    ["Machine", `${model}, ${processors.length} cores for nodes and driver, ${gigabytes} GiB`],
+    [
+      "Machine",
+      `${model}, ${processors.length} cores for nodes and load generator, ${gigabytes} GiB`,
+    ],
     ["System", `${platform()} ${release()} ${arch()}, Bun ${Bun.version}`],
     ["Nodes", nodes],
-    ["Load before the first run", `${(loadavg()[0] ?? 0).toFixed(2)} (1 minute)`],
+    ["Load average at the start", `${(loadavg()[0] ?? 0).toFixed(2)} (1 minute)`],
     ["Date", new Date().toISOString()],
   ]);
 }

@@ -105,7 +105,7 @@ export function readOptions<Of extends Choices>(
   { command: name, about, options }: { command: string; about: string; options: Of },
   args: readonly string[],
 ): Chosen<Of> | undefined {
-  const command = new Command(`bun run ${name}`)
+  const command = new Command(`npm run ${name} --`)
     .description(about)
     .allowExcessArguments(false)
     .exitOverride()

@@ -13,7 +13,7 @@ export function endOnSignals(): AbortSignal {
   const ending = new AbortController();
   for (const signal of SIGNALS) {
     process.on(signal, () => {
-      if (!ending.signal.aborted) console.error("\nEnding: the results so far are written…");
+      if (!ending.signal.aborted) console.error("\nStopping and saving the results so far…");
       ending.abort();
     });
   }

@@ -41,6 +41,10 @@ function nodeIds(stderr: string): number[] {
   return ids.split(" ").filter(Boolean).map(Number);
 }
 
+function unwrapped(text: string): string {
+  return text.replaceAll("\n", " ");
+}
+
 function isAlive(processId: number): boolean {
   try {
     process.kill(processId, 0);
@@ -68,7 +72,7 @@ async function expectPlots(directory: string, names: readonly string[]): Promise
   }
 }
 
-const ALL_PLOTS = ["latency", "distribution", "throughput", "staleness"];
+const ALL_PLOTS = ["latency", "percentiles", "distribution", "throughput", "staleness"];
 
 describe("the quorum analysis", () => {
   test(
@@ -77,7 +81,9 @@ describe("the quorum analysis", () => {
       const bench = startBench(["--writes", "200", "--repeats", "1", "--quorums", "1,5"]);
       const { code, stdout, stderr } = await bench.finished;
       expect(stderr).not.toMatch(/^\s+at /m);
-      expect(stdout).toContain("All 6 nodes are equal");
+      expect(stdout).toStartWith("Mean write latency by write quorum\n");
+      expect(unwrapped(stdout)).toContain("All 6 nodes are equal");
+      expect(stdout).not.toContain("Performance targets");
       expect(code).toBe(0);
 
       const [head, ...runs] = await rowsOf(bench.out, "quorum.csv");
@@ -107,7 +113,8 @@ describe("the quorum analysis", () => {
       );
       await expectPlots(bench.out, ALL_PLOTS);
       const summary = await Bun.file(join(bench.out, "summary.md")).text();
-      expect(summary).toContain("200 writes without one failure and 6 equal nodes");
+      // With all five confirmations, no follower can be behind.
+      expect(summary).toContain("| 5 | 1 of 1 run | 0 keys | 1 of 1 run |");
       expect(summary).not.toContain("Ended early");
 
       const ids = nodeIds(stderr);
@@ -165,13 +172,14 @@ describe("the quorum analysis", () => {
       const config = async () => (await fetch(`${group.leader.url}/config`)).json();
       const before = await config();
       const args = ["--writes", "100", "--repeats", "1", "--quorums", "0,2"];
-      const bench = startBench([...args, "--target", group.leader.url]);
+      const bench = startBench([...args, "--show-targets", "--target", group.leader.url]);
       const { code, stdout, stderr } = await bench.finished;
-      expect(stdout + stderr).toContain("All 3 nodes are equal");
+      expect(unwrapped(stdout + stderr)).toContain("All 3 nodes are equal");
+      expect(stdout).toContain("Performance targets");
       expect(code).toBe(0);
       expect(await config()).toEqual(before);
       const summary = await Bun.file(join(bench.out, "summary.md")).text();
-      expect(summary).toContain("2 followers, simulated network 0.2–0.7 ms");
+      expect(summary).toContain("2 followers, simulated delay 0.2–0.7 ms");
 
       const atFollower = startBench([...args, "--target", group.followers[0]?.url ?? ""]);
       const refused = await atFollower.finished;
@@ -185,6 +193,31 @@ describe("the quorum analysis", () => {
     },
     SLOW_MS,
   );
+
+  test(
+    "sees followers lag right after the writes and match once they have caught up",
+    async () => {
+      // Quorum 0 acknowledges at once, a whole second before the follower gets the write.
+      const group = await startGroup({
+        followers: 1,
+        env: { WRITE_QUORUM: "0", MIN_DELAY: "1s", MAX_DELAY: "1s" },
+      });
+      const bench = startBench([
+        ...["--writes", "1", "--repeats", "1", "--quorums", "0", "--stale-reads", "0"],
+        ...["--target", group.leader.url],
+      ]);
+      const { code, stdout } = await bench.finished;
+      await group.stop();
+      expect(unwrapped(stdout)).toContain("This is replication lag");
+      expect(unwrapped(stdout)).toContain("All 2 nodes are equal");
+      expect(await rowsOf(bench.out, "consistency.csv")).toEqual([
+        ["quorum", "repeat", "followers_behind", "keys_behind_max", "check_ms", "nodes_equal"],
+        ["0", "1", "1", "1", expect.any(String), "true"],
+      ]);
+      expect(code).toBe(0);
+    },
+    SLOW_MS,
+  );
 });
 
 describe("a bad option ends with one sentence and exit code 2", () => {
@@ -192,7 +225,7 @@ describe("a bad option ends with one sentence and exit code 2", () => {
     { args: ["--writes", "0"], says: "--writes" },
     { args: ["--writes", "2.5"], says: "allowed is a whole number from 1" },
     { args: ["--writes"], says: "argument missing" },
-    { args: ["--quorums", "1,6"], says: "there are 5 followers" },
+    { args: ["--quorums", "1,6"], says: "the cluster has 5 followers" },
     { args: ["--quorums", "-1"], says: "whole number" },
     { args: ["--quorums", ""], says: "whole number" },
     { args: ["--min-delay", "2ms", "--max-delay", "1ms"], says: "must not be longer" },
@@ -219,7 +252,8 @@ describe("a bad option ends with one sentence and exit code 2", () => {
     const bench = startBench(["--target", "127.0.0.1:1"]);
     const { code, stderr } = await bench.finished;
     expect(stderr.trim()).toBe(
-      "http://127.0.0.1:1 gives no answer to /status?data=false: is it a running kvnode?",
+      "http://127.0.0.1:1 did not respond to /status?data=false; " +
+        "check that kvnode is running there.",
     );
     expect(code).toBe(1);
   });

@@ -1,55 +1,13 @@
 import { describe, expect, test } from "bun:test";
 import { stringify } from "csv-stringify/sync";
-import { summarize } from "../../bench/load/statistics.ts";
 import { latencyRows, runRows, seriesRows } from "../../bench/quorum/csv.ts";
-import { judge } from "../../bench/quorum/judge.ts";
 import { planSteps, type WriteStep } from "../../bench/quorum/plan.ts";
-import { quorumRows, type Results, type Run } from "../../bench/quorum/results.ts";
+import { quorumRows, type Run } from "../../bench/quorum/results.ts";
 import { binStaleReads } from "../../bench/quorum/stale-share.ts";
+import { checkTargets } from "../../bench/quorum/targets.ts";
 import type { Rows } from "../../bench/runner/tables.ts";
 import { createSeededRandom } from "../../src/base/random.ts";
-
-const setting = {
-  followers: 5,
-  minDelayMs: 0.1,
-  maxDelayMs: 1,
-  writes: 4,
-  keys: 100,
-  clients: 15,
-  quorums: [1, 3, 5],
-  repeats: 2,
-  staleReads: 10,
-  seed: 1,
-};
-
-function run(of: Partial<Run> & { latencies?: number[] }): Run {
-  const latenciesMs = Float64Array.from(of.latencies ?? [1, 2, 3, 4]);
-  return {
-    series: "quorum",
-    quorum: 1,
-    repeat: 1,
-    clients: 15,
-    latenciesMs,
-    statistics: summarize(latenciesMs),
-    throughputPerSecond: 1000,
-    success: latenciesMs.length,
-    failures: 0,
-    failureKinds: new Map(),
-    acknowledgementsMean: 1,
-    equal: true,
-    ...of,
-  };
-}
-
-function results(runs: Run[]): Results {
-  return {
-    setting,
-    environment: new Map(),
-    runs,
-    staleReads: [],
-    consistency: undefined,
-  };
-}
+import { at, results, run, SETTING } from "../support/quorum-results.ts";
 
 function csv(rows: Rows): string {
   return stringify([...rows]);
@@ -85,17 +43,15 @@ describe("the tables", () => {
     expect(row?.failures).toBe(2);
   });
 
-  test("stand a quorum of which every write failed", () => {
+  test("handle a quorum at which every write failed", () => {
     const failed = run({ latencies: [], failures: 4, acknowledgementsMean: Number.NaN });
     expect(csv(runRows(results([failed])))).toContain("1,1,NaN,");
-    expect(judge(results([failed])).map(({ verdict }) => verdict)).toContain("missed");
+    expect(checkTargets(results([failed])).map(({ verdict }) => verdict)).toContain("missed");
   });
 });
 
-describe("the figures", () => {
-  const at = (quorum: number, latency: number, of: Partial<Run> = {}) =>
-    run({ quorum, latencies: [latency], ...of });
-  const verdicts = (runs: Run[]) => judge(results(runs)).map(({ verdict }) => verdict);
+describe("the performance targets", () => {
+  const verdicts = (runs: Run[]) => checkTargets(results(runs)).map(({ verdict }) => verdict);
 
   test("are met where everything holds", () => {
     const few = { series: "few-clients", clients: 5 } as const;
@@ -117,7 +73,7 @@ describe("the figures", () => {
       at(3, 1, { series: "no-delay", clients: 20, throughputPerSecond: 29_999 }),
     ];
     expect(verdicts(missed)).toEqual(["missed", "missed", "missed", "missed", "missed"]);
-    const named = judge(results(missed)).map(({ measured }) => measured);
+    const named = checkTargets(results(missed)).map(({ measured }) => measured);
     expect(named[1]).toBe("+0.260 ms");
     expect(named[3]).toContain("1 failure (1 × 504 quorum_timeout)");
   });
@@ -132,7 +88,7 @@ describe("the figures", () => {
 });
 
 describe("the plan", () => {
-  const plan = (seed: number) => planSteps(setting, createSeededRandom(seed));
+  const plan = (seed: number) => planSteps(SETTING, createSeededRandom(seed));
   const writes = (seed: number) =>
     plan(seed).filter((step): step is WriteStep => step.kind === "writes");
 
@@ -156,9 +112,11 @@ describe("the plan", () => {
     ).toEqual(Array(2).fill({ quorum: 3, clients: 20, maxDelayMs: 0 }));
   });
 
-  test("leaves the stale reads out where none are asked for", () => {
-    const steps = planSteps({ ...setting, staleReads: 0 }, createSeededRandom(1));
-    expect(steps.some((step) => step.kind === "reads")).toBe(false);
+  test("skips the stale reads if none are requested or there is no follower", () => {
+    for (const change of [{ staleReads: 0 }, { followers: 0, quorums: [0] }]) {
+      const steps = planSteps({ ...SETTING, ...change }, createSeededRandom(1));
+      expect(steps.some((step) => step.kind === "reads")).toBe(false);
+    }
   });
 });
 

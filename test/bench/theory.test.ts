@@ -83,6 +83,7 @@ describe("theory at its edges", () => {
 
   test("waits for nobody at quorum 0", () => {
     expect(meanLatencyMs(model, 0)).toBe(0);
+    expect(latencyShareBy(model, 0, 0)).toBe(1);
     expect(staleShare(model, 0, 0.05)).toBe(1);
     expect(staleShare(model, 0, 0.55)).toBeCloseTo(0.5);
     expect(staleShare(model, 0, 2)).toBe(0);

@@ -64,6 +64,13 @@ describe("the README", () => {
     expect(firstFault).toBeLessThan(45);
   });
 
+  test("names the benchmark, Docker Compose and the faults page on its first screen", () => {
+    const firstScreen = README.split("\n").slice(0, 30).join("\n");
+    for (const name of ["npm run bench", "docker compose up", "faults page"]) {
+      expect(firstScreen).toContain(name);
+    }
+  });
+
   test("names every page of docs in its table", () => {
     const [, table = ""] = README.split("\n## Pages\n");
     const named = [...table.matchAll(/^\| \[[^\]]+\]\((docs\/[^)]+)\)/gm)].map(([, page]) => page);

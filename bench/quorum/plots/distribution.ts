@@ -1,31 +1,26 @@
-/** The distribution of latencies: for each quorum, the share of writes answered by a time. */
+/** The cumulative latency distribution of each quorum. */
 import type { LineSeriesOption } from "echarts";
 import type { Plot } from "../../plot/render.ts";
 import { colorOf, frame, INK } from "../../plot/style.ts";
-import {
-  describeSetting,
-  pooledLatenciesMs,
-  quorumRows,
-  type Results,
-  type Setting,
-} from "../results.ts";
+import { describeCluster, describeLoad } from "../format.ts";
+import { measuredRows, pooledLatenciesMs, type Results, type Setting } from "../results.ts";
 import { latencyShareBy } from "../theory.ts";
 
 const STEPS = 400;
 
-/** Undefined while nothing is measured. */
+/** Undefined if no write was acknowledged. */
 export function distributionPlot(results: Results): Plot | undefined {
-  const rows = quorumRows(results, "quorum").filter((row) => row.pooled.count > 0);
+  const rows = measuredRows(results, "quorum");
   if (rows.length === 0) return undefined;
-  // The slowest writes would press all the rest into a corner; the table has them.
+  // The axis omits the slowest writes, which would squeeze the curves into a corner.
   const p99Ms = Math.max(...rows.map((row) => row.pooled.p99));
   const p50Ms = Math.max(...rows.map((row) => row.pooled.p50));
   const endMs = Math.ceil(Math.min(p99Ms, 2.5 * p50Ms) * 5) / 5;
   const base = frame({
-    title: "What share of the writes is answered by when?",
+    title: "Write latency distribution by write quorum",
     subtitle:
-      `Share of writes acknowledged by a time. ${describeSetting(results.setting)}\n` +
-      "Solid: measured. Dashed: theory, the k-th of n uniform delays, the network alone",
+      `${describeCluster(results.setting)}; ${describeLoad(results.setting, rows)}\n` +
+      "Solid: measured. Dashed: theory, the simulated delay alone.",
     xName: "Time since the write was sent (ms)",
     yName: "Writes acknowledged (%)",
   });
@@ -50,14 +45,14 @@ export function distributionPlot(results: Results): Plot | undefined {
       xAxis: { ...base.xAxis, min: 0, max: endMs },
       yAxis: { ...base.yAxis, min: 0, max: 100, interval: 10 },
       series: rows.flatMap((row, place) => {
-        // Labels at rising heights never lie on one another, even where the curves do.
+        // Staggered labels stay apart even where the curves overlap.
         const labelAt = 20 + (60 * (place + 0.5)) / rows.length;
         const latenciesMs = pooledLatenciesMs(results, { series: "quorum", quorum: row.quorum });
         return [
-          theory(results.setting, { quorum: row.quorum, color: colorOf(row.quorum - 1), endMs }),
+          theory(results.setting, { quorum: row.quorum, color: colorOf(place), endMs }),
           measured(latenciesMs, {
             quorum: row.quorum,
-            color: colorOf(row.quorum - 1),
+            color: colorOf(place),
             endMs,
             labelAt,
           }),
@@ -82,7 +77,7 @@ function measured(latenciesMs: Float64Array, look: Look & { labelAt: number }): 
     while (below < sorted.length && (sorted[below] ?? 0) <= timeMs) below += 1;
     points.push([timeMs, (100 * below) / sorted.length]);
   }
-  const labelled = points.find(([, share]) => share >= look.labelAt) ?? [look.endMs, 100];
+  const labelled = points.find(([, share]) => share >= look.labelAt) ?? points.at(-1) ?? [];
   return {
     type: "line",
     name: `quorum ${look.quorum}`,

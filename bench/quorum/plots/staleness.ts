@@ -1,9 +1,10 @@
-/** The share of stale reads against the time since the acknowledgement, beside theory. */
+/** The share of stale reads by time since the acknowledgement, next to theory. */
 import type { LineSeriesOption, ScatterSeriesOption } from "echarts";
 import type { Plot } from "../../plot/render.ts";
 import { colorOf, frame, INK, symbolOf } from "../../plot/style.ts";
 import { whiskers } from "../../plot/whiskers.ts";
-import { describeDelay, plural } from "../../runner/words.ts";
+import { plural } from "../../runner/words.ts";
+import { describeCluster } from "../format.ts";
 import type { Results, Setting } from "../results.ts";
 import {
   binStaleReads,
@@ -16,7 +17,7 @@ import { staleShare } from "../theory.ts";
 
 const STEPS = 200;
 
-/** Undefined while nothing is measured. */
+/** Undefined if no read was sampled. */
 export function stalenessPlot(results: Results): Plot | undefined {
   const { setting, staleReads } = results;
   const quorums = staleQuorums(staleReads);
@@ -25,16 +26,14 @@ export function stalenessPlot(results: Results): Plot | undefined {
   const widthMs = endMs / STALE_BINS;
   const perQuorum = Math.round(staleReads.length / quorums.length);
   const base = frame({
-    title: "How long after its acknowledgement can a write still be missed?",
+    title: "Stale reads after a write is acknowledged",
     subtitle:
-      `Reads at a random follower that gave an older version, by write quorum. ` +
-      `${plural(setting.followers, "follower")}, simulated network ${describeDelay(setting)}\n` +
-      `Marks: measured, about ${plural(perQuorum, "read")} a quorum, 95 % interval. ` +
-      "Lines: theory, the network alone\n" +
-      "Time counts from the acknowledgement at the client " +
-      "to the middle of the read’s round trip.\n" +
-      "Copies go on arriving while the answer is on its way to the client: " +
-      "this puts measured shares below theory",
+      `${describeCluster(setting)}; about ${plural(perQuorum, "read")} per quorum, ` +
+      "each at a random follower\n" +
+      "Points: measured, with 95% confidence intervals. " +
+      "Lines: theory, the simulated delay alone.\n" +
+      "Replication continues while the reply travels to the client, " +
+      "which can put the points below the lines.",
     xName: "Time since the acknowledgement (ms)",
     yName: "Stale reads (%)",
   });
@@ -45,12 +44,12 @@ export function stalenessPlot(results: Results): Plot | undefined {
     option: {
       ...base,
       legend: {
-        data: quorums.map((quorum) => ({
+        data: quorums.map((quorum, place) => ({
           name: `quorum ${quorum}`,
-          icon: symbolOf(quorum - 1),
+          icon: symbolOf(place),
         })),
         right: 60,
-        top: 170,
+        top: 150,
         orient: "vertical",
         textStyle: { fontSize: 15, color: INK },
         itemWidth: 14,
@@ -60,13 +59,13 @@ export function stalenessPlot(results: Results): Plot | undefined {
       },
       xAxis: { ...base.xAxis, min: 0, max: endMs },
       yAxis: { ...base.yAxis, min: 0 },
-      series: quorums.flatMap((quorum) => {
+      series: quorums.flatMap((quorum, place) => {
         const own = staleReads.filter((read) => read.quorum === quorum);
         const bins = binStaleReads(own, { widthMs, count: STALE_BINS });
         return [
-          theory(setting, { quorum, color: colorOf(quorum - 1), endMs }),
-          intervals(bins, colorOf(quorum - 1)),
-          measured(bins, quorum),
+          theory(setting, { quorum, color: colorOf(place), endMs }),
+          intervals(bins, colorOf(place)),
+          measured(bins, quorum, place),
         ];
       }),
     },
@@ -75,7 +74,7 @@ export function stalenessPlot(results: Results): Plot | undefined {
 
 function intervals(bins: readonly StaleBin[], color: string) {
   return whiskers(
-    // Where none was stale the whiskers of all quorums would lie on one another.
+    // At zero, the error bars of all quorums would overlap.
     bins
       .filter((bin) => bin.stale > 0)
       .map((bin) => ({ x: bin.sinceMs, low: 100 * bin.low, high: 100 * bin.high })),
@@ -83,14 +82,14 @@ function intervals(bins: readonly StaleBin[], color: string) {
   );
 }
 
-function measured(bins: readonly StaleBin[], quorum: number): ScatterSeriesOption {
+function measured(bins: readonly StaleBin[], quorum: number, place: number): ScatterSeriesOption {
   return {
     type: "scatter",
     name: `quorum ${quorum}`,
     data: bins.map((bin) => [bin.sinceMs, 100 * bin.share]),
-    symbol: symbolOf(quorum - 1),
+    symbol: symbolOf(place),
     symbolSize: (point: number[]) => (point[1] === 0 ? 5 : 10),
-    itemStyle: { color: colorOf(quorum - 1), opacity: 1 },
+    itemStyle: { color: colorOf(place), opacity: 1 },
     z: 4,
   };
 }

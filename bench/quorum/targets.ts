@@ -1,10 +1,11 @@
-/** The figures that the analysis is held against, and whether this run met them. */
+/** The project's own performance targets, and whether a run met them. */
 import { count, plural } from "../runner/words.ts";
-import { type QuorumRow, quorumRows, type Results } from "./results.ts";
+import { describeFailures } from "./format.ts";
+import { measuredRows, type QuorumRow, quorumRows, type Results } from "./results.ts";
 
 export type Verdict = "met" | "missed" | "not measured";
 
-export interface Figure {
+export interface Target {
   readonly name: string;
   readonly measured: string;
   readonly verdict: Verdict;
@@ -14,10 +15,10 @@ const ABOVE_THEORY_MS_MAX = 0.25;
 const FIRST_OF_FIFTH_MAX = 0.65;
 const NO_DELAY_PER_SECOND_MIN = 30_000;
 
-/** Every figure, in the order of the project's list. */
-export function judge(results: Results): Figure[] {
-  const rows = quorumRows(results, "quorum").filter((row) => row.success > 0);
-  const few = quorumRows(results, "few-clients").filter((row) => row.success > 0);
+/** Checks every target. A missed target does not change the exit code. */
+export function checkTargets(results: Results): Target[] {
+  const rows = measuredRows(results, "quorum");
+  const few = measuredRows(results, "few-clients");
   return [
     rises(rows, results),
     aboveTheory(few, results),
@@ -27,7 +28,7 @@ export function judge(results: Results): Figure[] {
   ];
 }
 
-function rises(rows: readonly QuorumRow[], results: Results): Figure {
+function rises(rows: readonly QuorumRow[], results: Results): Target {
   const means = rows.map((row) => row.meanMs);
   const up = means.every((mean, place) => place === 0 || mean > (means[place - 1] ?? 0));
   return {
@@ -37,11 +38,11 @@ function rises(rows: readonly QuorumRow[], results: Results): Figure {
   };
 }
 
-function aboveTheory(few: readonly QuorumRow[], results: Results): Figure {
+function aboveTheory(few: readonly QuorumRow[], results: Results): Target {
   const clients = results.runs.find((run) => run.series === "few-clients")?.clients ?? 5;
   const above = few.map((row) => row.meanMs - row.theoryMs);
   return {
-    name: `Mean at most ${ABOVE_THEORY_MS_MAX} ms above theory at ${clients} clients`,
+    name: `Mean at most ${ABOVE_THEORY_MS_MAX} ms above theory with ${clients} clients`,
     measured: above.length === 0 ? "" : `${above.map((ms) => signed(ms, 3)).join(", ")} ms`,
     verdict: verdict(
       above.every((ms) => ms <= ABOVE_THEORY_MS_MAX),
@@ -50,11 +51,11 @@ function aboveTheory(few: readonly QuorumRow[], results: Results): Figure {
   };
 }
 
-function firstOfFifth(rows: readonly QuorumRow[], results: Results): Figure {
+function firstOfFifth(rows: readonly QuorumRow[], results: Results): Target {
   const first = rows.find((row) => row.quorum === 1);
   const fifth = rows.find((row) => row.quorum === 5);
   const { clients } = results.setting;
-  const name = `Quorum 1 at most ${FIRST_OF_FIFTH_MAX} of quorum 5 at ${clients} clients`;
+  const name = `Mean at quorum 1 at most ${FIRST_OF_FIFTH_MAX} × quorum 5, with ${clients} clients`;
   if (first === undefined || fifth === undefined || !hasSpread(results)) {
     return { name, measured: "", verdict: "not measured" };
   }
@@ -64,22 +65,16 @@ function firstOfFifth(rows: readonly QuorumRow[], results: Results): Figure {
   return { name, measured, verdict: verdict(share <= FIRST_OF_FIFTH_MAX, { measured: true }) };
 }
 
-/** Every run counts, those of the other series too: no load excuses a failure. */
-function noFailure(results: Results): Figure {
+/** Counts the runs of all series, because no load justifies a failure. */
+function noFailure(results: Results): Target {
   const { runs, setting } = results;
   const failures = runs.reduce((sum, run) => sum + run.failures, 0);
   const unequal = runs.filter((run) => !run.equal).length;
-  const kinds = new Map<string, number>();
-  for (const run of runs) {
-    for (const [kind, times] of run.failureKinds) kinds.set(kind, (kinds.get(kind) ?? 0) + times);
-  }
-  const which = [...kinds].map(([kind, times]) => `${count(times)} × ${kind}`).join(", ");
+  const which = describeFailures(runs);
   const nodes = setting.followers + 1;
   const writes = runs.reduce((sum, run) => sum + run.success, 0);
   return {
-    name:
-      `${plural(setting.writes, "write")} without one failure and ` +
-      `${nodes} equal nodes after them at every quorum`,
+    name: `No failed writes, and all ${nodes} nodes equal after every run`,
     measured:
       `${plural(failures, "failure")}${which === "" ? "" : ` (${which})`} in ` +
       `${plural(writes + failures, "write")}; nodes equal after ` +
@@ -88,7 +83,7 @@ function noFailure(results: Results): Figure {
   };
 }
 
-function noDelay(results: Results): Figure {
+function noDelay(results: Results): Target {
   const row = quorumRows(results, "no-delay")[0];
   const clients = results.runs.find((run) => run.series === "no-delay")?.clients ?? 20;
   const name =
@@ -102,7 +97,7 @@ function noDelay(results: Results): Figure {
   };
 }
 
-/** If all delays are equal, no quorum waits longer than another. */
+/** With a constant delay, every quorum waits equally long. */
 function hasSpread({ setting }: Results): boolean {
   return setting.maxDelayMs > setting.minDelayMs;
 }

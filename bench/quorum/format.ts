@@ -1,0 +1,50 @@
+/** Number and list formats shared by the tables, plots and explanations. */
+import { count, describeDelay, plural } from "../runner/words.ts";
+import type { QuorumRow, Run, Setting } from "./results.ts";
+
+const LIST = new Intl.ListFormat("en-GB");
+
+/** `0.98 ms`, `12.3 ms` or `1,250 ms`. */
+export function milliseconds(value: number): string {
+  if (value >= 100) return `${count(value)} ms`;
+  return value === 0 ? "0 ms" : `${value.toFixed(value >= 10 ? 1 : 2)} ms`;
+}
+
+/** `0.60–0.73 ms`, or a single value if the smallest and the largest round to the same. */
+export function millisecondRange(values: readonly number[]): string {
+  const [low, high] = [milliseconds(Math.min(...values)), milliseconds(Math.max(...values))];
+  return low === high ? low : `${low.replace(" ms", "")}–${high}`;
+}
+
+/** `quorum 2` or `quorums 1, 2 and 4`. */
+export function nameQuorums(rows: readonly { readonly quorum: number }[]): string {
+  const numbers = LIST.format(rows.map(({ quorum }) => String(quorum)));
+  return `${rows.length === 1 ? "quorum" : "quorums"} ${numbers}`;
+}
+
+/** `3 × 504 quorum_timeout, 1 × no response (closed)`; empty if no write failed. */
+export function describeFailures(runs: readonly Run[]): string {
+  const kinds = new Map<string, number>();
+  for (const run of runs) {
+    for (const [kind, times] of run.failureKinds) kinds.set(kind, (kinds.get(kind) ?? 0) + times);
+  }
+  return [...kinds].map(([kind, times]) => `${count(times)} × ${kind}`).join(", ");
+}
+
+/** `1 leader, 5 followers, simulated delay 0.1–1 ms` */
+export function describeCluster(setting: Setting): string {
+  const delay =
+    setting.maxDelayMs === 0 ? "no simulated delay" : `simulated delay ${describeDelay(setting)}`;
+  return `1 leader, ${plural(setting.followers, "follower")}, ${delay}`;
+}
+
+/** The load behind these rows. Counts the completed runs, since a benchmark can stop early. */
+export function describeLoad(setting: Setting, rows: readonly QuorumRow[]): string {
+  const repeats = rows.map((row) => row.repeats);
+  const [fewest, most] = [Math.min(...repeats), Math.max(...repeats)];
+  const runs = `${fewest === most ? "" : `${fewest}–`}${plural(most, "run")}`;
+  return (
+    `${runs} of ${plural(setting.writes, "write")} per quorum, ` +
+    `${plural(setting.keys, "key")}, ${plural(setting.clients, "client")}`
+  );
+}

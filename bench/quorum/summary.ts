@@ -1,0 +1,101 @@
+/** `summary.md`: the report as a page with plots. */
+import { factLines, markdownTable } from "../runner/tables.ts";
+import { plural } from "../runner/words.ts";
+import { explainConsistency } from "./explain-consistency.ts";
+import { explainLatency } from "./explain-latency.ts";
+import { describeCluster } from "./format.ts";
+import type { Results, Series } from "./results.ts";
+import {
+  consistencyTable,
+  differenceLines,
+  differenceTable,
+  latencyTable,
+  staleTable,
+  type Table,
+  targetTable,
+} from "./tables.ts";
+
+const LATENCY_NOTE =
+  "Times are in milliseconds. The mean and its standard deviation (SD) are taken over the means " +
+  "of the runs; percentiles are taken over all acknowledged writes. Theory is the mean of the " +
+  "k-th shortest of n uniform delays: min + (max − min) · k / (n + 1), or 0 at quorum 0.";
+const STALE_NOTE =
+  "The share of reads at a random follower that missed an acknowledged write, by the time from " +
+  "the acknowledgement to the midpoint of the read. Theory is in parentheses: " +
+  "(n − k)/n · E[max(0, 1 − t/(max − X))], where X is the k-th shortest of n delays.";
+
+/** The page. `plots` names the plots that were drawn; a section without data is left out. */
+export function summaryMarkdown(
+  results: Results,
+  { plots, showTargets }: { plots: readonly string[]; showTargets: boolean },
+): string {
+  const image = (name: string, text: string) =>
+    plots.includes(name) ? `![${text}](${name}.png)` : "";
+  const latencies = render(latencyTable(results, "quorum"));
+  const differences = render(differenceTable(results));
+  const stale = render(staleTable(results));
+  const blocks = [
+    "# Write quorum benchmark",
+    results.consistency === undefined ? "**Ended early: these results are incomplete.**" : "",
+    section("Mean write latency by write quorum", [
+      image("latency", "Mean write latency by write quorum, measured and in theory"),
+      explainLatency(results),
+    ]),
+    section("Consistency check: do the replicas match the leader?", [
+      render(consistencyTable(results)),
+      explainConsistency(results),
+      differences && `Differences from the leader at the end:\n\n${differences}`,
+      differenceLines(results)
+        .map((line) => `- ${line}`)
+        .join("\n"),
+    ]),
+    section("Latency percentiles", [
+      image("percentiles", "Latency percentiles by write quorum"),
+      latencies,
+      latencies && LATENCY_NOTE,
+      image("distribution", "Latency distribution by write quorum"),
+    ]),
+    section("Throughput", [image("throughput", "Writes per second by write quorum")]),
+    section("Stale reads", [
+      image("staleness", "Stale reads by time since the acknowledgement"),
+      stale,
+      stale && STALE_NOTE,
+    ]),
+    section("Additional runs", [
+      ...additionalRuns(results, "few-clients", "With the same delay"),
+      ...additionalRuns(results, "no-delay", "Without simulated delay"),
+    ]),
+    showTargets ? section("Performance targets", [render(targetTable(results))]) : "",
+    section("Setup", [setup(results)]),
+  ];
+  return `${blocks.filter(Boolean).join("\n\n")}\n`;
+}
+
+function additionalRuns(results: Results, series: Series, title: string): string[] {
+  const run = results.runs.find((each) => each.series === series);
+  if (run === undefined) return [];
+  const writes = plural(run.success + run.failures, "write");
+  return [
+    `${title}, ${plural(run.clients, "client")} and ${writes} per run:`,
+    render(latencyTable(results, series)),
+  ];
+}
+
+function setup({ setting, environment }: Results): string {
+  const load =
+    `${plural(setting.writes, "write")} to ${plural(setting.keys, "key")} from ` +
+    `${plural(setting.clients, "client")}, ${plural(setting.repeats, "run")} per quorum, ` +
+    `in random order (seed ${setting.seed})`;
+  return factLines([["Cluster", describeCluster(setting)], ["Load", load], ...environment]).join(
+    "\n",
+  );
+}
+
+function section(title: string, blocks: readonly string[]): string {
+  const filled = blocks.filter(Boolean);
+  return filled.length === 0 ? "" : [`## ${title}`, ...filled].join("\n\n");
+}
+
+function render({ head, rows }: Table): string {
+  return rows.length === 0 ? "" : markdownTable(head, rows).join("\n");
+}

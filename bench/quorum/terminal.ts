@@ -1,0 +1,71 @@
+/** The report for a terminal. It is kept short so that the main result stays on the screen. */
+import { textBars } from "../plot/text-bars.ts";
+import { terminalTable } from "../runner/tables.ts";
+import { wrap } from "../runner/words.ts";
+import { hasMismatch } from "./consistency.ts";
+import { explainConsistency } from "./explain-consistency.ts";
+import { explainLatency } from "./explain-latency.ts";
+import { describeCluster, describeLoad, milliseconds } from "./format.ts";
+import { quorumRows, type Results } from "./results.ts";
+import {
+  consistencyTable,
+  differenceLines,
+  differenceTable,
+  latencyTable,
+  type Table,
+  targetTable,
+} from "./tables.ts";
+
+const COLUMNS = 80;
+
+/** The latency plot and the consistency check, each with its explanation, then the details. */
+export function terminalReport(results: Results, options: { showTargets: boolean }): string {
+  const blocks = [
+    ["Mean write latency by write quorum", ...latencyChart(results)],
+    wrap(explainLatency(results), COLUMNS),
+    ["Consistency check: do the replicas match the leader?", ...render(consistencyTable(results))],
+    hasMismatch(results) ? [...render(differenceTable(results)), ...differenceLines(results)] : [],
+    wrap(explainConsistency(results), COLUMNS),
+    titled("Latency in ms, and throughput", render(narrowLatencyTable(results))),
+    options.showTargets ? titled("Performance targets", renderTargets(results)) : [],
+  ];
+  return blocks
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.join("\n"))
+    .join("\n\n");
+}
+
+function latencyChart(results: Results): string[] {
+  const rows = quorumRows(results, "quorum");
+  if (rows.length === 0) return [];
+  const bars = rows.flatMap(({ quorum, meanMs, theoryMs, success }) => [
+    {
+      label: `${`quorum ${quorum}`.padEnd(10)}measured`,
+      value: meanMs,
+      text: success > 0 ? milliseconds(meanMs) : "all writes failed",
+    },
+    { label: `${"".padEnd(10)}theory`, value: theoryMs, text: milliseconds(theoryMs), light: true },
+  ]);
+  const { setting } = results;
+  return [describeCluster(setting), describeLoad(setting, rows), "", ...textBars(bars)];
+}
+
+/** Leaves out theory, which the chart shows, and the maximum, so that the table fits. */
+function narrowLatencyTable(results: Results): Table {
+  const { head, rows } = latencyTable(results, "quorum");
+  const isShown = (_: unknown, column: number) => !["theory", "max"].includes(head[column] ?? "");
+  return { head: head.filter(isShown), rows: rows.map((row) => row.filter(isShown)) };
+}
+
+function render({ head, rows }: Table): string[] {
+  return rows.length === 0 ? [] : [terminalTable(head, rows, "right")];
+}
+
+function renderTargets(results: Results): string[] {
+  const { head, rows } = targetTable(results);
+  return [terminalTable(head, rows, "left", { ruled: true, widths: [32, 30, 14] })];
+}
+
+function titled(title: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : [title, ...lines];
+}
