@@ -64,16 +64,19 @@ export class Lab {
   }
 
   /** Changes the settings, and returns when they are in force. */
-  async turn(knobs: Knobs): Promise<void> {
-    const body = JSON.stringify({
-      writeQuorum: knobs.writeQuorum,
-      minDelay: `${knobs.minDelayMs}ms`,
-      maxDelay: `${knobs.maxDelayMs}ms`,
-    });
-    await call(this.leader, "/config", { method: "PATCH", body });
-    const holds = async () => (await this.knobs()).writeQuorum === knobs.writeQuorum;
-    if (await until(CALL_MS_MAX, holds)) return;
-    throw new BenchError(`${this.leader} did not apply write quorum ${knobs.writeQuorum}.`);
+  async turn({ writeQuorum, minDelayMs, maxDelayMs }: Knobs): Promise<void> {
+    const patch = (fields: object) =>
+      call(this.leader, "/config", { method: "PATCH", body: JSON.stringify(fields) });
+    // A quorum change is replicated like a write, so a long delay would make it time out.
+    await patch({ minDelay: "0ms", maxDelay: "0ms" });
+    try {
+      await patch({ writeQuorum });
+      const holds = async () => (await this.knobs()).writeQuorum === writeQuorum;
+      if (await until(CALL_MS_MAX, holds)) return;
+      throw new BenchError(`${this.leader} did not apply write quorum ${writeQuorum}.`);
+    } finally {
+      await patch({ minDelay: `${minDelayMs}ms`, maxDelay: `${maxDelayMs}ms` });
+    }
   }
 
   /** Waits until all nodes hold the same; false if they do not become equal. */

@@ -18,7 +18,7 @@ export function explainLatency(results: Results): string {
   const rows = measuredRows(results, "quorum");
   const [first, last] = [rows[0], rows.at(-1)];
   if (first === undefined || last === undefined) {
-    return failures(results) || "No run finished, so there is no latency to report.";
+    return failures(results) || "The benchmark stopped before it had a latency to plot.";
   }
   const { setting } = results;
   const sentences = [
@@ -27,6 +27,7 @@ export function explainLatency(results: Results): string {
     theory(setting, first, last),
     gap(rows, results),
     failures(results),
+    additionalFailures(results),
   ];
   return sentences.filter(Boolean).join(" ");
 }
@@ -139,6 +140,11 @@ function failures(results: Results): string {
     "failed writes are not included in the means." +
     (empty.length === 0 ? "" : ` No write was acknowledged at ${nameQuorums(empty)}.`)
   );
+}
+
+function additionalFailures({ runs }: Results): string {
+  const kinds = describeFailures(runs.filter((run) => run.series !== "quorum"));
+  return kinds && `Writes failed in the additional runs in series.csv (${kinds}).`;
 }
 
 function gapMs(row: QuorumRow): number {

@@ -123,7 +123,8 @@ export const quorum = defineQuestion({
     }
   },
   report({ results }, { out, showTargets }) {
-    if (results === undefined) return undefined;
+    // An empty report would overwrite the results of an earlier run.
+    if (results === undefined || results.runs.length === 0) return undefined;
     return {
       csv: {
         quorum: runRows(results),

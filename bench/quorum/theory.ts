@@ -43,9 +43,9 @@ export function latencyShareBy(model: DelayModel, quorum: number, timeMs: number
  *   share(t) = (n - k)/n * E[ max(0, 1 - t/(b - X)) ]
  *
  * k of the n messages have arrived by the acknowledgement. Each of the others is, given X, uniform
- * on [X, b], so it is still in flight t later with probability 1 - t/(b - X). The remaining fraction
- * Y = (b - X)/(b - a) has a Beta(n - k + 1, k) distribution, so with s = t/(b - a) the expectation
- * is
+ * on [X, b], so it is still in flight t later with probability 1 - t/(b - X). The remaining
+ * fraction Y = (b - X)/(b - a) has a Beta(n - k + 1, k) distribution, so with s = t/(b - a) the
+ * expectation is
  *
  *   1/B * Integral over y in [s, 1] of (1 - s/y) y^(n-k) (1 - y)^(k-1)
  *
@@ -55,7 +55,7 @@ export function staleShare(model: DelayModel, quorum: number, sinceMs: number): 
   const { followers, minDelayMs, maxDelayMs } = model;
   const behind = followers - quorum;
   const spreadMs = maxDelayMs - minDelayMs;
-  // Quorum 0 is acknowledged before any message is sent, so a follower misses the write for all of D.
+  // Quorum 0 is acknowledged immediately, so a follower misses the write for all of D.
   if (quorum === 0) return sinceMs <= minDelayMs ? 1 : clamp((maxDelayMs - sinceMs) / spreadMs);
   if (behind <= 0 || spreadMs <= 0 || sinceMs >= spreadMs) return 0;
   const s = Math.max(0, sinceMs) / spreadMs;

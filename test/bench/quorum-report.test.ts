@@ -97,7 +97,13 @@ const LATENCY: Case[] = [
     ["No write was acknowledged at quorum 5"],
     ["Mean write"],
   ],
-  ["no runs", results([]), ["No run finished"], []],
+  ["no runs", results([]), ["stopped before"], []],
+  [
+    "failures outside the main series",
+    results([at(1, 1), at(1, 1, { ...FEW, ...TIMED_OUT })]),
+    ["additional runs in series.csv (3 × 504 quorum_timeout)"],
+    ["writes failed"],
+  ],
 ];
 
 const CONSISTENCY: Case[] = [

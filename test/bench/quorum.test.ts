@@ -189,31 +189,47 @@ describe("the quorum analysis", () => {
       const { code: usage, stderr: why } = await tooMany.finished;
       expect(usage).toBe(2);
       expect(why).toContain("the cluster has 2 followers");
+
+      // Ctrl-C during the warm-up restores the settings and keeps the earlier report.
+      const stopped = startBench([
+        "--quorums",
+        "2",
+        "--out",
+        bench.out,
+        "--target",
+        group.leader.url,
+      ]);
+      const isWarmingUp = async () =>
+        ((await config()) as { writeQuorum: number }).writeQuorum === 2;
+      await waitUntil(isWarmingUp, { what: "the warm-up", timeoutMs: 30_000 });
+      stopped.child.kill("SIGINT");
+      expect((await stopped.finished).code).toBe(130);
+      expect(await config()).toEqual(before);
+      expect(await Bun.file(join(bench.out, "summary.md")).text()).toBe(summary);
       await group.stop();
     },
     SLOW_MS,
   );
 
   test(
-    "sees followers lag right after the writes and match once they have caught up",
+    "reports lag, catch-up and failed writes when the delay exceeds the write timeout",
     async () => {
-      // Quorum 0 acknowledges at once, a whole second before the follower gets the write.
+      // Quorum 0 acknowledges a second before the follower gets the write; quorum 1 times out.
       const group = await startGroup({
         followers: 1,
-        env: { WRITE_QUORUM: "0", MIN_DELAY: "1s", MAX_DELAY: "1s" },
+        env: { WRITE_QUORUM: "0", MIN_DELAY: "1s", MAX_DELAY: "1s", REPLICATION_TIMEOUT: "700ms" },
       });
       const bench = startBench([
-        ...["--writes", "1", "--repeats", "1", "--quorums", "0", "--stale-reads", "0"],
+        ...["--writes", "1", "--repeats", "1", "--quorums", "0,1", "--stale-reads", "0"],
         ...["--target", group.leader.url],
       ]);
       const { code, stdout } = await bench.finished;
       await group.stop();
       expect(unwrapped(stdout)).toContain("This is replication lag");
       expect(unwrapped(stdout)).toContain("All 2 nodes are equal");
-      expect(await rowsOf(bench.out, "consistency.csv")).toEqual([
-        ["quorum", "repeat", "followers_behind", "keys_behind_max", "check_ms", "nodes_equal"],
-        ["0", "1", "1", "1", expect.any(String), "true"],
-      ]);
+      expect(unwrapped(stdout)).toContain("No write was acknowledged at quorum 1");
+      const rows = await rowsOf(bench.out, "consistency.csv");
+      expect(rows).toContainEqual(["0", "1", "1", "1", expect.any(String), "true"]);
       expect(code).toBe(0);
     },
     SLOW_MS,
