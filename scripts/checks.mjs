@@ -1,6 +1,6 @@
 /** `npm test`: every check and every test, each step with its time, and one line of sums. */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { BUN } from "./install.mjs";
 import { runInForeground, runStep, stepLine } from "./steps.mjs";
@@ -13,6 +13,10 @@ const ARCHITECTURE = [
   "node_modules/dependency-cruiser/bin/dependency-cruise.mjs",
   ...["--config", ".dependency-cruiser.cjs", "src", "test", "bench", "scripts"],
 ];
+
+/** Tests of real processes mostly wait, so there are more workers than cores. */
+const WORKERS = process.env.TEST_WORKERS ?? String(Math.min(8, 2 * availableParallelism()));
+const SLOWEST_SHOWN = 5;
 
 /** Resolves to how many of the checks passed and failed. */
 export async function runChecks() {
@@ -41,9 +45,15 @@ export async function runTests(args, env) {
   try {
     const reporter = ["--reporter=junit", `--reporter-outfile=${report}`];
     // Nobody reads a thousand lines of passed tests, but a few chosen ones are of interest.
-    if (args.length === 0) reporter.push("--only-failures");
-    const code = await runInForeground(BUN, ["test", ...reporter, ...args], env);
-    const sums = readSums(report);
+    const isSuite = args.length === 0;
+    const suite = isSuite ? ["--only-failures", `--parallel=${WORKERS}`] : [];
+    const code = await runInForeground(BUN, ["test", ...reporter, ...suite, ...args], {
+      ...env,
+      TEST_WORKERS: isSuite ? WORKERS : "1",
+    });
+    const text = existsSync(report) ? readFileSync(report, "utf8") : "";
+    const sums = sumsOf(text);
+    if (isSuite) console.log(slowestFiles(text));
     // A file that does not load and a run that dies fail without a failed test.
     if (code !== 0 && sums.failed === 0) sums.failed = 1;
     console.log(stepLine("tests", code === 0, startedAt));
@@ -53,12 +63,18 @@ export async function runTests(args, env) {
   }
 }
 
-/** @param {string} report path of a JUnit file, which a run that died has not written */
-function readSums(report) {
-  let text = "";
-  try {
-    text = readFileSync(report, "utf8");
-  } catch {}
+/** @param {string} text a JUnit report */
+function slowestFiles(text) {
+  const files = [...text.matchAll(/^ {2}<testsuite name="([^"]+)".* time="([\d.]+)"/gm)]
+    .map(([, name, seconds]) => ({ name, seconds: Number(seconds) }))
+    .sort((one, other) => other.seconds - one.seconds)
+    .slice(0, SLOWEST_SHOWN);
+  const lines = files.map(({ name, seconds }) => `${seconds.toFixed(1).padStart(7)} s  ${name}`);
+  return ["Slowest files:", ...lines].join("\n");
+}
+
+/** @param {string} text a JUnit report; empty if the run died */
+function sumsOf(text) {
   const root = /<testsuites [^>]*>/.exec(text)?.[0] ?? "";
   /** @param {string} name */
   const attribute = (name) => Number(new RegExp(` ${name}="(\\d+)"`).exec(root)?.[1] ?? 0);

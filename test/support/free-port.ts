@@ -1,10 +1,18 @@
 /**
- * Ports for real processes. Below 32768, since above it the system hands ports to outgoing
- * connections, and a node could find its port taken by a neighbour's client. TEST_PORTS names
- * others, as `25000-25999`, where several people test on one machine.
+ * Ports for real processes. They are below 32768, because the system gives higher ones to outgoing
+ * connections. TEST_PORTS, such as `25000-25999`, sets another range for a shared machine.
  */
 
-const [LOWEST = 0, HIGHEST = 0] = (process.env.TEST_PORTS ?? "10000-32000").split("-").map(Number);
+const [LOWEST, HIGHEST] = ownRange();
+
+/** Parallel workers split the range: a port is unbound between its choice and the node's start. */
+function ownRange(): readonly [number, number] {
+  const { TEST_PORTS = "10000-32000", TEST_WORKERS = "1", BUN_TEST_WORKER_ID = "1" } = process.env;
+  const [lowest = 0, highest = 0] = TEST_PORTS.split("-").map(Number);
+  const share = Math.floor((highest - lowest) / Number(TEST_WORKERS));
+  const first = lowest + ((Number(BUN_TEST_WORKER_ID) - 1) % Number(TEST_WORKERS)) * share;
+  return [first, first + share];
+}
 
 const given = new Set<number>();
 
