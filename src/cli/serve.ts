@@ -47,9 +47,9 @@ export function addServe(program: Command, serve: Serve): void {
     `${examples}
 Exit codes:
   0   stopped as asked
-  2   wrong usage or setting, or a file that a setting names is damaged or not permitted
+  2   wrong usage or setting, the port is taken, or the data directory is in use or damaged
   70  a fault in kvnode itself
-  75  a temporary failure (full disk, port or data directory in use): start it again later
+  75  a temporary failure such as a full disk: start it again later
 `,
   );
 }

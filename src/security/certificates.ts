@@ -33,7 +33,7 @@ export interface ServerTls {
 /** A file of TLS can't be used: `message` says which, and what to do. */
 export class CertificateError extends Error {}
 
-/** The certificate is outside its validity period, which a renewal or a clock sync can change. */
+/** The certificate is not valid yet, which is usual until the clock is set after a boot. */
 export class CertificateDateError extends CertificateError {}
 
 export class Certificates implements Disposable {
@@ -112,7 +112,7 @@ const RETRY_MS = 10_000;
 function materialOf(paths: TlsPaths, texts: readonly FileText[]): TlsMaterial {
   const wrong = (name: keyof TlsPaths, what: string, cause?: unknown) =>
     new CertificateError(`${name} (${paths[name]}) ${what}.`, { cause });
-  const outOfDate = (what: string) => new CertificateDateError(wrong("TLS_CERT", what).message);
+  const notYetValid = (what: string) => new CertificateDateError(wrong("TLS_CERT", what).message);
   function read<T>(name: keyof TlsPaths, parse: (text: string) => T, wanted: string) {
     const found = texts[Object.keys(paths).indexOf(name)];
     if (found === undefined) return undefined;
@@ -147,9 +147,9 @@ function materialOf(paths: TlsPaths, texts: readonly FileText[]): TlsMaterial {
     throw wrong("TLS_KEY", "is not the key of the first certificate in TLS_CERT: name that one's");
   }
   const { validFromDate: from, validToDate: to } = cert.parsed[0];
-  if (to < new Date()) throw outOfDate(`has expired on ${to.toISOString()}: renew it`);
+  if (to < new Date()) throw wrong("TLS_CERT", `has expired on ${to.toISOString()}: renew it`);
   if (from > new Date()) {
-    throw outOfDate(`is not valid before ${from.toISOString()}: check the clock`);
+    throw notYetValid(`is not valid before ${from.toISOString()}: check the clock`);
   }
   const own = { cert: cert.text, key: key.text };
   read("TLS_KEY", () => createSecureContext(own), "a key that TLS can use: RSA or ECDSA");

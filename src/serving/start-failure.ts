@@ -37,7 +37,9 @@ export function orRefuse<T>(start: () => T): T {
 function isTemporary(error: Error): boolean {
   if (error instanceof CertificateDateError) return true;
   const code = (error.cause as { code?: unknown } | undefined)?.code;
-  if (typeof code !== "string") return error instanceof PortError;
+  if (typeof code !== "string") return false;
+  // Exit code 2 for a taken port is part of the public interface.
+  if (code === "EADDRINUSE") return false;
   // The data directory is created if it is missing, so there ENOENT means a missing mount.
   if (code === "ENOENT") return error instanceof StorageError;
   return !PERMANENT.test(code);

@@ -38,20 +38,19 @@ export function lockDirectory(directory: string, nodeId: string): DirectoryLock 
 
 function refusalOf(error: unknown, path: string, database: Database | undefined): unknown {
   const code = (error instanceof SQLiteError && error.code) || "";
-  if (code.startsWith("SQLITE_BUSY")) return inUse(dirname(path), database, error);
+  if (code.startsWith("SQLITE_BUSY")) return inUse(dirname(path), database);
   if (code === "SQLITE_NOTADB" || code.startsWith("SQLITE_CORRUPT")) {
     return new StorageError(`${path} is not the lock of a kvnode; remove it.`, { cause: error });
   }
   return toOpeningError(error, path);
 }
 
-function inUse(directory: string, database: Database | undefined, cause: unknown): StorageError {
+function inUse(directory: string, database: Database | undefined): StorageError {
   const holder = holderIn(database);
   const by = holder === undefined ? "" : ` by the node ${holder.node} (process ${holder.process})`;
   return new StorageError(
     `The directory ${directory} is in use${by}; stop that node, or give this one a DATA_DIR of ` +
       "its own.",
-    { cause },
   );
 }
 

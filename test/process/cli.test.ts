@@ -423,7 +423,7 @@ describe("kvnode serve", () => {
     const other = Bun.listen({ hostname: "0.0.0.0", port, socket: { data() {} } });
     const { code, stderr } = await runKvnode(["serve", "--port", String(port)]);
     other.stop(true);
-    expect(code).toBe(75);
+    expect(code).toBe(2);
     expect(stderr).toMatch(REFUSED);
     expect(stderr).toContain(String(port));
   });
@@ -435,7 +435,7 @@ describe("kvnode serve", () => {
     const { code, stderr } = await runKvnode(["serve", "--port", port]);
     first.kill("SIGTERM");
     await first.finished;
-    expect(code).toBe(75);
+    expect(code).toBe(2);
     expect(stderr).toContain(port);
   }, 15_000);
 });

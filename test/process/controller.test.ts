@@ -30,10 +30,10 @@ function refusalIn(directory: string, env: Record<string, string> = {}) {
   return runKvnode([...args, "--data-dir", directory], { env });
 }
 
-function expectRefusal({ code, stderr }: Finished, sentence: string, expected = 2): void {
+function expectRefusal({ code, stderr }: Finished, sentence: string): void {
   expect(stderr).toMatch(ONE_LINE);
   expect(stderr).toContain(sentence);
-  expect(code).toBe(expected);
+  expect(code).toBe(2);
 }
 
 /** Says that three workers live until all partitions are placed. */
@@ -75,7 +75,7 @@ describe("a controller", () => {
     const first = await startIn(directory);
     await beat(first.url, [new ScriptedWorker("w1")]);
     const twice = await refusalIn(directory);
-    expectRefusal(twice, `is in use by the node controller (process ${first.pid})`, 75);
+    expectRefusal(twice, `is in use by the node controller (process ${first.pid})`);
     first.kill("SIGTERM");
     await first.finished;
     for (const [env, sentence] of [

@@ -36,7 +36,7 @@ test("a second node is refused with the name of the first, until that one is kil
   const node = startIn(directory);
   await waitUntilReady(node);
   const second = await serveIn(directory);
-  expect(second.code).toBe(75);
+  expect(second.code).toBe(2);
   expect(second.stderr).toMatch(ONE_LINE);
   expect(second.stderr).toContain(
     `The directory ${directory} is in use by the node first (process ${node.pid})`,

@@ -113,5 +113,5 @@ test("a client too many is told so, until one leaves, even from an endless WAIT"
 test("a taken port ends the node with a sentence", async () => {
   const { code, stderr } = await nodes.start({ REDIS_PORT: String(portOf(leader)) }).finished;
   expect(stderr).toContain("choose another REDIS_PORT");
-  expect(code).toBe(75);
+  expect(code).toBe(2);
 });

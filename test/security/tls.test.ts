@@ -86,8 +86,7 @@ test("files that do not fit change nothing at a running node, and stop a start",
   for (const [sentence, make] of Object.entries(mistakes)) {
     make();
     const refused = await nodes.start(credentials.tls).finished;
-    const code = sentence === "has expired on" ? 75 : 2;
-    expect(refused).toMatchObject({ code, stderr: expect.stringContaining(sentence) });
+    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining(sentence) });
     await untilLogged(node, sentence);
     expect((await connect(node.url)).name).toBe("node");
   }
