@@ -1,0 +1,34 @@
+# Installs the programs that some tests run against. Sourced by .ci/run, because it extends PATH.
+# Tests skip what cannot be installed: without apt-get, or without micromamba for Kubernetes.
+
+debian_packages=(
+  curl etcd-client etcd-server haproxy iproute2 nftables openssl prometheus
+  prometheus-redis-exporter python3-redis redis-server systemd zip zstd
+)
+# Ubuntu's chromium package is a snap, and hosted runners already have Chrome.
+command -v google-chrome >/dev/null || debian_packages+=(chromium)
+
+install_debian_packages() {
+  local missing=() as_root=(env) package
+  for package in "${debian_packages[@]}"; do
+    dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q ' installed' || missing+=("$package")
+  done
+  [ "${#missing[@]}" -gt 0 ] || return 0
+  [ "$(id -u)" = 0 ] || as_root=(sudo -n env)
+  echo "Installing ${missing[*]}"
+  "${as_root[@]}" apt-get update -qq
+  "${as_root[@]}" DEBIAN_FRONTEND=noninteractive \
+    apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+}
+
+install_kubernetes() {
+  local prefix="${XDG_CACHE_HOME:-$HOME/.cache}/kvnode/kubernetes"
+  if [ ! -x "$prefix/bin/kube-apiserver" ]; then
+    echo "Installing the Kubernetes control plane"
+    micromamba create -y -q -p "$prefix" -c conda-forge kubernetes-server kubernetes-client
+  fi
+  PATH="$PATH:$prefix/bin"
+}
+
+if command -v apt-get >/dev/null; then install_debian_packages; fi
+if command -v micromamba >/dev/null; then install_kubernetes; fi
