@@ -58,6 +58,8 @@ export interface NodeCounters {
   readonly pendingWrites?: number;
   /** Bytes of them, as bounded by PENDING_BYTES. */
   readonly pendingBytes?: number;
+  /** Warnings of possible loss that end if the members absent at the founding join empty. */
+  readonly pendingLosses?: number;
   /** At a worker: partitions that it has a replica of, and those of them that it leads. */
   readonly copies?: number;
   readonly primaries?: number;

@@ -8,7 +8,8 @@ import type { ControllerParts, HttpParts } from "./parts.ts";
 export function metricsRoute({ service, metrics, connections }: HttpParts) {
   return exposition(metrics.contentType, 'kvnode_writes_total{outcome="acknowledged"} 42', () => {
     const [status, counters] = [service.status(), service.counters?.()];
-    return metrics.render({ status, counters, connections: connections?.counts() });
+    const { ready } = service.readiness();
+    return metrics.render({ status, ready, counters, connections: connections?.counts() });
   });
 }
 

@@ -9,6 +9,8 @@ import { metricsIn } from "./process-metrics.ts";
 /** What a node is now. */
 export interface NodeState {
   readonly status: NodeStatus;
+  /** As `/ready` reports it. */
+  readonly ready: boolean;
   /** What it does not say is left out. */
   readonly counters?: NodeCounters | undefined;
   readonly connections?: ConnectionCounts | undefined;
@@ -26,7 +28,11 @@ export interface Bounds {
 export function defineState(registry: Registry, bounds: Bounds) {
   const { gauge } = metricsIn(registry);
   const isLeader = gauge("kvnode_leader", "1 if this node leads its group, else 0.");
-  const synced = gauge("kvnode_synced", "1 if this node's state is based on its leader's epoch.");
+  const synced = gauge(
+    "kvnode_synced",
+    "1 if this node leads, or is up to date with a live leader.",
+  );
+  const isReady = gauge("kvnode_ready", "1 if GET /ready answers 200, else 0.");
   const blank = gauge("kvnode_blank", "1 if this node never was synced or lost what it held.");
   const epoch = gauge("kvnode_epoch", "The leadership generation that this node follows or leads.");
   const promised = gauge("kvnode_promised_epoch", "The highest epoch that this node promised.");
@@ -50,9 +56,11 @@ export function defineState(registry: Registry, bounds: Bounds) {
     );
   }
   return {
-    set({ status, counters, connections }: NodeState): void {
+    set({ status, ready, counters, connections }: NodeState): void {
       isLeader.set(status.role === "leader" ? 1 : 0);
-      synced.set(status.synced ? 1 : 0);
+      // A follower's status stays synced to the last leader it had, however long that one is gone.
+      synced.set(status.synced && (ready || status.role === "leader") ? 1 : 0);
+      isReady.set(ready ? 1 : 0);
       blank.set(status.blank ? 1 : 0);
       epoch.set(generationOf(status.epoch));
       promised.set(generationOf(status.promised));
@@ -72,8 +80,8 @@ export function defineState(registry: Registry, bounds: Bounds) {
 function defineFollowers(registry: Registry) {
   const { gauge } = metricsIn(registry);
   const perFollower = (name: string, help: string) => gauge(name, help, ["follower", "address"]);
-  const connected = perFollower("kvnode_follower_connected", "1 if the link to it stands.");
-  const synced = perFollower("kvnode_follower_synced", "1 if it may acknowledge.");
+  const connected = perFollower("kvnode_follower_connected", "1 if it is connected.");
+  const synced = perFollower("kvnode_follower_synced", "1 if it is connected and up to date.");
   const lagEntries = perFollower("kvnode_follower_lag_entries", "Entries it has not confirmed.");
   const lag = perFollower("kvnode_follower_lag_seconds", "How far it is behind, in seconds.");
   const queue = perFollower("kvnode_follower_queue_bytes", "Bytes on their way, not confirmed.");
@@ -84,7 +92,7 @@ function defineFollowers(registry: Registry) {
         // Two followers may bear the same name, as in the reports' compose files.
         const labels = { follower: follower.node, address: follower.address };
         connected.set(labels, follower.connected ? 1 : 0);
-        synced.set(labels, follower.synced ? 1 : 0);
+        synced.set(labels, follower.connected && follower.synced ? 1 : 0);
         lagEntries.set(labels, follower.lagEntries);
         lag.set(labels, follower.lagMs / 1000);
         queue.set(labels, follower.queueBytes);
@@ -99,6 +107,11 @@ const COUNTERS = {
   syncedEpoch: ["gauge", "kvnode_synced_epoch", "The epoch that this node's state is based on."],
   pendingWrites: ["gauge", "kvnode_pending_writes", "Writes that wait for their quorum."],
   pendingBytes: ["gauge", "kvnode_pending_bytes", "Bytes of writes that wait for their quorum."],
+  pendingLosses: [
+    "gauge",
+    "kvnode_possible_losses_pending",
+    "Possible losses that are withdrawn if the members absent at the founding join empty.",
+  ],
   copies: ["gauge", "kvnode_copies", "Partitions that this worker has a copy of."],
   primaries: ["gauge", "kvnode_primaries", "Partitions that this worker leads."],
   sentOn: ["counter", "kvnode_sent_on_total", "Calls that were sent on to another worker."],

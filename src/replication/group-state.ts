@@ -24,12 +24,10 @@ import type { LabSettings } from "./leader/leadership.ts";
 import type { LinkPool } from "./links/link-pool.ts";
 import type { HelloMessage } from "./messages.ts";
 import type { Pace } from "./pace.ts";
+import { PossibleLosses } from "./possible-losses.ts";
 import { type Change, RecordKeeper } from "./record-keeper.ts";
 import { withNotes } from "./takeover/promises.ts";
 import type { PromiseAnswer } from "./takeover/takeover.ts";
-
-/** How many sentences on possible loss are kept for `/status`; the log has all. */
-const POSSIBLE_LOSSES_KEPT = 20;
 
 export interface GroupOptions {
   readonly group: number;
@@ -84,8 +82,7 @@ export class GroupState {
   #follower: GroupFollower;
   #appointment: Appointment | undefined;
   #afterwards: (() => void)[] = [];
-  #possibleLoss: string[] = [];
-  #possibleLosses = 0;
+  readonly losses = new PossibleLosses();
 
   /** `participant`: the group, which the journal calls at the end of each turn. */
   constructor(options: GroupOptions, participant: Participant) {
@@ -190,6 +187,7 @@ export class GroupState {
   /** The record from now on; stored with this turn if something is new in it. */
   update(record: GroupRecord): void {
     this.#keeper.update(record);
+    this.losses.onNotes(this.record.notes);
   }
 
   /** To be stored with this turn. */
@@ -261,21 +259,14 @@ export class GroupState {
     this.options.changed();
   }
 
-  /** Tells people that acknowledged writes may be lost. */
-  possibleLoss(sentence: string): void {
+  /** Warns that acknowledged writes may be lost; see PossibleLosses.raise. */
+  possibleLoss(sentence: string, absent?: readonly number[]): void {
     this.options.logger.error("possible.loss", { reason: sentence });
-    this.#possibleLosses += 1;
-    this.#possibleLoss = [...this.#possibleLoss, sentence].slice(-POSSIBLE_LOSSES_KEPT);
+    this.losses.raise(sentence, absent);
   }
 
-  /** The last sentences on possible loss. */
-  get saidLost(): readonly string[] {
-    return this.#possibleLoss;
-  }
-
-  /** How many sentences on possible loss there were. */
-  get saidLostCount(): number {
-    return this.#possibleLosses;
+  foundForeignData(slot: number): void {
+    this.losses.onForeignData(slot);
   }
 
   /** The end of a turn: what is to be stored. */

@@ -178,7 +178,12 @@ export class Group implements Participant {
 
   /** Sentences for people. */
   get possibleLoss(): readonly string[] {
-    return this.#state.saidLost;
+    return this.#state.losses.warnings;
+  }
+
+  /** How many of those may still be withdrawn. */
+  get pendingLosses(): number {
+    return this.#state.losses.pending;
   }
 
   /** How often this node has become the leader. */
@@ -257,7 +262,8 @@ export class Group implements Participant {
   }
 
   #leadReport(): LeadReport | undefined {
-    const { leader, appointment, saidLostCount: possibleLosses } = this.#state;
+    const { leader, appointment, losses } = this.#state;
+    const possibleLosses = losses.raised;
     if (leader === undefined) {
       return undefined;
     }

@@ -162,13 +162,14 @@ export class NodeService implements KvService {
   }
 
   counters(): NodeCounters {
-    const { leader, takeovers, deposed, record } = this.#group;
+    const { leader, takeovers, deposed, record, pendingLosses } = this.#group;
     return {
       takeovers,
       fenced: deposed,
       syncedEpoch: generationOf(record.synced),
       pendingWrites: leader?.pendingCount ?? 0,
       pendingBytes: leader?.pendingBytes ?? 0,
+      pendingLosses,
     };
   }
 

@@ -226,6 +226,7 @@ export class LocalService implements KvService {
       fenced: sumOf(groups, ({ deposed }) => deposed),
       pendingWrites: sumOf(groups, ({ leader }) => leader?.pendingCount ?? 0),
       pendingBytes: sumOf(groups, ({ leader }) => leader?.pendingBytes ?? 0),
+      pendingLosses: sumOf(groups, ({ pendingLosses }) => pendingLosses),
       copies: groups.length,
       primaries: sumOf(groups, ({ leader }) => (leader === undefined ? 0 : 1)),
     };

@@ -39,7 +39,7 @@ async function readAll(
   metrics: Exposition,
   counters?: NodeCounters,
 ): Promise<Readonly<Record<string, number>>> {
-  const text = await metrics.render({ status: STATUS, counters });
+  const text = await metrics.render({ status: STATUS, ready: true, counters });
   const lines = text.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
   return Object.fromEntries(
     lines.map((line) => [line.slice(0, line.lastIndexOf(" ")), Number(line.split(" ").at(-1))]),

@@ -1,7 +1,7 @@
 /** What a controller shows to Prometheus: counted by the controller, read when somebody asks. */
 import { type Gauge, Registry } from "prom-client";
 import { type ControllerCounters, HEARTBEAT_OUTCOMES } from "../../api/controller-service.ts";
-import { type ControllerStatus, PARTITION_STATES } from "../../api/status.ts";
+import { type ControllerStatus, PARTITION_STATES, type PartitionView } from "../../api/status.ts";
 import type { EventCounts } from "../../base/log.ts";
 import { CLUSTER_EVENTS } from "../../base/log-events.ts";
 import {
@@ -51,6 +51,7 @@ function defineState(registry: Registry) {
   const copies = by("worker", "kvnode_worker_partitions", "Partitions of which it keeps a copy.");
   const primaries = by("worker", "kvnode_worker_primaries", "Partitions of which it is primary.");
   const partitions = by("state", "kvnode_partitions", "Partitions by state.");
+  const unavailable = gauge("kvnode_partitions_unavailable", "Placed, but refusing writes.");
   const mapVersion = gauge("kvnode_map_version", "Rises with each decision.");
   const highest = gauge("kvnode_generation_max", "The highest generation of any partition.");
   const moving = gauge("kvnode_moving_copies", "Copies that are being brought up to date.");
@@ -62,6 +63,7 @@ function defineState(registry: Registry) {
       setCounts(workers, "status", [WORKER_STATES, lives]);
       const states = status.partitions.map(({ state }) => state);
       setCounts(partitions, "state", [PARTITION_STATES, states]);
+      unavailable.set(status.partitions.filter(refusesWrites).length);
       for (const metric of [age, copies, primaries]) metric.reset();
       for (const { id: worker, heartbeatAgeMs, ...worth } of status.workers) {
         if (heartbeatAgeMs !== null) age.set({ worker }, heartbeatAgeMs / 1000);
@@ -75,6 +77,11 @@ function defineState(registry: Registry) {
       uptime.set(status.uptimeMs / 1000);
     },
   };
+}
+
+/** It has no primary, or one with too few followers. */
+function refusesWrites({ state, needed }: PartitionView): boolean {
+  return state === "lost" || state === "taking over" || (state !== "unplaced" && needed > 0);
 }
 
 /** How many there are of each label; those of `always` are shown also where there is none. */

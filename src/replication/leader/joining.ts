@@ -119,9 +119,10 @@ export class Joining {
 
   /** False, and the follower is sent away, if what it says can't be true or can't count here. */
   #accepts(index: number, { facts, building, identity }: HereMessage): boolean {
-    const { links, leadership, leader } = this.#parts;
+    const { links, leadership, leader, host } = this.#parts;
     const peer = links.peers[index];
     if (!facts.blank && identity?.life !== leadership.identity.life) {
+      host.foundForeignData(links.slotOf(index));
       peer?.reject(
         "it holds data of another group, which is left alone; check who is at this address, or " +
           "start it with another DATA_DIR (without one, start it again) to have it join",

@@ -50,6 +50,8 @@ export interface LeaderHost {
   hearClock(first: number): void;
   /** Tells people that acknowledged writes may be lost. */
   possibleLoss(sentence: string): void;
+  /** The member in this slot holds the data of another group. */
+  foundForeignData(slot: number): void;
   /** More writes are committed. */
   committed(): void;
   /** One more follower is synced, or one less. */

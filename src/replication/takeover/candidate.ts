@@ -205,16 +205,26 @@ export class Candidate {
       case "found":
         this.#phase = "over";
         if (heard.silent.length > 0) {
-          this.#state.possibleLoss(
-            `A new group began without ${heard.silent.join(", ")}: if they hold data of an ` +
-              "earlier group, it is left out.",
-          );
+          this.#warnOfAbsent(heard.silent);
         }
         this.#options.ended(heard);
         return;
       default:
         this.#options.ended(heard);
     }
+  }
+
+  #warnOfAbsent(slots: readonly number[]): void {
+    const warning =
+      `A new group began without ${addressesOf(this.#candidacy, slots).join(", ")}: if they ` +
+      "hold data of an earlier group, it is left out.";
+    if (this.#candidacy.appointed?.begun === true) {
+      // The controller knows that this partition has taken writes before.
+      this.#state.possibleLoss(warning);
+      return;
+    }
+    const advice = "On a first installation, start them: this warning ends when they join empty.";
+    this.#state.possibleLoss(`${warning} ${advice}`, slots);
   }
 
   // It promises itself an epoch, and asks for the others' promises.

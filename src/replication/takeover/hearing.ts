@@ -42,8 +42,8 @@ export type Ending =
   | { readonly step: "stand back" }
   /** The others remember a group to which this blank node belongs: it begins again as a member. */
   | { readonly step: "join"; readonly identity: GroupIdentity }
-  /** Nobody remembers anything: a new group begins here. `silent`: URLs of those not heard. */
-  | { readonly step: "found"; readonly silent: readonly string[] };
+  /** Nobody remembers anything: a new group begins here. `silent`: slots of those not heard. */
+  | { readonly step: "found"; readonly silent: readonly number[] };
 
 export interface HearingOptions {
   readonly candidacy: Candidacy;
@@ -179,7 +179,7 @@ export class Hearing {
         return { step: "wait", reason: conflict(groups) };
       }
       case "found":
-        return { step: "found", silent: addressesOf(candidacy, this.#silent) };
+        return { step: "found", silent: this.#silent };
       case "wait":
         return { step: "wait", reason: this.#tooFewBlank(beginning.blank, required) };
       case "take over": {

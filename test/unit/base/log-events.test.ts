@@ -39,7 +39,10 @@ test.each([
   ["leader", "node"],
   ["worker", "worker"],
 ] as const)("a %s shows a series for each event from the start, at 0", async (role, source) => {
-  const text = await createMetrics({ role, events: new Map() }).render({ status: NODE });
+  const text = await createMetrics({ role, events: new Map() }).render({
+    status: NODE,
+    ready: true,
+  });
   for (const event of eventsOf(source).keys()) expect(text).toContain(lineOf(event, 0));
 });
 
@@ -57,6 +60,6 @@ test("what the log is told is counted, whatever its level", async () => {
   const metrics = createMetrics({ events: logger.counts });
   logger.debug("follower.lost");
   logger.warn("follower.lost");
-  const text = await metrics.render({ status: NODE });
+  const text = await metrics.render({ status: NODE, ready: true });
   expect(text).toContain(lineOf("follower.lost", 2));
 });

@@ -434,7 +434,7 @@ describe("a worker that is found at another one's address", () => {
       host: {
         ...{ notes: [], storageFailure: undefined, stored: () => Promise.resolve() },
         ...{ schedule() {}, gather() {}, note() {}, possibleLoss() {}, changed() {} },
-        ...{ clockMs: () => 0, hearClock() {}, committed() {} },
+        ...{ clockMs: () => 0, hearClock() {}, committed() {}, foundForeignData() {} },
       },
     };
     const sender = new Sender(parts);
