@@ -1,85 +1,156 @@
-# What a person should hear of. `page`: somebody gets up for it; `ticket`: it can wait for the day.
+# Alerts for groups and for partitioned clusters. Severity `page` needs attention now; `ticket` can
+# wait until the next working day. Each group or cluster is one job whose name starts with "kvnode".
 groups:
   - name: kvnode
     rules:
+      # A first installation is in progress: not every node has been started yet. This excuses
+      # the missing nodes for one hour from the first scrape.
+      - record: job:kvnode_installing
+        expr: |
+          group by (job) (
+              kvnode_possible_losses_pending > 0
+            or min by (job) (kvnode_blank) == 1
+            or sum by (job) (kvnode_partitions{state!="unplaced"}) == 0
+          )
+          and on (job) max_over_time(up[1h]) == 0
+          unless on (job) last_over_time(process_start_time_seconds[1d] offset 1h)
+
+      # The first part covers a group that has been founded, the second a cluster that is all down.
       - alert: KvnodeNobodyLeads
-        expr: absent(kvnode_leader == 1)
+        expr: |
+          (group by (job) (max_over_time(kvnode_members[1d]) > 0) unless on (job) kvnode_leader == 1)
+          or (max by (job) (up) == 0 and on (job) last_over_time(kvnode_leader[1d]))
         for: 30s
         labels: { severity: page }
         annotations:
-          summary: No node leads, so nothing can be written.
-          action: "kvnode status --node {a node} says who has to come back."
+          summary: "{{ $labels.job }} has no leader and cannot accept writes."
+          action: Run `kvnode status` against any node to see which nodes must be started.
+      # The second part also works for nodes of older versions, which have no kvnode_ready.
       - alert: KvnodeWritesRefused
-        expr: sum(kvnode_follower_synced) < max(kvnode_write_quorum)
+        expr: |
+          (kvnode_ready == 0 and kvnode_leader == 1)
+          or sum without (follower, address) (kvnode_follower_connected * kvnode_follower_synced)
+            < kvnode_write_quorum
         for: 30s
         labels: { severity: page }
         annotations:
-          summary: The leader has too few followers, so it refuses writes.
-          action: "kvnode status --node {a node} says which ones have to come back."
+          summary: "The leader {{ $labels.instance }} is refusing writes."
+          action: "Run `kvnode status --node {{ $labels.instance }}` to see why; usually followers are down."
+      # The writes interrupted by one failover leave the window before `for` has passed.
       - alert: KvnodeWritesInDoubt
-        expr: sum(rate(kvnode_writes_total{outcome=~"indeterminate|failed"}[1m])) > 1
+        expr: sum by (job) (rate(kvnode_writes_total{outcome=~"indeterminate|failed"}[1m])) > 0
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: Nobody knows what became of some writes.
-          action: "kvnode status --node {a node} says why the leader is not ready."
+          summary: "Writes to {{ $labels.job }} keep timing out or failing, with unknown outcome."
+          action: Run `kvnode status` against any node, and check the followers' disks and network.
+      # A pending loss only says that the group was founded while members were absent. That is
+      # normal on a first installation, but not if the node has held more writes before.
       - alert: KvnodePossibleLoss
-        expr: max(kvnode_possible_losses) > 0
+        expr: |
+          kvnode_possible_losses > 0 unless (
+            kvnode_possible_losses == kvnode_possible_losses_pending
+            unless resets(kvnode_commit_watermark[1d]) > 0
+          )
         labels: { severity: page }
         annotations:
-          summary: Acknowledged writes may be lost.
-          action: "kvnode status --node {a node} says whose."
+          summary: "{{ $labels.instance }} reports that acknowledged writes may have been lost."
+          action: "Run `kvnode status --node {{ $labels.instance }}` for details. Once you have checked the data, restart that node to clear the alert."
+      - alert: KvnodePartitionsLost
+        expr: increase(kvnode_cluster_events_total{type="began_anew"}[1h]) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "Partitions of {{ $labels.job }} lost all their replicas and restarted empty."
+          action: The controller's log names the partitions (`cluster.began_anew`). Restore their keys from a backup.
+      - alert: KvnodePartitionsUnavailable
+        expr: kvnode_partitions_unavailable > 0
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} cannot accept writes."
+          action: "Run `kvnode status --node {{ $labels.instance }}` to see which workers must be started."
+      # The second metric is the controller's.
       - alert: KvnodeDiskFails
-        expr: kvnode_storage_failed == 1
+        expr: kvnode_storage_failed == 1 or kvnode_storage_healthy == 0
         labels: { severity: page }
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full or fails."
-          action: Make room; the node goes on by itself.
+          summary: "The disk of {{ $labels.instance }} is full or failing."
+          action: Free up space or repair the disk. The node recovers without a restart.
+
       - alert: KvnodeNodeDown
-        expr: up{job="kvnode"} == 0
+        expr: up{job=~"kvnode.*"} == 0 unless on (job) job:kvnode_installing
         for: 2m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} does not answer: the next loss stops writes."
-          action: Start it, or replace the machine. If it runs, check the token and TLS of the scrape.
+          summary: "{{ $labels.instance }} is not responding."
+          action: Start the node or replace the machine. If it is running, check the scrape's token and TLS settings.
+      - alert: KvnodeNodeNotReady
+        expr: kvnode_ready == 0 unless on (job) job:kvnode_installing
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} is running but cannot serve requests."
+          action: "Run `kvnode health --ready --node {{ $labels.instance }}` to see why."
       - alert: KvnodeFollowerBehind
-        expr: kvnode_follower_synced == 0 or kvnode_follower_lag_seconds > 10
+        expr: |
+          (kvnode_follower_connected * kvnode_follower_synced == 0 or kvnode_follower_lag_seconds > 10)
+          unless on (job) job:kvnode_installing
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "A follower of {{ $labels.instance }} is not up to date."
-          action: "kvnode status --node {a node} says which, and why."
+          summary: "The follower {{ $labels.address }} is disconnected or behind its leader."
+          action: "Run `kvnode status --node {{ $labels.instance }}` to see why."
+      - alert: KvnodePartitionsUnderReplicated
+        expr: kvnode_partitions{state="under-replicated"} > 0 unless on (job) job:kvnode_installing
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have too few replicas."
+          action: Start the workers that are down, or add a worker.
+
+      # increase() misses an event that came before a process was first scraped. So in this rule
+      # and the next two, every event of a process that started within the window counts as well.
       - alert: KvnodeFault
-        expr: increase(kvnode_events_total{event="http.failed"}[10m]) > 0
+        expr: |
+          increase(kvnode_events_total{event=~"http.failed|redis.failed"}[10m]) > 0
+          or kvnode_events_total{event=~"http.failed|redis.failed"} > 0
+            unless ignoring (event) process_start_time_seconds == process_start_time_seconds offset 10m
         labels: { severity: ticket }
         annotations:
-          summary: "A fault in kvnode itself ended a request at {{ $labels.instance }}."
-          action: Please report it with the stack that the log has.
-      # A node says it once an hour.
+          summary: "A request to {{ $labels.instance }} failed because of a bug in kvnode."
+          action: "Please report it, with the stack trace of `{{ $labels.event }}` from the node's log."
+      # A node repeats this event every hour.
       - alert: KvnodeCertificateExpiring
-        expr: increase(kvnode_events_total{event="certificate.expiring"}[70m]) > 0
+        expr: |
+          increase(kvnode_events_total{event="certificate.expiring"}[70m]) > 0
+          or kvnode_events_total{event="certificate.expiring"} > 0
+            unless ignoring (event) process_start_time_seconds == process_start_time_seconds offset 70m
         labels: { severity: ticket }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends soon, or has ended."
-          action: Replace the files of TLS_CERT and TLS_KEY; no restart is needed.
+          summary: "The certificate of {{ $labels.instance }} expires soon or has expired."
+          action: Replace the TLS_CERT and TLS_KEY files; no restart is needed. The alert clears within 70 minutes.
+      # A node repeats this event every 10 minutes.
+      - alert: KvnodeTokensUnusable
+        expr: |
+          increase(kvnode_events_total{event="tokens.unusable"}[12m]) > 0
+          or kvnode_events_total{event="tokens.unusable"} > 0
+            unless ignoring (event) process_start_time_seconds == process_start_time_seconds offset 12m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot load its tokens file, so revoked tokens may still work."
+          action: Fix the file before the node restarts, or all clients will be rejected. The log names the error.
+      # A node repeats this event every 10 seconds.
       - alert: KvnodeCertificateUnusable
         expr: increase(kvnode_events_total{event="certificate.unusable"}[1m]) > 0
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} can't use its new TLS files, and keeps the old ones."
-          action: Mend them before its next start; the log says what is wrong.
-      # A node says it once for each change, so this ends after an hour, mended or not.
-      - alert: KvnodeTokensUnusable
-        expr: increase(kvnode_events_total{event="tokens.unusable"}[1h]) > 0
-        labels: { severity: ticket }
-        annotations:
-          summary: "{{ $labels.instance }} could not use its tokens file: revoked tokens may still work."
-          action: Mend it before its next start, or nobody gets in; the log says what is wrong.
+          summary: "{{ $labels.instance }} cannot load its new TLS files and is still using the old ones."
+          action: Fix the files before the node restarts. The log names the error.
       - alert: KvnodeAccessDenied
         expr: increase(kvnode_events_total{event="access.denied"}[5m]) > 10
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} keeps getting wrong tokens or proofs."
-          action: The log has their address; give that client a valid token, or shut it out.
+          summary: "{{ $labels.instance }} keeps receiving invalid credentials."
+          action: The log shows the client's address (`access.denied`). Give it a valid token or block it.

@@ -1,10 +1,12 @@
-# /etc/prometheus/prometheus.yml, or its parts in yours.
+# Use as /etc/prometheus/prometheus.yml, or merge it into yours.
 global:
   scrape_interval: 15s
 
 rule_files: [kvnode.rules.yml]
 
 scrape_configs:
+  # One job for each group or partitioned cluster (controller and workers together). The rules
+  # expect job names that start with "kvnode".
   - job_name: kvnode
     # With TLS and tokens (kvnode token create prometheus --role read):
     # scheme: https

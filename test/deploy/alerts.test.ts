@@ -1,0 +1,353 @@
+/**
+ * Every alert rule and dashboard query, evaluated by promtool on scrapes of real nodes. Each
+ * scenario names *all* alerts that fire in it, so it also shows that the others stay quiet.
+ */
+import { afterAll, describe, expect, test } from "bun:test";
+import { appendFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { call } from "../support/call.ts";
+import { Credentials } from "../support/credentials.ts";
+import { freePorts } from "../support/free-port.ts";
+import { type KvnodeProcess, type Launch, startKvnode } from "../support/kvnode-process.ts";
+import { mountSmallDisk } from "../support/small-disk.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
+import { ALERTS, type Check, evaluate, fired, type Phase, QUERIES, scrape } from "./timeline.ts";
+
+const HAS_PROMTOOL = Bun.which("promtool") !== null;
+const WRONG_TOKEN = { authorization: "Bearer wrong" };
+const DAY_MS = 86_400_000;
+const newDirectory = temporaryDirectories(FAST_ROOT);
+const tested = new Set<string>();
+const started: KvnodeProcess[] = [];
+afterAll(() => kill(...started));
+
+function newUrls(count: number): string[] {
+  return freePorts(count).map((port) => `http://127.0.0.1:${port}`);
+}
+
+function spawn(url: string, env: Record<string, string>, launch: Launch = {}): KvnodeProcess {
+  const { port } = new URL(url);
+  const own = { HOST: "127.0.0.1", PORT: port, NODE_ID: `n${port}` };
+  const node = startKvnode(["serve"], { ...launch, env: { ...own, ...env } });
+  started.push(node);
+  return node;
+}
+
+async function start(...args: Parameters<typeof spawn>): Promise<KvnodeProcess> {
+  const node = spawn(...args);
+  await waitUntil(() => fetch(`${args[0]}/health`), { what: `${args[0]} to listen` });
+  return node;
+}
+
+async function kill(...nodes: KvnodeProcess[]): Promise<void> {
+  for (const node of nodes) node.kill("SIGKILL");
+  await Promise.all(nodes.map(({ finished }) => finished));
+}
+
+async function untilReady(urls: readonly string[]): Promise<void> {
+  for (const url of urls) {
+    await waitUntil(async () => (await fetch(`${url}/ready`)).ok, { what: `${url} to be ready` });
+  }
+}
+
+async function untilMetric(url: string, line: RegExp, request?: BunFetchRequestInit) {
+  const holds = async () => line.test(await (await fetch(`${url}/metrics`, request)).text());
+  await waitUntil(holds, { what: `${url} to show ${line}` });
+}
+
+async function write(url: string, status = 200): Promise<void> {
+  expect((await call("PUT", `${url}/kv/key`, { value: 1 })).status).toBe(status);
+}
+
+async function expectChecks(phases: readonly Phase[], checks: readonly Check[]): Promise<void> {
+  expect(await evaluate(newDirectory(), phases, checks)).toBe("");
+}
+
+type Verify = (phases: readonly Phase[], alerts: readonly string[]) => Promise<void>;
+
+/** A test in which each of `alerts` must be seen firing. */
+function scenario(
+  name: string,
+  { alerts, skip = false }: { alerts: readonly string[]; skip?: boolean },
+  run: (expectAlerts: Verify) => Promise<void>,
+): void {
+  for (const alert of alerts) tested.add(`Kvnode${alert}`);
+  test.skipIf(!HAS_PROMTOOL || skip)(
+    name,
+    async () => {
+      const seen = new Set<string>();
+      await run(async (phases, expected) => {
+        await expectChecks(phases, [fired(expected.map((alert) => `Kvnode${alert}`))]);
+        for (const alert of expected) seen.add(alert);
+      });
+      expect([...seen].sort()).toEqual(alerts.toSorted());
+      await kill(...started.splice(0));
+    },
+    60_000,
+  );
+}
+
+/** The queries that draw something, among all of the dashboard. */
+function drawn(isDrawn: (query: string) => boolean): Check[] {
+  return QUERIES.map((query) => ({
+    expr: `group((${query}) >= 0)`,
+    labels: isDrawn(query) ? ["{}"] : [],
+  }));
+}
+
+describe("alerts of a group with automatic failover", () => {
+  function threeMachines() {
+    const urls = newUrls(3) as [string, string, string];
+    const directories = urls.map(() => newDirectory());
+    const env = { MEMBERS: urls.join(","), WRITE_QUORUM: "1", FAILOVER_TIMEOUT: "1s" };
+    return {
+      urls,
+      wipe: (at: number) => rmSync(directories[at] ?? "", { recursive: true }),
+      up: (at: number) => start(urls[at] ?? "", { ...env, DATA_DIR: directories[at] ?? "" }),
+      hold: async (minutes: number) => ({ scrape: await scrape(urls), minutes }),
+    };
+  }
+
+  const alerts = ["NodeDown", "FollowerBehind", "NobodyLeads", "NodeNotReady"];
+  scenario("from installation to total outage", { alerts }, async (expectAlerts) => {
+    const { urls, up, hold } = threeMachines();
+    const first = await up(0);
+    const installation = [await hold(20)];
+    const second = await up(1);
+    await untilReady(urls.slice(0, 2));
+    await write(urls[0]);
+    installation.push(await hold(20));
+    // An installation that is never finished is no excuse for ever.
+    await expectAlerts([...installation, await hold(30)], ["NodeDown", "FollowerBehind"]);
+    const third = await up(2);
+    await untilReady(urls);
+    await untilMetric(urls[0], /^kvnode_possible_losses 0/m);
+    const since = await scrape(urls);
+    await write(urls[0]);
+    const healthy = await hold(5);
+    await expectAlerts([...installation, { ...healthy, since, minutes: 60 }], []);
+    const isForGroups = (query: string) => !query.includes("kvnode_partitions");
+    await expectChecks([{ ...healthy, since }], drawn(isForGroups));
+
+    await kill(first);
+    const leaderless = await hold(0.5);
+    const isWritten = async () =>
+      (await call("PUT", `${urls[1]}/kv/key`, { value: 2 })).status === 200;
+    await waitUntil(isWritten, { what: "a new leader" });
+    await untilReady(urls.slice(1));
+    // A failover, with the node back within two minutes, is not worth an alert.
+    await expectAlerts([healthy, leaderless, await hold(1), healthy], []);
+    await expectAlerts([healthy, await hold(10)], ["NodeDown", "FollowerBehind"]);
+
+    await kill(second);
+    await untilMetric(urls[2], /^kvnode_leader 0[\s\S]*^kvnode_synced 0/m);
+    await expectAlerts([healthy, await hold(20)], ["NobodyLeads", "NodeDown", "NodeNotReady"]);
+    await kill(third);
+    await expectAlerts([healthy, await hold(1)], ["NobodyLeads"]);
+    await expectChecks([healthy, await hold(20), healthy], [fired([], "now")]);
+  });
+
+  const lost = { alerts: ["PossibleLoss"] };
+  scenario("founded again after two of three disks were lost", lost, async (expectAlerts) => {
+    const { urls, up, wipe, hold } = threeMachines();
+    const nodes = await Promise.all([0, 1, 2].map(up));
+    await untilReady(urls);
+    await write(urls[0]);
+    await untilMetric(urls[0], /^kvnode_commit_watermark [1-9]/m);
+    const healthy = await hold(5);
+    await kill(...nodes);
+    for (const at of [0, 1]) wipe(at);
+    await Promise.all([0, 1].map(up));
+    await untilReady(urls.slice(0, 2));
+    await expectAlerts([healthy, await hold(1)], ["PossibleLoss"]);
+    // Without any history, the alert fires when the third node shows the earlier group's data.
+    await up(2);
+    await untilMetric(urls[0], /^kvnode_possible_losses_pending 0/m);
+    await expectAlerts([await hold(1)], ["PossibleLoss"]);
+  });
+});
+
+describe("alerts of a group with a fixed leader", () => {
+  const alerts = ["WritesInDoubt", "WritesRefused", "NodeDown", "FollowerBehind", "NodeNotReady"];
+  scenario("with slow followers, then none", { alerts }, async (expectAlerts) => {
+    const urls = newUrls(3);
+    const [leader = "", ...others] = urls;
+    const hold = async (minutes: number) => ({ scrape: await scrape(urls), minutes });
+    const followers = await Promise.all(others.map((url) => start(url, { ROLE: "follower" })));
+    await expectAlerts([await hold(20)], []);
+    const env = { FOLLOWERS: others.join(","), WRITE_QUORUM: "1", REPLICATION_TIMEOUT: "300ms" };
+    await start(leader, env);
+    await untilReady(urls);
+    const healthy = await hold(5);
+
+    await call("PATCH", `${leader}/config`, { minDelay: "30s", maxDelay: "30s" });
+    await write(leader, 504);
+    const slow = await hold(5);
+    await expectAlerts([healthy, slow], []);
+    await expectAlerts([healthy, { ...slow, since: healthy.scrape }], ["WritesInDoubt"]);
+
+    await kill(...followers);
+    await untilMetric(leader, /(^kvnode_follower_synced\{.*\} 0\n){2}/m);
+    await write(leader, 503);
+    const alone = await hold(20);
+    await expectAlerts([healthy, alone], alerts.slice(1));
+
+    // A healthy group in another job hides nothing.
+    const [other = ""] = newUrls(1);
+    await start(other, {});
+    await untilReady([other]);
+    const both = new Map([...alone.scrape, ...(await scrape([other], { job: "kvnode-other" }))]);
+    await expectAlerts([{ scrape: both, minutes: 1 }], ["WritesRefused"]);
+  });
+
+  const lost = { alerts: ["NobodyLeads", "PossibleLoss"] };
+  scenario("after a forced takeover", lost, async (expectAlerts) => {
+    const urls = newUrls(2);
+    const [leader = "", follower = ""] = urls;
+    await start(follower, { ROLE: "follower" });
+    const node = await start(leader, { FOLLOWERS: follower, WRITE_QUORUM: "0" });
+    await untilReady(urls);
+    await kill(node);
+    await untilMetric(follower, /^kvnode_synced 0/m);
+    const leaderless = { scrape: await scrape(urls), minutes: 1 };
+    await expectAlerts([leaderless], ["NobodyLeads"]);
+    expect((await call("POST", `${follower}/admin/promote`, { force: true })).status).toBe(200);
+    await expectAlerts([{ scrape: await scrape(urls), minutes: 1 }], ["PossibleLoss"]);
+  });
+});
+
+describe("alerts of a partitioned cluster", () => {
+  const alerts = [
+    ...["NodeDown", "NobodyLeads", "PartitionsUnderReplicated"],
+    ...["PartitionsUnavailable", "PartitionsLost"],
+  ];
+  scenario("from installation to total outage", { alerts }, async (expectAlerts) => {
+    const urls = newUrls(4);
+    const [controller = "", ...workers] = urls;
+    const hold = async (minutes: number) => ({ scrape: await scrape(urls), minutes });
+    const timers = { HEARTBEAT_INTERVAL: "100ms", HEARTBEAT_TIMEOUT: "1s", CHECK_INTERVAL: "50ms" };
+    await start(controller, {
+      ROLE: "controller",
+      PARTITIONS: "4",
+      DATA_DIR: newDirectory(),
+      ...timers,
+    });
+    const startWorker = (url: string) => start(url, { CONTROLLER: controller });
+    const installation: Phase[] = [];
+    const nodes: KvnodeProcess[] = [];
+    for (const url of workers) {
+      installation.push(await hold(16));
+      nodes.push(await startWorker(url));
+      await untilMetric(url, /^kvnode_blank 0/m);
+    }
+    const allOk = /^kvnode_partitions\{state="ok"\} 4/m;
+    await untilMetric(controller, allOk);
+    await untilReady(workers);
+    const since = await scrape(urls);
+    await write(workers[0] ?? "");
+    const healthy = await hold(5);
+    await expectAlerts([...installation, { ...healthy, since, minutes: 60 }], []);
+    const isForClusters = (query: string) =>
+      !/kvnode_(leader|follower|members|storage)/.test(query);
+    await expectChecks([{ ...healthy, since }], drawn(isForClusters));
+
+    await kill(...nodes.slice(0, 1));
+    await untilMetric(controller, /"under-replicated"\} 4[\s\S]*^kvnode_partitions_unavailable 0/m);
+    await expectAlerts([healthy, await hold(10)], ["NodeDown", "PartitionsUnderReplicated"]);
+    await kill(...nodes.slice(1, 2));
+    await untilMetric(controller, /^kvnode_partitions_unavailable 4/m);
+    await expectAlerts([healthy, await hold(1)], ["PartitionsUnavailable"]);
+
+    await kill(...nodes);
+    await Promise.all(workers.map(startWorker));
+    await untilMetric(controller, /type="began_anew"\} [1-9]/);
+    await untilMetric(controller, allOk);
+    await expectAlerts([healthy, await hold(1)], ["PartitionsLost"]);
+    await kill(...started);
+    await expectAlerts([healthy, await hold(1)], ["NobodyLeads"]);
+  });
+});
+
+describe("alerts of a single node", () => {
+  const probe = mountSmallDisk(64);
+  if (typeof probe !== "string") probe.unmount();
+  const full = { alerts: ["DiskFails", "WritesRefused"], skip: typeof probe === "string" };
+  scenario("whose disk is full", full, async (expectAlerts) => {
+    const disk = mountSmallDisk(32 * 1024);
+    if (typeof disk === "string") throw new Error(disk);
+    using _ = { [Symbol.dispose]: disk.unmount };
+    const [url = ""] = newUrls(1);
+    await start(url, { DATA_DIR: join(disk.path, "data") });
+    await untilReady([url]);
+    const filling = join(disk.path, "filling");
+    expect(() => appendFileSync(filling, Buffer.alloc(32 * 1024 * 1024))).toThrow("ENOSPC");
+    const fails = async () => {
+      return (await call("PUT", `${url}/kv/key`, { value: "x".repeat(500_000) })).status !== 200;
+    };
+    await waitUntil(fails, { what: "a write to fail" });
+    const failing = { scrape: await scrape([url]), minutes: 1 };
+    await expectAlerts([failing], full.alerts);
+    rmSync(filling);
+    await untilReady([url]);
+    await expectChecks([failing, { scrape: await scrape([url]), minutes: 2 }], [fired([], "now")]);
+  });
+
+  scenario("with a bug", { alerts: ["Fault"] }, async (expectAlerts) => {
+    const [url = ""] = newUrls(1);
+    const preload = ["--preload", join(import.meta.dir, "break-digest.ts")];
+    await start(url, {}, { command: [process.execPath, ...preload, "src/main.ts"] });
+    await untilReady([url]);
+    const healthy = { scrape: await scrape([url]), minutes: 15 };
+    expect((await fetch(`${url}/digest`)).status).toBe(500);
+    const failed = { scrape: await scrape([url]), minutes: 15 };
+    await expectAlerts([healthy, failed], ["Fault"]);
+    await expectAlerts([failed], ["Fault"]);
+    await expectChecks([healthy, failed], [fired([], "now")]);
+  });
+
+  const alerts = ["CertificateExpiring", "CertificateUnusable", "TokensUnusable", "AccessDenied"];
+  scenario("with TLS and tokens", { alerts }, async (expectAlerts) => {
+    const credentials = new Credentials(newDirectory());
+    const url = (newUrls(1)[0] ?? "").replace("http:", "https:");
+    const tls = { ca: credentials.authority.cert };
+    const request = { tls, headers: credentials.as("read") };
+    const holdAfter = async (event: string, minutes: number) => {
+      await untilMetric(url, new RegExp(`event="${event}"\\} [1-9]`), request);
+      return { scrape: await scrape([url], request), minutes };
+    };
+    const node = spawn(url, credentials.env);
+    const healthy = await holdAfter("leader.leads", 15);
+    await expectAlerts([healthy], []);
+
+    expect((await fetch(`${url}/kv/key`, { tls, headers: WRONG_TOKEN })).status).toBe(401);
+    const denied = await holdAfter("access.denied", 15);
+    await expectAlerts([healthy, denied], []);
+    await expectAlerts([healthy, { ...denied, since: healthy.scrape }], ["AccessDenied"]);
+
+    writeFileSync(credentials.tls.TLS_CERT, "not a certificate");
+    const unusable = await holdAfter("certificate.unusable", 10);
+    // Once is what a renewal looks like whose two files are replaced one after the other.
+    await expectAlerts([denied, unusable], []);
+    await expectAlerts([denied, { ...unusable, since: denied.scrape }], ["CertificateUnusable"]);
+
+    writeFileSync(credentials.access.TOKENS_FILE, "not a tokens file\n");
+    await expectAlerts([unusable, await holdAfter("tokens.unusable", 1)], ["TokensUnusable"]);
+
+    // The node warns at its start, so Prometheus never sees this counter at 0.
+    await kill(node);
+    credentials.admit(["read"]);
+    credentials.renew({ notBefore: new Date(Date.now() - 90 * DAY_MS) });
+    spawn(url, credentials.env);
+    await expectAlerts([await holdAfter("certificate.expiring", 0.5)], ["CertificateExpiring"]);
+  });
+});
+
+test("every alert has a scenario in which it fires", () => {
+  expect([...tested].sort()).toEqual(ALERTS.toSorted());
+});
+
+test.skipIf(!HAS_PROMTOOL)("promtool accepts the configuration and its rules", async () => {
+  const file = join(import.meta.dir, "../../deploy/monitoring/prometheus.yml");
+  expect(await Bun.$`promtool check config --lint-fatal ${file}`.text()).toContain("rules found");
+});

@@ -1,0 +1,110 @@
+/**
+ * Turns real scrapes into the history that Prometheus would have recorded, and has `promtool`
+ * evaluate the rules of `deploy/monitoring` on it. A state that lasted a moment in the test is
+ * stretched to minutes, so that `for` clauses and rate windows pass without waiting.
+ */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+
+const MONITORING = resolve(import.meta.dir, "../../deploy/monitoring");
+const RULES_FILE = join(MONITORING, "kvnode.rules.yml");
+const DASHBOARD_FILE = join(MONITORING, "grafana.json");
+const SCRAPES_PER_MINUTE = 4;
+
+/** Values by series, with the `job` and `instance` labels and the `up` series of Prometheus. */
+export type Scrape = ReadonlyMap<string, number>;
+
+export interface Phase {
+  readonly scrape: Scrape;
+  readonly minutes: number;
+  /** An earlier scrape: counters keep growing at each step as they have grown since that one. */
+  readonly since?: Scrape;
+}
+
+/** A PromQL expression, and the label sets that it must return at the end of the timeline. */
+export interface Check {
+  readonly expr: string;
+  readonly labels: readonly string[];
+}
+
+const rulesText = readFileSync(RULES_FILE, "utf8");
+const dashboardText = readFileSync(DASHBOARD_FILE, "utf8");
+const usedMetrics = new Set(`${rulesText}${dashboardText}`.match(/\b(kvnode|process)_\w+/g));
+
+/** The names of all alerts. */
+export const ALERTS = (
+  Bun.YAML.parse(rulesText) as { groups: { rules: { alert?: string }[] }[] }
+).groups.flatMap(({ rules }) => rules.flatMap(({ alert }) => alert ?? []));
+
+/** The queries of the Grafana dashboard. */
+export const QUERIES = (
+  JSON.parse(dashboardText) as { panels: { targets: { expr: string }[] }[] }
+).panels.flatMap(({ targets }) =>
+  targets.map(({ expr }) => expr.replaceAll("$__rate_interval", "1m")),
+);
+
+/** Scrapes each URL; a node that does not answer is down. */
+export async function scrape(
+  urls: readonly string[],
+  { job = "kvnode", ...request }: BunFetchRequestInit & { job?: string } = {},
+): Promise<Scrape> {
+  const values = new Map<string, number>();
+  for (const url of urls) {
+    const target = `job="${job}",instance="${new URL(url).host}"`;
+    const response = await fetch(`${url}/metrics`, request).catch(() => undefined);
+    const text = response?.ok ? await response.text() : "";
+    values.set(`up{${target}}`, response?.ok ? 1 : 0);
+    for (const [, name = "", labels, value] of text.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)) {
+      if (!usedMetrics.has(name)) continue;
+      values.set(`${name}{${target}${labels ? `,${labels}` : ""}}`, Number(value));
+    }
+  }
+  return values;
+}
+
+/** Exactly these alerts have fired at some time, or with `"now"`, are firing at the end. */
+export function fired(alerts: readonly string[], when: "ever" | "now" = "ever"): Check {
+  const firing = 'ALERTS{alertstate="firing"}';
+  return {
+    expr: `group by (alertname) (${when === "now" ? firing : `last_over_time(${firing}[1w])`})`,
+    labels: alerts.map((alert) => `{alertname="${alert}"}`),
+  };
+}
+
+/** Resolves with what promtool objects to; empty if every check holds. */
+export async function evaluate(
+  directory: string,
+  phases: readonly Phase[],
+  checks: readonly Check[],
+): Promise<string> {
+  const steps = phases.reduce((sum, { minutes }) => sum + minutes * SCRAPES_PER_MINUTE, 0);
+  const stepSeconds = 60 / SCRAPES_PER_MINUTE;
+  const names = new Set(phases.flatMap((phase) => [...phase.scrape.keys()]));
+  const test = {
+    interval: `${stepSeconds}s`,
+    input_series: [...names].map((series) => ({ series, values: valuesOf(series, phases) })),
+    promql_expr_test: checks.map(({ expr, labels }) => ({
+      expr,
+      eval_time: `${(steps - 1) * stepSeconds}s`,
+      exp_samples: labels.map((one) => ({ labels: one, value: 1 })),
+    })),
+  };
+  const file = join(directory, "timeline.json");
+  const suite = { rule_files: [RULES_FILE], evaluation_interval: test.interval, tests: [test] };
+  writeFileSync(file, JSON.stringify(suite));
+  const { exitCode, stdout, stderr } = await Bun.$`promtool test rules ${file}`.quiet().nothrow();
+  return exitCode === 0 ? "" : `${stdout}${stderr}`;
+}
+
+function valuesOf(series: string, phases: readonly Phase[]): string {
+  const isCounter = /^\w+_(total|bucket)\{/.test(series);
+  return phases
+    .map(({ scrape: values, minutes, since }) => {
+      const value = values.get(series);
+      const more = minutes * SCRAPES_PER_MINUTE - 1;
+      if (value === undefined) return `stale _x${more}`;
+      const growth = isCounter && since ? value - (since.get(series) ?? 0) : 0;
+      return `${value}+${growth}x${more}`;
+    })
+    .join(" ");
+}
