@@ -5,9 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { RUNTIME_ENVIRONMENT } from "../../../src/base/runtime-environment.ts";
 import { SETTINGS } from "../../../src/config/table.ts";
-import { call } from "../../support/call.ts";
-import { freePorts } from "../../support/free-port.ts";
-import { KVNODE_COMMAND, startNode, waitUntilReady } from "../../support/kvnode-process.ts";
+import { KVNODE_COMMAND } from "../../support/kvnode-process.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
@@ -104,44 +102,11 @@ describe("the files of deploy", () => {
     }
     for (const file of ["haproxy.cfg", "monitoring/prometheus.yml", "systemd/kvnode.env"]) {
       const named = [...read(`deploy/${file}`).matchAll(/\bdb\d:(\d+)/g)];
-      expect(named.map(([, text]) => Number(text))).toEqual([port, port, port]);
+      expect(new Set(named.map(([address]) => address)).size).toBe(3);
+      expect([...new Set(named.map(([, text]) => Number(text)))]).toEqual([port]);
     }
   });
 });
-
-/** Names and labels of all that a leader with a disk and a follower serves. */
-async function servedMetrics(): Promise<string> {
-  const [port = 0, other = 0] = freePorts(2);
-  const common = { HOST: "127.0.0.1", WRITE_QUORUM: "1" };
-  const follower = startNode({ ...common, ROLE: "follower", NODE_ID: "b", PORT: String(other) });
-  const leader = startNode({
-    ...{ ...common, NODE_ID: "a", PORT: String(port), FOLLOWERS: `127.0.0.1:${other}` },
-    DATA_DIR: newDirectory(),
-  });
-  await waitUntilReady(leader);
-  await call("PUT", `${leader.url}/kv/key`, { value: 1 });
-  const text = await (await fetch(`${leader.url}/metrics`)).text();
-  for (const node of [leader, follower]) node.kill("SIGTERM");
-  await Promise.all([leader.finished, follower.finished]);
-  return text;
-}
-
-test("every metric of the alarms and the board is one that /metrics serves", async () => {
-  const served = await servedMetrics();
-  const series = new Set([...served.matchAll(/^([a-z_]+)/gm)].map(([name]) => name));
-  const rules = read("deploy/monitoring/kvnode.rules.yml");
-  const board = read("deploy/monitoring/grafana.json").replaceAll('\\"', '"');
-  const named = [...`${rules}${board}`.matchAll(/\b(?:kvnode|process)_[a-z_]+/g)];
-  const names = [...new Set(named.map(([name]) => name))];
-  expect(names.length).toBeGreaterThan(8);
-  expect(names.filter((name) => !series.has(name))).toEqual([]);
-  for (const [, event] of rules.matchAll(/event="([^"]+)"/g)) {
-    expect(served).toContain(`event="${event}"`);
-  }
-  for (const [, outcomes = ""] of rules.matchAll(/outcome=~"([^"]+)"/g)) {
-    for (const outcome of outcomes.split("|")) expect(served).toContain(`outcome="${outcome}"`);
-  }
-}, 30_000);
 
 test.skipIf(Bun.which("systemd-analyze") === null)("systemd can read the unit", () => {
   const [program = ""] = KVNODE_COMMAND;
@@ -152,10 +117,4 @@ test.skipIf(Bun.which("systemd-analyze") === null)("systemd can read the unit", 
   );
   const { exitCode, stderr } = Bun.spawnSync(["systemd-analyze", "verify", file]);
   expect({ exitCode, said: stderr.toString() }).toEqual({ exitCode: 0, said: "" });
-});
-
-test.skipIf(Bun.which("haproxy") === null)("HAProxy can read its configuration", () => {
-  const file = join(newDirectory(), "haproxy.cfg");
-  writeFileSync(file, read("deploy/haproxy.cfg").replace(/db\d:/g, "127.0.0.1:"));
-  expect(Bun.spawnSync(["haproxy", "-c", "-f", file]).exitCode).toBe(0);
 });

@@ -1,0 +1,133 @@
+/** `deploy/haproxy.cfg` in the real HAProxy, in front of real nodes. Only addresses are changed. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { call } from "../support/call.ts";
+import { EventReader } from "../support/event-stream.ts";
+import { freePort, freePorts } from "../support/free-port.ts";
+import { type KvnodeProcess, runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
+import { startDnsServer } from "./dns-server.ts";
+
+const CONFIG = readFileSync(join(import.meta.dir, "../../deploy/haproxy.cfg"), "utf8");
+const newDirectory = temporaryDirectories();
+
+// Only Linux answers at all of 127.0.0.0/8 without being set up for it.
+describe.skipIf(Bun.which("haproxy") === null || process.platform !== "linux")("HAProxy", () => {
+  const [port = 0, dnsPort = 0] = freePorts(2);
+  const hosts = { db1: "127.0.0.1", db2: "127.0.0.2", db3: "127.0.0.3" };
+  const records = new Map<string, string>();
+  const nodes = new Map<string, KvnodeProcess>();
+  const proxies: KvnodeProcess[] = [];
+  let dns: { close(): void } | undefined;
+
+  /** Replaces the previous proxy; resolves with its URL once it reaches a node. */
+  async function startProxy(config = CONFIG): Promise<string> {
+    proxies.at(-1)?.kill("SIGKILL");
+    const url = new URL(`http://127.0.0.1:${freePort()}`);
+    const file = join(newDirectory(), "haproxy.cfg");
+    const local = config
+      .replace("parse-resolv-conf", `nameserver test 127.0.0.1:${dnsPort}`)
+      .replace("bind :8080", `bind ${url.host}`)
+      .replaceAll(":5000", `:${port}`);
+    writeFileSync(file, local);
+    // Without attempts the C library asks no DNS server of this machine.
+    const env = { RES_OPTIONS: "attempts:0" };
+    proxies.push(startKvnode(["-db", "-f", file], { command: ["haproxy"], env }));
+    await waitUntil(async () => (await fetch(`${url.origin}/ready`)).ok, { what: "HAProxy" });
+    return url.origin;
+  }
+
+  /** Waits until ten requests in a row are answered by exactly these nodes. */
+  async function untilServedBy(proxy: string, expected: readonly string[]): Promise<void> {
+    const holds = async () => {
+      const seen = new Set<string>();
+      for (let count = 0; count < 10; count++) {
+        seen.add((await call("GET", `${proxy}/health`)).body.node);
+      }
+      expect([...seen].sort()).toEqual([...expected]);
+      return true;
+    };
+    await waitUntil(holds, { what: `answers from ${expected}`, timeoutMs: 15_000 });
+  }
+
+  /** How many health checks a node has passed. */
+  async function checksAt(host: string): Promise<number> {
+    const { text } = await call("GET", `http://${host}:${port}/metrics`);
+    return Number(/route="\/ready",status="200"\} (\d+)/.exec(text)?.[1]);
+  }
+
+  beforeAll(async () => {
+    dns = await startDnsServer(dnsPort, records);
+    const MEMBERS = Object.values(hosts).map((host) => `${host}:${port}`);
+    for (const [NODE_ID, HOST] of Object.entries(hosts)) {
+      const group = { MEMBERS: MEMBERS.join(), FAILOVER_TIMEOUT: "2s", PORT: String(port) };
+      const env = { ...group, NODE_ID, HOST, ADDRESS: `http://${HOST}:${port}` };
+      nodes.set(NODE_ID, startKvnode(["serve"], { env }));
+    }
+    for (const member of MEMBERS) {
+      await waitUntil(async () => (await fetch(`http://${member}/ready`)).ok, { what: member });
+    }
+  }, 30_000);
+
+  afterAll(async () => {
+    const all = [...proxies, ...nodes.values()];
+    for (const one of all) one.kill("SIGKILL");
+    await Promise.all(all.map(({ finished }) => finished));
+    dns?.close();
+  });
+
+  test("waits longer than a node can be told to", async () => {
+    const timeouts = [...CONFIG.matchAll(/^ +timeout (?:client|server) (\d+)m$/gm)];
+    expect(timeouts).toHaveLength(2);
+    // One request may use up both waits, so neither may reach half of the timeout.
+    const half = `${Math.min(...timeouts.map(([, minutes]) => Number(minutes))) / 2}m`;
+    const waiting = await call("GET", `http://${hosts.db1}:${port}/kv/absent?wait=${half}`);
+    expect(waiting.body.error).toBe("invalid_request");
+    const env = { HOST: "127.0.0.1", PORT: String(freePort()), REPLICATION_TIMEOUT: half };
+    expect((await runKvnode(["serve"], { env })).stderr).toContain("REPLICATION_TIMEOUT");
+  });
+
+  test("reaches a node whose name is only in /etc/hosts", async () => {
+    await untilServedBy(await startProxy(CONFIG.replaceAll("db1:", "localhost:")), ["db1"]);
+  }, 30_000);
+
+  test("starts while names do not resolve, and follows them as they appear and move", async () => {
+    records.set("db1", hosts.db1);
+    const proxy = await startProxy();
+    await untilServedBy(proxy, ["db1"]);
+    records.set("db2", hosts.db2).set("db1", hosts.db3);
+    await untilServedBy(proxy, ["db2", "db3"]);
+  }, 30_000);
+
+  test("closes streams to a frozen leader, and keeps the others through the failover", async () => {
+    for (const [name, host] of Object.entries(hosts)) records.set(name, host);
+    const proxy = await startProxy();
+    await untilServedBy(proxy, ["db1", "db2", "db3"]);
+    // A new HAProxy tolerates only as many failed checks as it has seen succeed.
+    const before = await checksAt(hosts.db3);
+    await waitUntil(async () => (await checksAt(hosts.db3)) >= before + 5, {
+      what: "five health checks",
+      intervalMs: 200,
+    });
+    // Round robin gives each node one of them.
+    const watchers = [1, 2, 3].map(() => new EventReader(`${proxy}/watch?prefix=`));
+    for (const watcher of watchers) await watcher.upTo("caught-up");
+    const outcomes = watchers.map((watcher) =>
+      watcher.upTo("put").then(
+        () => "got the write",
+        () => "closed",
+      ),
+    );
+    nodes.get("db1")?.kill("SIGSTOP");
+    expect(await Promise.race(outcomes)).toBe("closed");
+    expect((await call("PUT", `${proxy}/kv/key`, { value: 1 })).status).toBe(200);
+    expect((await Promise.all(outcomes)).sort()).toEqual([
+      "closed",
+      "got the write",
+      "got the write",
+    ]);
+    for (const watcher of watchers) watcher.close();
+  }, 40_000);
+});
