@@ -4,7 +4,7 @@ services:
     image: kvnode
     build: ../..
     restart: unless-stopped
-    # The machines' names and addresses hold inside, too.
+    # The container uses the machine's host names and addresses.
     network_mode: host
     environment:
       NODE_ID: db1

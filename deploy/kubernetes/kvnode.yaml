@@ -1,5 +1,6 @@
-# Three nodes, each on a machine of its own: kubectl apply -f deploy/kubernetes/kvnode.yaml
-# Clients in the cluster speak to http://kvnode:5000, and any node that is ready answers.
+# Three nodes on three different machines: kubectl apply -f deploy/kubernetes/kvnode.yaml
+# After changing this file, apply it and run deploy/kubernetes/rollout.sh. Needs Kubernetes 1.28.
+# Clients in the cluster connect to http://kvnode:5000, which leads to any ready node.
 
 apiVersion: v1
 kind: Service
@@ -8,7 +9,7 @@ spec:
   selector: { app: kvnode }
   ports: [{ name: http, port: 5000 }]
 ---
-# The names by which the nodes find each other, also before they are ready.
+# The DNS names by which the nodes find each other, even before they are ready.
 apiVersion: v1
 kind: Service
 metadata: { name: kvnode-nodes }
@@ -18,7 +19,7 @@ spec:
   selector: { app: kvnode }
   ports: [{ name: http, port: 5000 }]
 ---
-# Machines are emptied one after the other.
+# Drains and rollout.sh may evict a pod only while the other two are ready.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: kvnode }
@@ -32,21 +33,34 @@ metadata: { name: kvnode }
 spec:
   serviceName: kvnode-nodes
   replicas: 3
-  # A group begins when all are there; upgrades go one by one all the same.
+  # No node is ready until a second one runs, so the pods cannot start in order.
   podManagementPolicy: Parallel
+  # RollingUpdate ignores the disruption budget: it would stop a second pod while one is down.
+  # The null removes the default from a StatefulSet that was created with that strategy.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   selector: { matchLabels: { app: kvnode } }
   template:
     metadata: { labels: { app: kvnode } }
     spec:
       topologySpreadConstraints:
         - maxSkew: 1
+          # With fewer than three machines a pod stays pending instead of sharing one.
+          minDomains: 3
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
           labelSelector: { matchLabels: { app: kvnode } }
-      securityContext: { runAsNonRoot: true, runAsUser: 10001, fsGroup: 10001 }
+      # A Service named "redis" would otherwise set REDIS_PORT, which is a setting of kvnode.
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: kvnode
-          # Your registry's name of the image that the Dockerfile builds.
+          # Replace with the name under which you pushed the image of the Dockerfile.
           image: kvnode
           ports: [{ name: http, containerPort: 5000 }]
           env:
@@ -57,7 +71,16 @@ spec:
             - { name: DATA_DIR, value: /data }
             - { name: WRITE_QUORUM, value: "1" }
             - { name: FAILOVER_TIMEOUT, value: 2s }
-          # Restarted only where the process hangs: a node that can't serve now mends itself.
+          # Every node holds all data in memory: raise the request as the data grows. There is no
+          # memory limit, because all three nodes would reach it at the same moment.
+          resources: { requests: { cpu: 500m, memory: 512Mi } }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          # Keep serving until the Service has stopped sending new connections to this pod.
+          lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
+          # Restart only a process that hangs: a node that is not ready recovers by itself.
           # With TLS all probes need `scheme: HTTPS`; they need no token.
           livenessProbe: { httpGet: { path: /health, port: http }, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /ready, port: http }, periodSeconds: 2 }

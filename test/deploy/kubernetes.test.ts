@@ -1,0 +1,179 @@
+/** `deploy/kubernetes` on a real control plane. The tests build on each other, in order. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { startKvnode } from "../support/kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
+import { ControlPlane, HAS_KUBERNETES } from "./control-plane.ts";
+
+const FOLDER = join(import.meta.dir, "../../deploy/kubernetes");
+const MANIFEST = readFileSync(join(FOLDER, "kvnode.yaml"), "utf8");
+const PODS = "/api/v1/namespaces/default/pods";
+const BUDGET = "/apis/policy/v1/namespaces/default/poddisruptionbudgets/kvnode";
+const NAMES = ["kvnode-0", "kvnode-1", "kvnode-2"];
+const newDirectory = temporaryDirectories(FAST_ROOT);
+
+interface Pod {
+  readonly metadata: { readonly name: string; readonly deletionTimestamp?: string };
+  readonly spec: {
+    readonly nodeName?: string;
+    readonly terminationGracePeriodSeconds: number;
+    readonly containers: readonly {
+      readonly image: string;
+      readonly lifecycle: { readonly preStop: { readonly exec: { readonly command: string[] } } };
+    }[];
+  };
+  readonly status: {
+    readonly qosClass: string;
+    readonly conditions?: readonly { type: string; status: string; message?: string }[];
+  };
+}
+
+describe.skipIf(!HAS_KUBERNETES)("Kubernetes", () => {
+  let plane: ControlPlane;
+
+  async function api<T>(method: string, path: string, body?: object): Promise<T> {
+    const response = await plane.request(method, path, body);
+    if (!response.ok) throw new Error(await response.text());
+    return (await response.json()) as T;
+  }
+
+  const pods = async () => (await api<{ items: Pod[] }>("GET", PODS)).items;
+  const isTerminating = (pod: Pod) => pod.metadata.deletionTimestamp !== undefined;
+  const terminating = async () => (await pods()).filter(isTerminating).map(nameOf);
+  const nameOf = (pod: Pod) => pod.metadata.name;
+
+  async function apply(manifest: string): Promise<void> {
+    const { code, stderr } = await plane.kubectl(["apply", "-f", "-"], manifest);
+    // PodSecurity and unknown fields are reported as warnings.
+    expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+  }
+
+  function addMachine(name: string): Promise<unknown> {
+    return api("POST", "/api/v1/nodes", {
+      metadata: { name, labels: { "kubernetes.io/hostname": name } },
+      status: { allocatable: { cpu: "8", memory: "16Gi", pods: "10" } },
+    });
+  }
+
+  /** What a kubelet would report. */
+  function setReady(name: string, ready: boolean): Promise<unknown> {
+    const conditions = [{ type: "Ready", status: ready ? "True" : "False" }];
+    return api("PATCH", `${PODS}/${name}/status`, { status: { phase: "Running", conditions } });
+  }
+
+  /** Ends a terminating pod as a kubelet would, and waits until its successor is scheduled. */
+  async function replace(name: string): Promise<void> {
+    await api("DELETE", `${PODS}/${name}?gracePeriodSeconds=0`);
+    const isScheduled = async () => (await api<Pod>("GET", `${PODS}/${name}`)).spec.nodeName;
+    await waitUntil(isScheduled, { what: `a new ${name}`, timeoutMs: 20_000 });
+    await setReady(name, false);
+  }
+
+  async function untilHealthy(count: number): Promise<void> {
+    const holds = async () => {
+      const { status } = await api<{ status: { currentHealthy: number } }>("GET", BUDGET);
+      return status.currentHealthy === count;
+    };
+    await waitUntil(holds, { what: `the budget to count ${count} healthy pods` });
+  }
+
+  function rollOut(TIMEOUT: string) {
+    const command = [join(FOLDER, "rollout.sh")];
+    return startKvnode(plane.kubectlOptions, { command, env: { TIMEOUT } }).finished;
+  }
+
+  beforeAll(async () => {
+    plane = new ControlPlane(newDirectory());
+    await plane.start();
+    const labels = Object.fromEntries(
+      ["enforce", "warn"].map((mode) => [`pod-security.kubernetes.io/${mode}`, "restricted"]),
+    );
+    await api("PATCH", "/api/v1/namespaces/default", { metadata: { labels } });
+    for (const name of NAMES) {
+      await api("POST", "/api/v1/persistentvolumes", {
+        metadata: { name },
+        spec: {
+          capacity: { storage: "10Gi" },
+          accessModes: ["ReadWriteOnce"],
+          hostPath: { path: `/volumes/${name}` },
+        },
+      });
+    }
+    for (const name of ["a", "b"]) await addMachine(name);
+  }, 90_000);
+  afterAll(() => plane.stop());
+
+  test("PodSecurity `restricted` admits the pods, which have requests and a preStop", async () => {
+    await apply(MANIFEST);
+    await waitUntil(async () => (await pods()).length === 3, { what: "pods", timeoutMs: 30_000 });
+    for (const { spec, status } of await pods()) {
+      expect(status.qosClass).toBe("Burstable");
+      const [program, seconds] = spec.containers[0]?.lifecycle.preStop.exec.command ?? [];
+      expect(program).toBe("sleep");
+      expect(Number(seconds)).toBeLessThan(spec.terminationGracePeriodSeconds / 2);
+    }
+  }, 60_000);
+
+  test("the third pod waits for a third machine", async () => {
+    const machines = async () => (await pods()).flatMap(({ spec }) => spec.nodeName ?? []).sort();
+    const isKeptApart = async () => JSON.stringify(await pods()).includes("match pod topology");
+    await waitUntil(isKeptApart, { what: "a pod to be unschedulable", timeoutMs: 20_000 });
+    await waitUntil(async () => (await machines()).length === 2, { what: "two pods to be placed" });
+    await addMachine("c");
+    await waitUntil(async () => (await machines()).length === 3, {
+      what: "the third pod to be placed",
+      timeoutMs: 20_000,
+    });
+    expect(await machines()).toEqual(["a", "b", "c"]);
+  }, 60_000);
+
+  test("a drain cannot take a second pod down", async () => {
+    const evict = async () => {
+      const body = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name: "kvnode-2" } };
+      return (await plane.request("POST", `${PODS}/kvnode-2/eviction?dryRun=All`, body)).status;
+    };
+    for (const name of NAMES) await setReady(name, true);
+    await untilHealthy(3);
+    expect(await evict()).toBe(201);
+    await setReady("kvnode-0", false);
+    await untilHealthy(2);
+    expect(await evict()).toBe(429);
+  });
+
+  test("a rollout replaces the pod that is down, and no other until it is ready", async () => {
+    await apply(MANIFEST.replace("image: kvnode", "image: kvnode:next"));
+    const rollout = rollOut("60");
+    const next = async () => {
+      const found = async () => ((await terminating()).length > 0 ? terminating() : undefined);
+      return waitUntil(found, { what: "a pod to be evicted" });
+    };
+    expect(await next()).toEqual(["kvnode-0"]);
+    await replace("kvnode-0");
+    const stuck = await rollOut("0");
+    expect(stuck).toMatchObject({
+      code: 1,
+      stdout: "",
+      stderr: expect.stringMatching(/timed out/),
+    });
+    expect(await terminating()).toEqual([]);
+
+    await setReady("kvnode-0", true);
+    for (const _ of [1, 2]) {
+      const [name = ""] = await next();
+      await untilHealthy(2);
+      expect(await terminating()).toEqual([name]);
+      await replace(name);
+      await setReady(name, true);
+    }
+    expect(await rollout).toMatchObject({ code: 0, stderr: "" });
+    const images = (await pods()).map(({ spec }) => spec.containers[0]?.image);
+    expect(images).toEqual(NAMES.map(() => "kvnode:next"));
+  }, 60_000);
+
+  test("the manifest applies over a StatefulSet that has the default update strategy", async () => {
+    await apply(MANIFEST.replace(/^ +updateStrategy:.*$/m, ""));
+    await apply(MANIFEST);
+  }, 30_000);
+});
