@@ -7,7 +7,7 @@
  * but puts them in place by a script at the install, which every user would have to allow.
  */
 import { spawn } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, constants as files, fstatSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { constants, devNull } from "node:os";
 import { dirname, join } from "node:path";
@@ -63,6 +63,28 @@ function runsOnMusl() {
   return !("glibcVersionRuntime" in report.header);
 }
 
+/** `stdio` for the program: the standard streams, and others such as `3>file` or `<(sort a)`. */
+function findDescriptors() {
+  const directory = process.platform === "linux" ? "/proc/self/fd" : "/dev/fd";
+  if (!existsSync(directory)) return "inherit";
+  const open = readdirSync(directory).flatMap((name) => {
+    try {
+      return [{ fd: Number(name), stat: fstatSync(Number(name)) }];
+    } catch {
+      return [];
+    }
+  });
+  // Node's own are those of its event loop, and pipes of which it holds both ends.
+  const inherited = open.filter(({ stat }) => {
+    if ((stat.mode & files.S_IFMT) === 0 || stat.mode === files.S_IFIFO) return false;
+    const ends = open.filter((other) => other.stat.ino === stat.ino && other.stat.isFIFO());
+    return ends.length < 2 || ends.some(({ fd }) => fd <= 2);
+  });
+  const numbers = inherited.map(({ fd }) => fd);
+  const length = numbers.reduce((highest, fd) => Math.max(highest, fd), 2) + 1;
+  return Array.from({ length }, (_, fd) => (fd <= 2 || numbers.includes(fd) ? fd : "ignore"));
+}
+
 const bun = findBun();
 if (bun === undefined) {
   console.error(
@@ -72,7 +94,7 @@ if (bun === undefined) {
   process.exit(FAULT);
 }
 const child = spawn(bun, [...FLAGS, findProgram(), ...process.argv.slice(2)], {
-  stdio: "inherit",
+  stdio: findDescriptors(),
   env: { ...process.env, KVNODE_CALLED: "npx kvnode" },
 });
 child.once("error", (error) => {

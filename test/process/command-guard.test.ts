@@ -12,13 +12,17 @@ const newDirectory = temporaryDirectories();
 const nodes = longCommand("lock", { followers: 1 });
 const notLinux = process.platform !== "linux";
 
+const LAUNCHER = [join(import.meta.dir, "../../scripts/launch.mjs")];
 const WORK = ["sh", "family.sh", "sleep", "60"];
 
 /** Starts kvnode as the leader of a session without a terminal, and waits for its command. */
-async function start(args: readonly string[], { ignoresTerm = false } = {}) {
+async function start(
+  args: readonly string[],
+  { ignoresTerm = false, words = KVNODE_COMMAND } = {},
+) {
   const cwd = newDirectory();
   writeFamily(cwd, { ignoresTerm });
-  const command = ["setsid", ...KVNODE_COMMAND];
+  const command = ["setsid", ...words];
   const kvnode = startKvnode(args, { command, cwd, env: nodes.env });
   return { kvnode, family: await startedFamily(cwd) };
 }
@@ -41,6 +45,13 @@ describe.skipIf(notLinux)("no process of a command outlives its lock", () => {
     expect(family.running()).toEqual([]);
     kvnode.kill("SIGCONT");
     expect((await kvnode.finished).code).toBe(signal === "SIGKILL" ? 137 : 4);
+  });
+
+  test("when the launcher of the npm package is killed", async () => {
+    const { kvnode, family } = await start(["lock", "npm", "--", ...WORK], { words: LAUNCHER });
+    expect(family.running()).toHaveLength(4);
+    kvnode.kill("SIGKILL");
+    await untilEnded(family);
   });
 
   test("when the guard process is killed", async () => {
@@ -97,6 +108,12 @@ describe.skipIf(notLinux)("a command starts as it would under env(1)", () => {
     expect(expected).toMatchObject({ code: 9, stderr: "" });
     expect(expected.stdout).toContain("substituted");
     expect(await runKvnode([...KVNODE_COMMAND, "lock", "env", "--"], launch)).toEqual(expected);
+  });
+
+  test("with its open files also through the launcher of the npm package", async () => {
+    const command = ["bash", "-c", '"$@" cat <(echo substituted)', "bash", ...LAUNCHER];
+    const { stdout } = await runKvnode(["lock", "files", "--"], { command, env: nodes.env });
+    expect(stdout).toBe("substituted\n");
   });
 
   test("also if kvnode inherits an ignored SIGCHLD", async () => {

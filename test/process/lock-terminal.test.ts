@@ -113,7 +113,11 @@ describe.skipIf(process.platform !== "linux")("at a terminal", () => {
     const { type, see } = openShell();
     const script = `${KVNODE} lock loop -- sh -c 'echo pid $$; exec sleep 60'; exit 0`;
     type(`bash -c ${shellWord(script)}\n`);
-    await see(/pid \d+/);
+    const pid = await see(/pid (\d+)/);
+    // dash can miss a SIGINT that arrives while it starts a program.
+    await waitUntil(() => readFileSync(`/proc/${pid}/comm`, "utf8") === "sleep\n", {
+      what: "sleep to start",
+    });
     type(CTRL_C);
     type("echo code $?\n");
     expect(await see(/code (\d+)/)).toBe("130");

@@ -1,6 +1,6 @@
 /** The guard process: it starts commands for kvnode, and ends them even if kvnode cannot. */
 import { PortableLauncher } from "./launcher.ts";
-import { becomeSubreaper, setProcessName } from "./libc.ts";
+import { becomeSubreaper, setProcessName, surviveParent } from "./libc.ts";
 import { LinuxLauncher } from "./linux-launcher.ts";
 import { clockOriginMs, GRACE_MS, GUARD_NAME, type Order, type Report } from "./messages.ts";
 import { Supervisor } from "./supervisor.ts";
@@ -11,9 +11,13 @@ const JOB_CONTROL = ["SIGTSTP", "SIGTTIN", "SIGTTOU"] as const;
 
 /** Follows the parent's orders until the parent ends or kills this process. */
 export async function runGuard(): Promise<void> {
-  for (const signal of [...SURVIVED, ...JOB_CONTROL]) process.on(signal, () => {});
+  const signals = process.platform === "win32" ? ["SIGINT"] : [...SURVIVED, ...JOB_CONTROL];
+  for (const signal of signals) process.on(signal, () => {});
   const libc = becomeSubreaper();
-  if (libc !== undefined) setProcessName(libc, GUARD_NAME);
+  if (libc !== undefined) {
+    surviveParent(libc);
+    setProcessName(libc, GUARD_NAME);
+  }
   const launcher = libc === undefined ? new PortableLauncher() : new LinuxLauncher(libc);
   // The callback receives the error if the parent has gone.
   const report = (message: Report) => void process.send?.(message, () => {});

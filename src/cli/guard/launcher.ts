@@ -30,14 +30,18 @@ export function extraStdio(descriptors: readonly number[]): (number | "ignore")[
   );
 }
 
+/** After this time, a process ID that we knew may belong to an unrelated process. */
+const REMEMBER_MS = 2_000;
+
 /**
  * Uses the runtime alone. Orphans go to init, so it finds only the command's descendants, the
- * members of its own process group, and the processes that it has seen before.
+ * members of its own process group, and the processes that it has just seen.
  */
 export class PortableLauncher implements Launcher {
   readonly #list: () => ProcessEntry[];
   #command: Bun.Subprocess | undefined;
-  #seen = new Set<number>();
+  /** The IDs of processes and of their own groups, with the time they were last seen. */
+  #seen = new Map<number, number>();
 
   constructor(list = listProcesses) {
     this.#list = list;
@@ -47,33 +51,41 @@ export class PortableLauncher implements Launcher {
     const [argv0 = file, ...args] = words;
     const isScript = lacksInterpreter(file);
     const stdin = input === undefined ? "inherit" : new Blob([input]);
-    this.#command = Bun.spawn([...(isScript ? ["/bin/sh", file] : [resolve(file)]), ...args], {
+    const command = Bun.spawn([...(isScript ? ["/bin/sh", file] : [resolve(file)]), ...args], {
       ...(isScript || process.platform === "win32" ? {} : { argv0 }),
       env: Object.fromEntries(environment.map(toVariable)),
       stdio: [stdin, "inherit", "inherit", ...extraStdio(inherited.descriptors)],
       detached: !inherited.hasTerminal,
     });
-    return this.#command;
+    this.#command = command;
+    const exited = command.exited.then((code) => {
+      this.#command = undefined;
+      this.#seen = new Map([...this.#recent(), [command.pid, performance.now()]]);
+      return code;
+    });
+    return { pid: command.pid, exited };
   }
 
   processes(): readonly ProcessEntry[] {
-    const command = this.#command;
-    if (command === undefined) return [];
+    const command = this.#command?.pid;
     if (process.platform === "win32") {
-      const runs = command.exitCode === null && command.signalCode === null;
-      return runs ? [{ pid: command.pid, parent: process.pid, group: 0 }] : [];
+      return command === undefined ? [] : [{ pid: command, parent: process.pid, group: 0 }];
     }
-    const found = treesOf(
-      this.#list(),
-      ({ pid, parent, group }) =>
-        parent === process.pid || group === command.pid || this.#seen.has(pid),
-    );
-    this.#seen = new Set(found.map(({ pid }) => pid));
+    const known = new Set([command, ...this.#recent().map(([id]) => id)]);
+    const found = treesOf(this.#list(), ({ pid, group }) => known.has(pid) || known.has(group));
+    const nowMs = performance.now();
+    // At a terminal the group is kvnode's, and includes the rest of the pipeline.
+    const ids = found.flatMap(({ pid, group }) => (known.has(group) ? [pid, group] : [pid]));
+    this.#seen = new Map(ids.map((id) => [id, nowMs]));
     return found;
   }
 
   isEmpty(): boolean {
     return this.processes().length === 0;
+  }
+
+  #recent(): [number, number][] {
+    return [...this.#seen].filter(([, seenMs]) => performance.now() - seenMs < REMEMBER_MS);
   }
 }
 

@@ -1,6 +1,7 @@
 /** The Linux calls for managing processes that the runtime does not offer. */
 import { dlopen, ptr } from "bun:ffi";
 
+const PR_SET_PDEATHSIG = 1;
 const PR_SET_NAME = 15;
 const PR_SET_CHILD_SUBREAPER = 36;
 
@@ -38,6 +39,11 @@ export function becomeSubreaper(): Libc | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Under `bun --no-orphans`, every child is set up to be killed when its parent dies. */
+export function surviveParent(libc: Libc): void {
+  libc.prctl(PR_SET_PDEATHSIG, 0, 0, 0, 0);
 }
 
 /** Sets the name that `killall` and `pkill` match. */

@@ -20,11 +20,8 @@ test.skipIf(!existsSync("/bin/ps")).each([true, false])(
     const directory = newDirectory();
     const [file, pidFile] = [join(directory, "script"), join(directory, "pïd")];
     writeFileSync(file, SCRIPT, { mode: 0o755 });
-    // A guard has no other children; the test runner may.
-    const others = new Set(listFromPs().map(({ pid }) => pid));
-    const list = () => listFromPs().filter(({ pid }) => !others.has(pid));
     const codes: number[] = [];
-    const supervisor = new Supervisor(new PortableLauncher(list), (report) => {
+    const supervisor = new Supervisor(new PortableLauncher(listFromPs), (report) => {
       if (report.type === "exited") codes.push(report.code);
     });
     const inherited = { hasTerminal, descriptors: [], ignoredSignals: [], blockedSignals: [] };
@@ -35,7 +32,7 @@ test.skipIf(!existsSync("/bin/ps")).each([true, false])(
 
     const nowMs = performance.now();
     await supervisor.stop({ termAtMs: nowMs, killAtMs: nowMs + 300 });
-    expect(list().map(({ pid }) => pid)).not.toContain(child);
+    expect(listFromPs().map(({ pid }) => pid)).not.toContain(child);
     await waitUntil(() => codes.length === 1, { what: "the exit code" });
     expect(codes[0]).toBeOneOf([143, 137]);
   },
