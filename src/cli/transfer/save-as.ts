@@ -1,7 +1,7 @@
 /** Saves a stream under a name, compressed if the name ends in .gz or .zst. */
 
 import { pipeline } from "node:stream/promises";
-import { createGzip, createZstdCompress } from "node:zlib";
+import { constants, createGzip, createZstdCompress } from "node:zlib";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { onClosedOutput } from "../output.ts";
 import { writeError } from "../write-error.ts";
@@ -44,5 +44,7 @@ export function refuseUnwritable(file: string): void {
 
 function compressorFor(file: string) {
   if (/\.(gz|gzip)$/i.test(file)) return createGzip({ level: 3 });
-  return /\.(zst|zstd)$/i.test(file) ? createZstdCompress() : undefined;
+  if (!/\.(zst|zstd)$/i.test(file)) return undefined;
+  // Unlike gzip, zstd has no checksum by default, and a damaged export would import wrong values.
+  return createZstdCompress({ params: { [constants.ZSTD_c_checksumFlag]: 1 } });
 }
