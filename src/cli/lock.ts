@@ -5,7 +5,7 @@ import { CommandEnd } from "../base/exit-code.ts";
 import { stopSignals } from "../base/stop-signals.ts";
 import { AnyNode } from "./any-node.ts";
 import { addNodeOptions, type ClientOptions, clientOf, exampleHelp } from "./client-options.ts";
-import { findProgram, StartError } from "./guard/find-program.ts";
+import { findProgram } from "./guard/find-program.ts";
 import { Guard } from "./guard/guard.ts";
 import { readInherited } from "./guard/inherited.ts";
 import { codeOfSignal, listenFor, raise, SignalRelay } from "./guard/signal-relay.ts";
@@ -34,12 +34,10 @@ const EXIT_CODES = `
 Exit codes:
   the command's own, or 128 plus the number of the signal that ended it. Otherwise
   1   the lock did not become free in time, so the command did not run
-  2   wrong usage
+  2   wrong usage, or the command was not found or cannot be executed
   3   the node can't be reached, so the command did not run
   4   the lock was lost while the command ran, or nobody knows whether it was taken
   70  a fault in kvnode itself
-  126 the command cannot be executed
-  127 the command was not found
 `;
 
 /** Adds the command to the program. */
@@ -80,15 +78,9 @@ export function addLock(program: Command): void {
 }
 
 async function lock(name: string, words: readonly string[], options: LockOptions): Promise<void> {
-  try {
-    // A misspelt command fails at once, not after waiting for the lock.
-    findProgram(words[0] ?? "");
-    throw new CommandEnd(await lockAndRun(name, words, options));
-  } catch (error) {
-    if (!(error instanceof StartError)) throw error;
-    printNote(`kvnode: ${error.message}`);
-    throw new CommandEnd(error.exitCode);
-  }
+  // A misspelled command fails at once, not after waiting for the lock.
+  findProgram(words[0] ?? "");
+  throw new CommandEnd(await lockAndRun(name, words, options));
 }
 
 /** Returns the exit code. */

@@ -165,15 +165,15 @@ describe("kvnode lock", () => {
   });
 
   test.each([
-    ["no-such-command", 127, "There is no command no-such-command."],
-    ["./plain", 126, "./plain can't be started: it is not an executable file"],
-    ["./broken", 127, "the interpreter in its #! line"],
-  ])("fails for %s with exit code %d, and leaves the lock free", async (file, exit, sentence) => {
+    ["no-such-command", "There is no command no-such-command."],
+    ["./plain", "./plain can't be started: it is not an executable file"],
+    ["./broken", "the interpreter in its #! line"],
+  ])("fails for %s with exit code 2, and leaves the lock free", async (file, sentence) => {
     const cwd = newDirectory();
     writeFileSync(join(cwd, "plain"), "true\n");
     writeFileSync(join(cwd, "broken"), "#!/no/such/interpreter\n", { mode: 0o755 });
     const { code, stderr } = await lock(["broken", "--", file], cwd).finished;
-    expect(code).toBe(exit);
+    expect(code).toBe(2);
     expect(stderr).toMatch(/^kvnode: [^\n]+\n$/);
     expect(stderr).toContain(sentence);
     expect(await holding("broken")).toBeUndefined();

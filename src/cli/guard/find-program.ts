@@ -1,9 +1,7 @@
-/** Finds a command's file as execvp(3) does, and reports failures with a shell's exit codes. */
+/** Finds a command's file as execvp(3) does. */
 import { accessSync, constants, existsSync, statSync } from "node:fs";
+import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { showKey } from "../output.ts";
-
-const NOT_EXECUTABLE = 126;
-const NOT_FOUND = 127;
 
 const DEFAULT_PATH = "/bin:/usr/bin";
 
@@ -14,32 +12,21 @@ const REASONS: Readonly<Record<string, string>> = {
   ETXTBSY: "it is open for writing",
 };
 
-/** A command did not start. */
-export class StartError extends Error {
-  readonly exitCode: number;
-
-  constructor(message: string, exitCode: number) {
-    super(message);
-    this.name = "StartError";
-    this.exitCode = exitCode;
-  }
-}
-
 /** The error for an errno name such as `ENOENT`. */
-export function startError(program: string, errno: string): StartError {
-  return new StartError(
+export function startError(program: string, errno: string): CommandError {
+  return new CommandError(
     `${showKey(program)} can't be started: ${REASONS[errno] ?? `the system reports ${errno}`}.`,
-    errno === "ENOENT" ? NOT_FOUND : NOT_EXECUTABLE,
+    EXIT.usage,
   );
 }
 
-/** The file to execute; throws StartError if there is none. */
+/** The file to execute; throws CommandError if there is none. */
 export function findProgram(program: string): string {
   const candidates = candidatesFor(program);
   const file = candidates.find(isExecutable);
   if (file !== undefined) return file;
   if (candidates.some((path) => existsSync(path))) throw startError(program, "EACCES");
-  throw new StartError(`There is no command ${showKey(program)}.`, NOT_FOUND);
+  throw new CommandError(`There is no command ${showKey(program)}.`, EXIT.usage);
 }
 
 function candidatesFor(program: string): string[] {

@@ -81,7 +81,7 @@ export class Guard {
     return Promise.race([this.#ready.promise, this.#gone]);
   }
 
-  /** Runs a command and returns its exit code. Throws StartError if it does not start. */
+  /** Runs a command and returns its exit code. Throws CommandError if it does not start. */
   async run(words: readonly string[], { variables, ...rest }: RunOptions): Promise<number> {
     const [program = ""] = words;
     const file = findProgram(program);

@@ -1,7 +1,5 @@
 /** Runs the command of `kvnode watch --exec`, and ends it when the watcher ends. */
-import { CommandEnd } from "../../base/exit-code.ts";
 import { stopSignals } from "../../base/stop-signals.ts";
-import { StartError } from "../guard/find-program.ts";
 import { Guard } from "../guard/guard.ts";
 import { readInherited } from "../guard/inherited.ts";
 import { GRACE_MS } from "../guard/messages.ts";
@@ -41,11 +39,7 @@ export class ExecCommand implements AsyncDisposable {
     const options = { variables, input: `${text}\n`, isLast: false };
     const running = this.#guard.run([...SHELL, this.#command], options);
     this.#running = running.catch(() => {});
-    const code = await running.catch((error: unknown) => {
-      if (!(error instanceof StartError)) throw error;
-      printNote(`kvnode: ${error.message}`);
-      throw new CommandEnd(error.exitCode);
-    });
+    const code = await running;
     if (code === 0 || this.#exiting !== undefined) return;
     printNote(`The command has ended with ${code} for ${event} ${showKey(key)}.`);
   }
