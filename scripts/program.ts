@@ -29,7 +29,7 @@ export const PROGRAM = {
   entrypoints: ["src/main.ts"],
   format: "esm",
   define: {
-    SHORTCUT: "undefined",
+    INJECTED_BUG: "undefined",
     KVNODE_PAGE_SCRIPTS: JSON.stringify(await bundlePageScripts()),
   },
   minify: { whitespace: true, syntax: true, identifiers: false },

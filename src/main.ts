@@ -2,7 +2,7 @@
 
 // First, because it records the open file descriptors before other modules add theirs.
 import "./cli/guard/open-files.ts";
-import type { HearLinkRules } from "./api/link-rules.ts";
+import type { OnLinkRules } from "./api/link-rules.ts";
 import { EXIT } from "./base/exit-code.ts";
 import { countingLogger } from "./base/log.ts";
 import { createLogger, writeLine } from "./base/log-output.ts";
@@ -18,7 +18,7 @@ import { serveWorker } from "./serving/worker.ts";
 import { storedMembers } from "./storage/stored-members.ts";
 
 /** Runs one real node from its settings until it is told to stop. */
-async function serve(read: ReadSettings, hearLinkRules?: HearLinkRules): Promise<void> {
+async function serve(read: ReadSettings, onLinkRules?: OnLinkRules): Promise<void> {
   const { settings } = read;
   const hasTls = settings.security.tls.TLS_CERT !== undefined;
   const write = (line: string) => writeLine(hasTls ? withHttps(line) : line);
@@ -29,11 +29,11 @@ async function serve(read: ReadSettings, hearLinkRules?: HearLinkRules): Promise
   if (settings.role !== "controller" && !(await warmUp(settings, logger))) return;
   switch (settings.role) {
     case "controller":
-      return serveController({ asked: settings, described, logger, hearLinkRules });
+      return serveController({ asked: settings, described, logger, onLinkRules });
     case "worker":
-      return serveWorker({ asked: settings, described, given, logger, hearLinkRules });
+      return serveWorker({ asked: settings, described, given, logger, onLinkRules });
     default:
-      return serveGroupNode({ asked: settings, described, logger, hearLinkRules });
+      return serveGroupNode({ asked: settings, described, logger, onLinkRules });
   }
 }
 

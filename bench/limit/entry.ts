@@ -1,6 +1,6 @@
 /** What an entry costs beside HTTP and sockets: encoding, taking in, counting acknowledgements. */
 import type { Entry } from "../../src/entries/entry.ts";
-import { settledQuorum } from "../../src/entries/quorum-entry.ts";
+import { stableQuorum } from "../../src/entries/quorum-entry.ts";
 import { Replica } from "../../src/entries/replica.ts";
 import { Follower } from "../../src/replication/follower/follower.ts";
 import { Leader } from "../../src/replication/leader/leader.ts";
@@ -73,7 +73,7 @@ function takingMicros(seconds: number): number {
 function countingMicros(seconds: number, followers: number): number {
   const leader = new Leader<object>({
     ...{ epoch: 1, replica: new Replica(), sequence: 0, inherited: 0, followerCount: followers },
-    ...{ quorum: settledQuorum(Math.min(3, followers)), pageBudget: 1 },
+    ...{ quorum: stableQuorum(Math.min(3, followers)), pageBudget: 1 },
   });
   const said = { synced: true, watermark: 0, pagedTo: 0, above: [], beat: 0 };
   for (let follower = 0; follower < followers; follower++) {

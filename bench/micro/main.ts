@@ -8,7 +8,7 @@ import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { systemRandom } from "../../src/base/random.ts";
 import type { Entry } from "../../src/entries/entry.ts";
-import { settledQuorum } from "../../src/entries/quorum-entry.ts";
+import { stableQuorum } from "../../src/entries/quorum-entry.ts";
 import { Replica } from "../../src/entries/replica.ts";
 import { createApp } from "../../src/http/app.ts";
 import { Follower } from "../../src/replication/follower/follower.ts";
@@ -43,7 +43,7 @@ function syncedLeader(followerCount: number, writeQuorum: number): Leader<Quorum
     sequence: 0,
     inherited: 0,
     followerCount,
-    quorum: settledQuorum(writeQuorum),
+    quorum: stableQuorum(writeQuorum),
     pageBudget: 1,
   });
   for (let follower = 0; follower < followerCount; follower++) {

@@ -86,20 +86,20 @@ function noteMoves(workers: number, partitions: number, note: Note): void {
   const ideals = new Ideals(partitions, REPLICAS);
   const have = all.slice(0, workers);
   ideals.update(have);
-  const before = copiesOf(ideals, partitions);
+  const before = replicasOf(ideals, partitions);
   const share = (moved: number) => {
     const percent = (100 * moved) / (partitions * REPLICAS);
     return `${percent.toFixed(3)} % (fair: ${(100 / workers).toFixed(3)} %)`;
   };
   ideals.update(have.slice(1));
-  const without = copiesOf(ideals, partitions);
+  const without = replicasOf(ideals, partitions);
   note("copies moved when one worker leaves", share(movedBetween(before, without)));
   ideals.update(all);
-  const more = copiesOf(ideals, partitions);
+  const more = replicasOf(ideals, partitions);
   note("copies moved when one worker comes", share(movedBetween(before, more)));
 }
 
-function copiesOf(ideals: Ideals, partitions: number): number[][] {
+function replicasOf(ideals: Ideals, partitions: number): number[][] {
   return Array.from({ length: partitions }, (_, partition) => ideals.of(partition));
 }
 

@@ -1,6 +1,6 @@
 /** Workers that follow every decision at once, for measuring the plan alone: no data, no links. */
 
-import type { CopyReport, Heartbeat, LeadReport } from "../../src/api/heartbeat.ts";
+import type { Heartbeat, LeadReport, ReplicaReport } from "../../src/api/heartbeat.ts";
 import type { ClusterState } from "../../src/controller/cluster-state.ts";
 import { heard } from "../../src/controller/hear.ts";
 import { apply, type Decisions, plan } from "../../src/controller/plan.ts";
@@ -10,7 +10,7 @@ export function beat(
   state: ClusterState,
   worker: number,
   nowMs: number,
-  copies?: readonly CopyReport[],
+  copies?: readonly ReplicaReport[],
 ): void {
   const heartbeat: Heartbeat = {
     protocol: 1,
@@ -38,8 +38,8 @@ export function decide(state: ClusterState, nowMs: number): Decisions {
 }
 
 /** What each worker would report if all went well at once, by worker. */
-export function reportsOf(state: ClusterState): CopyReport[][] {
-  const reports: CopyReport[][] = state.workers.map(() => []);
+export function reportsOf(state: ClusterState): ReplicaReport[][] {
+  const reports: ReplicaReport[][] = state.workers.map(() => []);
   for (const { assignment } of state.partitions) {
     if (assignment === undefined) continue;
     const { partition, generation, members, learners, primary } = assignment;

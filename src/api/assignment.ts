@@ -81,7 +81,7 @@ export function isFirst({ revision }: Pick<Assignment, "revision">): boolean {
 }
 
 /** Who at which worker keeps a replica of this partition that may still be needed. */
-export function copiesOf(assignment: Assignment): readonly Copy[] {
+export function replicasOf(assignment: Assignment): readonly Copy[] {
   const { members, learners, retained, earlier } = assignment;
   const known = new Map<string, Copy>();
   for (const copy of [members, learners, retained, ...earlier.map((one) => one.members)].flat()) {

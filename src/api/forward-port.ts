@@ -15,8 +15,8 @@ import type {
   RemoveAnswer,
   WriteAnswer,
 } from "./service.ts";
-import type { DoubtfulRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
-import type { CopiesWatch, CopiesWatchOptions } from "./watch.ts";
+import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
+import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";
 
 /** Where a node takes links, and the handshake of other nodes. */
 export const PEER_PATH = "/peer";
@@ -43,7 +43,7 @@ export type Sent<T> =
 export interface ForwardPort {
   write(to: string, key: string, value: string): Promise<Sent<WriteAnswer>>;
   transact(to: string, transaction: Transaction): Promise<Sent<TransactionAnswer>>;
-  settle(to: string, doubtful: DoubtfulRequest): Promise<Sent<Settled>>;
+  settle(to: string, doubtful: InDoubtRequest): Promise<Sent<Settled>>;
   remove(to: string, key: string): Promise<Sent<RemoveAnswer>>;
   read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
   /** A page of what it leads, in key order. */
@@ -52,7 +52,7 @@ export interface ForwardPort {
   dump(to: string, partition: number): Promise<Sent<readonly Entry[]>>;
   hold(to: string, call: HoldCall): Promise<Sent<Held>>;
   /** Tells of its own replicas; ends where it can't be reached or is silent for too long. */
-  watch(to: string, options: CopiesWatchOptions): CopiesWatch;
+  watch(to: string, options: ReplicasWatchOptions): ReplicasWatch;
   close(): void;
 }
 

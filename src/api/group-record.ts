@@ -17,13 +17,13 @@ export interface Note extends Version {
   /** Which member that is: its place among them, or its worker's number. */
   readonly slot: number;
   /** The id of its memory. */
-  readonly memory: string;
+  readonly incarnation: string;
 }
 
 /** What holds for a group from its first day on, the same at every member. */
 export interface GroupIdentity {
   /** Random, made when the group began; tells it from another one of the same members. */
-  readonly life: string;
+  readonly groupId: string;
   /**
    * URLs of the members. Where nobody appoints, a node's place in here is its slot, slot 0 led
    * first, and they stay the same; else they are those of the last leader's generation.
@@ -39,7 +39,7 @@ export interface GroupRecord {
   /** Own slot, -1 while it is not known. */
   readonly slot: number;
   /** Random, new whenever this node starts blank, kept as long as what it remembers. */
-  readonly memory: string;
+  readonly incarnation: string;
   /** The number of this copy, see Copy; 0 where nobody appoints. */
   readonly copy: number;
   /** The highest epoch that it has promised or followed; 0 none. */
@@ -61,15 +61,15 @@ export interface GroupRecord {
    * The last epoch known to begin with fewer promises than the promise needs (a person forced it);
    * 0 none. What an older state calls committed may be gone from it, so nothing of one is kept.
    */
-  readonly severed: number;
+  readonly forcedEpoch: number;
 }
 
 /** A node that remembers nothing, with a fresh memory. */
-export function blankRecord(memory: string, copy = 0): GroupRecord {
+export function blankRecord(incarnation: string, copy = 0): GroupRecord {
   return {
     identity: undefined,
     slot: -1,
-    memory,
+    incarnation,
     copy,
     promised: 0,
     before: 0,
@@ -78,6 +78,6 @@ export function blankRecord(memory: string, copy = 0): GroupRecord {
     watermark: 0,
     commitWatermark: 0,
     notes: [],
-    severed: 0,
+    forcedEpoch: 0,
   };
 }

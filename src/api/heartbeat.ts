@@ -23,7 +23,7 @@ export interface FollowerReport {
 }
 
 /** What a worker says of its replica of one partition. */
-export interface CopyReport {
+export interface ReplicaReport {
   readonly partition: number;
   /** See Copy. */
   readonly copy: number;
@@ -75,7 +75,7 @@ export interface Heartbeat {
   /** It is about to stop and wants to hand its primaries over. */
   readonly stopping: boolean;
   /** Its replicas: those whose report has changed since the last answered one, or all. */
-  readonly copies: readonly CopyReport[];
+  readonly copies: readonly ReplicaReport[];
   /** `copies` are all that it has. */
   readonly complete: boolean;
 }

@@ -20,4 +20,4 @@ export interface LinkRule extends WayFault {
 }
 
 /** Calls `take` with all rules that hold, whenever they change; a way without one is whole. */
-export type HearLinkRules = (take: (rules: readonly LinkRule[]) => void) => void;
+export type OnLinkRules = (take: (rules: readonly LinkRule[]) => void) => void;

@@ -12,8 +12,8 @@ import type { ReadEntry } from "../entries/sealed-value.ts";
 import type { Version } from "../entries/version.ts";
 import type { Held, HoldCall } from "./hold.ts";
 import type { NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
-import type { DoubtfulRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
-import type { CopiesWatch, CopiesWatchOptions, Watch, WatchOptions } from "./watch.ts";
+import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
+import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "./watch.ts";
 import type { WriteTrace } from "./write-trace.ts";
 
 export type ReadLevel = "local" | "linearizable";
@@ -49,7 +49,7 @@ export interface RemoveAnswer {
 /** Numbers for `/metrics` that no call brings; what a node leaves out is not shown there. */
 export interface NodeCounters {
   /** How often this node has become the leader. */
-  readonly takeovers?: number;
+  readonly elections?: number;
   /** How often it led and a higher epoch ended that. */
   readonly fenced?: number;
   /** The epoch that its state is based on; 0 none. */
@@ -120,7 +120,7 @@ export interface KvService {
    * Leader only (else `not_leader`). Finds out what became of a request, for good; `key` is one
    * that it named.
    */
-  settle(doubtful: DoubtfulRequest): Promise<Settled>;
+  settle(doubtful: InDoubtRequest): Promise<Settled>;
   /** Leader only (else `not_leader`). */
   remove(key: string): Promise<RemoveAnswer>;
   /**
@@ -214,7 +214,7 @@ export interface PartitionedService {
   workersWith(partition: number): readonly string[];
   status(): WorkerStatus;
   /** Tells of its own replicas of these partitions. */
-  watchCopies(options: CopiesWatchOptions): CopiesWatch;
+  watchReplicas(options: ReplicasWatchOptions): ReplicasWatch;
   /** Holds back every write to what it leads until those under way are done, or ends that. */
   hold(call: HoldCall): Promise<Held>;
   /**

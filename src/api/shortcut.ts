@@ -9,7 +9,7 @@
  * Each loses acknowledged writes, brings dead values back, breaks a read's promise, or leaves a
  * group in unrest.
  */
-const IN_A_GROUP = {
+const GROUP_BUGS = {
   "r-minus-1": "a takeover is content with one promise less than R",
   "most-advanced": "a takeover takes the state of the most advanced node instead of merging all",
   "merge-all": "a takeover merges nodes of every synced epoch, and a returning one merges back",
@@ -30,7 +30,7 @@ const IN_A_GROUP = {
 } as const;
 
 /** What conditions, batches, times to live, idempotency keys and watchers rest on. */
-export const TRANSACTION_SHORTCUTS = {
+export const TRANSACTION_BUGS = {
   "decided-on-uncommitted": "conditions and batches are decided on writes that are not committed",
   "read-in-batch": "a batch is answered before what it has read is committed",
   "batch-split": "a page of catch-up or of a takeover ends within a batch",
@@ -44,7 +44,7 @@ export const TRANSACTION_SHORTCUTS = {
 } as const;
 
 /** Those that only a cluster with a controller can make. */
-export const CLUSTER_SHORTCUTS = {
+export const CLUSTER_BUGS = {
   "earlier-forgotten": "a takeover asks the members of the newest generation alone",
   "learner-counts": "a learner's acknowledgement counts",
   "read-by-min": "where members change, a read is confirmed by min(C, R) of them",
@@ -54,12 +54,12 @@ export const CLUSTER_SHORTCUTS = {
   "generation-reissued": "the controller answers before it has stored what it decided",
 } as const;
 
-export const SHORTCUTS = { ...IN_A_GROUP, ...TRANSACTION_SHORTCUTS, ...CLUSTER_SHORTCUTS } as const;
+export const INJECTED_BUGS = { ...GROUP_BUGS, ...TRANSACTION_BUGS, ...CLUSTER_BUGS } as const;
 
-export type Shortcut = keyof typeof SHORTCUTS;
+export type InjectedBug = keyof typeof INJECTED_BUGS;
 
-declare const KVNODE_SHORTCUT: Shortcut | undefined;
+declare const KVNODE_SHORTCUT: InjectedBug | undefined;
 
 /** The one that is on in this program; undefined in all but the simulator's test builds. */
-export const SHORTCUT: Shortcut | undefined =
+export const INJECTED_BUG: InjectedBug | undefined =
   typeof KVNODE_SHORTCUT === "undefined" ? undefined : KVNODE_SHORTCUT;

@@ -142,7 +142,7 @@ export interface TransactionAnswer {
 }
 
 /** A request whose answer was lost. */
-export interface DoubtfulRequest extends RequestId {
+export interface InDoubtRequest extends RequestId {
   /** A key that it named: in a partitioned cluster it says whom to ask. */
   readonly key: string;
   /** How long ago it was sent, in ms; absent: nobody says. */

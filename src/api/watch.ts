@@ -49,7 +49,7 @@ export interface Watch {
 }
 
 /** What a worker is told who watches copies of another one. */
-export type CopyEvent = { readonly partition: number } & (
+export type ReplicaEvent = { readonly partition: number } & (
   | {
       /**
        * Opens a gap that `caught-up` closes, at the start and whenever the copy has to catch up
@@ -72,18 +72,18 @@ export type CopyEvent = { readonly partition: number } & (
     }
 );
 
-export interface CopiesWatchOptions
+export interface ReplicasWatchOptions
   extends Pick<WatchOptions, "prefix" | "exact" | "requireLeader"> {
   /** By partition. */
-  readonly after: ReadonlyMap<number, CopyStart>;
+  readonly after: ReadonlyMap<number, ReplicaStart>;
 }
 
 /** The position behind which a watcher goes on, or else what he begins with. */
-export type CopyStart = number | typeof ALL | typeof NOW;
+export type ReplicaStart = number | typeof ALL | typeof NOW;
 
 /** Watches many partitions at one worker. */
-export interface CopiesWatch {
+export interface ReplicasWatch {
   /** As Watch.next: none where the watch has ended or broken; never rejects. */
-  next(): Promise<readonly CopyEvent[]>;
+  next(): Promise<readonly ReplicaEvent[]>;
   close(): void;
 }

@@ -16,11 +16,11 @@ export interface WriteTrace {
   /** The node whose confirmation was the last that the answer needed; the leader for its disk. */
   readonly releasedBy: string | undefined;
   /** One for each follower, in the order of the leader's list. */
-  readonly copies: readonly CopyTrace[];
+  readonly copies: readonly ReplicaTrace[];
 }
 
 /** The copy for one follower. What has not happened, or is not known, is undefined. */
-export interface CopyTrace {
+export interface ReplicaTrace {
   readonly node: string;
   /** How long the simulated network held it back. */
   readonly delayMs: number | undefined;

@@ -47,6 +47,6 @@ async function add(key: string, by: number, options: ClientOptions & TermOptions
   const reply = await sendWrite(options, request, key);
   if (options.json) return;
   const { value, version, ttl: left } = reply.body;
-  const life = typeof left === "string" ? `, ${showTtl(left)} left` : "";
-  printLine(`${showKey(key)} = ${value}  version ${version}${life}, ${confirmation(reply)}`);
+  const expiry = typeof left === "string" ? `, ${showTtl(left)} left` : "";
+  printLine(`${showKey(key)} = ${value}  version ${version}${expiry}, ${confirmation(reply)}`);
 }

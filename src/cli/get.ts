@@ -71,7 +71,7 @@ async function get(key: string, options: GetOptions): Promise<void> {
   // What goes into a file or a pipe stays as it is; a terminal must not obey what a value says.
   printLine(terminal ? printable(String(text ?? "null")) : String(text ?? "null"));
   if (!terminal) return;
-  const life = typeof ttl === "string" ? `, ${showTtl(ttl)} left` : "";
+  const expiry = typeof ttl === "string" ? `, ${showTtl(ttl)} left` : "";
   const kind = bytes === undefined ? "" : `${count(bytes.length, "raw byte")} in base64, `;
-  printNote(`${kind}version ${version} at ${node}${life}`);
+  printNote(`${kind}version ${version} at ${node}${expiry}`);
 }

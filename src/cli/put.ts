@@ -66,9 +66,9 @@ async function put(key: string, value: string, options: PutOptions): Promise<voi
   const request: NodeRequest = { method: "PUT", path: withQuery(path, query), body, headers };
   const reply = await sendWrite(options, request, key);
   if (options.json) return;
-  const life = ttl === undefined ? "" : ` for ${formatDuration(ttl)}`;
+  const expiry = ttl === undefined ? "" : ` for ${formatDuration(ttl)}`;
   printLine(
-    `${showKey(key)} = ${shown}  version ${reply.body.version}${life}, ${confirmation(reply)}`,
+    `${showKey(key)} = ${shown}  version ${reply.body.version}${expiry}, ${confirmation(reply)}`,
   );
 }
 

@@ -1,7 +1,7 @@
 /** `kvnode serve`, also plain `kvnode`: runs one node by its settings. */
 
 import { type Command, Option } from "commander";
-import type { HearLinkRules } from "../api/link-rules.ts";
+import type { OnLinkRules } from "../api/link-rules.ts";
 import { type ReadSettings, readSettings } from "../config/read-settings.ts";
 import { SettingError } from "../config/setting.ts";
 import { flagOf, SETTINGS, type SettingName, settingNames, variablesOf } from "../config/table.ts";
@@ -13,7 +13,7 @@ import { goOnUnheard } from "./output.ts";
  * Runs a node until it is stopped; errors that a person can cause are thrown as CommandError. What
  * a local cluster's command says of its links comes by `hearLinkRules`.
  */
-export type Serve = (read: ReadSettings, hearLinkRules?: HearLinkRules) => Promise<void>;
+export type Serve = (read: ReadSettings, onLinkRules?: OnLinkRules) => Promise<void>;
 
 /** Adds the command to the program. */
 export function addServe(program: Command, serve: Serve): void {
@@ -31,7 +31,7 @@ export function addServe(program: Command, serve: Serve): void {
       const read = readSettings({ env: process.env, flags, terminal });
       const parent = hearParent(() => process.kill(process.pid, "SIGTERM"));
       try {
-        await serve(read, parent?.hearLinkRules);
+        await serve(read, parent?.onLinkRules);
       } finally {
         parent?.release();
       }

@@ -8,7 +8,7 @@ import type {
   Settings,
   WorkerSettings,
 } from "./settings.ts";
-import { SETTINGS, type Setting, type SettingName, type Settled, settingNames } from "./table.ts";
+import { type Resolved, SETTINGS, type Setting, type SettingName, settingNames } from "./table.ts";
 
 /** By variable; those that mean nothing to the node's role are left out. */
 export type Described = Readonly<Partial<Record<SettingName, string>>>;
@@ -28,7 +28,7 @@ export function concerns(name: SettingName, role: Role): boolean {
 }
 
 /** Texts in the order of the table. */
-export function describeSettings({ settings, notes }: Settled<Settings>): Described {
+export function describeSettings({ settings, notes }: Resolved<Settings>): Described {
   const described: Partial<Record<SettingName, string>> = {};
   for (const name of settingNames()) {
     if (!concerns(name, settings.role)) continue;

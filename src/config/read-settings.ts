@@ -8,7 +8,7 @@ import { concerns, type Described, describeSettings } from "./describe.ts";
 import { misspeltVariables } from "./misspelt.ts";
 import { type Environment, NotAllowed, quoteGiven, SettingError } from "./setting.ts";
 import type { CommonSettings, Settings } from "./settings.ts";
-import { settle } from "./settle.ts";
+import { resolveSettings } from "./settle.ts";
 import {
   flagOf,
   type Parsed,
@@ -50,17 +50,17 @@ export function readSettings(sources: SettingSources): ReadSettings {
     if (found !== undefined) given.set(name, found);
   }
   if (parsed.TLS_CERT === undefined) refuseHttps(given);
-  const settled = settle(parsed, sources.terminal ?? false);
-  const { role } = settled.settings;
+  const resolved = resolveSettings(parsed, sources.terminal ?? false);
+  const { role } = resolved.settings;
   const ignored = [...given]
     .filter(([name]) => !concerns(name, role))
     .map(([, each]) => `${showGiven(each)} means nothing to a ${role}: leave it out.`);
   return {
-    settings: settled.settings,
-    described: describeSettings(settled),
+    settings: resolved.settings,
+    described: describeSettings(resolved),
     given: new Set(given.keys()),
     ignored: [...ignored, ...misspeltVariables(sources.env)],
-    misleading: whyMisleading(settled.settings, toldOf(settled.settings)),
+    misleading: whyMisleading(resolved.settings, toldOf(resolved.settings)),
   };
 }
 

@@ -19,7 +19,7 @@ const NEEDS = [
 ] as const;
 
 /** Throws SettingError where they do not go together. */
-export function settleSecurity(parsed: Parsed): SecuritySettings {
+export function resolveSecurity(parsed: Parsed): SecuritySettings {
   for (const [given, needed] of NEEDS) {
     if (parsed[given] === undefined || parsed[needed] !== undefined) continue;
     throw new SettingError(`${needed} is missing: set it too, or leave ${given} out.`);

@@ -54,7 +54,7 @@ export interface SecuritySettings {
 }
 
 /** What every node that keeps a replica is told. */
-export interface CopySettings {
+export interface ReplicaSettings {
   readonly minDelayMs: number;
   /** At least minDelayMs. */
   readonly maxDelayMs: number;
@@ -67,7 +67,7 @@ export interface CopySettings {
 }
 
 /** A node of a leader/follower group. */
-export interface GroupNodeSettings extends CommonSettings, CopySettings {
+export interface GroupNodeSettings extends CommonSettings, ReplicaSettings {
   readonly role: "leader" | "follower";
   /** `http://host:port` each, without doubles; a follower's own list means nothing. */
   readonly followers: readonly string[];
@@ -90,7 +90,7 @@ export interface LivenessSettings {
 }
 
 /** A worker of a partitioned cluster. */
-export interface WorkerSettings extends CommonSettings, CopySettings, LivenessSettings {
+export interface WorkerSettings extends CommonSettings, ReplicaSettings, LivenessSettings {
   readonly role: "worker";
   /** `http://host:port` of its controller. */
   readonly controller: string;

@@ -4,19 +4,19 @@ import { join, resolve } from "node:path";
 import { formatDuration } from "../base/duration.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import { defaultAddress } from "./address.ts";
-import { settleSecurity } from "./security.ts";
+import { resolveSecurity } from "./security.ts";
 import { SettingError } from "./setting.ts";
 import type {
   CommonSettings,
   ControllerSettings,
-  CopySettings,
   GroupNodeSettings,
   LivenessSettings,
+  ReplicaSettings,
   Role,
   Settings,
   WorkerSettings,
 } from "./settings.ts";
-import type { Parsed, Settled } from "./table.ts";
+import type { Parsed, Resolved } from "./table.ts";
 
 const MIB = 1024 ** 2;
 const DEFAULT_PORT = 5000;
@@ -33,16 +33,16 @@ interface Quorum<T> {
 }
 
 /** The settings of one node; throws SettingError where they do not go together. */
-export function settle(parsed: Parsed, terminal: boolean): Settled<Settings> {
+export function resolveSettings(parsed: Parsed, terminal: boolean): Resolved<Settings> {
   const role = parsed.ROLE ?? (parsed.CONTROLLER === undefined ? "leader" : "worker");
-  if (isOneList(role, parsed)) return settleByList(parsed, terminal);
-  const common = settleCommon(role, parsed, terminal);
-  if (role === "controller") return settleController(common, parsed);
-  if (role === "worker") return settleWorker(common, parsed);
-  return settleGroupNode(role, common, parsed);
+  if (isOneList(role, parsed)) return resolveByList(parsed, terminal);
+  const common = resolveCommon(role, parsed, terminal);
+  if (role === "controller") return resolveController(common, parsed);
+  if (role === "worker") return resolveWorker(common, parsed);
+  return resolveGroupNode(role, common, parsed);
 }
 
-function settleCommon(role: Role, parsed: Parsed, terminal: boolean): CommonSettings {
+function resolveCommon(role: Role, parsed: Parsed, terminal: boolean): CommonSettings {
   const host = parsed.HOST ?? "0.0.0.0";
   const port = parsed.PORT ?? DEFAULT_PORT;
   return {
@@ -58,15 +58,15 @@ function settleCommon(role: Role, parsed: Parsed, terminal: boolean): CommonSett
     idleTimeoutMs: parsed.IDLE_TIMEOUT ?? 30_000,
     logLevel: parsed.LOG_LEVEL ?? "info",
     logFormat: parsed.LOG_FORMAT ?? (terminal ? "pretty" : "json"),
-    security: settleSecurity(parsed),
+    security: resolveSecurity(parsed),
   };
 }
 
-function settleGroupNode(
+function resolveGroupNode(
   role: GroupNodeSettings["role"],
   common: CommonSettings,
   parsed: Parsed,
-): Settled<GroupNodeSettings> {
+): Resolved<GroupNodeSettings> {
   if (parsed.CONTROLLER !== undefined) {
     throw new SettingError(
       `CONTROLLER="${parsed.CONTROLLER}" is not allowed: a ${role} has no controller. Leave it ` +
@@ -77,8 +77,8 @@ function settleGroupNode(
   if (role === "leader") {
     refuseItself("FOLLOWERS", "leader", followers, common);
   }
-  const quorum = settleQuorum(role, followers.length, parsed);
-  const copies = settleCopies(parsed);
+  const quorum = resolveQuorum(role, followers.length, parsed);
+  const copies = resolveReplicas(parsed);
   return {
     settings: {
       ...{ role, ...common, ...copies.settings },
@@ -98,9 +98,9 @@ function isOneList(role: Role, parsed: Parsed): boolean {
   return grouped && parsed.FAILOVER_TIMEOUT !== undefined && parsed.MEMBERS !== undefined;
 }
 
-function settleByList(parsed: Parsed, terminal: boolean): Settled<GroupNodeSettings> {
+function resolveByList(parsed: Parsed, terminal: boolean): Resolved<GroupNodeSettings> {
   const { MEMBERS: members = [] } = parsed;
-  const { address } = settleCommon("leader", parsed, terminal);
+  const { address } = resolveCommon("leader", parsed, terminal);
   const place = members.findIndex((member) => isSamePlace(member, address));
   if (place < 0) {
     throw new SettingError(
@@ -110,13 +110,13 @@ function settleByList(parsed: Parsed, terminal: boolean): Settled<GroupNodeSetti
   }
   const role = place === 0 ? "leader" : "follower";
   const named = { NODE_ID: `node${place + 1}`, ...parsed };
-  const common = { ...settleCommon(role, named, terminal), address: members[place] ?? address };
+  const common = { ...resolveCommon(role, named, terminal), address: members[place] ?? address };
   const others = members.filter((_, at) => at !== place);
-  return settleGroupNode(role, common, { ...parsed, FOLLOWERS: others });
+  return resolveGroupNode(role, common, { ...parsed, FOLLOWERS: others });
 }
 
 /** The numbers of the cluster hold where it is the first worker and the controller sets none. */
-function settleWorker(common: CommonSettings, parsed: Parsed): Settled<WorkerSettings> {
+function resolveWorker(common: CommonSettings, parsed: Parsed): Resolved<WorkerSettings> {
   const controller = parsed.CONTROLLER;
   if (controller === undefined) {
     throw new SettingError(
@@ -124,11 +124,11 @@ function settleWorker(common: CommonSettings, parsed: Parsed): Settled<WorkerSet
     );
   }
   refuseItself("CONTROLLER", "worker", [controller], common);
-  const copies = settleCopies(parsed);
-  const quorum = settleCopyQuorum(parsed);
+  const copies = resolveReplicas(parsed);
+  const quorum = resolveReplicaQuorum(parsed);
   return {
     settings: {
-      ...{ role: "worker", ...common, ...copies.settings, ...settleLiveness(parsed) },
+      ...{ role: "worker", ...common, ...copies.settings, ...resolveLiveness(parsed) },
       partitions: parsed.PARTITIONS ?? DEFAULT_PARTITIONS,
       replicas: parsed.REPLICAS ?? DEFAULT_REPLICAS,
       writeQuorum: quorum.value ?? DEFAULT_COPY_QUORUM,
@@ -139,13 +139,13 @@ function settleWorker(common: CommonSettings, parsed: Parsed): Settled<WorkerSet
   };
 }
 
-function settleController(common: CommonSettings, parsed: Parsed): Settled<ControllerSettings> {
+function resolveController(common: CommonSettings, parsed: Parsed): Resolved<ControllerSettings> {
   const workers = parsed.WORKERS ?? [];
   refuseItself("WORKERS", "controller", workers, common);
-  const quorum = settleCopyQuorum(parsed);
+  const quorum = resolveReplicaQuorum(parsed);
   return {
     settings: {
-      ...{ role: "controller", ...common, workers, ...settleLiveness(parsed) },
+      ...{ role: "controller", ...common, workers, ...resolveLiveness(parsed) },
       dataDirectory: parsed.DATA_DIR ?? resolve(join("kvnode-data", common.nodeId)),
       partitions: parsed.PARTITIONS,
       replicas: parsed.REPLICAS,
@@ -176,7 +176,7 @@ function refuseItself(
 /**
  * A quorum that was asked for is never lowered; only the default bends to the number of followers.
  */
-function settleQuorum(
+function resolveQuorum(
   role: GroupNodeSettings["role"],
   followers: number,
   { WRITE_QUORUM: asked, FAILOVER_TIMEOUT: heals }: Parsed,
@@ -195,11 +195,11 @@ function settleQuorum(
   return { value: followers, note };
 }
 
-function settleCopies(parsed: Parsed): Settled<CopySettings> {
+function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
   if (parsed.REDIS_PORT === (parsed.PORT ?? DEFAULT_PORT)) {
     throw new SettingError("REDIS_PORT and PORT are the same: give each a port of its own.");
   }
-  const delay = settleDelay(parsed.MIN_DELAY, parsed.MAX_DELAY);
+  const delay = resolveDelay(parsed.MIN_DELAY, parsed.MAX_DELAY);
   return {
     settings: {
       minDelayMs: delay.minMs,
@@ -214,7 +214,7 @@ function settleCopies(parsed: Parsed): Settled<CopySettings> {
 }
 
 /** A shortest delay alone means a constant one; a longest alone means any delay from 0 up. */
-function settleDelay(
+function resolveDelay(
   minMs: number | undefined,
   maxMs: number | undefined,
 ): { minMs: number; maxMs: number; note: string } {
@@ -233,7 +233,7 @@ function settleDelay(
  * Worker and controller both check this: with a time-out that no heartbeat meets, all would be
  * down.
  */
-function settleLiveness(parsed: Parsed): LivenessSettings {
+function resolveLiveness(parsed: Parsed): LivenessSettings {
   const heartbeatIntervalMs = parsed.HEARTBEAT_INTERVAL ?? 1_000;
   const heartbeatTimeoutMs = parsed.HEARTBEAT_TIMEOUT ?? 6_000;
   if (heartbeatTimeoutMs > heartbeatIntervalMs) return { heartbeatIntervalMs, heartbeatTimeoutMs };
@@ -248,7 +248,7 @@ function settleLiveness(parsed: Parsed): LivenessSettings {
  * Undefined where nobody has asked for one and the default is possible. A quorum that was asked for
  * is never lowered; the default bends where there are fewer replicas than it.
  */
-function settleCopyQuorum(parsed: Parsed): Quorum<number | undefined> {
+function resolveReplicaQuorum(parsed: Parsed): Quorum<number | undefined> {
   const { WRITE_QUORUM: asked, REPLICAS: replicas = DEFAULT_REPLICAS } = parsed;
   if (asked === undefined) {
     if (replicas >= DEFAULT_COPY_QUORUM) return { value: undefined, note: "" };

@@ -395,7 +395,7 @@ export type Parsed = {
 export type Notes = { -readonly [Name in SettingName]?: string };
 
 /** Settings, and what is to be said of them. */
-export interface Settled<S> {
+export interface Resolved<S> {
   readonly settings: S;
   readonly notes: Notes;
 }

@@ -9,10 +9,10 @@
  * Only grow: slots, mapVersion, and each partition's generation and revision.
  */
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
-import type { CopyReport, LeadReport } from "../api/heartbeat.ts";
+import type { LeadReport, ReplicaReport } from "../api/heartbeat.ts";
 import type { Ideals } from "./ideals.ts";
 import type { MapLog } from "./map-log.ts";
-import type { Fact } from "./plan-events.ts";
+import type { ClusterChange } from "./plan-events.ts";
 
 export interface PlanSettings {
   /** How long a worker may be silent before it counts as down. */
@@ -49,11 +49,11 @@ export interface StoredAssignment {
 }
 
 /** unheard: not heard since this controller started, and not for long enough to judge. */
-export type WorkerLife = "unheard" | "up" | "down";
+export type Liveness = "unheard" | "up" | "down";
 
 export interface Worker {
   record: WorkerRecord;
-  life: WorkerLife;
+  liveness: Liveness;
   lastHeardMs: number;
   /** Of the last heartbeat; undefined before the first. */
   instance: string | undefined;
@@ -80,7 +80,7 @@ export interface Worker {
 /** What a worker said of its replica. */
 export interface HeardCopy {
   readonly slot: number;
-  readonly report: CopyReport;
+  readonly report: ReplicaReport;
 }
 
 /** A worker that is passed over as primary for a while, since it did not open or reached nobody. */
@@ -171,7 +171,7 @@ export interface ClusterState {
   /** Since when somebody is a learner or retained, by `nameOf`; since the start where unknown. */
   readonly sinceMs: Map<string, number>;
   /** What has happened and is not among the events yet. */
-  readonly facts: Fact[];
+  readonly clusterChanges: ClusterChange[];
 }
 
 /** How many promises a takeover needs, so that one of them knows each acknowledged write. */

@@ -13,7 +13,7 @@ import type { ClusterIdentity } from "../api/assignment.ts";
 import type { ControllerCounters } from "../api/controller-service.ts";
 import type { ControllerStore, RecordChange } from "../api/controller-store.ts";
 import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../api/heartbeat.ts";
-import { SHORTCUT } from "../api/shortcut.ts";
+import { INJECTED_BUG } from "../api/shortcut.ts";
 import { StorageError } from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
@@ -276,7 +276,7 @@ export class Controller implements ControllerPort {
     const events = this.#events.number(decisions.events, at);
     if (!isEmpty(decisions)) {
       const changes = [...decisionRecords(decisions), ...this.#events.changesFor(events)];
-      if (SHORTCUT === "generation-reissued") {
+      if (INJECTED_BUG === "generation-reissued") {
         this.#parts.clock.after(LATE_MS, () => this.#commit(changes));
       } else {
         this.#commit(changes);

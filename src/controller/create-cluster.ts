@@ -1,15 +1,15 @@
 /** How a cluster's state begins, and how what is stored of it changes. */
 
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
-import { copiesOf } from "../api/assignment.ts";
+import { replicasOf } from "../api/assignment.ts";
 import { invariant } from "../base/invariant.ts";
 import type {
   ClusterState,
+  Liveness,
   Partition,
   PlanSettings,
   StoredAssignment,
   Worker,
-  WorkerLife,
   WorkerRecord,
 } from "./cluster-state.ts";
 import { nameOf } from "./cluster-state.ts";
@@ -54,7 +54,7 @@ export function createCluster(options: {
     avoiding: new Set(),
     unserved: new Set(),
     sinceMs: new Map(),
-    facts: [],
+    clusterChanges: [],
   };
   for (const record of [...options.workers].sort((one, other) => one.slot - other.slot)) {
     addWorker(state, record, "unheard");
@@ -88,11 +88,11 @@ function emptyPartition(partition: number, nowMs: number): Partition {
 }
 
 /** Adds a worker, whose slot must be the next one. */
-export function addWorker(state: ClusterState, record: WorkerRecord, life: WorkerLife): Worker {
+export function addWorker(state: ClusterState, record: WorkerRecord, liveness: Liveness): Worker {
   invariant(record.slot === state.workers.length, "the slots of workers are dense");
   const worker: Worker = {
     record,
-    life,
+    liveness,
     lastHeardMs: state.nowMs,
     instance: undefined,
     formerInstances: [],
@@ -144,7 +144,7 @@ export function setAssignment(state: ClusterState, assignment: Assignment): void
 }
 
 function countWorkers(state: ClusterState, assignment: Assignment, by: 1 | -1): void {
-  for (const copy of copiesOf(assignment)) {
+  for (const copy of replicasOf(assignment)) {
     const worker = state.byId.get(copy.worker);
     invariant(worker?.record.slot === copy.slot, "a copy is at a worker that there is");
     setPresence(worker.partitions, assignment.partition, by === 1);

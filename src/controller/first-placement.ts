@@ -9,10 +9,10 @@ import type { ClusterState } from "./cluster-state.ts";
 export function isTimeToPlace(state: ClusterState): boolean {
   const { identity, nowMs, settings, workers } = state;
   const { expected } = settings;
-  if (state.firstHeardMs === undefined || workers.some((one) => one.life === "unheard")) {
+  if (state.firstHeardMs === undefined || workers.some((one) => one.liveness === "unheard")) {
     return false;
   }
-  const up = workers.filter((one) => one.life === "up" && !one.record.draining);
+  const up = workers.filter((one) => one.liveness === "up" && !one.record.draining);
   if (up.length < identity.writeQuorum) {
     return false;
   }

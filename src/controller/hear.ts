@@ -5,11 +5,11 @@
  */
 import type { Assignment } from "../api/assignment.ts";
 import {
-  type CopyReport,
   HEARTBEAT_PROTOCOL,
   type Heartbeat,
   keepsOtherData,
   type LeadReport,
+  type ReplicaReport,
 } from "../api/heartbeat.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import { addWorker, setPresence } from "./create-cluster.ts";
@@ -55,7 +55,7 @@ export function heard(state: ClusterState, heartbeat: Heartbeat, nowMs: number):
     worker.stopping = heartbeat.stopping;
     markAll(state, worker);
     if (heartbeat.stopping) {
-      state.facts.push({ type: "worker_stopping", worker: heartbeat.id });
+      state.clusterChanges.push({ type: "worker_stopping", worker: heartbeat.id });
     }
   }
   if (heartbeat.complete) {
@@ -83,7 +83,10 @@ export function setDraining(state: ClusterState, id: string, draining: boolean):
   if (worker.record.draining !== draining) {
     setRecord(state, worker, { draining });
     markAll(state, worker);
-    state.facts.push({ type: draining ? "worker_draining" : "worker_undrained", worker: id });
+    state.clusterChanges.push({
+      type: draining ? "worker_draining" : "worker_undrained",
+      worker: id,
+    });
   }
   return true;
 }
@@ -150,7 +153,7 @@ function refusedName(state: ClusterState, heartbeat: Heartbeat): Refusal | undef
   const holder = state.byId.get(id);
   if (holder !== undefined && holder.record.address !== address) {
     const bringsData = clusterId === state.identity.id;
-    if (holder.life !== "down" || (holder.partitions.size > 0 && !bringsData)) {
+    if (holder.liveness !== "down" || (holder.partitions.size > 0 && !bringsData)) {
       const message =
         `The id ${id} belongs to the worker at ${holder.record.address}: ` +
         (bringsData
@@ -161,7 +164,7 @@ function refusedName(state: ClusterState, heartbeat: Heartbeat): Refusal | undef
   }
   for (const other of holder?.record.address === address ? [] : state.workers) {
     const { record } = other;
-    if (record.address === address && record.id !== id && other.life === "up") {
+    if (record.address === address && record.id !== id && other.liveness === "up") {
       const message =
         `The address ${address} belongs to ${record.id}, which is alive: give ${id} its own ` +
         "ADDRESS.";
@@ -193,7 +196,7 @@ function join(state: ClusterState, heartbeat: Heartbeat): Worker {
   const { id, address } = heartbeat;
   const record = { id, address, slot: state.workers.length, draining: false };
   state.lastJoinedMs = state.nowMs;
-  state.facts.push({ type: "worker_joined", worker: id, detail: address });
+  state.clusterChanges.push({ type: "worker_joined", worker: id, detail: address });
   state.unstored.add(record.slot);
   return addWorker(state, record, "up");
 }
@@ -204,23 +207,23 @@ function meet(state: ClusterState, worker: Worker, heartbeat: Heartbeat): void {
   state.firstHeardMs ??= state.nowMs;
   if (worker.record.address !== address) {
     setRecord(state, worker, { address });
-    state.facts.push({ type: "worker_moved", worker: id, detail: address });
+    state.clusterChanges.push({ type: "worker_moved", worker: id, detail: address });
   }
   if (worker.instance !== instance) {
     if (worker.instance !== undefined) {
       const others = worker.formerInstances.filter((one) => one !== instance);
       worker.formerInstances = [...others, worker.instance].slice(-FORMER_INSTANCES_MAX);
-      state.facts.push({ type: "worker_restarted", worker: id });
+      state.clusterChanges.push({ type: "worker_restarted", worker: id });
     }
     worker.instance = instance;
     forgetReports(state, worker);
   }
-  if (worker.life === "down") {
-    state.facts.push({ type: "worker_back", worker: id });
+  if (worker.liveness === "down") {
+    state.clusterChanges.push({ type: "worker_back", worker: id });
     forgetReports(state, worker);
   }
-  if (worker.life !== "up") {
-    worker.life = "up";
+  if (worker.liveness !== "up") {
+    worker.liveness = "up";
     state.idealsStale = true;
     markAll(state, worker);
     // It has not had the chance to lead anything since.
@@ -243,7 +246,7 @@ function setRecord(
   state.idealsStale = true;
 }
 
-function forgetUnnamed(state: ClusterState, worker: Worker, named: readonly CopyReport[]): void {
+function forgetUnnamed(state: ClusterState, worker: Worker, named: readonly ReplicaReport[]): void {
   const partitions = new Set(named.map((report) => report.partition));
   for (const number of worker.partitions) {
     if (!partitions.has(number)) {
@@ -252,7 +255,7 @@ function forgetUnnamed(state: ClusterState, worker: Worker, named: readonly Copy
   }
 }
 
-function hearCopy(state: ClusterState, worker: Worker, report: CopyReport): void {
+function hearCopy(state: ClusterState, worker: Worker, report: ReplicaReport): void {
   const partition = state.partitions[report.partition];
   if (partition !== undefined && worker.partitions.has(report.partition)) {
     setReport(state, partition, worker, report);
@@ -263,7 +266,7 @@ function setReport(
   state: ClusterState,
   partition: Partition,
   worker: Worker,
-  report: CopyReport | undefined,
+  report: ReplicaReport | undefined,
 ): void {
   const { slot } = worker.record;
   const index = partition.copies.findIndex((copy) => copy.slot === slot);
@@ -279,7 +282,7 @@ function setReport(
 }
 
 /** Only of the appointed generation, and of the replica that was appointed. */
-function leadOf(assignment: Assignment, report: CopyReport | undefined): LeadReport | undefined {
+function leadOf(assignment: Assignment, report: ReplicaReport | undefined): LeadReport | undefined {
   const member = assignment.members.find((copy) => copy.worker === assignment.primary);
   const lead = report?.leads;
   return lead?.generation === assignment.generation && report?.copy === member?.copy
@@ -328,12 +331,12 @@ function tellLosses(state: ClusterState, partition: Partition, lead: LeadReport)
   if (lead.founded && lead.epoch !== foundedIn) {
     // Where nobody has ever been synced there was nothing.
     if (foundedIn > 0 || lastSynced.length > 0) {
-      state.facts.push({ type: "began_anew", worker, partition: partition.partition });
+      state.clusterChanges.push({ type: "began_anew", worker, partition: partition.partition });
     }
     partition.foundedIn = lead.epoch;
   }
   if (lead.possibleLosses > (possibleLosses.get(slot) ?? 0)) {
-    state.facts.push({ type: "possible_loss", worker, partition: partition.partition });
+    state.clusterChanges.push({ type: "possible_loss", worker, partition: partition.partition });
   }
   possibleLosses.set(slot, lead.possibleLosses);
 }
@@ -345,11 +348,11 @@ function opened(state: ClusterState, partition: Partition): void {
   }
   if (partition.toldLost) {
     partition.toldLost = false;
-    state.facts.push({ type: "found", partition: partition.partition });
+    state.clusterChanges.push({ type: "found", partition: partition.partition });
   }
   if (assignment !== undefined && assignment.earlier.length > 0) {
     const { primary } = assignment;
-    state.facts.push({ type: "opened", worker: primary, partition: partition.partition });
+    state.clusterChanges.push({ type: "opened", worker: primary, partition: partition.partition });
   }
 }
 

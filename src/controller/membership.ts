@@ -3,7 +3,7 @@
  * to date, and takes the place of one who should not be there. There are never fewer members than
  * before.
  */
-import { type Copy, copiesOf } from "../api/assignment.ts";
+import { type Copy, replicasOf } from "../api/assignment.ts";
 import { appoint, isWorthKeeping, revise, type Step } from "./step.ts";
 import {
   canPromise,
@@ -80,13 +80,15 @@ export function addLearner(view: View): Step | undefined {
   if (slot === undefined || !mayChangeMembers(view)) {
     return undefined;
   }
-  const living = assignment.members.filter((copy) => workerOf(view, copy).life !== "down").length;
+  const living = assignment.members.filter(
+    (copy) => workerOf(view, copy).liveness !== "down",
+  ).length;
   const repair = living + assignment.learners.length < state.identity.replicas;
   if (!repair && assignment.learners.length > 0) {
     return undefined;
   }
   const { id, address } = state.workers[slot]?.record ?? { id: "", address: "" };
-  const former = copiesOf(assignment).find((copy) => copy.worker === id);
+  const former = replicasOf(assignment).find((copy) => copy.worker === id);
   const number = former?.copy ?? assignment.revision + 1;
   const learner = { worker: id, address, slot, copy: number };
   return {
@@ -102,17 +104,17 @@ export function addLearner(view: View): Step | undefined {
 
 /** Fewer members live than are meant to: what is brought there is a repair, not balance. */
 export function isShort(view: View): boolean {
-  const living = view.assignment.members.filter((copy) => workerOf(view, copy).life !== "down");
+  const living = view.assignment.members.filter((copy) => workerOf(view, copy).liveness !== "down");
   return living.length < view.state.identity.replicas;
 }
 
 function isWanted(view: View, copy: Copy): boolean {
-  return workerOf(view, copy).life !== "down" && view.ideal.includes(copy.slot);
+  return workerOf(view, copy).liveness !== "down" && view.ideal.includes(copy.slot);
 }
 
 function isMissing({ assignment, state }: View, slot: number): boolean {
   return (
-    state.workers[slot]?.life !== "down" &&
+    state.workers[slot]?.liveness !== "down" &&
     ![...assignment.members, ...assignment.learners].some((copy) => copy.slot === slot)
   );
 }
@@ -125,7 +127,7 @@ function mayChangeMembers({ assignment, lead, state }: View): boolean {
   if (lead === undefined) {
     return false;
   }
-  const living = assignment.members.filter((copy) => state.workers[copy.slot]?.life === "up");
+  const living = assignment.members.filter((copy) => state.workers[copy.slot]?.liveness === "up");
   const stuck = living.length < state.identity.writeQuorum;
   return stuck || (lead.open && assignment.earlier.length === 0);
 }
@@ -137,9 +139,9 @@ function mayChangeMembers({ assignment, lead, state }: View): boolean {
 function leaverOf(view: View, members: readonly Copy[]): Copy | undefined {
   const unwanted = members.filter((copy) => !view.ideal.includes(copy.slot));
   const weight = (copy: Copy) => {
-    const { life, record } = workerOf(view, copy);
+    const { liveness, record } = workerOf(view, copy);
     const own = copy.worker === view.assignment.primary ? -4 : 0;
-    return own + (life === "down" ? 2 : 0) + (record.draining ? 1 : 0);
+    return own + (liveness === "down" ? 2 : 0) + (record.draining ? 1 : 0);
   };
   return unwanted.sort((one, other) => weight(other) - weight(one))[0];
 }

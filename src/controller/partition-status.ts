@@ -3,7 +3,7 @@ import { type Assignment, type Copy, isFirst } from "../api/assignment.ts";
 import type { MemberView, PartitionState, PartitionView, WorkerView } from "../api/status.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import { nameOf } from "./cluster-state.ts";
-import { canTakeOver, missingForTakeover } from "./primaries.ts";
+import { canTakeOver, missingForElection } from "./primaries.ts";
 import { isSynced, remembers, saysBlank, type View, viewOf, workerOf } from "./view.ts";
 
 export function partitionStatus(state: ClusterState, partition: Partition): PartitionView {
@@ -36,7 +36,7 @@ export function workerStatus(state: ClusterState, worker: Worker, nowMs: number)
     id,
     address,
     slot,
-    status: worker.life === "down" ? "down" : alive,
+    status: worker.liveness === "down" ? "down" : alive,
     heartbeatAgeMs: heardMs === undefined ? null : Math.max(state.nowMs, nowMs) - heardMs,
     partitions: worker.memberships,
     primaries: worker.primaries,
@@ -62,7 +62,9 @@ function conditionOf(view: View): PartitionState {
   if (lead?.open !== true) {
     return lead === undefined && isLost(view) ? "lost" : "taking over";
   }
-  const living = assignment.members.filter((copy) => workerOf(view, copy).life !== "down").length;
+  const living = assignment.members.filter(
+    (copy) => workerOf(view, copy).liveness !== "down",
+  ).length;
   if (living < replicas) {
     return assignment.learners.length > 0 ? "catching up" : "under-replicated";
   }
@@ -78,12 +80,12 @@ function conditionOf(view: View): PartitionState {
 function isLost(view: View): boolean {
   const { assignment, partition } = view;
   const founding = isFirst(assignment) && !partition.led;
-  if (founding && workerOf(view, primaryCopy(assignment)).life !== "down") {
+  if (founding && workerOf(view, primaryCopy(assignment)).liveness !== "down") {
     return false;
   }
   const unknown = assignment.members.some((copy) => {
-    const { life, reported } = workerOf(view, copy);
-    return life === "unheard" || (life === "up" && !reported);
+    const { liveness, reported } = workerOf(view, copy);
+    return liveness === "unheard" || (liveness === "up" && !reported);
   });
   return !unknown && !canTakeOver(view);
 }
@@ -93,8 +95,8 @@ function missingOf(view: View): string[] {
   const founding = isFirst(assignment) && !partition.led;
   const copies = [assignment, ...assignment.earlier].flatMap((one) => one.members);
   const missing = copies.filter((copy) => {
-    const { life } = workerOf(view, copy);
-    return life === "down" || (!founding && saysBlank(view, copy));
+    const { liveness } = workerOf(view, copy);
+    return liveness === "down" || (!founding && saysBlank(view, copy));
   });
   return [...new Set(missing.map((copy) => copy.worker))];
 }
@@ -102,7 +104,7 @@ function missingOf(view: View): string[] {
 function neededOf(view: View, condition: PartitionState): number {
   const { assignment, lead, state } = view;
   if (condition === "lost") {
-    return missingForTakeover(view).needed;
+    return missingForElection(view).needed;
   }
   const synced = assignment.members.filter((copy) => isSynced(view, copy)).length;
   return lead === undefined ? 0 : Math.max(0, state.identity.writeQuorum - synced);
@@ -143,7 +145,7 @@ function memberOf(view: View, copy: Copy, role: MemberView["role"]): MemberView 
 }
 
 function memberState(view: View, copy: Copy): MemberView["state"] {
-  if (workerOf(view, copy).life === "down") {
+  if (workerOf(view, copy).liveness === "down") {
     return "down";
   }
   if (isSynced(view, copy)) {

@@ -17,10 +17,10 @@ export function pass(state: ClusterState, nowMs: number): void {
     forgive(state, gapMs - checkIntervalMs);
   }
   for (const worker of state.workers) {
-    if (worker.life !== "down" && state.nowMs - worker.lastHeardMs > heartbeatTimeoutMs) {
-      worker.life = "down";
+    if (worker.liveness !== "down" && state.nowMs - worker.lastHeardMs > heartbeatTimeoutMs) {
+      worker.liveness = "down";
       state.idealsStale = true;
-      state.facts.push({ type: "worker_down", worker: worker.record.id });
+      state.clusterChanges.push({ type: "worker_down", worker: worker.record.id });
       forgetReports(state, worker);
     }
   }

@@ -16,7 +16,7 @@ export interface PlanEvent {
 }
 
 /** One thing that happened, of one worker or partition. */
-export interface Fact {
+export interface ClusterChange {
   readonly type: ClusterEventType;
   readonly worker?: string | undefined;
   readonly partition?: number | undefined;
@@ -27,9 +27,9 @@ export interface Fact {
 const NAMED_MAX = 8;
 
 /** In the order in which they happened, those of one kind and one worker as one. */
-export function eventsOf(facts: readonly Fact[]): PlanEvent[] {
-  const groups = new Map<string, { readonly fact: Fact; readonly partitions: number[] }>();
-  for (const fact of facts) {
+export function eventsOf(clusterChanges: readonly ClusterChange[]): PlanEvent[] {
+  const groups = new Map<string, { readonly fact: ClusterChange; readonly partitions: number[] }>();
+  for (const fact of clusterChanges) {
     const name = `${fact.type} ${fact.worker ?? ""} ${fact.detail ?? ""}`;
     const group = groups.get(name) ?? { fact, partitions: [] };
     groups.set(name, group);
@@ -40,7 +40,7 @@ export function eventsOf(facts: readonly Fact[]): PlanEvent[] {
   return [...groups.values()].map(({ fact, partitions }) => toEvent(fact, partitions));
 }
 
-function toEvent(fact: Fact, partitions: readonly number[]): PlanEvent {
+function toEvent(fact: ClusterChange, partitions: readonly number[]): PlanEvent {
   const [only, ...others] = partitions;
   return {
     type: fact.type,
@@ -50,7 +50,7 @@ function toEvent(fact: Fact, partitions: readonly number[]): PlanEvent {
   };
 }
 
-function sentence(fact: Fact, partitions: readonly number[]): string {
+function sentence(fact: ClusterChange, partitions: readonly number[]): string {
   const worker = fact.worker ?? "";
   const which = named(partitions);
   switch (fact.type) {

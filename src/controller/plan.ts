@@ -9,8 +9,8 @@ import type { Bounded, ClusterState, Partition, WorkerRecord } from "./cluster-s
 import { setAssignment } from "./create-cluster.ts";
 import { firstAssignment, isTimeToPlace } from "./first-placement.ts";
 import { avoidedUntilMs } from "./patience.ts";
-import { eventsOf, type Fact, type PlanEvent } from "./plan-events.ts";
-import { missingForTakeover } from "./primaries.ts";
+import { type ClusterChange, eventsOf, type PlanEvent } from "./plan-events.ts";
+import { missingForElection } from "./primaries.ts";
 import { Room } from "./room.ts";
 import type { Step } from "./step.ts";
 import { nextStep } from "./steps.ts";
@@ -50,8 +50,8 @@ export function plan(state: ClusterState, nowMs: number): Decisions {
   const considered = new Set(state.dirty);
   const steps = new Map<number, Step>();
   const lost: number[] = [];
-  const facts: Fact[] = [];
-  place(state, steps, facts);
+  const clusterChanges: ClusterChange[] = [];
+  place(state, steps, clusterChanges);
   let queued = false;
   for (const number of considered) {
     const verdict = nextStep(state, state.partitions[number] as Partition);
@@ -74,8 +74,8 @@ export function plan(state: ClusterState, nowMs: number): Decisions {
     considered,
     steps: made,
     lost: untold,
-    facts: [
-      ...facts,
+    clusterChanges: [
+      ...clusterChanges,
       ...made.flatMap((step) => step.fact ?? []),
       ...untold.map((number) => lossOf(state, number)),
     ],
@@ -97,7 +97,7 @@ export function isEmpty(decisions: Decisions): boolean {
 export function apply(state: ClusterState, decisions: Decisions, nowMs: number): void {
   state.nowMs = Math.max(state.nowMs, nowMs);
   state.mapVersion = decisions.mapVersion;
-  state.facts.splice(0, decisions.told);
+  state.clusterChanges.splice(0, decisions.told);
   state.roomFreed = false;
   for (const number of decisions.considered) {
     state.dirty.delete(number);
@@ -145,15 +145,19 @@ function refreshIdeals(state: ClusterState): void {
     return;
   }
   state.idealsStale = false;
-  const eligible = state.workers.flatMap(({ life, record }) => {
-    return life === "down" || record.draining ? [] : [record];
+  const eligible = state.workers.flatMap(({ liveness, record }) => {
+    return liveness === "down" || record.draining ? [] : [record];
   });
   for (const number of state.ideals.update(eligible)) {
     state.dirty.add(number);
   }
 }
 
-function place(state: ClusterState, steps: Map<number, Step>, facts: Fact[]): void {
+function place(
+  state: ClusterState,
+  steps: Map<number, Step>,
+  clusterChanges: ClusterChange[],
+): void {
   if (state.unplaced.size === 0 || !isTimeToPlace(state)) {
     return;
   }
@@ -163,8 +167,10 @@ function place(state: ClusterState, steps: Map<number, Step>, facts: Fact[]): vo
       steps.set(number, { assignment });
     }
   }
-  const workers = state.workers.filter((one) => one.life === "up" && !one.record.draining).length;
-  facts.push({ type: "placed", detail: `${steps.size} partitions on ${workers} workers` });
+  const workers = state.workers.filter(
+    (one) => one.liveness === "up" && !one.record.draining,
+  ).length;
+  clusterChanges.push({ type: "placed", detail: `${steps.size} partitions on ${workers} workers` });
 }
 
 function useRoom(state: ClusterState, steps: Map<number, Step>): void {
@@ -195,13 +201,13 @@ function unqueue(state: ClusterState, partition: number): void {
   }
 }
 
-function lossOf(state: ClusterState, number: number): Fact {
+function lossOf(state: ClusterState, number: number): ClusterChange {
   const partition = state.partitions[number] as Partition;
   const { assignment } = partition;
   const { missing, needed } =
     assignment === undefined
       ? { missing: [], needed: 0 }
-      : missingForTakeover(viewOf(state, partition, assignment));
+      : missingForElection(viewOf(state, partition, assignment));
   return { type: "lost", partition: number, detail: anyOf(missing, needed) };
 }
 
@@ -211,7 +217,7 @@ function decisionsOf(
     readonly considered: ReadonlySet<number>;
     readonly steps: readonly Step[];
     readonly lost: readonly number[];
-    readonly facts: readonly Fact[];
+    readonly clusterChanges: readonly ClusterChange[];
   },
 ): Decisions {
   const assignments = made.steps.map((step) => step.assignment);
@@ -219,10 +225,10 @@ function decisionsOf(
     mapVersion: state.mapVersion + (assignments.length > 0 ? 1 : 0),
     assignments,
     workers: [...state.unstored].flatMap((slot) => state.workers[slot]?.record ?? []),
-    events: eventsOf([...state.facts, ...made.facts]),
+    events: eventsOf([...state.clusterChanges, ...made.clusterChanges]),
     steps: made.steps,
     considered: made.considered,
     lost: made.lost,
-    told: state.facts.length,
+    told: state.clusterChanges.length,
   };
 }

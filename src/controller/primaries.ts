@@ -80,7 +80,7 @@ export function canTakeOver(view: View): boolean {
 }
 
 /** Who has to come back before somebody can take over. */
-export function missingForTakeover(view: View): Want {
+export function missingForElection(view: View): Want {
   return missingPromises(view, setsOf(view), (copy) => remembers(view, copy));
 }
 
@@ -90,7 +90,7 @@ function setsOf(view: View): (readonly Copy[])[] {
 
 function troubleOf(view: View): Trouble | undefined {
   const { assignment, lead, partition, primary, state } = view;
-  if (primary.life === "down") {
+  if (primary.liveness === "down") {
     return "down";
   }
   const own = assignment.members.find((copy) => copy.worker === assignment.primary);
@@ -134,7 +134,7 @@ function isWorthwhile(view: View, trouble: Trouble): boolean {
     return reachable >= state.identity.writeQuorum && canPromise(view, setsOf(view), others);
   }
   if (trouble === "idle") {
-    const living = assignment.members.filter((copy) => workerOf(view, copy).life === "up");
+    const living = assignment.members.filter((copy) => workerOf(view, copy).liveness === "up");
     return living.length >= state.identity.writeQuorum && canTakeOver(view);
   }
   return canTakeOver(view);
@@ -142,5 +142,5 @@ function isWorthwhile(view: View, trouble: Trouble): boolean {
 
 /** Its first primary is up, and nobody remembers anything: there is nothing to be lost yet. */
 function isBeingFounded({ assignment, partition, primary }: View): boolean {
-  return isFirst(assignment) && !partition.led && primary.life === "up";
+  return isFirst(assignment) && !partition.led && primary.liveness === "up";
 }

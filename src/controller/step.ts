@@ -1,13 +1,13 @@
 /** One step of one partition, and what the rules that make it have in common. */
 import type { Assignment, Copy } from "../api/assignment.ts";
 import type { Bounded } from "./cluster-state.ts";
-import type { Fact } from "./plan-events.ts";
+import type { ClusterChange } from "./plan-events.ts";
 import { nextEarlier, type View, workerOf } from "./view.ts";
 
 export interface Step {
   readonly assignment: Assignment;
   /** For people; none where there is nothing to tell. */
-  readonly fact?: Fact;
+  readonly fact?: ClusterChange;
   /** It takes room of this kind, and may have to wait for it. */
   readonly bounded?: Bounded;
   /** The slot that a learner is brought up to date at. */
@@ -42,5 +42,5 @@ export function appoint(
 /** Whether a replica that does not count may be of use when its worker is back. */
 export function isWorthKeeping(view: View, copy: Copy): boolean {
   const worker = workerOf(view, copy);
-  return !worker.record.draining && (worker.life === "down" || view.ideal.includes(copy.slot));
+  return !worker.record.draining && (worker.liveness === "down" || view.ideal.includes(copy.slot));
 }

@@ -20,7 +20,7 @@ export function hasSuccessors(state: ClusterState, id: string): boolean {
   if (leaving === undefined) return false;
   const stays = ({ worker }: { readonly worker: string }): boolean => {
     const other = state.byId.get(worker);
-    return other !== leaving && other?.life === "up" && !other.stopping;
+    return other !== leaving && other?.liveness === "up" && !other.stopping;
   };
   return [...leaving.partitions].some((number) => {
     const partition = state.partitions[number];

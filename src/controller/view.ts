@@ -31,7 +31,7 @@ export function workerOf(view: View, copy: Copy): Worker {
 export function remembers(view: View, copy: Copy): boolean {
   const heard = view.partition.copies.find(({ slot }) => slot === copy.slot)?.report;
   return (
-    workerOf(view, copy).life === "up" &&
+    workerOf(view, copy).liveness === "up" &&
     heard !== undefined &&
     heard.copy === copy.copy &&
     !heard.blank

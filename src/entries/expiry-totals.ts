@@ -15,12 +15,12 @@ export class ExpiryTotals {
   #high = 0;
   #low = 0;
 
-  add(endsMs: number): void {
-    this.#count(endsMs, 1);
+  add(expiresAtMs: number): void {
+    this.#count(expiresAtMs, 1);
   }
 
-  remove(endsMs: number): void {
-    this.#count(endsMs, -1);
+  remove(expiresAtMs: number): void {
+    this.#count(expiresAtMs, -1);
   }
 
   /** `nowMs` is asked only if some key has a TTL. */
@@ -30,10 +30,10 @@ export class ExpiryTotals {
     return { keys, totalTtlMs: Math.max(0, this.#high * SPLIT_MS + this.#low - keys * nowMs()) };
   }
 
-  #count(endsMs: number, sign: 1 | -1): void {
-    const high = Math.floor(endsMs / SPLIT_MS);
+  #count(expiresAtMs: number, sign: 1 | -1): void {
+    const high = Math.floor(expiresAtMs / SPLIT_MS);
     this.#keys += sign;
     this.#high += sign * high;
-    this.#low += sign * (Math.floor(endsMs) - high * SPLIT_MS);
+    this.#low += sign * (Math.floor(expiresAtMs) - high * SPLIT_MS);
   }
 }

@@ -7,9 +7,9 @@ import type { Entry } from "./entry.ts";
 import { INTERNAL_PREFIX } from "./internal-keys.ts";
 
 /** The key of that entry. */
-export const FACTS_KEY = `${INTERNAL_PREFIX}facts`;
+export const METADATA_KEY = `${INTERNAL_PREFIX}facts`;
 
-export interface GroupFacts {
+export interface GroupMetadata {
   /**
    * The group's clock in ms: it goes on while a leader lives, and never faster than real time.
    * Whatever ends in the group ends by it, so no two nodes have to agree on the time.
@@ -21,14 +21,14 @@ export interface GroupFacts {
   readonly forgottenMs: number;
 }
 
-const NO_FACTS: GroupFacts = { clockMs: 0, forgottenMs: 0 };
+const NO_METADATA: GroupMetadata = { clockMs: 0, forgottenMs: 0 };
 
 /** What the entry says; where there is none, a group that has just begun. */
-export function factsOf(entry: Entry | undefined): GroupFacts {
-  return entry?.value === undefined ? NO_FACTS : { ...NO_FACTS, ...JSON.parse(entry.value) };
+export function metadataOf(entry: Entry | undefined): GroupMetadata {
+  return entry?.value === undefined ? NO_METADATA : { ...NO_METADATA, ...JSON.parse(entry.value) };
 }
 
 /** The value of the entry at FACTS_KEY, as JSON text. */
-export function factsToValue({ clockMs, forgottenMs }: GroupFacts): string {
+export function metadataToValue({ clockMs, forgottenMs }: GroupMetadata): string {
   return JSON.stringify({ clockMs: Math.floor(clockMs), forgottenMs: Math.floor(forgottenMs) });
 }

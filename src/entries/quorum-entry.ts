@@ -27,14 +27,17 @@ export interface QuorumState {
   /** Followers that must acknowledge a write that is accepted now. */
   readonly writes: number;
   /** Every acknowledged write has been acknowledged by at least so many; ≤ writes. */
-  readonly takeovers: number;
+  readonly elections: number;
   /** What was asked for; writes = takeovers = target once the change is through. */
   readonly target: number;
 }
 
+/** The names in the entry's value, which are part of the file format and the protocol. */
+type StoredQuorum = Record<"writes" | "takeovers" | "target", number>;
+
 /** A quorum that is not being changed. */
-export function settledQuorum(followers: number): QuorumState {
-  return { writes: followers, takeovers: followers, target: followers };
+export function stableQuorum(followers: number): QuorumState {
+  return { writes: followers, elections: followers, target: followers };
 }
 
 /**
@@ -49,26 +52,26 @@ export function jointQuorum(
 ): QuorumState {
   return {
     writes: Math.max(assumed, target),
-    takeovers: Math.min(from.takeovers, target),
+    elections: Math.min(from.elections, target),
     target,
   };
 }
 
 /** Is the change through? */
-export function isSettled({ writes, takeovers, target }: QuorumState): boolean {
-  return writes === target && takeovers === target;
+export function isStable({ writes, elections, target }: QuorumState): boolean {
+  return writes === target && elections === target;
 }
 
 /** The value of the entry at QUORUM_KEY, as JSON text. */
-export function quorumToValue({ writes, takeovers, target }: QuorumState): string {
-  return JSON.stringify({ writes, takeovers, target });
+export function quorumToValue({ writes, elections, target }: QuorumState): string {
+  return JSON.stringify({ writes, takeovers: elections, target } satisfies StoredQuorum);
 }
 
 /** What the entry says, or the quorum with which the group began where there is none. */
 export function quorumOf(entry: Entry | undefined, firstQuorum: number): QuorumState {
   if (entry?.value === undefined) {
-    return settledQuorum(firstQuorum);
+    return stableQuorum(firstQuorum);
   }
-  const { writes, takeovers, target } = JSON.parse(entry.value) as QuorumState;
-  return { writes, takeovers, target };
+  const { writes, takeovers, target } = JSON.parse(entry.value) as StoredQuorum;
+  return { writes, elections: takeovers, target };
 }

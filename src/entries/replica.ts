@@ -95,7 +95,7 @@ export class Replica {
   }
 
   /** Some key has a time to live. */
-  get someEnd(): boolean {
+  get hasExpiringKeys(): boolean {
     this.flush();
     return this.#expiries.size + this.#internalExpiries.size > 0;
   }
@@ -118,7 +118,7 @@ export class Replica {
   }
 
   /** As `ended`, of the keys that the group keeps for itself. */
-  endedInternally(nowMs: number, limit: number): string[] {
+  expiredInternalKeys(nowMs: number, limit: number): string[] {
     return this.#expiredKeys(this.#internalExpiries, nowMs, limit);
   }
 
@@ -377,9 +377,9 @@ export class Replica {
       expiries.remove(number);
       return;
     }
-    const { endsMs } = unseal(entry);
-    if (endsMs !== undefined) {
-      expiries.add(number, endsMs);
+    const { expiresAtMs } = unseal(entry);
+    if (expiresAtMs !== undefined) {
+      expiries.add(number, expiresAtMs);
     }
   }
 

@@ -18,21 +18,29 @@ export interface Head {
   /** The version under which clients know the value; absent: that of its entry. */
   readonly version?: Version;
   /** When it ends, by the group's clock (see GroupClock), in ms. */
-  readonly endsMs?: number;
+  readonly expiresAtMs?: number;
   /** The value is bytes; its text is their base64 as a JSON string. */
   readonly raw?: true;
+}
+
+/** The names in the JSON text, which are part of the file format and the protocol. */
+interface StoredHead {
+  readonly version: Version | undefined;
+  readonly endsMs: number | undefined;
+  readonly raw: true | undefined;
 }
 
 /** An entry as clients see it: its value without the head, under the version that they know. */
 export interface ShownEntry extends Entry, Omit<Head, "version"> {}
 
 /** The text of a value with this head; the plain value where the head says nothing. */
-export function seal(value: string, { version, endsMs, raw }: Head): string {
-  if (version === undefined && endsMs === undefined && raw === undefined) {
+export function seal(value: string, { version, expiresAtMs, raw }: Head): string {
+  if (version === undefined && expiresAtMs === undefined && raw === undefined) {
     return value;
   }
   const known = version && { epoch: version.epoch, sequence: version.sequence };
-  return `${SEAL}${JSON.stringify({ version: known, endsMs, raw })}\n${value}`;
+  const stored: StoredHead = { version: known, endsMs: expiresAtMs, raw };
+  return `${SEAL}${JSON.stringify(stored)}\n${value}`;
 }
 
 /** An entry as a reader gets it. */
@@ -51,20 +59,20 @@ export function readAt(entry: Entry | undefined, clockMs: () => number): ReadEnt
   if (entry === undefined || !isSealed(entry.value)) {
     return entry;
   }
-  const { endsMs, ...shown } = unseal(entry);
-  if (endsMs === undefined) {
+  const { expiresAtMs, ...shown } = unseal(entry);
+  if (expiresAtMs === undefined) {
     return shown;
   }
-  const ttlMs = Math.ceil(endsMs - clockMs());
+  const ttlMs = Math.ceil(expiresAtMs - clockMs());
   return ttlMs <= 0 ? undefined : { ...shown, ttlMs };
 }
 
 /** As `readAt`, of a change that is told: one whose time is over stands until it is removed. */
 export function readEntry(entry: Entry, clockMs: () => number): ReadEntry {
-  const { endsMs, ...shown } = unseal(entry);
-  return endsMs === undefined
+  const { expiresAtMs, ...shown } = unseal(entry);
+  return expiresAtMs === undefined
     ? shown
-    : { ...shown, ttlMs: Math.max(0, Math.ceil(endsMs - clockMs())) };
+    : { ...shown, ttlMs: Math.max(0, Math.ceil(expiresAtMs - clockMs())) };
 }
 
 /** As `readAt`, of those whose time is not over. */
@@ -100,6 +108,14 @@ export function unseal(entry: Entry): ShownEntry {
     return entry;
   }
   const end = value.indexOf("\n");
-  const { version, ...head } = JSON.parse(value.slice(1, end)) as Head;
-  return { key, value: value.slice(end + 1), epoch, sequence, ...version, ...head };
+  const { version, endsMs, raw } = JSON.parse(value.slice(1, end)) as StoredHead;
+  return {
+    key,
+    value: value.slice(end + 1),
+    epoch,
+    sequence,
+    ...version,
+    ...(endsMs !== undefined && { expiresAtMs: endsMs }),
+    ...(raw && { raw }),
+  };
 }

@@ -29,7 +29,7 @@ import { transactions } from "./transactions.ts";
 import { ui } from "./ui.ts";
 import { viaLeader } from "./via-leader.ts";
 import { watch } from "./watch.ts";
-import { watchCopies } from "./watch-copies.ts";
+import { watchReplicas } from "./watch-copies.ts";
 import { workerStatus } from "./worker-status.ts";
 import { countWrites } from "./writes.ts";
 
@@ -75,7 +75,11 @@ export function createApp(options: NodeAppOptions) {
     report003(parts),
     ...(partitioned === undefined
       ? [viaLeader(parts), ...(service.copies ? [report004(parts, service.copies)] : [])]
-      : [watchCopies(parts, partitioned), hold(parts, partitioned), report004(parts, partitioned)]),
+      : [
+          watchReplicas(parts, partitioned),
+          hold(parts, partitioned),
+          report004(parts, partitioned),
+        ]),
   ];
   const app = composeApp({
     ...options,

@@ -102,7 +102,7 @@ function defineFollowers(registry: Registry) {
 }
 
 const COUNTERS = {
-  takeovers: ["counter", "kvnode_takeovers_total", "How often this node has become the leader."],
+  elections: ["counter", "kvnode_takeovers_total", "How often this node has become the leader."],
   fenced: ["counter", "kvnode_fenced_total", "How often it led and a higher epoch ended that."],
   syncedEpoch: ["gauge", "kvnode_synced_epoch", "The epoch that this node's state is based on."],
   pendingWrites: ["gauge", "kvnode_pending_writes", "Writes that wait for their quorum."],

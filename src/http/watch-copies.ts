@@ -4,7 +4,7 @@
  */
 import { Elysia } from "elysia";
 import type { PartitionedService } from "../api/service.ts";
-import { ALL, type CopiesWatchOptions, type CopyEvent, NOW } from "../api/watch.ts";
+import { ALL, NOW, type ReplicaEvent, type ReplicasWatchOptions } from "../api/watch.ts";
 import { NOT_STORED } from "./answers.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "./body.ts";
 import { ANY_OBJECT, describeRoute } from "./openapi.ts";
@@ -15,16 +15,16 @@ import { streamOf } from "./watch-stream.ts";
 /** Enough for 65,536 partitions. */
 const BODY_BYTES_MAX = 2 * 1024 ** 2;
 /** The other worker looks for another copy where it hears nothing for a few of these. */
-const SIGNS_OF_LIFE = { first: "\n", later: "\n", everyMs: 2_000 };
+const KEEP_ALIVE = { first: "\n", later: "\n", everyMs: 2_000 };
 
 const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NOT_STORED };
 
 const encoder = new TextEncoder();
 
 /** Watching the copies of one worker. */
-export function watchCopies(
+export function watchReplicas(
   { bodies, connections }: HttpParts,
-  { watchCopies: watch }: PartitionedService,
+  { watchReplicas: watch }: PartitionedService,
 ) {
   return new Elysia({ name: "watch-copies" }).post(
     "/watch",
@@ -34,18 +34,18 @@ export function watchCopies(
       const watching = watch({ ...readOptions(body), requireLeader });
       connections?.spare(request);
       const { signal } = request;
-      const events = streamOf(watching, { signal, bytesOf, signs: SIGNS_OF_LIFE });
+      const events = streamOf(watching, { signal, bytesOf, signs: KEEP_ALIVE });
       return new Response(events, { headers: HEADERS });
     },
     { parse: "none", detail: DOC },
   );
 }
 
-function bytesOf(events: readonly CopyEvent[]): Uint8Array {
+function bytesOf(events: readonly ReplicaEvent[]): Uint8Array {
   return encoder.encode(events.map(eventText).join(""));
 }
 
-function readOptions(body: string): CopiesWatchOptions {
+function readOptions(body: string): ReplicasWatchOptions {
   const fields = parseFields(body);
   onlyFields(fields, ["prefix", "exact", "after"]);
   const { prefix = "", exact = false, after } = JSON.parse(body) as Record<string, unknown>;
@@ -65,7 +65,7 @@ function wrong(field: string, what: string) {
   return invalidRequest(`The field "${field}" must be ${what}.`, { field });
 }
 
-function eventText(event: CopyEvent): string {
+function eventText(event: ReplicaEvent): string {
   if (event.type !== "changes") return `${JSON.stringify(event)}\n`;
   const { entries, ...about } = event;
   const items = entries.map((entry) => {

@@ -11,7 +11,7 @@ import { ttlField, valueField } from "./transaction-text.ts";
 import { streamOf } from "./watch-stream.ts";
 
 /** As the first one tells and the others repeat: proxies close what says nothing for long. */
-const SIGNS_OF_LIFE = { first: ": kvnode\n\n", later: ":\n\n", everyMs: 10_000 };
+const KEEP_ALIVE = { first: ": kvnode\n\n", later: ":\n\n", everyMs: 10_000 };
 
 const HEADERS = {
   "content-type": "text/event-stream; charset=utf-8",
@@ -41,7 +41,7 @@ export function watch(parts: HttpParts) {
       connections?.spare(request);
       const { signal } = request;
       const bytesOf = (events: readonly WatchEvent[]) => encoded.bytesOf(events);
-      const events = streamOf(watching, { signal, bytesOf, signs: SIGNS_OF_LIFE });
+      const events = streamOf(watching, { signal, bytesOf, signs: KEEP_ALIVE });
       return new Response(events, { headers: HEADERS });
     },
     { detail: WATCH_DOC },

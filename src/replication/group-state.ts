@@ -6,14 +6,14 @@
 
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
 import { blankRecord, type GroupRecord, type Note } from "../api/group-record.ts";
-import { SHORTCUT } from "../api/shortcut.ts";
+import { INJECTED_BUG } from "../api/shortcut.ts";
 import type { GroupChange, StoredGroup } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { type Random, randomId } from "../base/random.ts";
 import { GroupClock } from "../entries/group-clock.ts";
-import { FACTS_KEY, factsOf } from "../entries/group-facts.ts";
-import { QUORUM_KEY, type QuorumState, quorumOf, settledQuorum } from "../entries/quorum-entry.ts";
+import { METADATA_KEY, metadataOf } from "../entries/group-facts.ts";
+import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
 import { Replica } from "../entries/replica.ts";
 import type { Shown } from "./follower/before.ts";
 import { GroupFollower } from "./follower/group-follower.ts";
@@ -27,7 +27,7 @@ import type { Pace } from "./pace.ts";
 import { PossibleLosses } from "./possible-losses.ts";
 import { type Change, RecordKeeper } from "./record-keeper.ts";
 import { withNotes } from "./takeover/promises.ts";
-import type { PromiseAnswer } from "./takeover/takeover.ts";
+import type { VoteState } from "./takeover/takeover.ts";
 
 export interface GroupOptions {
   readonly group: number;
@@ -69,7 +69,7 @@ export interface Appointment {
   /** How many followers must acknowledge a write. */
   readonly writeQuorum: number;
   /** The life of the group, see GroupIdentity. */
-  readonly life: string;
+  readonly groupId: string;
 }
 
 export class GroupState {
@@ -91,7 +91,7 @@ export class GroupState {
     const { stored, random, copy } = options;
     const blank = blankRecord(randomId(random), copy);
     const kept = stored === undefined ? blank : { ...blank, ...stored.record };
-    const known = SHORTCUT === "old-copy-kept" ? { ...kept, copy } : kept;
+    const known = INJECTED_BUG === "old-copy-kept" ? { ...kept, copy } : kept;
     const remembers = known.synced > 0 && known.copy === copy;
     this.#keeper = new RecordKeeper(remembers ? known : blank);
     const holding = remembers && stored ? holdingOf(stored) : undefined;
@@ -111,8 +111,8 @@ export class GroupState {
   }
 
   appoint(assignment: Assignment, cluster: ClusterIdentity): void {
-    const life = `${cluster.id}/${assignment.partition}`;
-    this.#appointment = { assignment, writeQuorum: cluster.writeQuorum - 1, life };
+    const groupId = `${cluster.id}/${assignment.partition}`;
+    this.#appointment = { assignment, writeQuorum: cluster.writeQuorum - 1, groupId };
   }
 
   /** What it holds as a follower; unused while it leads. */
@@ -142,28 +142,28 @@ export class GroupState {
   get quorum(): QuorumState {
     const { identity } = this.record;
     if (this.#appointment !== undefined) {
-      return settledQuorum(this.#appointment.writeQuorum);
+      return stableQuorum(this.#appointment.writeQuorum);
     }
     if (identity === undefined) {
-      return settledQuorum(this.options.founding?.writeQuorum ?? 0);
+      return stableQuorum(this.options.founding?.writeQuorum ?? 0);
     }
     return this.leader?.quorum ?? quorumOf(this.replica.get(QUORUM_KEY), identity.firstQuorum);
   }
 
   /** What this node says of itself with a promise. */
-  get facts(): PromiseAnswer {
+  get voteState(): VoteState {
     const { epoch, replica, watermark, commitWatermark } = this.holding;
-    const { memory, before, led, notes, severed } = this.record;
+    const { incarnation, before, led, notes, forcedEpoch } = this.record;
     return {
       blank: epoch === 0,
-      memory,
+      incarnation,
       before,
       led,
       synced: epoch,
       watermark,
       commitWatermark,
       sequence: Math.max(replica.newest, watermark),
-      severed,
+      forcedEpoch,
       quorum: this.quorum,
       notes,
     };
@@ -211,8 +211,8 @@ export class GroupState {
    * one, `first` is its time; only a leader may say so.
    */
   hearClock(first = 0): void {
-    const stored = SHORTCUT === "lives-anew" ? undefined : this.replica.get(FACTS_KEY);
-    const clockMs = Math.max(first, factsOf(stored).clockMs);
+    const stored = INJECTED_BUG === "lives-anew" ? undefined : this.replica.get(METADATA_KEY);
+    const clockMs = Math.max(first, metadataOf(stored).clockMs);
     const nowMs = this.options.clock.nowMs();
     if (clockMs > 0) {
       this.#clock.hear({ clockMs, epoch: stored?.epoch ?? 0 }, nowMs);

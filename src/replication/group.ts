@@ -5,15 +5,15 @@
 
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
 import type { GroupRecord } from "../api/group-record.ts";
-import type { CopyReport, LeadReport } from "../api/heartbeat.ts";
-import { SHORTCUT } from "../api/shortcut.ts";
+import type { LeadReport, ReplicaReport } from "../api/heartbeat.ts";
+import { INJECTED_BUG } from "../api/shortcut.ts";
 import type { GroupChange, StorageError } from "../api/storage.ts";
 import type { WatchOptions } from "../api/watch.ts";
 import type { KvError } from "../base/errors.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { ExpiryStats } from "../entries/expiry-totals.ts";
-import { FACTS_KEY } from "../entries/group-facts.ts";
+import { METADATA_KEY } from "../entries/group-facts.ts";
 import type { ValueBytes } from "../entries/packed-entry.ts";
 import type { QuorumState } from "../entries/quorum-entry.ts";
 import type { ListOptions, Replica } from "../entries/replica.ts";
@@ -27,16 +27,16 @@ import type { Link } from "./links/network.ts";
 import type { PeerLinks } from "./links/peer-links.ts";
 import type { DialerMessage } from "./messages.ts";
 import { Acceptor } from "./takeover/acceptor.ts";
-import { Succession } from "./takeover/succession.ts";
+import { Roles } from "./takeover/succession.ts";
 import { Contact } from "./watching/contact.ts";
 import { Feed, type FeedSource } from "./watching/feed.ts";
 import type { GroupWatch } from "./watching/group-watch.ts";
 import { Patience } from "./watching/patience.ts";
-import { watchedLife } from "./watching/token.ts";
+import { historyIdOf } from "./watching/token.ts";
 
 export class Group implements Participant {
   readonly #state: GroupState;
-  readonly #succession: Succession;
+  readonly #roles: Roles;
   readonly #acceptor: Acceptor;
   readonly #patience: Patience;
   readonly #contact: Contact;
@@ -49,15 +49,15 @@ export class Group implements Participant {
     this.#state.committed = () => this.#told();
     this.#patience = new Patience(options.clock);
     this.#contact = new Contact(this.#state);
-    this.#succession = new Succession(this.#state);
-    this.#acceptor = new Acceptor(this.#state, this.#succession);
+    this.#roles = new Roles(this.#state);
+    this.#acceptor = new Acceptor(this.#state, this.#roles);
   }
 
   get role(): "leader" | "candidate" | "follower" {
     if (this.leader !== undefined) {
       return "leader";
     }
-    return this.#succession.candidate === undefined ? "follower" : "candidate";
+    return this.#roles.candidate === undefined ? "follower" : "candidate";
   }
 
   get leader(): GroupLeader | undefined {
@@ -86,7 +86,7 @@ export class Group implements Participant {
   }
 
   get links(): PeerLinks | undefined {
-    return this.#succession.links;
+    return this.#roles.links;
   }
 
   /** Undefined as long as it has heard of no group. */
@@ -97,7 +97,9 @@ export class Group implements Participant {
   /** Readers might see half of a batch here, until a leader has brought the rest. */
   get showsHalf(): boolean {
     const { leader, follower, replica } = this;
-    return leader === undefined && follower.core.showsHalf && replica.get(FACTS_KEY) !== undefined;
+    return (
+      leader === undefined && follower.core.showsHalf && replica.get(METADATA_KEY) !== undefined
+    );
   }
 
   /** What stands at the key in this replica, as a reader gets it. */
@@ -152,17 +154,17 @@ export class Group implements Participant {
       },
       get epoch() {
         const { epoch } = state.holding;
-        return epoch < state.record.severed ? 0 : epoch;
+        return epoch < state.record.forcedEpoch ? 0 : epoch;
       },
       get committed() {
         const { replica, commitWatermark } = state.holding;
-        return SHORTCUT === "watch-uncommitted" ? replica.newest : commitWatermark;
+        return INJECTED_BUG === "watch-uncommitted" ? replica.newest : commitWatermark;
       },
       get compactedTo() {
         return state.leader === undefined ? state.follower.core.compactedTo : 0;
       },
-      get life() {
-        return watchedLife(state.record);
+      get historyId() {
+        return historyIdOf(state.record);
       },
       read: (entries) => [...entries].map((entry) => readEntry(entry, this.#clockMs)),
     };
@@ -187,13 +189,13 @@ export class Group implements Participant {
   }
 
   /** How often this node has become the leader. */
-  get takeovers(): number {
-    return this.#succession.takeovers;
+  get elections(): number {
+    return this.#roles.elections;
   }
 
   /** How often it led and a higher epoch ended that. */
   get deposed(): number {
-    return this.#succession.deposed;
+    return this.#roles.deposed;
   }
 
   /** The newest assignment that this node has heard. */
@@ -203,11 +205,11 @@ export class Group implements Participant {
 
   /** Why it does not lead yet, where it wants to. */
   get waitsFor(): KvError | undefined {
-    return this.#succession.candidate?.reason;
+    return this.#roles.candidate?.reason;
   }
 
   start(): void {
-    this.#succession.start();
+    this.#roles.start();
   }
 
   /** Somebody watches it here. */
@@ -221,27 +223,27 @@ export class Group implements Participant {
   }
 
   /** The life of the group as watchers know it: another one where committed writes were lost. */
-  get watchedLife(): string {
-    return watchedLife(this.record);
+  get historyId(): string {
+    return historyIdOf(this.record);
   }
 
   /** Where the group heals itself: gives the lead up for good. */
   retire(): void {
     if (this.#state.options.failoverMs !== undefined) {
-      this.#succession.retire();
+      this.#roles.retire();
     }
   }
 
   stop(): void {
     this.#stopped = true;
-    this.#succession.stop();
+    this.#roles.stop();
     this.#feed?.end();
   }
 
   /** Called now and then. */
   beat(): void {
     this.#state.hearClock();
-    this.#succession.beat();
+    this.#roles.beat();
     this.#contact.check();
     if (this.cutOff) {
       this.#feed?.cutOff();
@@ -250,11 +252,11 @@ export class Group implements Participant {
 
   /** What the controller has decided: it leads, follows, or brings others up to date. */
   appoint(assignment: Assignment, cluster: ClusterIdentity): void {
-    this.#succession.appoint(assignment, cluster);
+    this.#roles.appoint(assignment, cluster);
   }
 
   /** What the controller is to know of this replica. */
-  report(): CopyReport {
+  report(): ReplicaReport {
     const { options, record, holding, blank } = this.#state;
     const synced = generationOf(holding.epoch);
     const { copy } = record;
@@ -284,7 +286,7 @@ export class Group implements Participant {
 
   /** Takes the group over; see KvService.promote. */
   promote(told: { readonly force: boolean }): Promise<void> {
-    return this.#succession.promote(told);
+    return this.#roles.promote(told);
   }
 
   /** Puts an entry in by hand, below every version of the group; resolves when it is stored. */
@@ -309,7 +311,7 @@ export class Group implements Participant {
   linkClosed(link: Link, lastHeardMs: number): void {
     if (this.follower.leadership?.link === link) {
       this.follower.unfollow();
-      this.#succession.leaderLost(lastHeardMs);
+      this.#roles.leaderLost(lastHeardMs);
     }
   }
 
@@ -319,7 +321,7 @@ export class Group implements Participant {
     }
     // Both only now: nobody may read here what a crash could still take away.
     this.#acceptor.takeIn();
-    this.#succession.takeOver();
+    this.#roles.takeOver();
     return this.#state.takeChanges();
   }
 

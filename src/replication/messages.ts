@@ -12,7 +12,7 @@ import type { Entry } from "../entries/entry.ts";
 import type { Building, Compared, Comparison } from "./follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "./leader/progress.ts";
 import type { FetchedPage } from "./takeover/inheritance.ts";
-import type { PromiseAnswer } from "./takeover/takeover.ts";
+import type { VoteState } from "./takeover/takeover.ts";
 
 /** The first message on a link, from both ends: it says who is there. */
 export interface HelloMessage {
@@ -49,7 +49,7 @@ export interface LeaveMessage {
 }
 
 /** "What do you know?" Binds nobody; answered by `here`. */
-export interface InquireMessage {
+export interface PreVoteMessage {
   readonly type: "inquire";
   readonly group: number;
   /** As in `lead`. */
@@ -78,7 +78,7 @@ export interface LeadMessage extends OfEpoch {
   /** The leader has everything that was committed up to here in earlier epochs. */
   readonly vouched: number;
   /** See GroupRecord. */
-  readonly severed: number;
+  readonly forcedEpoch: number;
 }
 
 /** What this node knows of the group. */
@@ -91,7 +91,7 @@ export interface HereMessage {
   readonly copy: number;
   readonly identity: GroupIdentity | undefined;
   readonly promised: number;
-  readonly facts: PromiseAnswer;
+  readonly voteState: VoteState;
   /** The state of a new leader that it builds, if it does. */
   readonly building: Building | undefined;
   /** URL of the leader that it hears at the moment, its own if it leads; "": none. */
@@ -99,7 +99,7 @@ export interface HereMessage {
 }
 
 /** "Promise me this epoch." Answered by `promise` or `fenced`. */
-export interface AskMessage extends OfEpoch {
+export interface RequestVoteMessage extends OfEpoch {
   readonly type: "ask";
   readonly identity: GroupIdentity;
   /** Which of the members the receiver is. */
@@ -110,15 +110,15 @@ export interface AskMessage extends OfEpoch {
   readonly number: number;
   /** Which of the members the candidate is, and the id of its memory. */
   readonly candidate: number;
-  readonly memory: string;
+  readonly incarnation: string;
   /** The candidate has lost its memory: whoever promises notes the new one. */
   readonly blank: boolean;
 }
 
-export interface PromiseMessage extends OfEpoch {
+export interface VoteMessage extends OfEpoch {
   readonly type: "promise";
   readonly number: number;
-  readonly facts: PromiseAnswer;
+  readonly voteState: VoteState;
 }
 
 /** "That epoch is over for me." */
@@ -139,7 +139,7 @@ export interface FetchMessage extends OfEpoch {
 export interface FetchedMessage extends OfEpoch, FetchedPage {
   readonly type: "fetched";
   /** The id of the sender's memory: entries of another memory are no part of its promise. */
-  readonly memory: string;
+  readonly incarnation: string;
 }
 
 /** "Note that this member has another memory"; answered by `noted` or `fenced`. */
@@ -151,7 +151,7 @@ export interface NoteMessage extends Note {
 export interface NotedMessage extends OfEpoch {
   readonly type: "noted";
   readonly slot: number;
-  readonly memory: string;
+  readonly incarnation: string;
   /** The sender is blank itself, and has noted nothing. */
   readonly blank: boolean;
 }
@@ -181,7 +181,7 @@ export interface ComparedMessage extends OfEpoch, Compared {
 }
 
 /** The leader's watermarks; a beat above 0 wants an acknowledgement. */
-export interface NewsMessage extends OfEpoch {
+export interface HeartbeatMessage extends OfEpoch {
   readonly type: "news";
   readonly sequence: number;
   readonly commitWatermark: number;
@@ -199,20 +199,20 @@ export interface AcknowledgeMessage extends OfEpoch {
 
 /** From a node that leads or wants to lead. */
 export type DialerMessage =
-  | InquireMessage
+  | PreVoteMessage
   | LeadMessage
-  | AskMessage
+  | RequestVoteMessage
   | FetchMessage
   | NoteMessage
   | EntriesMessage
   | PageMessage
   | ComparedMessage
-  | NewsMessage;
+  | HeartbeatMessage;
 
 /** Back to it. */
 export type AnswerMessage =
   | HereMessage
-  | PromiseMessage
+  | VoteMessage
   | FencedMessage
   | FetchedMessage
   | NotedMessage

@@ -5,7 +5,7 @@
  */
 import { blankRecord } from "../api/group-record.ts";
 import type { ReadLevel } from "../api/service.ts";
-import { SHORTCUT } from "../api/shortcut.ts";
+import { INJECTED_BUG } from "../api/shortcut.ts";
 import type { GroupChange, Storage, StoredGroup } from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
@@ -183,7 +183,7 @@ export class Node {
       return open;
     }
     open?.stop();
-    const keeps = SHORTCUT === "old-copy-kept" && open !== undefined;
+    const keeps = INJECTED_BUG === "old-copy-kept" && open !== undefined;
     const stored = keeps ? storedOf(open) : this.#takeStored(group);
     const discards = open !== undefined && !keeps;
     const opened = this.#add(group, { copy, founding: undefined, stored, discards });

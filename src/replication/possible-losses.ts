@@ -59,7 +59,7 @@ export class PossibleLosses {
     if (founding?.state !== "pending") return;
     // A node that answers under two members' names says nothing about the second member.
     const isUnique = (note: Note) =>
-      notes.every((one) => one === note || one.memory !== note.memory);
+      notes.every((one) => one === note || one.incarnation !== note.incarnation);
     const hasJoined = (slot: number) => notes.some((note) => note.slot === slot && isUnique(note));
     if (founding.absent.every(hasJoined)) founding.state = "withdrawn";
   }

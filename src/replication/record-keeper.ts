@@ -5,7 +5,7 @@
  */
 
 import type { GroupRecord } from "../api/group-record.ts";
-import { SHORTCUT } from "../api/shortcut.ts";
+import { INJECTED_BUG } from "../api/shortcut.ts";
 import type { GroupChange } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Holding } from "./follower/holding.ts";
@@ -99,5 +99,7 @@ export class RecordKeeper {
 }
 
 function stored(record: GroupRecord): GroupRecord {
-  return SHORTCUT === "forget-promise" ? { ...record, promised: record.synced, before: 0 } : record;
+  return INJECTED_BUG === "forget-promise"
+    ? { ...record, promised: record.synced, before: 0 }
+    : record;
 }

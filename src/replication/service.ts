@@ -12,7 +12,7 @@ import type {
 } from "../api/service.ts";
 import type { FollowerStatus, NodeStatus } from "../api/status.ts";
 import type {
-  DoubtfulRequest,
+  InDoubtRequest,
   Settled,
   Transaction,
   TransactionAnswer,
@@ -76,7 +76,7 @@ export class NodeService implements KvService {
     return this.watch({ prefix: "", after: undefined });
   }
 
-  settle(doubtful: DoubtfulRequest): Promise<Settled> {
+  settle(doubtful: InDoubtRequest): Promise<Settled> {
     return this.#writableLeader().settleDoubt(doubtful);
   }
 
@@ -162,9 +162,9 @@ export class NodeService implements KvService {
   }
 
   counters(): NodeCounters {
-    const { leader, takeovers, deposed, record, pendingLosses } = this.#group;
+    const { leader, elections, deposed, record, pendingLosses } = this.#group;
     return {
-      takeovers,
+      elections,
       fenced: deposed,
       syncedEpoch: generationOf(record.synced),
       pendingWrites: leader?.pendingCount ?? 0,

@@ -1,6 +1,6 @@
 /** Runs one real controller from its settings until it is told to stop. */
 import { version } from "../../package.json";
-import type { HearLinkRules } from "../api/link-rules.ts";
+import type { OnLinkRules } from "../api/link-rules.ts";
 import { systemClock } from "../base/clock.ts";
 import { systemRandom } from "../base/random.ts";
 import type { ControllerSettings } from "../config/settings.ts";
@@ -15,11 +15,11 @@ import { orRefuse } from "./start-failure.ts";
 
 /** Throws CommandError where the port, the directory or a setting can't be used. */
 export function serveController(
-  given: Asked<ControllerSettings> & { readonly hearLinkRules?: HearLinkRules | undefined },
+  given: Asked<ControllerSettings> & { readonly onLinkRules?: OnLinkRules | undefined },
 ): Promise<void> {
-  const { hearLinkRules, ...options } = given;
+  const { onLinkRules, ...options } = given;
   const { asked, logger } = options;
-  faultsBy(hearLinkRules);
+  faultsBy(onLinkRules);
   return serveProcess({
     ...options,
     requestMsMax: asked.replicationTimeoutMs,

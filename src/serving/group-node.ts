@@ -17,7 +17,7 @@ const FORWARD_MARGIN_MS = 500;
 
 /** Throws CommandError where the port, the directory or a setting can't be used. */
 export function serveGroupNode(
-  options: Asked<GroupNodeSettings> & Pick<ServeOptions<GroupNodeSettings>, "hearLinkRules">,
+  options: Asked<GroupNodeSettings> & Pick<ServeOptions<GroupNodeSettings>, "onLinkRules">,
 ): Promise<void> {
   const { asked, logger } = options;
   const { nodeId, replicationTimeoutMs, failoverMs } = asked;

@@ -1,7 +1,7 @@
 /** Serves a node that has links to others and keys of its own: of one group, or a worker. */
 
 import { version } from "../../package.json";
-import type { HearLinkRules } from "../api/link-rules.ts";
+import type { OnLinkRules } from "../api/link-rules.ts";
 import type { KvService } from "../api/service.ts";
 import type { Storage } from "../api/storage.ts";
 import { sharpenSleeps, systemClock } from "../base/clock.ts";
@@ -46,7 +46,7 @@ export interface ServeOptions<S> extends Asked<S> {
   /** The longest that a request may take. */
   readonly requestMsMax: number;
   /** Faults of its links, where they are tried out. */
-  readonly hearLinkRules?: HearLinkRules | undefined;
+  readonly onLinkRules?: OnLinkRules | undefined;
   create(parts: {
     readonly settings: S;
     readonly network: Network;
@@ -58,14 +58,14 @@ export interface ServeOptions<S> extends Asked<S> {
 export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
   options: ServeOptions<S>,
 ): Promise<void> {
-  const { asked, described, logger, owner, requestMsMax, create, hearLinkRules } = options;
+  const { asked, described, logger, owner, requestMsMax, create, onLinkRules } = options;
   sharpenSleeps();
   const { redisPort } = asked;
   let served: Served;
   const metrics = createMetrics({ ...asked, events: logger.counts });
   const garbage = new YoungGarbage(systemClock);
   const meter = collecting(garbage, metrics.links);
-  const faults = faultsBy(hearLinkRules);
+  const faults = faultsBy(onLinkRules);
   const peers = createPeerSockets((link) => served.accept(link), meter, faults);
   return serveProcess({
     ...{ asked, described, logger, owner, requestMsMax },

@@ -22,7 +22,7 @@ const HEARTBEAT_ANSWER_MS = { least: 500, most: 2_000 };
 export function serveWorker(
   options: Asked<WorkerSettings> &
     Pick<ReadSettings, "given"> &
-    Pick<ServeOptions<WorkerSettings>, "hearLinkRules">,
+    Pick<ServeOptions<WorkerSettings>, "onLinkRules">,
 ): Promise<void> {
   const { asked, given, logger } = options;
   const { nodeId, controller, heartbeatIntervalMs, replicationTimeoutMs } = asked;

@@ -4,9 +4,9 @@
  * them, and each bucket is sorted when its turn comes. Neighbours share pages: in order a million
  * random keys cost a fifth of what they cost as they came.
  */
-import type { Rows, Unfolded } from "./unfolded.ts";
+import type { CheckpointBacklog, Rows } from "./unfolded.ts";
 
-export interface FoldStep {
+export interface CheckpointStep {
   readonly side: number;
   /** In the order of the tree or nearly so; none where the step was spent on dealing them out. */
   readonly keys: readonly string[];
@@ -24,14 +24,14 @@ const DEALT_KEYS = 2_000;
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
 /** All that `foldSteps` does: it takes each key twice. */
-export function foldWeight({ rows }: Unfolded): number {
+export function checkpointWeight({ rows }: CheckpointBacklog): number {
   let keys = 0;
   for (const { size } of rows.values()) keys += size;
   return 2 * keys;
 }
 
 /** Every key once. */
-export function* foldSteps({ rows }: Unfolded): Generator<FoldStep> {
+export function* checkpointSteps({ rows }: CheckpointBacklog): Generator<CheckpointStep> {
   for (const [side, bySide] of rows) {
     const keys = [...bySide.keys()];
     const bounds = boundsOf(keys, bucketsFor(keys.length));

@@ -9,10 +9,10 @@
  */
 import { randomBytes } from "node:crypto";
 import { CommitLog, readLog, removeLog } from "./commit-log.ts";
-import { type FoldStep, foldSteps, foldWeight } from "./fold-steps.ts";
+import { type CheckpointStep, checkpointSteps, checkpointWeight } from "./fold-steps.ts";
 import type { LoggedChange } from "./log-record.ts";
 import type { Tables } from "./tables.ts";
-import { Unfolded } from "./unfolded.ts";
+import { CheckpointBacklog } from "./unfolded.ts";
 
 /** A span is half as large as the database, within these bounds: see `#spanBytesMax`. */
 const SPAN_BYTES_MIN = 8 * 1024 * 1024;
@@ -21,9 +21,9 @@ export const SPAN_BYTES_MAX = 32 * 1024 * 1024;
 const DONE_AT = 0.75;
 
 /** The span before the one that is written. */
-interface Folding {
-  readonly unfolded: Unfolded;
-  readonly steps: Iterator<FoldStep>;
+interface Checkpoint {
+  readonly backlog: CheckpointBacklog;
+  readonly steps: Iterator<CheckpointStep>;
   /** How much of `foldWeight` each byte of the later span owes. */
   readonly weightPerByte: number;
   weightDone: number;
@@ -43,8 +43,8 @@ export class LoggedCommits {
   #log: CommitLog | undefined;
   #spanBytesMax = 0;
   /** Of the span that is written. */
-  #unfolded = new Unfolded();
-  #folding: Folding | undefined;
+  #backlog = new CheckpointBacklog();
+  #checkpointing: Checkpoint | undefined;
   /**
    * An append, or a transaction of the tables, has failed, and may be on the disk all the same: the
    * next commit goes into the tables, over it or with all that is in the log, which begins anew
@@ -59,10 +59,10 @@ export class LoggedCommits {
     const { tables, databasePath } = options;
     const start = tables.log;
     if (start !== undefined) {
-      const found = new Unfolded();
+      const found = new CheckpointBacklog();
       for (const change of readLog(databasePath, start)) found.takeIn(change);
       const all = () => {
-        this.#fold(found);
+        this.#checkpoint(found);
         tables.log = undefined;
       };
       tables.transaction(all, { synced: true });
@@ -77,7 +77,7 @@ export class LoggedCommits {
     this.#log ??= this.#begin();
     const log = this.#log;
     // Before the record and not after it, so that a failure is one of this commit.
-    this.#foldTo(log, log.spanBytes);
+    this.#checkpointTo(log, log.spanBytes);
     let record = log.encode(changes);
     if (record.length > this.#spanBytesMax) return false;
     if (log.spanBytes + record.length > this.#spanBytesMax) {
@@ -88,7 +88,7 @@ export class LoggedCommits {
     this.#failed = true;
     log.append(record);
     this.#failed = false;
-    for (const change of changes) this.#unfolded.takeIn(change);
+    for (const change of changes) this.#backlog.takeIn(change);
     return true;
   }
 
@@ -102,8 +102,8 @@ export class LoggedCommits {
   }
 
   /** The tables have everything. */
-  get folded(): boolean {
-    return this.#unfolded.empty && this.#folding === undefined;
+  get checkpointed(): boolean {
+    return this.#backlog.empty && this.#checkpointing === undefined;
   }
 
   /** A transaction of the tables, synced, that begins with everything that is in the log. */
@@ -111,7 +111,7 @@ export class LoggedCommits {
     const log = this.#log;
     const all = () => {
       if (log !== undefined) {
-        this.#foldAll();
+        this.#checkpointAll();
         // Also what an append that failed may have left there must never be read again.
         this.#tables.log = log.next;
       }
@@ -121,8 +121,8 @@ export class LoggedCommits {
     this.#tables.transaction(all, { synced: true });
     this.#failed = false;
     log?.skip();
-    this.#folding = undefined;
-    this.#unfolded = new Unfolded();
+    this.#checkpointing = undefined;
+    this.#backlog = new CheckpointBacklog();
   }
 
   /** Leaves all in the tables and no log; where the disk refuses that, the log stays. */
@@ -132,7 +132,7 @@ export class LoggedCommits {
     const { databasePath } = this.#options;
     this.#log = undefined;
     const all = () => {
-      this.#foldAll();
+      this.#checkpointAll();
       this.#tables.log = undefined;
     };
     try {
@@ -161,13 +161,18 @@ export class LoggedCommits {
 
   /** Begins another span; this one is folded from now on. */
   #turn(log: CommitLog): void {
-    this.#foldTo(log, Number.POSITIVE_INFINITY);
-    const unfolded = this.#unfolded;
+    this.#checkpointTo(log, Number.POSITIVE_INFINITY);
+    const backlog = this.#backlog;
     log.turn();
-    this.#unfolded = new Unfolded();
+    this.#backlog = new CheckpointBacklog();
     this.#measure();
-    const weightPerByte = foldWeight(unfolded) / (this.#spanBytesMax * DONE_AT);
-    this.#folding = { unfolded, steps: foldSteps(unfolded), weightPerByte, weightDone: 0 };
+    const weightPerByte = checkpointWeight(backlog) / (this.#spanBytesMax * DONE_AT);
+    this.#checkpointing = {
+      backlog,
+      steps: checkpointSteps(backlog),
+      weightPerByte,
+      weightDone: 0,
+    };
   }
 
   /**
@@ -180,61 +185,62 @@ export class LoggedCommits {
   }
 
   /** So far as is owed when the span that is written has so many bytes. */
-  #foldTo(log: CommitLog, spanBytes: number): void {
-    const folding = this.#folding;
-    if (folding === undefined) return;
+  #checkpointTo(log: CommitLog, spanBytes: number): void {
+    const checkpointing = this.#checkpointing;
+    if (checkpointing === undefined) return;
     // Unless it comes through, a step is missing, and only `transaction` makes up for it.
     this.#failed = true;
-    while (folding.weightDone <= spanBytes * folding.weightPerByte) {
-      const step = folding.steps.next();
+    while (checkpointing.weightDone <= spanBytes * checkpointing.weightPerByte) {
+      const step = checkpointing.steps.next();
       if (step.done === true) {
-        this.#finish(log, folding.unfolded);
+        this.#finish(log, checkpointing.backlog);
         break;
       }
-      folding.weightDone += step.value.weight;
-      this.#foldStep(folding.unfolded, step.value);
+      checkpointing.weightDone += step.value.weight;
+      this.#checkpointStep(checkpointing.backlog, step.value);
     }
     this.#failed = false;
   }
 
-  #foldStep({ rows }: Unfolded, { side, keys }: FoldStep): void {
+  #checkpointStep({ rows }: CheckpointBacklog, { side, keys }: CheckpointStep): void {
     const bySide = rows.get(side);
-    const later = this.#unfolded.rows.get(side);
+    const later = this.#backlog.rows.get(side);
     const due = later === undefined ? keys : keys.filter((key) => !later.has(key));
     if (due.length === 0) return;
     const some = () => {
-      for (const key of due) this.#foldRow(side, key, bySide?.get(key));
+      for (const key of due) this.#checkpointRow(side, key, bySide?.get(key));
     };
     this.#tables.transaction(some, { synced: false });
   }
 
   /** The log begins with the span that is written. */
-  #finish(log: CommitLog, { records }: Unfolded): void {
+  #finish(log: CommitLog, { records }: CheckpointBacklog): void {
     const rest = () => {
       for (const [group, text] of records) this.#tables.putRecord(group, text);
       this.#tables.log = log.start;
     };
     this.#tables.transaction(rest, { synced: true });
-    this.#folding = undefined;
+    this.#checkpointing = undefined;
   }
 
-  #foldAll(): void {
-    if (this.#folding !== undefined) this.#fold(this.#folding.unfolded, this.#unfolded);
-    this.#fold(this.#unfolded);
+  #checkpointAll(): void {
+    if (this.#checkpointing !== undefined)
+      this.#checkpoint(this.#checkpointing.backlog, this.#backlog);
+    this.#checkpoint(this.#backlog);
   }
 
   /** All of it, but for the rows that are there later. */
-  #fold({ rows, records }: Unfolded, later?: Unfolded): void {
+  #checkpoint({ rows, records }: CheckpointBacklog, later?: CheckpointBacklog): void {
     for (const [side, bySide] of rows) {
       const laterBySide = later?.rows.get(side);
       for (const key of [...bySide.keys()].sort()) {
-        if (!laterBySide?.has(key)) this.#foldRow(side, key, bySide.get(key));
+        if (!laterBySide?.has(key)) this.#checkpointRow(side, key, bySide.get(key));
       }
     }
     for (const [group, text] of records) this.#tables.putRecord(group, text);
   }
 
-  #foldRow(side: number, key: string, entry: Parameters<Tables["put"]>[1] | undefined): void {
+  #checkpointRow(side: number, key: string, entry: Parameters<Tables["put"]>[1] | undefined): void {
     if (entry === undefined) {
       this.#tables.remove(side, key);
     } else {

@@ -4,7 +4,6 @@
  * `commit` returns.
  */
 
-import type { GroupRecord } from "../api/group-record.ts";
 import { type GroupChange, type Storage, StorageError, type StoredGroup } from "../api/storage.ts";
 import type { Entry } from "../entries/entry.ts";
 import { unpacked } from "../entries/packed-entry.ts";
@@ -17,6 +16,7 @@ import { FLUSHES_DRIVE } from "./drive.ts";
 import type { LoggedChange } from "./log-record.ts";
 import { LoggedCommits, SPAN_BYTES_MAX } from "./logged-commits.ts";
 import { type Connected, Reconnecting } from "./reconnecting.ts";
+import { recordFromJson, recordToJson } from "./record-json.ts";
 import { Sides } from "./sides.ts";
 import { Tables } from "./tables.ts";
 
@@ -84,10 +84,10 @@ class SqliteStorage implements Storage {
   *load(): Generator<StoredGroup> {
     try {
       const connected = this.#connected();
-      if (!this.#logged.folded) this.#commitToTables(connected, []);
+      if (!this.#logged.checkpointed) this.#commitToTables(connected, []);
       const { tables } = connected;
       for (const { group, text } of tables.records()) {
-        const record: GroupRecord = { identity: undefined, ...JSON.parse(text) };
+        const record = recordFromJson(text);
         yield { group, record, entries: this.#entriesOf(connected, group) };
       }
     } catch (error) {
@@ -198,7 +198,7 @@ function toLogged(changes: readonly GroupChange[], sides: Sides): LoggedChange[]
       side: side ?? 0,
       forgotten: forgotten ?? [],
       entries: entries ?? [],
-      record: record && JSON.stringify(record),
+      record: record && recordToJson(record),
     });
   }
   return logged;
@@ -220,7 +220,7 @@ function apply(change: GroupChange, { sides, tables }: NodeTables): void {
     const side = sides.current(group);
     for (const entry of entries) tables.put(side, entry);
   }
-  if (record) tables.putRecord(group, JSON.stringify(record));
+  if (record) tables.putRecord(group, recordToJson(record));
 }
 
 /** Both the log and its map look at a text more than once, and the map keeps it. */

@@ -2,8 +2,8 @@
 import { Database } from "bun:sqlite";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import type { GroupRecord } from "../api/group-record.ts";
 import { DATABASE_FILE } from "./data-directory.ts";
+import { recordFromJson } from "./record-json.ts";
 
 /**
  * URLs of the members of the one group of a leader or follower. Undefined where there is no group
@@ -17,8 +17,7 @@ export function storedMembers(directory: string): readonly string[] | undefined 
     database = new Database(path, { readwrite: true, create: false });
     database.run("PRAGMA locking_mode = EXCLUSIVE");
     const [row] = database.query("SELECT record FROM groups WHERE group_id = 0").values();
-    const record = JSON.parse(String(row?.[0] ?? "{}")) as Partial<GroupRecord>;
-    return record.identity?.members;
+    return row && recordFromJson(String(row[0])).identity?.members;
   } catch {
     return undefined;
   } finally {

@@ -7,7 +7,7 @@ import type { LoggedChange } from "./log-record.ts";
 /** By key; undefined: the key is gone. */
 export type Rows = Map<string, Entry | undefined>;
 
-export class Unfolded {
+export class CheckpointBacklog {
   /** By side. */
   readonly rows = new Map<number, Rows>();
   /** As JSON, by group. */

@@ -6,7 +6,7 @@ import { NO_VALUE, PackedEntry } from "../entries/packed-entry.ts";
 import { QUORUM_KEY } from "../entries/quorum-entry.ts";
 import type { Building } from "../replication/follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "../replication/leader/progress.ts";
-import type { PromiseAnswer } from "../replication/takeover/takeover.ts";
+import type { VoteState } from "../replication/takeover/takeover.ts";
 import {
   type ByteReader,
   COUNT,
@@ -90,7 +90,7 @@ const KEY: Codec<string> = {
 /** Keys, or other short texts. */
 export const TEXTS = list(KEY, SMALLEST_TEXT_BYTES);
 
-const ANY_IDENTITY = fields<GroupIdentity>({ life: NAME, members: TEXTS, firstQuorum: UINT32 });
+const ANY_IDENTITY = fields<GroupIdentity>({ groupId: NAME, members: TEXTS, firstQuorum: UINT32 });
 
 export const IDENTITY: Codec<GroupIdentity> = {
   write: ANY_IDENTITY.write,
@@ -104,22 +104,22 @@ export const IDENTITY: Codec<GroupIdentity> = {
 };
 
 export const NOTES = list(
-  fields<Note>({ slot: UINT32, memory: NAME, epoch: EPOCH, sequence: COUNT }),
+  fields<Note>({ slot: UINT32, incarnation: NAME, epoch: EPOCH, sequence: COUNT }),
   SMALLEST_NOTE_BYTES,
 );
 
 /** What a node knows. */
-export const FACTS = fields<PromiseAnswer>({
+export const VOTE_STATE = fields<VoteState>({
   blank: FLAG,
-  memory: NAME,
+  incarnation: NAME,
   before: EPOCH,
   led: EPOCH,
   synced: EPOCH,
   watermark: COUNT,
   commitWatermark: COUNT,
   sequence: COUNT,
-  severed: EPOCH,
-  quorum: fields({ writes: UINT32, takeovers: UINT32, target: UINT32 }),
+  forcedEpoch: EPOCH,
+  quorum: fields({ writes: UINT32, elections: UINT32, target: UINT32 }),
   notes: NOTES,
 });
 

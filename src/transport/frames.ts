@@ -9,7 +9,7 @@
 import type {
   AcknowledgeMessage,
   EntriesMessage,
-  NewsMessage,
+  HeartbeatMessage,
   PeerMessage,
 } from "../replication/messages.ts";
 import {
@@ -26,7 +26,16 @@ import {
   optional,
   UINT32,
 } from "./codec.ts";
-import { BUILDING, ENTRIES, FACTS, IDENTITY, NOTES, PAGE, SAID, TEXTS } from "./frame-parts.ts";
+import {
+  BUILDING,
+  ENTRIES,
+  IDENTITY,
+  NOTES,
+  PAGE,
+  SAID,
+  TEXTS,
+  VOTE_STATE,
+} from "./frame-parts.ts";
 
 /** Nodes of another protocol version can't read each other. */
 export const PROTOCOL_VERSION = 3;
@@ -85,7 +94,7 @@ const ACKNOWLEDGE_MESSAGE: Codec<AcknowledgeMessage> = {
   }),
 };
 
-const NEWS_MESSAGE: Codec<NewsMessage> = {
+const HEARTBEAT_MESSAGE: Codec<HeartbeatMessage> = {
   write(to, { group, epoch, sequence, commitWatermark, stableWatermark, beat }) {
     to.uint32(group);
     to.epoch(epoch);
@@ -115,13 +124,13 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     slot: UINT32,
     copy: COUNT,
     vouched: COUNT,
-    severed: EPOCH,
+    forcedEpoch: EPOCH,
   }),
   here: inEpoch("here", {
     copy: COUNT,
     identity: optional(IDENTITY),
     promised: EPOCH,
-    facts: FACTS,
+    voteState: VOTE_STATE,
     building: BUILDING,
     leader: NAME,
   }),
@@ -131,26 +140,26 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     copy: COUNT,
     number: COUNT,
     candidate: UINT32,
-    memory: NAME,
+    incarnation: NAME,
     blank: FLAG,
   }),
-  promise: inEpoch("promise", { number: COUNT, facts: FACTS }),
+  promise: inEpoch("promise", { number: COUNT, voteState: VOTE_STATE }),
   fenced: inEpoch("fenced", { promised: EPOCH }),
   fetch: inEpoch("fetch", { above: COUNT }),
   fetched: inEpoch("fetched", {
-    memory: NAME,
+    incarnation: NAME,
     above: COUNT,
     upTo: COUNT,
     last: FLAG,
     entries: ENTRIES,
   }),
-  note: inEpoch("note", { sequence: COUNT, slot: UINT32, memory: NAME }),
-  noted: inEpoch("noted", { slot: UINT32, memory: NAME, blank: FLAG }),
+  note: inEpoch("note", { sequence: COUNT, slot: UINT32, incarnation: NAME }),
+  noted: inEpoch("noted", { slot: UINT32, incarnation: NAME, blank: FLAG }),
   entries: ENTRIES_MESSAGE,
   page: inEpoch("page", { page: PAGE, notes: NOTES }),
   compare: inEpoch("compare", { from: COUNT, keys: TEXTS }),
   compared: inEpoch("compared", { from: COUNT, upTo: COUNT, entries: ENTRIES, absent: TEXTS }),
-  news: NEWS_MESSAGE,
+  news: HEARTBEAT_MESSAGE,
   acknowledge: ACKNOWLEDGE_MESSAGE,
   ping: plain("ping", {}),
   pong: plain("pong", { receivedBytes: COUNT }),

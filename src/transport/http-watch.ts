@@ -1,5 +1,5 @@
 /** Watches the copies of another worker over one stream of lines (`POST /watch`). */
-import type { CopiesWatch, CopiesWatchOptions, CopyEvent } from "../api/watch.ts";
+import type { ReplicaEvent, ReplicasWatch, ReplicasWatchOptions } from "../api/watch.ts";
 import { streamFrom } from "../base/http-stream.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
 import { readEntry } from "./read-entry.ts";
@@ -16,9 +16,9 @@ export interface HttpWatchOptions {
 
 export function watchOverHttp(
   to: string,
-  asked: CopiesWatchOptions,
+  asked: ReplicasWatchOptions,
   options: HttpWatchOptions,
-): CopiesWatch {
+): ReplicasWatch {
   const connection = new AbortController();
   const events = readEvents(to, asked, { ...options, connection });
   return {
@@ -38,9 +38,9 @@ export function watchOverHttp(
 /** Reads no faster than it is asked, so that the other worker keeps what a slow client leaves. */
 async function* readEvents(
   to: string,
-  { after, requireLeader, ...asked }: CopiesWatchOptions,
+  { after, requireLeader, ...asked }: ReplicasWatchOptions,
   { mark, timeoutMs, connection }: HttpWatchOptions & { readonly connection: AbortController },
-): AsyncGenerator<readonly CopyEvent[], void> {
+): AsyncGenerator<readonly ReplicaEvent[], void> {
   const body = JSON.stringify({ ...asked, after: Object.fromEntries(after) });
   // In the query, because older workers reject unknown fields in the body.
   const path = requireLeader ? "/watch" : "/watch?stale=true";
@@ -66,9 +66,9 @@ async function* readEvents(
   }
 }
 
-function readEvent(line: string): CopyEvent {
+function readEvent(line: string): ReplicaEvent {
   if (!line.includes('"items":')) {
-    return JSON.parse(line) as CopyEvent;
+    return JSON.parse(line) as ReplicaEvent;
   }
   const members = memberTexts(line);
   const items = elementTexts(members.get("items") ?? "[]");

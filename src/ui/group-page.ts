@@ -12,8 +12,8 @@ import { Lab } from "./lab.ts";
 import { questionBefore } from "./lab-questions.ts";
 import { labCard } from "./lab-view.ts";
 import { Live } from "./live.ts";
-import { Microscope } from "./microscope.ts";
-import { microscopeCard } from "./microscope-view.ts";
+import { WriteTracePoller } from "./microscope.ts";
+import { writeTraceCard } from "./microscope-view.ts";
 import { type NodeStatus, toNodeStatus, UNKNOWN_NODE } from "./node-status.ts";
 import type { Fields, Page, PageParts } from "./page.ts";
 import { answerArea, button, failureNote, type Note } from "./parts.ts";
@@ -30,7 +30,7 @@ export class GroupPage implements Page {
   readonly #parts: PageParts;
   readonly #forms: KeyForms;
   readonly #lab: Lab;
-  readonly #microscope: Microscope;
+  readonly #microscope: WriteTracePoller;
   readonly #changes: Changes;
   readonly #confirmation: Confirmation;
   #status: NodeStatus = UNKNOWN_NODE;
@@ -48,7 +48,7 @@ export class GroupPage implements Page {
     this.#confirmation = new Confirmation(redraw);
     this.live = new Live({ refresh: () => this.refresh(), redraw, now });
     this.#changes = new Changes(parts);
-    this.#microscope = new Microscope(parts);
+    this.#microscope = new WriteTracePoller(parts);
     this.#lab = new Lab({
       ask,
       redraw,
@@ -163,7 +163,7 @@ export class GroupPage implements Page {
     if (status.role !== "leader") return [followerCard(status, this.#promotion()), changes];
     return [
       labCard(this.#lab, status, this.#width),
-      microscopeCard(this.#microscope, this.#width),
+      writeTraceCard(this.#microscope, this.#width),
       followersCard(status),
       changes,
     ];

@@ -2,14 +2,14 @@
 import type { SeenWrite } from "../api/write-trace.ts";
 import { count, duration } from "../base/words.ts";
 import { network } from "./lab.ts";
-import type { Microscope } from "./microscope.ts";
+import type { WriteTracePoller } from "./microscope.ts";
 import { answerArea, button, card } from "./parts.ts";
 import { delayedCount, theoryMs } from "./placed-copies.ts";
 import { h, type TreeElement } from "./tree.ts";
 import { waterfall } from "./waterfall.ts";
 
 /** The card at a leader. */
-export function microscopeCard(microscope: Microscope, width: number): TreeElement {
+export function writeTraceCard(microscope: WriteTracePoller, width: number): TreeElement {
   const { seen, busy, note } = microscope;
   return card(
     "One Write under the Microscope",

@@ -9,7 +9,7 @@ const KEY_PATH = "/kv/lab%2Fwrite";
 const LOOKS_MAX = 10;
 const LOOK_AGAIN_MS = 100;
 
-export class Microscope {
+export class WriteTracePoller {
   readonly #parts: Pick<PageParts, "ask" | "redraw">;
   /** The last one that was seen, whoever wrote it. */
   seen: SeenWrite | undefined;

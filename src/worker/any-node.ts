@@ -15,7 +15,7 @@ import type {
   WriteAnswer,
 } from "../api/service.ts";
 import type {
-  DoubtfulRequest,
+  InDoubtRequest,
   Settled,
   Transaction,
   TransactionAnswer,
@@ -82,7 +82,7 @@ export class AnyNodeService extends NodeService {
     );
   }
 
-  override settle(doubtful: DoubtfulRequest): Promise<Settled> {
+  override settle(doubtful: InDoubtRequest): Promise<Settled> {
     return this.#atLeader(
       () => this.here.settle(doubtful),
       (to) => this.#forward.settle(to, doubtful),

@@ -8,10 +8,10 @@
 
 import {
   type ControllerPort,
-  type CopyReport,
   HEARTBEAT_PROTOCOL,
   type Heartbeat,
   type HeartbeatAnswer,
+  type ReplicaReport,
 } from "../api/heartbeat.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
@@ -34,7 +34,7 @@ export interface HeartbeatsOptions {
   readonly logger: Logger;
   /** Everything but the reports. */
   readonly introduce: () => Omit<Heartbeat, "protocol" | "copies" | "complete">;
-  readonly reports: () => Iterable<CopyReport>;
+  readonly reports: () => Iterable<ReplicaReport>;
   /** One of its replicas has lost its primary. */
   readonly orphaned: () => boolean;
   /** Takes an answer in; a KvError that it throws counts as the controller's refusal. */
@@ -147,8 +147,8 @@ export class Heartbeats {
   #collect() {
     const told = this.#told;
     const telling = new Map<number, string>();
-    const all: CopyReport[] = [];
-    const changed: CopyReport[] = [];
+    const all: ReplicaReport[] = [];
+    const changed: ReplicaReport[] = [];
     for (const report of this.#options.reports()) {
       const text = essenceOf(report);
       telling.set(report.partition, text);
@@ -193,7 +193,7 @@ export class Heartbeats {
 }
 
 /** The part of a report whose change is worth telling; a lag counts by its magnitude only. */
-function essenceOf(report: CopyReport): string {
+function essenceOf(report: ReplicaReport): string {
   const { leads } = report;
   if (leads === undefined) {
     return JSON.stringify(report);

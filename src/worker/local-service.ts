@@ -20,7 +20,7 @@ import type {
 } from "../api/service.ts";
 import type { NodeStatus, PartitionGeneration } from "../api/status.ts";
 import type {
-  DoubtfulRequest,
+  InDoubtRequest,
   Settled,
   Transaction,
   TransactionAnswer,
@@ -110,7 +110,7 @@ export class LocalService implements KvService {
     return this.transactAt(this.#leader(this.keyOf(transaction)), transaction);
   }
 
-  async settle(doubtful: DoubtfulRequest): Promise<Settled> {
+  async settle(doubtful: InDoubtRequest): Promise<Settled> {
     return this.options.gate.pass(() => this.#leader(doubtful.key).settleDoubt(doubtful));
   }
 
@@ -222,7 +222,7 @@ export class LocalService implements KvService {
   counters(): NodeCounters {
     const groups = [...this.options.node.groups.values()];
     return {
-      takeovers: sumOf(groups, ({ takeovers }) => takeovers),
+      elections: sumOf(groups, ({ elections }) => elections),
       fenced: sumOf(groups, ({ deposed }) => deposed),
       pendingWrites: sumOf(groups, ({ leader }) => leader?.pendingCount ?? 0),
       pendingBytes: sumOf(groups, ({ leader }) => leader?.pendingBytes ?? 0),

@@ -1,5 +1,5 @@
 /** Whether a worker is fit to serve: a controller has taken it in, and its replicas are synced. */
-import { copiesOf } from "../api/assignment.ts";
+import { replicasOf } from "../api/assignment.ts";
 import type { Readiness } from "../api/service.ts";
 import type { Node } from "../replication/node.ts";
 import type { Contact } from "./heartbeats.ts";
@@ -53,7 +53,7 @@ function partitionsBehind(node: Node, map: WorkerMap): number[] {
   const { nodeId } = node.settings;
   const behind: number[] = [];
   for (const [partition, assignment] of map.assignments) {
-    const isWanted = copiesOf(assignment).some(({ worker }) => worker === nodeId);
+    const isWanted = replicasOf(assignment).some(({ worker }) => worker === nodeId);
     if (isWanted && !isSynced(node, partition, assignment.primary)) {
       behind.push(partition);
     }

@@ -15,12 +15,12 @@ import type {
   WriteAnswer,
 } from "../api/service.ts";
 import type {
-  DoubtfulRequest,
+  InDoubtRequest,
   Settled,
   Transaction,
   TransactionAnswer,
 } from "../api/transaction.ts";
-import type { CopiesWatch, CopiesWatchOptions, Watch, WatchOptions } from "../api/watch.ts";
+import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "../api/watch.ts";
 import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import type { ListOptions } from "../entries/replica.ts";
@@ -35,7 +35,7 @@ import { mayPass, type Router } from "./router.ts";
 import { workerStatusOf } from "./status.ts";
 import { ClusterMoment } from "./watching/cluster-moment.ts";
 import { ClusterWatch } from "./watching/cluster-watch.ts";
-import { OwnCopies } from "./watching/own-copies.ts";
+import { OwnReplicas } from "./watching/own-copies.ts";
 
 export interface WorkerServiceOptions extends LocalServiceOptions {
   readonly router: Router;
@@ -65,7 +65,7 @@ export class WorkerService extends LocalService {
       workersWith: (partition) => this.#workersWith(partition),
       status: () => workerStatusOf(options),
       pull: (asked) => pull(options, asked),
-      watchCopies: (asked) => this.#watchOwn(asked),
+      watchReplicas: (asked) => this.#watchOwn(asked),
       hold: (call) => holdHere(options, call),
     };
   }
@@ -99,7 +99,7 @@ export class WorkerService extends LocalService {
     });
   }
 
-  override async settle(doubtful: DoubtfulRequest): Promise<Settled> {
+  override async settle(doubtful: InDoubtRequest): Promise<Settled> {
     const { router, forward } = this.#options;
     return router.run(this.#partitionForWrite(doubtful.key), {
       writes: true,
@@ -244,9 +244,9 @@ export class WorkerService extends LocalService {
     }
   }
 
-  #watchOwn(asked: CopiesWatchOptions): CopiesWatch {
+  #watchOwn(asked: ReplicasWatchOptions): ReplicasWatch {
     const groupOf = (partition: number) => this.readableGroup(partition);
-    return new OwnCopies({ ...asked, groupOf });
+    return new OwnReplicas({ ...asked, groupOf });
   }
 
   /** URLs of the members of the partition that may have something to tell. */

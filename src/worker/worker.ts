@@ -5,7 +5,7 @@
  * ones.
  */
 
-import { type Assignment, type ClusterIdentity, copiesOf } from "../api/assignment.ts";
+import { type Assignment, type ClusterIdentity, replicasOf } from "../api/assignment.ts";
 import type { ForwardPort } from "../api/forward-port.ts";
 import {
   type ControllerPort,
@@ -254,7 +254,7 @@ export class Worker {
   #appoint(assignment: Assignment, cluster: ClusterIdentity): boolean {
     const { partition } = assignment;
     const { nodeId } = this.#parts.settings;
-    const own = copiesOf(assignment).find(({ worker }) => worker === nodeId);
+    const own = replicasOf(assignment).find(({ worker }) => worker === nodeId);
     if (own === undefined) {
       return false;
     }

@@ -228,7 +228,7 @@ function adaptFields(fields: object, knowledge: GroupKnowledge): object {
 }
 
 const EPOCHS = ["epoch", "synced", "led", "before", "promised"];
-const PLACES = ["slot", "candidate", "writes", "takeovers", "target"];
+const PLACES = ["slot", "candidate", "writes", "elections", "target"];
 
 function adaptValue(name: string, value: unknown, knowledge: GroupKnowledge): unknown {
   const { cluster, identity, epoch, sequence } = knowledge;

@@ -22,7 +22,7 @@ import type { WireFrame } from "./web-socket-bytes.ts";
 const HALF_FRAME_PATIENCE_MS = 20;
 /** Of the group into which the lone follower is led. */
 const OWN_IDENTITY = {
-  life: "fuzz",
+  groupId: "fuzz",
   members: ["http://127.0.0.1:9", "http://127.0.0.1:8", "http://127.0.0.1:7"],
   firstQuorum: 1,
 };
@@ -171,8 +171,8 @@ function toldBy(link: RawLink, type: "here" | "lead"): Partial<GroupKnowledge> {
   const told = link.heard.findLast((message) => message.type === type);
   if (told?.type === "lead") return { epoch: told.epoch, identity: told.identity };
   if (told?.type !== "here") return {};
-  const { promised, identity, facts } = told;
+  const { promised, identity, voteState } = told;
   const epoch = Math.max(1, promised);
-  const sequence = Math.max(facts.sequence, facts.watermark);
+  const sequence = Math.max(voteState.sequence, voteState.watermark);
   return { epoch, sequence, ...(identity === undefined ? {} : { identity }) };
 }

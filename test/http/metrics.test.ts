@@ -175,7 +175,7 @@ describe("the metrics of the group", () => {
       kvnode_pending_bytes_max: 20,
     });
     expect(Object.keys(without).join()).not.toMatch(/takeovers|fenced|synced_epoch|pending_bytes,/);
-    const counters = { takeovers: 2, fenced: 1, syncedEpoch: 7.25, pendingBytes: 5 };
+    const counters = { elections: 2, fenced: 1, syncedEpoch: 7.25, pendingBytes: 5 };
     for (const _ of [1, 2]) {
       expect(await readAll(metrics, counters)).toMatchObject({
         kvnode_takeovers_total: 2,

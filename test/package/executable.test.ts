@@ -1,7 +1,7 @@
 /** What the executable holds, seen in its bytes. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { SHORTCUTS } from "../../src/api/shortcut.ts";
+import { INJECTED_BUGS } from "../../src/api/shortcut.ts";
 
 const EXECUTABLE = process.env.KVNODE_BINARY ?? "";
 
@@ -16,7 +16,7 @@ describe.skipIf(EXECUTABLE === "")("the executable", () => {
     expect(source.includes("A replicated key-value store in one executable")).toBe(true);
     const count = (text: string) => source.split(text).length - 1;
     // The stories name the mistakes, and hold none.
-    const built = Object.entries(SHORTCUTS).filter(([name, sentence]) => {
+    const built = Object.entries(INJECTED_BUGS).filter(([name, sentence]) => {
       return source.includes(sentence) || count(`"${name}"`) > count(`mistake:"${name}"`);
     });
     expect(built).toEqual([]);

@@ -3,7 +3,7 @@
  * tells that run's story. Exit codes: 0 all kept (or the shortcut was found), 1 a promise was
  * broken (or the shortcut was not found), 2 wrong usage.
  */
-import { SHORTCUT, SHORTCUTS } from "../../src/api/shortcut.ts";
+import { INJECTED_BUG, INJECTED_BUGS } from "../../src/api/shortcut.ts";
 import { runCrew } from "./command/crew.ts";
 import { readOptions, type SimulateOptions } from "./command/options.ts";
 import { ProgressLine } from "./command/progress.ts";
@@ -24,18 +24,18 @@ async function main(args: readonly string[]): Promise<number> {
     return listShortcuts();
   }
   const { shortcut } = options;
-  if (shortcut !== undefined && !Object.hasOwn(SHORTCUTS, shortcut)) {
+  if (shortcut !== undefined && !Object.hasOwn(INJECTED_BUGS, shortcut)) {
     console.error(`There is no shortcut "${shortcut}"; --shortcuts lists them.`);
     return 2;
   }
-  if (shortcut !== SHORTCUT) {
+  if (shortcut !== INJECTED_BUG) {
     return runWithShortcut(shortcut, args);
   }
   return options.replays ? replay(options) : search(options);
 }
 
 function listShortcuts(): number {
-  for (const name of Object.keys(SHORTCUTS)) {
+  for (const name of Object.keys(INJECTED_BUGS)) {
     console.log(name);
   }
   return 0;
@@ -68,7 +68,11 @@ async function search(options: SimulateOptions): Promise<number> {
   const line = new ProgressLine();
   const done = await runCrew({
     ...options,
-    command: [...runtime(SHORTCUT), "--worker", ...(options.partitioned ? ["--partitioned"] : [])],
+    command: [
+      ...runtime(INJECTED_BUG),
+      "--worker",
+      ...(options.partitioned ? ["--partitioned"] : []),
+    ],
     progress: ({ runs, sums }) => {
       const speed = `${(runs / line.seconds).toFixed(0)} runs/s`;
       line.show(`${count(runs)} runs, ${speed}, ${formatSums(sums)}`);
@@ -84,19 +88,19 @@ async function search(options: SimulateOptions): Promise<number> {
   const speed = `${(runs / line.seconds).toFixed(0)} runs/s`;
   console.log(`${count(runs)} runs from seed ${options.seed} (${speed}): ${formatSums(sums)}`);
   console.log(verdict(options, failure?.seed));
-  return (failure === undefined) === (SHORTCUT === undefined) ? 0 : 1;
+  return (failure === undefined) === (INJECTED_BUG === undefined) ? 0 : 1;
 }
 
 function verdict({ seed, runs, partitioned }: SimulateOptions, failed: number | undefined): string {
-  if (SHORTCUT === undefined) {
+  if (INJECTED_BUG === undefined) {
     const again = `bun run simulate${partitioned ? " --partitioned" : ""} --seed ${failed}`;
     return failed === undefined
       ? "Every promise was kept."
       : `A promise was broken; see it again with: ${again}`;
   }
   return failed === undefined
-    ? `${SHORTCUT}: not found in ${count(runs)} seeds`
-    : `${SHORTCUT}: found after ${count(failed - seed + 1)} seeds`;
+    ? `${INJECTED_BUG}: not found in ${count(runs)} seeds`
+    : `${INJECTED_BUG}: found after ${count(failed - seed + 1)} seeds`;
 }
 
 process.exitCode = await main(process.argv.slice(2));

@@ -7,7 +7,7 @@ import {
   type Assignment,
   type ClusterIdentity,
   type Copy,
-  copiesOf,
+  replicasOf,
 } from "../../src/api/assignment.ts";
 import type { Storage } from "../../src/api/storage.ts";
 import { silentLogger } from "../../src/base/log.ts";
@@ -120,7 +120,7 @@ export class AppointedWorkers extends VirtualWorld {
   #tell(worker: string): void {
     const node = this.#running.get(worker)?.node;
     const assignment = this.#assignment;
-    const own = assignment && copiesOf(assignment).find((copy) => copy.worker === worker);
+    const own = assignment && replicasOf(assignment).find((copy) => copy.worker === worker);
     if (node === undefined || assignment === undefined) {
       return;
     }

@@ -41,7 +41,7 @@ export const arbitraryEntry: fc.Arbitrary<Entry> = fc.oneof(
       value: fc
         .record({
           writes: fc.integer({ min: 10, max: 30 }),
-          takeovers: fc.nat(10),
+          elections: fc.nat(10),
           target: fc.nat(30),
         })
         .map(quorumToValue),
@@ -51,21 +51,21 @@ export const arbitraryEntry: fc.Arbitrary<Entry> = fc.oneof(
 const entries = fc.array(arbitraryEntry, { maxLength: 8 });
 const keys = fc.array(text, { maxLength: 8 });
 const identity = fc
-  .record({ life: name, members: fc.array(name, { maxLength: 31 }), seed: fc.nat() })
-  .map(({ life, members, seed }) => {
-    return { life, members, firstQuorum: seed % Math.max(1, members.length) };
+  .record({ groupId: name, members: fc.array(name, { maxLength: 31 }), seed: fc.nat() })
+  .map(({ groupId, members, seed }) => {
+    return { groupId, members, firstQuorum: seed % Math.max(1, members.length) };
   });
-const note = { slot: uint32, memory: name, epoch, sequence: count };
+const note = { slot: uint32, incarnation: name, epoch, sequence: count };
 const notes = fc.array(fc.record(note), { maxLength: 4 });
-const quorum = fc.record({ writes: uint32, takeovers: uint32, target: uint32 });
-const facts = fc.record({
-  ...{ blank: fc.boolean(), memory: name, before: epoch, led: epoch, synced: epoch },
+const quorum = fc.record({ writes: uint32, elections: uint32, target: uint32 });
+const voteState = fc.record({
+  ...{ blank: fc.boolean(), incarnation: name, before: epoch, led: epoch, synced: epoch },
   ...{ watermark: count, commitWatermark: count, sequence: count, quorum, notes },
-  severed: epoch,
+  forcedEpoch: epoch,
 });
 /** 0: of a group that nobody appoints, as most that listen are. */
 const copy = fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: count });
-const vouching = { vouched: count, severed: epoch };
+const vouching = { vouched: count, forcedEpoch: epoch };
 
 const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type: Type }> } = {
   hello: fc.record({
@@ -97,7 +97,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     copy,
     identity: fc.option(identity, { nil: undefined }),
     promised: epoch,
-    facts,
+    voteState,
     building: fc.option(fc.record({ epoch, watermark: count, pagedTo: count }), { nil: undefined }),
     leader: name,
   }),
@@ -109,22 +109,22 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     copy,
     number: count,
     candidate: uint32,
-    memory: name,
+    incarnation: name,
     blank: fc.boolean(),
   }),
-  promise: fc.record({ type: fc.constant("promise"), ...scope, number: count, facts }),
+  promise: fc.record({ type: fc.constant("promise"), ...scope, number: count, voteState }),
   fenced: fc.record({ type: fc.constant("fenced"), ...scope, promised: epoch }),
   fetch: fc.record({ type: fc.constant("fetch"), ...scope, above: count }),
   fetched: fc.record({
     type: fc.constant("fetched"),
     ...scope,
-    ...{ memory: name, above: count, upTo: count, last: fc.boolean(), entries },
+    ...{ incarnation: name, above: count, upTo: count, last: fc.boolean(), entries },
   }),
   note: fc.record({ type: fc.constant("note"), group: uint32, ...note }),
   noted: fc.record({
     type: fc.constant("noted"),
     ...scope,
-    ...{ slot: uint32, memory: name, blank: fc.boolean() },
+    ...{ slot: uint32, incarnation: name, blank: fc.boolean() },
   }),
   entries: fc.record({
     type: fc.constant("entries"),

@@ -265,7 +265,7 @@ export class MemoryPartitioned extends VirtualWorld {
       watch: (to, options) => {
         const place = this.place(to);
         const nothing = { next: async () => [], close() {} };
-        return place.running ? place.service.partitioned.watchCopies(options) : nothing;
+        return place.running ? place.service.partitioned.watchReplicas(options) : nothing;
       },
       close() {},
     };

@@ -4,10 +4,10 @@
  */
 import type { Assignment, Copy } from "../../src/api/assignment.ts";
 import {
-  type CopyReport,
   HEARTBEAT_PROTOCOL,
   type Heartbeat,
   type HeartbeatAnswer,
+  type ReplicaReport,
 } from "../../src/api/heartbeat.ts";
 
 export const SETTINGS = { partitions: 8, replicas: 3, writeQuorum: 2 };
@@ -65,7 +65,7 @@ export class ScriptedWorker {
       .map(({ partition }) => partition);
   }
 
-  #reportOf(assignment: Assignment): CopyReport[] {
+  #reportOf(assignment: Assignment): ReplicaReport[] {
     const { partition, generation, members, learners, primary } = assignment;
     const isOwn = ({ worker }: Copy) => worker === this.id;
     const own = members.find(isOwn) ?? learners.find(isOwn);

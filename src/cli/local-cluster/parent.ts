@@ -3,7 +3,7 @@
  * end of the child's standard input: a line there says which of its links have faults, and its end
  * says that the parent has ended, however that came: the system closes it also after a SIGKILL.
  */
-import type { HearLinkRules, LinkRule } from "../../api/link-rules.ts";
+import type { LinkRule, OnLinkRules } from "../../api/link-rules.ts";
 import { writeLine } from "../../base/log-output.ts";
 
 /** Set for a child, which ends when its parent does. */
@@ -17,7 +17,7 @@ export const RULES_HOLD = "kvnode: these link rules hold";
 
 export interface Parent {
   /** Undefined where links are left alone. */
-  readonly hearLinkRules: HearLinkRules | undefined;
+  readonly onLinkRules: OnLinkRules | undefined;
   /** Lets go of the input, which would keep the process alive. */
   release(): void;
 }
@@ -47,12 +47,12 @@ export function hearParent(stop: () => void): Parent | undefined {
   const { stdin } = process;
   stdin.setEncoding("utf8").on("data", hear);
   stdin.on("end", stopOnce).on("close", stopOnce).on("error", stopOnce).resume();
-  const hearLinkRules: HearLinkRules = (next) => {
+  const onLinkRules: OnLinkRules = (next) => {
     take = next;
     take(rules);
   };
   return {
-    hearLinkRules: first === undefined ? undefined : hearLinkRules,
+    onLinkRules: first === undefined ? undefined : onLinkRules,
     release() {
       done = true;
       stdin.destroy();

@@ -4,11 +4,11 @@
  */
 
 import {
-  type CopyReport,
   type FollowerReport,
   HEARTBEAT_PROTOCOL,
   type Heartbeat,
   type LeadReport,
+  type ReplicaReport,
 } from "../../api/heartbeat.ts";
 import { withoutHttps } from "../../base/loopback.ts";
 import { invalidRequest } from "../body.ts";
@@ -97,7 +97,7 @@ function settingsIn(fields: Fields): Heartbeat["settings"] {
   };
 }
 
-function copyOf(value: unknown): CopyReport {
+function copyOf(value: unknown): ReplicaReport {
   const fields = asFields(value, "A report in copies");
   return {
     partition: wholeIn(fields, "partition", { most: PARTITIONS_MAX - 1 }),

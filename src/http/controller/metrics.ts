@@ -59,8 +59,8 @@ function defineState(registry: Registry) {
   const uptime = gauge("kvnode_uptime_seconds", "Since this controller started.");
   return {
     set(status: ControllerStatus): void {
-      const lives = status.workers.map(({ status: life }) => life);
-      setCounts(workers, "status", [WORKER_STATES, lives]);
+      const livenesses = status.workers.map(({ status: liveness }) => liveness);
+      setCounts(workers, "status", [WORKER_STATES, livenesses]);
       const states = status.partitions.map(({ state }) => state);
       setCounts(partitions, "state", [PARTITION_STATES, states]);
       unavailable.set(status.partitions.filter(refusesWrites).length);

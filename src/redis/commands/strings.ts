@@ -74,8 +74,8 @@ function set(key: string, words: Words, client: Client): Plan {
   if (words.length === 3) return { operations: [plain], reply: done };
   const { flags, time } = readOptions(words.slice(3), ["NX", "XX", "GET", "KEEPTTL"]);
   const ttlMs = time && lifeOf(time.word, time.unit, "set");
-  const life = flags.has("KEEPTTL") ? { keepsTtl: true as const } : ttlMs ? { ttlMs } : {};
-  const write: Operation = ttlMs === 0 ? { do: "delete", key } : { ...plain, ...life };
+  const expiry = flags.has("KEEPTTL") ? { keepsTtl: true as const } : ttlMs ? { ttlMs } : {};
+  const write: Operation = ttlMs === 0 ? { do: "delete", key } : { ...plain, ...expiry };
   const is = flags.has("NX") ? "absent" : flags.has("XX") ? "present" : undefined;
   const operations = guarded(is === undefined ? [] : [{ key, is }], [write]);
   if (flags.has("GET")) return getAnd(key, operations);

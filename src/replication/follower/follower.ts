@@ -16,7 +16,7 @@
  * returns, and then sends what `takeAcknowledgement` returns.
  */
 
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
@@ -73,7 +73,7 @@ export class Follower {
 
   /** What readers see: never a part of a batch (before.ts). */
   get shown(): Shown {
-    return SHORTCUT === "shown-half-way" ? this.replica : (this.#before ?? this.replica);
+    return INJECTED_BUG === "shown-half-way" ? this.replica : (this.#before ?? this.replica);
   }
 
   /** It has nothing whole to show: a catch-up was interrupted by the end of its process. */
@@ -313,7 +313,7 @@ export class Follower {
     const target = this.#incoming ?? this.#base;
     const { pagedTo } = target;
     const watermark = target.watermark.value;
-    const synced = this.synced || SHORTCUT === "ack-unsynced";
+    const synced = this.synced || INJECTED_BUG === "ack-unsynced";
     if (!synced) {
       return { synced, watermark, pagedTo, above: [], beat: this.#beat };
     }
@@ -358,7 +358,7 @@ export class Follower {
     const { jump } = target;
     if (jump !== undefined) {
       const filled = target.watermark.wouldReach(jump.to, jump.needs);
-      if (filled || SHORTCUT === "jump-early") {
+      if (filled || INJECTED_BUG === "jump-early") {
         target.watermark.raiseTo(jump.to);
         target.jump = undefined;
         target.jumped = true;

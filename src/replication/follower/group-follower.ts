@@ -6,7 +6,12 @@
 import type { Note } from "../../api/group-record.ts";
 import { Replica } from "../../entries/replica.ts";
 import type { Link } from "../links/network.ts";
-import type { ComparedMessage, EntriesMessage, NewsMessage, PageMessage } from "../messages.ts";
+import type {
+  ComparedMessage,
+  EntriesMessage,
+  HeartbeatMessage,
+  PageMessage,
+} from "../messages.ts";
 import { Follower } from "./follower.ts";
 import type { Holding } from "./holding.ts";
 
@@ -19,7 +24,7 @@ export interface Leadership {
 }
 
 /** What a leader sends to its followers in the course of things. */
-export type FlowMessage = EntriesMessage | PageMessage | ComparedMessage | NewsMessage;
+export type FlowMessage = EntriesMessage | PageMessage | ComparedMessage | HeartbeatMessage;
 
 export class GroupFollower {
   readonly #group: number;

@@ -10,7 +10,7 @@
  * says that it does not know the key.
  */
 
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Compared, Comparison, Holding, Jump, Target } from "./holding.ts";
@@ -111,7 +111,7 @@ export class OverlayState implements Target {
 
   /** Makes `base` the leader's state, and returns what that has changed. */
   layOver(base: Replica): { forgotten: string[]; entries: Entry[] } {
-    const merging = SHORTCUT === "merge-all";
+    const merging = INJECTED_BUG === "merge-all";
     const forgotten = [...this.#absent].filter(
       (key) => this.replica.get(key) === undefined && !merging,
     );

@@ -126,9 +126,9 @@ function whyNotMember(
   address: string,
 ): string | undefined {
   if (identity === undefined || leader === "") return undefined;
-  const { members, life } = identity;
+  const { members, groupId } = identity;
   const verdict = `This node (${address}) is not a member of the group of ${members.join(", ")}`;
-  if (record.synced > 0 && record.identity?.life !== life) {
+  if (record.synced > 0 && record.identity?.groupId !== groupId) {
     return (
       `${verdict}: it holds the data of another group. Correct its DATA_DIR, MEMBERS or ` +
       "FOLLOWERS; only a node with an empty DATA_DIR can take the place of a member."

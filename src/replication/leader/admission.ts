@@ -24,12 +24,12 @@
  * Admissions end with their leader. Until then only the number of memories and of notes grows.
  */
 import type { Note } from "../../api/group-record.ts";
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 
 /** A node that may be brought up to date and then acknowledge. */
 export interface Admitted {
   readonly slot: number;
-  readonly memory: string;
+  readonly incarnation: string;
   /** `loss`: more nodes are blank than the promise covers, and the log is to say so. */
   readonly because: "noted" | "first" | "loss";
   /** The slots of the nodes that have not answered. */
@@ -42,13 +42,13 @@ export interface Noted {
   readonly by: number;
   /** The slot of the node whose memory it was asked to note. */
   readonly slot: number;
-  readonly memory: string;
+  readonly incarnation: string;
   /** The node that answers is blank itself and has noted nothing. */
   readonly blank: boolean;
 }
 
 interface Newcomer {
-  readonly memory: string;
+  readonly incarnation: string;
   readonly note: Note;
   /** The slots of the nodes that have noted it, the leader's first. */
   readonly noters: Set<number>;
@@ -91,18 +91,18 @@ export class Admissions {
    * record and asks the others for (`wanted` says whom). `mayBeKnown`: perhaps that node has been
    * here before, for another slot.
    */
-  begin(slot: number, memory: string, mayBeKnown = false): Note {
+  begin(slot: number, incarnation: string, mayBeKnown = false): Note {
     const known = this.#newcomers.get(slot);
-    if (known?.memory === memory) {
+    if (known?.incarnation === incarnation) {
       known.connected = true;
       known.told = false;
       known.blank.add(slot);
       return known.note;
     }
     this.#begun += 1;
-    const note = { slot, memory, epoch: this.#epoch, sequence: this.#begun };
+    const note = { slot, incarnation, epoch: this.#epoch, sequence: this.#begun };
     this.#newcomers.set(slot, {
-      memory,
+      incarnation,
       note,
       noters: new Set([this.#slot]),
       blank: new Set([slot]),
@@ -115,9 +115,9 @@ export class Admissions {
   }
 
   /** A node has answered. One that was blank when it was asked before may have noted it now. */
-  noted({ by, slot, memory, blank }: Noted): void {
+  noted({ by, slot, incarnation, blank }: Noted): void {
     const newcomer = this.#newcomers.get(slot);
-    if (newcomer?.memory !== memory || by === slot) {
+    if (newcomer?.incarnation !== incarnation || by === slot) {
       return;
     }
     if (!blank) {
@@ -129,9 +129,9 @@ export class Admissions {
   }
 
   /** The node with this memory has a complete replica now: it may be asked for notes. */
-  synced(slot: number, memory: string): void {
+  synced(slot: number, incarnation: string): void {
     const newcomer = this.#newcomers.get(slot);
-    if (newcomer?.memory === memory) {
+    if (newcomer?.incarnation === incarnation) {
       newcomer.synced = true;
     }
   }
@@ -154,7 +154,7 @@ export class Admissions {
 
   /** The notes that this node should be asked to keep, now or again. */
   wanted(by: number): Note[] {
-    if (SHORTCUT === "no-notes") {
+    if (INJECTED_BUG === "no-notes") {
       return [];
     }
     return [...this.#newcomers]
@@ -165,9 +165,9 @@ export class Admissions {
   }
 
   /** The node with this memory has been admitted. */
-  has(slot: number, memory: string): boolean {
+  has(slot: number, incarnation: string): boolean {
     const newcomer = this.#newcomers.get(slot);
-    return newcomer?.memory === memory && newcomer.because !== undefined;
+    return newcomer?.incarnation === incarnation && newcomer.because !== undefined;
   }
 
   /** The connected nodes that may be brought up to date from now on; each once while it stays. */
@@ -182,10 +182,10 @@ export class Admissions {
         continue;
       }
       newcomer.because ??= this.#isNoted(newcomer, writes + 1) ? "noted" : undefined;
-      const { because, memory } = newcomer;
+      const { because, incarnation } = newcomer;
       if (because !== undefined) {
         newcomer.told = true;
-        admitted.push({ slot, memory, because, unheard: this.#unheard(newcomer) });
+        admitted.push({ slot, incarnation, because, unheard: this.#unheard(newcomer) });
       }
     }
     return admitted;
@@ -193,7 +193,7 @@ export class Admissions {
 
   #isNoted({ noters, blank }: Newcomer, copies: number): boolean {
     const all = noters.size + blank.size === this.#members.length;
-    return noters.size >= copies || all || SHORTCUT === "no-notes";
+    return noters.size >= copies || all || INJECTED_BUG === "no-notes";
   }
 
   /** Admits nodes without notes where more were blank at once than the promise covers. */

@@ -5,15 +5,15 @@
 
 import type { RemoveAnswer } from "../../api/service.ts";
 import type {
-  DoubtfulRequest,
+  InDoubtRequest,
   Settled,
   Transaction,
   TransactionAnswer,
 } from "../../api/transaction.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
-import { FACTS_KEY } from "../../entries/group-facts.ts";
-import { isSettled } from "../../entries/quorum-entry.ts";
+import { METADATA_KEY } from "../../entries/group-facts.ts";
+import { isStable } from "../../entries/quorum-entry.ts";
 import { type ReadEntry, readAt } from "../../entries/sealed-value.ts";
 import { Handover } from "../takeover/handover.ts";
 import { answerOf } from "./evaluation.ts";
@@ -149,7 +149,7 @@ export class Clients {
   }
 
   /** See GroupLeader. */
-  async settle(doubtful: DoubtfulRequest): Promise<Settled> {
+  async settle(doubtful: InDoubtRequest): Promise<Settled> {
     this.#scheduleSweep();
     const plan = planSettling(doubtful, this.#planParts);
     await this.#transactions.run(plan, this.#deadlineMs());
@@ -215,7 +215,7 @@ export class Clients {
     }
     this.#parts.host.committed();
     this.#parts.sender.committed();
-    if (!isSettled(this.#parts.leader.quorum) || this.#quorumChange.busy) {
+    if (!isStable(this.#parts.leader.quorum) || this.#quorumChange.busy) {
       this.#quorumChange.settle();
     }
     this.#handover.settled();
@@ -256,7 +256,7 @@ export class Clients {
   #checkUpgraded(): void {
     const { links, leader, leadership } = this.#parts;
     // A group with facts has seen all members new: one that is down since must not stop it.
-    const wereNew = leadership.replica.get(FACTS_KEY)?.value !== undefined;
+    const wereNew = leadership.replica.get(METADATA_KEY)?.value !== undefined;
     const old = links.peers.filter(({ address }, index) => {
       const mayBeOld = wereNew ? links.builds.isOld(address) : !links.builds.isNew(address);
       return leader.followers[index]?.removed === false && mayBeOld;

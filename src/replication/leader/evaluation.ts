@@ -5,7 +5,7 @@
  * A key whose time is over counts as absent, though its entry may still stand.
  */
 
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import type {
   Condition,
   Failure,
@@ -117,21 +117,23 @@ export function evaluate(
 /** The keys whose present entries decide what a transaction does. */
 export function keysRead({ conditions, operations }: Transaction): string[] {
   const decisive = operations.filter((operation) => operation.do !== "put" || operation.keepsTtl);
-  if (SHORTCUT === "decided-on-uncommitted") {
+  if (INJECTED_BUG === "decided-on-uncommitted") {
     return [];
   }
-  return [...conditions, ...(SHORTCUT === "read-in-batch" ? [] : decisive)].map(({ key }) => key);
+  return [...conditions, ...(INJECTED_BUG === "read-in-batch" ? [] : decisive)].map(
+    ({ key }) => key,
+  );
 }
 
 function draftOf(entry: Entry | undefined, clockMs: number): Draft {
   if (entry?.value === undefined) {
     return ABSENT;
   }
-  const { value, epoch, sequence, endsMs, raw } = unseal(entry);
-  if (endsMs !== undefined && endsMs <= clockMs) {
+  const { value, epoch, sequence, expiresAtMs, raw } = unseal(entry);
+  if (expiresAtMs !== undefined && expiresAtMs <= clockMs) {
     return ABSENT;
   }
-  return { value, version: { epoch, sequence }, ...ends(endsMs), ...(raw && { raw }) };
+  return { value, version: { epoch, sequence }, ...ends(expiresAtMs), ...(raw && { raw }) };
 }
 
 function textOf({ value, version, ...head }: Draft): string | undefined {
@@ -141,8 +143,8 @@ function textOf({ value, version, ...head }: Draft): string | undefined {
   return seal(value, { ...head, ...(version === "own" || version === null ? {} : { version }) });
 }
 
-function shownOf({ value, version, endsMs, raw }: Draft, clockMs: number) {
-  const left = endsMs === undefined ? {} : { ttlMs: Math.max(0, endsMs - clockMs) };
+function shownOf({ value, version, expiresAtMs, raw }: Draft, clockMs: number) {
+  const left = expiresAtMs === undefined ? {} : { ttlMs: Math.max(0, expiresAtMs - clockMs) };
   return { value, version, ...(raw && { raw }), ...left };
 }
 

@@ -4,7 +4,7 @@
  * its removal must not rest on a write that may vanish.
  */
 import type { Entry } from "../../entries/entry.ts";
-import { FACTS_KEY, factsOf, factsToValue } from "../../entries/group-facts.ts";
+import { METADATA_KEY, metadataOf, metadataToValue } from "../../entries/group-facts.ts";
 import {
   isRecordKey,
   REMEMBERED_MAX,
@@ -45,20 +45,20 @@ export class Expiry {
   sweep(): void {
     const { leadership, clock } = this.#parts;
     const { replica } = leadership;
-    if (!replica.someEnd || !this.#parts.open()) {
+    if (!replica.hasExpiringKeys || !this.#parts.open()) {
       return;
     }
     const clockMs = this.#parts.clockMs();
-    const records = replica.endedInternally(this.#forgetUpTo(clockMs), REMOVED_AT_ONCE);
+    const records = replica.expiredInternalKeys(this.#forgetUpTo(clockMs), REMOVED_AT_ONCE);
     const keys = replica.ended(clockMs, REMOVED_AT_ONCE);
     const removed = [...records, ...keys].filter((key) => this.#mayGo(replica.get(key)));
     const forgottenMs = this.#forgottenMs(records);
-    const known = factsOf(replica.get(FACTS_KEY));
+    const known = metadataOf(replica.get(METADATA_KEY));
     if (forgottenMs > known.forgottenMs || clockMs - this.#storedMs >= CLOCK_EVERY_MS) {
       // First: who lacks a record must know that it may be forgotten.
       this.#storedMs = clockMs;
-      const facts = { clockMs, forgottenMs: Math.max(forgottenMs, known.forgottenMs) };
-      this.#write(FACTS_KEY, factsToValue(facts));
+      const metadata = { clockMs, forgottenMs: Math.max(forgottenMs, known.forgottenMs) };
+      this.#write(METADATA_KEY, metadataToValue(metadata));
     }
     for (const key of removed) {
       this.#write(key, undefined);

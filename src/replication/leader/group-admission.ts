@@ -4,7 +4,7 @@
  * covers.
  */
 import type { NotedMessage } from "../messages.ts";
-import type { PromiseAnswer } from "../takeover/takeover.ts";
+import type { VoteState } from "../takeover/takeover.ts";
 import { Admissions } from "./admission.ts";
 import type { PagingParts } from "./page-sender.ts";
 import { NOTHING } from "./progress.ts";
@@ -13,7 +13,7 @@ export class GroupAdmission {
   readonly #parts: PagingParts;
   readonly #admissions: Admissions;
   /** The memory of each blank node that has come to this leader, by index. */
-  readonly #memories = new Map<number, string>();
+  readonly #incarnations = new Map<number, string>();
 
   constructor(parts: PagingParts) {
     this.#parts = parts;
@@ -22,22 +22,22 @@ export class GroupAdmission {
   }
 
   /** This node has been admitted with the memory that it has now. */
-  has(index: number, { memory }: PromiseAnswer): boolean {
-    return this.#admissions.has(this.#parts.links.slotOf(index), memory);
+  has(index: number, { incarnation }: VoteState): boolean {
+    return this.#admissions.has(this.#parts.links.slotOf(index), incarnation);
   }
 
   /** A blank node is connected. */
-  begin(index: number, { memory }: PromiseAnswer): void {
+  begin(index: number, { incarnation }: VoteState): void {
     const { links, host } = this.#parts;
-    const note = this.#admissions.begin(links.slotOf(index), memory, this.#mayBeKnown(index));
-    this.#memories.set(index, memory);
+    const note = this.#admissions.begin(links.slotOf(index), incarnation, this.#mayBeKnown(index));
+    this.#incarnations.set(index, incarnation);
     host.note(note, () => this.#admit());
     const { slot, epoch, sequence } = note;
     const message = {
       type: "note",
       group: this.#parts.group,
       slot,
-      memory,
+      incarnation,
       epoch,
       sequence,
     } as const;
@@ -48,20 +48,20 @@ export class GroupAdmission {
     });
   }
 
-  onNoted(index: number, { slot, memory, blank }: NotedMessage): void {
+  onNoted(index: number, { slot, incarnation, blank }: NotedMessage): void {
     const by = this.#parts.links.slotOf(index);
     if (!this.#isMember(index)) {
       return;
     }
-    this.#admissions.noted({ by, slot, memory, blank });
+    this.#admissions.noted({ by, slot, incarnation, blank });
     this.#admit();
   }
 
   /** This node has a complete replica: it remembers from now on what it promises. */
   synced(index: number): void {
-    const memory = this.#memories.get(index);
-    if (memory !== undefined) {
-      this.#admissions.synced(this.#parts.links.slotOf(index), memory);
+    const incarnation = this.#incarnations.get(index);
+    if (incarnation !== undefined) {
+      this.#admissions.synced(this.#parts.links.slotOf(index), incarnation);
     }
   }
 
@@ -81,13 +81,13 @@ export class GroupAdmission {
 
   /** Another memory answers there than before: what the old one has answered counts no more. */
   forget(index: number): void {
-    this.#memories.delete(index);
+    this.#incarnations.delete(index);
     this.#admissions.forget(this.#parts.links.slotOf(index));
   }
 
   /** Asks again for the notes that are missing. */
   remind(): void {
-    if (this.#memories.size > 0) {
+    if (this.#incarnations.size > 0) {
       this.#parts.links.peers.forEach((peer, index) => {
         if (peer.connected) {
           this.peerUp(index);

@@ -7,10 +7,10 @@
 
 import type { Copy } from "../../api/assignment.ts";
 import type { RemoveAnswer } from "../../api/service.ts";
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import type {
-  DoubtfulRequest,
+  InDoubtRequest,
   Settled,
   Transaction,
   TransactionAnswer,
@@ -83,7 +83,7 @@ export class GroupLeader {
    */
   get open(): boolean {
     const { availableCount, writeQuorum } = this.#leader;
-    this.#open ||= availableCount >= writeQuorum || SHORTCUT === "open-too-early";
+    this.#open ||= availableCount >= writeQuorum || INJECTED_BUG === "open-too-early";
     return this.#open;
   }
 
@@ -178,7 +178,7 @@ export class GroupLeader {
   }
 
   /** Finds out what became of a request with an idempotency key, for good. */
-  settleDoubt(doubtful: DoubtfulRequest): Promise<Settled> {
+  settleDoubt(doubtful: InDoubtRequest): Promise<Settled> {
     return this.#clients.settle(doubtful);
   }
 
@@ -343,7 +343,7 @@ export class GroupLeader {
   }
 
   #onFenced({ promised }: FencedMessage): void {
-    if (promised > this.epoch && SHORTCUT !== "no-fence") {
+    if (promised > this.epoch && INJECTED_BUG !== "no-fence") {
       this.#options.fenced(promised);
     }
   }
@@ -352,8 +352,8 @@ export class GroupLeader {
 
   /** The end of a turn: what there is to tell followers leaves. Returns what is to be stored. */
   takeChange(): Pick<GroupChange, "entries" | "forgotten"> | undefined {
-    if (this.#sender.newsWanted) {
-      this.#sender.sendNews();
+    if (this.#sender.heartbeatWanted) {
+      this.#sender.sendHeartbeat();
       this.#clients.reads.confirm();
     }
     return this.#sender.endTurn();

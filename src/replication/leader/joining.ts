@@ -5,8 +5,8 @@
  * they are brought up to date to become members later.
  */
 import type { Copy } from "../../api/assignment.ts";
-import { SHORTCUT } from "../../api/shortcut.ts";
-import { FACTS_KEY } from "../../entries/group-facts.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { METADATA_KEY } from "../../entries/group-facts.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { HereMessage, NotedMessage } from "../messages.ts";
 import { GroupAdmission } from "./group-admission.ts";
@@ -71,26 +71,26 @@ export class Joining {
   }
 
   onHere(index: number, message: HereMessage): void {
-    const { facts, building } = message;
+    const { voteState, building } = message;
     if (message.copy !== this.#copyOf(index) || !this.#accepts(index, message)) {
       return;
     }
     const { leader, pages } = this.#parts;
     const { epoch } = leader;
     const isLearner = this.#learners.has(index);
-    if (facts.synced === epoch) {
-      const { watermark } = facts;
+    if (voteState.synced === epoch) {
+      const { watermark } = voteState;
       this.#admission.synced(index);
       pages.begin(index, { usable: true, synced: true, watermark, pagedTo: watermark });
     } else if (
       building?.epoch === epoch &&
-      (!facts.blank || isLearner || this.#admission.has(index, facts))
+      (!voteState.blank || isLearner || this.#admission.has(index, voteState))
     ) {
       pages.begin(index, { usable: true, synced: false, ...building });
-    } else if (facts.blank && isLearner) {
+    } else if (voteState.blank && isLearner) {
       pages.begin(index, NOTHING);
-    } else if (facts.blank) {
-      this.#admission.begin(index, facts);
+    } else if (voteState.blank) {
+      this.#admission.begin(index, voteState);
     }
   }
 
@@ -118,10 +118,10 @@ export class Joining {
   }
 
   /** False, and the follower is sent away, if what it says can't be true or can't count here. */
-  #accepts(index: number, { facts, building, identity }: HereMessage): boolean {
+  #accepts(index: number, { voteState, building, identity }: HereMessage): boolean {
     const { links, leadership, leader, host } = this.#parts;
     const peer = links.peers[index];
-    if (!facts.blank && identity?.life !== leadership.identity.life) {
+    if (!voteState.blank && identity?.groupId !== leadership.identity.groupId) {
       host.foundForeignData(links.slotOf(index));
       peer?.reject(
         "it holds data of another group, which is left alone; check who is at this address, or " +
@@ -129,14 +129,15 @@ export class Joining {
       );
       return false;
     }
-    if (SHORTCUT !== "by-address" && !this.#recognizes(index, facts.memory)) {
+    if (INJECTED_BUG !== "by-address" && !this.#recognizes(index, voteState.incarnation)) {
       return false;
     }
-    if (peer !== undefined && links.builds.isOld(peer.address) && hasFacts(leadership.replica)) {
+    if (peer !== undefined && links.builds.isOld(peer.address) && hasMetadata(leadership.replica)) {
       peer.reject("it is too old to keep what this group holds by now; upgrade it");
       return false;
     }
-    const claimed = facts.synced === leader.epoch ? facts.watermark : (building?.watermark ?? 0);
+    const claimed =
+      voteState.synced === leader.epoch ? voteState.watermark : (building?.watermark ?? 0);
     if (Math.max(claimed, building?.pagedTo ?? 0) > leader.sequence) {
       peer?.reject("it claims to hold more of this epoch than there is");
       return false;
@@ -145,21 +146,21 @@ export class Joining {
   }
 
   /** False, and the follower is sent away, if its memory counts already at another address. */
-  #recognizes(index: number, memory: string): boolean {
+  #recognizes(index: number, incarnation: string): boolean {
     const { leader, leadership, links } = this.#parts;
     const { peers } = links;
-    const before = leader.indexOf(memory);
+    const before = leader.indexOf(incarnation);
     if (before === index) {
       return true;
     }
-    const isOwn = memory === leadership.memory;
+    const isOwn = incarnation === leadership.incarnation;
     if (isOwn || peers[before]?.connected) {
-      peers[index]?.reject(sameMemory(isOwn ? "this leader" : peers[before]?.address));
+      peers[index]?.reject(sameIncarnation(isOwn ? "this leader" : peers[before]?.address));
       return false;
     }
     this.#admission.forget(index);
     this.#admission.forget(before);
-    leader.answeredBy(index, memory);
+    leader.answeredBy(index, incarnation);
     return true;
   }
 
@@ -172,7 +173,7 @@ export class Joining {
   /** Tells the follower who leads; answered by `here`. */
   #present(index: number): void {
     const { group, links, leadership } = this.#parts;
-    const { epoch, identity, sequence, inherited, severed } = leadership;
+    const { epoch, identity, sequence, inherited, forcedEpoch } = leadership;
     links.peers[index]?.send({
       type: "lead",
       group,
@@ -181,13 +182,13 @@ export class Joining {
       slot: links.slotOf(index),
       copy: this.#copyOf(index),
       vouched: sequence - inherited,
-      severed,
+      forcedEpoch,
     });
   }
 }
 
 /** Two processes with one memory: somebody has copied a directory, or it has moved just now. */
-function sameMemory(other = "another node"): string {
+function sameIncarnation(other = "another node"): string {
   return (
     `it holds the same data directory as ${other}, and counts once; if one is a copy of the ` +
     "other, stop the copy and start it with an empty DATA_DIR"
@@ -195,8 +196,8 @@ function sameMemory(other = "another node"): string {
 }
 
 /** The group holds what builds before batches can't keep. */
-function hasFacts(replica: Replica): boolean {
-  return replica.get(FACTS_KEY)?.value !== undefined;
+function hasMetadata(replica: Replica): boolean {
+  return replica.get(METADATA_KEY)?.value !== undefined;
 }
 
 function isSameCopy(one: Copy, other: Copy): boolean {

@@ -14,16 +14,16 @@
  *
  * Only grow: epoch, sequence, commit watermark, and a follower's watermark as long as it lives.
  */
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import { invariant } from "../../base/invariant.ts";
 import type { Entry } from "../../entries/entry.ts";
 import {
-  isSettled,
+  isStable,
   jointQuorum,
   QUORUM_KEY,
   type QuorumState,
   quorumToValue,
-  settledQuorum,
+  stableQuorum,
 } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Compared, Comparison } from "../follower/holding.ts";
@@ -138,10 +138,10 @@ export class Leader<Waiter> {
    */
   get stableWatermark(): number {
     let stable = this.commitWatermark;
-    if (SHORTCUT === "tombstone-at-quorum") {
+    if (INJECTED_BUG === "tombstone-at-quorum") {
       return stable;
     }
-    if (this.keepsTombstones && SHORTCUT !== "tombstones-not-kept") {
+    if (this.keepsTombstones && INJECTED_BUG !== "tombstones-not-kept") {
       return 0;
     }
     for (const follower of this.#followers) {
@@ -238,7 +238,7 @@ export class Leader<Waiter> {
     const { target, force, nowMs } = change;
     const members = this.#followers.filter(({ learner }) => !learner).length;
     invariant(target >= 0 && target <= members, "quorum within the group");
-    if (force || SHORTCUT === "quorum-early") {
+    if (force || INJECTED_BUG === "quorum-early") {
       return this.#settleAt(target, nowMs);
     }
     return this.#acceptQuorum(this.quorumTowards(target), nowMs);
@@ -252,7 +252,7 @@ export class Leader<Waiter> {
   /** Accepts the entry that ends a change of the quorum, if it is time; else undefined. */
   settleQuorum(nowMs: number): Entry | undefined {
     const { writes, target } = this.#quorum;
-    if (isSettled(this.#quorum) || this.commitWatermark < this.#quorumSequence) {
+    if (isStable(this.#quorum) || this.commitWatermark < this.#quorumSequence) {
       return undefined;
     }
     const holders = this.#followers.filter(
@@ -280,8 +280,8 @@ export class Leader<Waiter> {
   }
 
   /** The index of the follower as which this memory answered last; -1 none. */
-  indexOf(memory: string): number {
-    return this.#followers.findIndex((follower) => follower.memory === memory);
+  indexOf(incarnation: string): number {
+    return this.#followers.findIndex((follower) => follower.incarnation === incarnation);
   }
 
   /**
@@ -289,15 +289,15 @@ export class Leader<Waiter> {
    * counts no more, and neither does what this one has confirmed as another follower: it says anew
    * what it holds, and is counted once.
    */
-  answeredBy(follower: number, memory: string): void {
-    const before = this.indexOf(memory);
+  answeredBy(follower: number, incarnation: string): void {
+    const before = this.indexOf(incarnation);
     if (before === follower) {
       return;
     }
     if (before >= 0) {
       this.#forget(before);
     }
-    this.#forget(follower).memory = memory;
+    this.#forget(follower).incarnation = incarnation;
   }
 
   /** A follower has connected and said what it holds; pages bring the rest from here on. */
@@ -344,7 +344,7 @@ export class Leader<Waiter> {
     }
     const { from, until, reset } = range;
     const page = this.#replica.above(from, until, this.#pageBudget);
-    const entries = SHORTCUT === "batch-split" ? page.slice(0, 4) : page;
+    const entries = INJECTED_BUG === "batch-split" ? page.slice(0, 4) : page;
     const newest = entries[entries.length - 1]?.sequence ?? until;
     const last = this.#replica.above(newest, until, 1).length === 0;
     const upTo = last ? until : newest;
@@ -391,17 +391,17 @@ export class Leader<Waiter> {
    * members are appointed.
    */
   get confirmationsNeeded(): number {
-    const { writes, takeovers } = this.#quorum;
-    if (this.appointed && SHORTCUT !== "read-by-min") {
+    const { writes, elections } = this.#quorum;
+    if (this.appointed && INJECTED_BUG !== "read-by-min") {
       return writes + 1;
     }
     const members = this.#followers.filter(({ learner }) => !learner).length;
-    return Math.min(writes + 1, members + 1 - takeovers);
+    return Math.min(writes + 1, members + 1 - elections);
   }
 
   #settleAt(target: number, nowMs: number): Entry {
     this.#assumed = target;
-    return this.#acceptQuorum(settledQuorum(target), nowMs);
+    return this.#acceptQuorum(stableQuorum(target), nowMs);
   }
 
   #acceptQuorum(quorum: QuorumState, nowMs: number): Entry {

@@ -16,7 +16,7 @@ export interface Leadership {
   readonly identity: GroupIdentity;
   readonly slot: number;
   /** The id of this node's own memory. */
-  readonly memory: string;
+  readonly incarnation: string;
   /** The slots of all members. */
   readonly members: readonly number[];
   /** The copy number of each member's replica, by slot; empty where nobody appoints. */
@@ -28,7 +28,7 @@ export interface Leadership {
   readonly inherited: number;
   readonly quorum: QuorumState;
   /** See GroupRecord. */
-  readonly severed: number;
+  readonly forcedEpoch: number;
   /** This node has founded the group in this epoch. */
   readonly founder: boolean;
 }

@@ -9,7 +9,7 @@
  * of the link's round trip after it left. What is left between the two ways is the follower's own
  * time: it takes the write in, stores it, and ends its turn.
  */
-import type { CopyTrace, WriteTrace } from "../../api/write-trace.ts";
+import type { ReplicaTrace, WriteTrace } from "../../api/write-trace.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { PendingWrite } from "./pending-writes.ts";
 import type { Acknowledgement } from "./progress.ts";
@@ -22,7 +22,7 @@ interface Copy {
 }
 
 /** The write that is looked at. */
-interface Specimen {
+interface TracedWrite {
   readonly entry: Entry;
   readonly required: number;
   readonly minDelayMs: number;
@@ -46,10 +46,10 @@ export interface Lens {
 /** The index that stands for the leader's own storage. */
 const OWN_STORAGE = -1;
 
-export class Microscope {
+export class WriteTracer {
   #armed = false;
   #sequence = 0;
-  #specimen: Specimen | undefined;
+  #traced: TracedWrite | undefined;
 
   /** The next write of a client is to be looked at. */
   get armed(): boolean {
@@ -67,11 +67,11 @@ export class Microscope {
   }
 
   /** The leader has taken this write, and its copies have not left. */
-  begin(specimen: Omit<Specimen, "copies">, followers: number): void {
+  begin(traced: Omit<TracedWrite, "copies">, followers: number): void {
     this.#armed = false;
-    this.#sequence = specimen.entry.sequence;
+    this.#sequence = traced.entry.sequence;
     const copies = Array.from({ length: followers }, () => ({}));
-    this.#specimen = { ...specimen, copies };
+    this.#traced = { ...traced, copies };
   }
 
   /** The write is one of these. */
@@ -97,7 +97,7 @@ export class Microscope {
     nowMs: number,
   ): void {
     const holds = said.watermark >= this.#sequence || said.above.includes(this.#sequence);
-    if (said.synced && holds && this.#specimen?.copies[follower]?.confirmedAtMs === undefined) {
+    if (said.synced && holds && this.#traced?.copies[follower]?.confirmedAtMs === undefined) {
       this.#see(follower, { confirmedAtMs: nowMs });
     }
     this.#released(follower, committed, nowMs);
@@ -105,30 +105,30 @@ export class Microscope {
 
   /** The leader's own storage has all that was given out, which has committed these writes. */
   stored(givenOut: number, committed: readonly PendingWrite<unknown>[], nowMs: number): void {
-    const specimen = this.#specimen;
-    if (specimen !== undefined && givenOut >= this.#sequence) {
-      specimen.storedAtMs ??= nowMs;
+    const traced = this.#traced;
+    if (traced !== undefined && givenOut >= this.#sequence) {
+      traced.storedAtMs ??= nowMs;
     }
     this.#released(OWN_STORAGE, committed, nowMs);
   }
 
   /** What was seen so far; `lenses` has each follower by its index. */
   look(leader: string, lenses: readonly Lens[]): WriteTrace | undefined {
-    const specimen = this.#specimen;
-    if (specimen === undefined) {
+    const traced = this.#traced;
+    if (traced === undefined) {
       return undefined;
     }
-    const { entry, required, minDelayMs, maxDelayMs, takenAtMs, releasedBy } = specimen;
+    const { entry, required, minDelayMs, maxDelayMs, takenAtMs, releasedBy } = traced;
     const since = (atMs: number | undefined) => (atMs === undefined ? undefined : atMs - takenAtMs);
     const releaser =
       releasedBy === OWN_STORAGE ? leader : lenses[releasedBy ?? lenses.length]?.node;
     return {
       ...{ entry, required, minDelayMs, maxDelayMs },
-      storedMs: since(specimen.storedAtMs),
-      answeredMs: since(specimen.answeredAtMs),
+      storedMs: since(traced.storedAtMs),
+      answeredMs: since(traced.answeredAtMs),
       releasedBy: releaser,
       copies: lenses.map((lens, index) => {
-        const { delayMs, leftAtMs, confirmedAtMs } = specimen.copies[index] ?? {};
+        const { delayMs, leftAtMs, confirmedAtMs } = traced.copies[index] ?? {};
         const seen = { leftMs: since(leftAtMs), confirmedMs: since(confirmedAtMs) };
         return { node: lens.node, delayMs, ...seen, ...estimate(seen, lens.roundTripMs) };
       }),
@@ -136,7 +136,7 @@ export class Microscope {
   }
 
   #see(follower: number, seen: Copy): void {
-    const copy = this.#specimen?.copies[follower];
+    const copy = this.#traced?.copies[follower];
     if (copy !== undefined) {
       Object.assign(copy, seen);
     }
@@ -144,16 +144,16 @@ export class Microscope {
 
   /** The answer leaves, if the write is among those and its client still waits. */
   #released(by: number, committed: readonly PendingWrite<unknown>[], nowMs: number): void {
-    const specimen = this.#specimen;
-    if (specimen === undefined) {
+    const traced = this.#traced;
+    if (traced === undefined) {
       return;
     }
     const write = committed.find(({ sequence }) => sequence === this.#sequence);
     if (write?.waiter !== undefined) {
-      specimen.answeredAtMs = nowMs;
-      specimen.releasedBy = by;
+      traced.answeredAtMs = nowMs;
+      traced.releasedBy = by;
     }
-    const { copies, storedAtMs } = specimen;
+    const { copies, storedAtMs } = traced;
     if (storedAtMs !== undefined && copies.every((copy) => copy.confirmedAtMs !== undefined)) {
       this.#sequence = 0;
     }
@@ -162,9 +162,9 @@ export class Microscope {
 
 /** When the copy arrived, and when the follower held it. */
 function estimate(
-  { leftMs, confirmedMs }: Pick<CopyTrace, "leftMs" | "confirmedMs">,
+  { leftMs, confirmedMs }: Pick<ReplicaTrace, "leftMs" | "confirmedMs">,
   roundTripMs: number | undefined,
-): Pick<CopyTrace, "arrivedMs" | "heldMs"> {
+): Pick<ReplicaTrace, "arrivedMs" | "heldMs"> {
   if (leftMs === undefined || confirmedMs === undefined || roundTripMs === undefined) {
     return { arrivedMs: undefined, heldMs: undefined };
   }

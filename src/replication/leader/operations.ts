@@ -12,7 +12,7 @@ export interface Draft {
   readonly value: string | undefined;
   /** Null: there is nothing. "own": this transaction has written it. */
   readonly version: Version | null | "own";
-  readonly endsMs?: number;
+  readonly expiresAtMs?: number;
   readonly raw?: true;
 }
 
@@ -30,48 +30,48 @@ export function apply(operation: Operation, before: Draft, clockMs: number): Dra
     case "delete":
       return before.value === undefined ? before : ABSENT;
     case "put":
-      return written(operation, operation.keepsTtl ? before.endsMs : endOf(operation.ttlMs));
+      return written(operation, operation.keepsTtl ? before.expiresAtMs : endOf(operation.ttlMs));
     case "add": {
       const { by, ttlMs } = operation;
-      return written(sum(before, by), ttlMs === undefined ? before.endsMs : endOf(ttlMs));
+      return written(sum(before, by), ttlMs === undefined ? before.expiresAtMs : endOf(ttlMs));
     }
     case "addDecimal":
-      return written(decimalSum(before, operation.by), before.endsMs);
+      return written(decimalSum(before, operation.by), before.expiresAtMs);
     case "append":
-      return written(joined(before, operation), before.endsMs);
+      return written(joined(before, operation), before.expiresAtMs);
     case "renew": {
       if (before.value === undefined) {
         throw refusal("not_found", "There is no such key, so it has no time to live to renew.", {
           key: operation.key,
         });
       }
-      const { endsMs: _, ...kept } = before;
+      const { expiresAtMs: _, ...kept } = before;
       return { ...kept, ...ends(endOf(operation.ttlMs)) };
     }
   }
 }
 
 /** The field of a draft, where there is an end. */
-export function ends(endsMs: number | undefined): Pick<Draft, "endsMs"> {
-  return endsMs === undefined ? {} : { endsMs };
+export function ends(expiresAtMs: number | undefined): Pick<Draft, "expiresAtMs"> {
+  return expiresAtMs === undefined ? {} : { expiresAtMs };
 }
 
-function written(stored: StoredValue | Failure, endsMs: number | undefined): Draft | Failure {
+function written(stored: StoredValue | Failure, expiresAtMs: number | undefined): Draft | Failure {
   if (typeof stored === "string") return stored;
   const { value, raw } = stored;
-  return { value, version: "own", ...(raw && { raw }), ...ends(endsMs) };
+  return { value, version: "own", ...(raw && { raw }), ...ends(expiresAtMs) };
 }
 
 function passes(test: Operation & { do: "test" }, draft: Draft, clockMs: number): boolean {
   if (draft.value === undefined) return test.is === "absent";
   // Ends are rounded up, so the same time to live would else seem a shorter one.
-  const leftMs = (draft.endsMs ?? Number.POSITIVE_INFINITY) - Math.ceil(clockMs);
+  const leftMs = (draft.expiresAtMs ?? Number.POSITIVE_INFINITY) - Math.ceil(clockMs);
   const { ttlMs = 0 } = test;
   return {
     absent: false,
     present: true,
-    endless: draft.endsMs === undefined,
-    ending: draft.endsMs !== undefined,
+    endless: draft.expiresAtMs === undefined,
+    ending: draft.expiresAtMs !== undefined,
     sooner: leftMs < ttlMs,
     later: leftMs > ttlMs,
   }[test.is];

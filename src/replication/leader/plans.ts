@@ -4,11 +4,11 @@
  */
 
 import type { RequestId } from "../../api/idempotency-key.ts";
-import { SHORTCUT } from "../../api/shortcut.ts";
-import type { Condition, DoubtfulRequest, Settled, Transaction } from "../../api/transaction.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
+import type { Condition, InDoubtRequest, Settled, Transaction } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
 import type { Entry } from "../../entries/entry.ts";
-import { FACTS_KEY, factsOf, factsToValue } from "../../entries/group-facts.ts";
+import { METADATA_KEY, metadataOf, metadataToValue } from "../../entries/group-facts.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { type Evaluation, evaluate, keysRead } from "./evaluation.ts";
 import { overloaded } from "./refusals.ts";
@@ -59,7 +59,7 @@ export function planTransaction(transaction: Transaction, parts: PlanParts): Pla
   const record = once === undefined ? [] : recordKeysOf(once);
   return {
     keys: [...[...conditions, ...operations].map(({ key }) => key), ...record],
-    reads: [...keysRead(transaction), ...record, FACTS_KEY],
+    reads: [...keysRead(transaction), ...record, METADATA_KEY],
     decide() {
       const { replica } = parts;
       const [recordKey] = record;
@@ -91,7 +91,7 @@ export function planTransaction(transaction: Transaction, parts: PlanParts): Pla
  * from now on that it is void.
  */
 export function planSettling(
-  doubtful: DoubtfulRequest,
+  doubtful: InDoubtRequest,
   parts: PlanParts,
 ): Plan & { outcome(): Settled } {
   const key = recordKeyOf(doubtful.idempotencyKey);
@@ -99,7 +99,7 @@ export function planSettling(
   let outcome: Settled = { outcome: "unknown" };
   return {
     keys,
-    reads: [...keys, FACTS_KEY],
+    reads: [...keys, METADATA_KEY],
     outcome: () => outcome,
     decide() {
       const { replica } = parts;
@@ -114,7 +114,7 @@ export function planSettling(
         return nothing;
       }
       const clockMs = parts.clockMs();
-      if (mayBeForgotten(doubtful, factsOf(replica.get(FACTS_KEY)).forgottenMs, clockMs)) {
+      if (mayBeForgotten(doubtful, metadataOf(replica.get(METADATA_KEY)).forgottenMs, clockMs)) {
         return nothing;
       }
       checkRoom(replica);
@@ -146,7 +146,7 @@ function findRecord(replica: Replica, keys: readonly string[]): Entry | undefine
  * Where none ever was, its age says nothing: the group's clock may be younger than the request, as
  * it stands still while nobody runs.
  */
-function mayBeForgotten({ ageMs }: DoubtfulRequest, forgottenMs: number, clockMs: number): boolean {
+function mayBeForgotten({ ageMs }: InDoubtRequest, forgottenMs: number, clockMs: number): boolean {
   if (forgottenMs === 0) {
     return false;
   }
@@ -171,7 +171,8 @@ function checkUnchanged(conditions: readonly Condition[], replica: Replica): voi
       );
       removed = new Map(replica.removed(after, newest).map((each) => [each.key, each.sequence]));
     }
-    const removedAt = SHORTCUT === "removal-unseen" ? 0 : (removed.get(key) ?? replica.forgotten);
+    const removedAt =
+      INJECTED_BUG === "removal-unseen" ? 0 : (removed.get(key) ?? replica.forgotten);
     const changedAt = replica.get(key)?.sequence ?? removedAt;
     if (changedAt > unchangedSince) {
       throw refusal("condition_failed", "The key may have changed; read it and decide anew.", {
@@ -201,14 +202,14 @@ function completed(evaluation: Evaluation, parts: PlanParts): Evaluation {
     return evaluation;
   }
   parts.checkUpgraded();
-  const known = replica.get(FACTS_KEY);
+  const known = replica.get(METADATA_KEY);
   const clockMs = Math.max(1, parts.clockMs());
-  const { clockMs: storedMs, forgottenMs } = factsOf(known);
+  const { clockMs: storedMs, forgottenMs } = metadataOf(known);
   // What ends by this leader's clock comes with it: the next one may know another or an old one.
   const isStored = known?.value !== undefined && known.sequence > parts.begunAt;
   if (isStored && clockMs - storedMs < CLOCK_OLD_MS) {
     return evaluation;
   }
-  const facts = factsToValue({ clockMs, forgottenMs });
-  return { ...evaluation, writes: new Map([...writes, [FACTS_KEY, facts]]) };
+  const metadata = metadataToValue({ clockMs, forgottenMs });
+  return { ...evaluation, writes: new Map([...writes, [METADATA_KEY, metadata]]) };
 }

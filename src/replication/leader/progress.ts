@@ -12,7 +12,7 @@
  *
  * Only grow: the watermark and the pages' end, as long as the same memory answers.
  */
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import type { Entry } from "../../entries/entry.ts";
 
 /** A follower's word on what it holds. */
@@ -106,7 +106,7 @@ export class Progress {
   /** It is brought up to date to become a member later: nothing that it holds counts. */
   readonly learner: boolean;
   /** The id of the memory that all below is about; "" where nobody has answered yet. */
-  memory = "";
+  incarnation = "";
   /** It holds everything up to here, as it last said; 0 when it came back blank. */
   watermark = 0;
   /** The highest beat that it has answered on this connection. */
@@ -206,7 +206,7 @@ export class Progress {
       return undefined;
     }
     this.#replica = "synced";
-    if (this.learner && SHORTCUT !== "learner-counts") {
+    if (this.learner && INJECTED_BUG !== "learner-counts") {
       return undefined;
     }
     const counted = this.#counted;

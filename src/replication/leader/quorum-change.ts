@@ -1,7 +1,7 @@
 /** How a leader changes the write quorum, and what a client that asks for it waits for. */
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import { KvError } from "../../base/errors.ts";
-import { isSettled } from "../../entries/quorum-entry.ts";
+import { isStable } from "../../entries/quorum-entry.ts";
 import { FORCED_QUORUM_RISK, tooFewCanConfirm } from "./refusals.ts";
 import type { SendingParts } from "./sender.ts";
 
@@ -38,7 +38,7 @@ export class QuorumChange {
   async ask(wanted: { target: number; force: boolean; deadlineMs: number }): Promise<void> {
     const { leader, links, clock, host, sender } = this.#parts;
     const { target, force, deadlineMs } = wanted;
-    if (target === leader.quorum.target && (isSettled(leader.quorum) || !force)) {
+    if (target === leader.quorum.target && (isStable(leader.quorum) || !force)) {
       return;
     }
     const { writes } = leader.quorumTowards(target);
@@ -48,7 +48,7 @@ export class QuorumChange {
         `The write quorum was forced down to ${target}: a node that takes over without having ` +
           "heard of it may miss acknowledged writes.",
       );
-    } else if (lower && SHORTCUT !== "quorum-early" && leader.availableCount < writes) {
+    } else if (lower && INJECTED_BUG !== "quorum-early" && leader.availableCount < writes) {
       throw tooFewCanConfirm({ leader, links }, writes, FORCED_QUORUM_RISK);
     }
     const nowMs = clock.nowMs();
@@ -56,7 +56,7 @@ export class QuorumChange {
     const { sequence } = entry;
     this.#asked = sequence;
     sender.send(entry, nowMs);
-    if (lower && !isSettled(leader.quorum)) {
+    if (lower && !isStable(leader.quorum)) {
       const { promise, resolve, reject } = Promise.withResolvers<void>();
       this.#waits = [...this.#waits, { sequence, deadlineMs, resolve, reject }];
       await promise;

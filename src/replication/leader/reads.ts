@@ -3,7 +3,7 @@
  * that was sent after the read was asked for, so that nobody can have taken over before. One beat
  * serves all reads that ask in one turn.
  */
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import { KvError } from "../../base/errors.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { tooFewCanConfirm } from "./refusals.ts";
@@ -93,7 +93,7 @@ export class Reads {
 
   /** Resolves when enough nodes have answered a beat that was sent after this call. */
   confirmed(deadlineMs: number): Promise<void> {
-    if (SHORTCUT === "read-unconfirmed") {
+    if (INJECTED_BUG === "read-unconfirmed") {
       return Promise.resolve();
     }
     const { leader, links, sender } = this.#parts;

@@ -42,12 +42,12 @@ export function isRecordKey(key: string): boolean {
 
 /** The text that remembers it until `REMEMBERED_MS` after `clockMs`, by the group's clock. */
 export function recordOf(record: RequestRecord, clockMs: number): string {
-  return seal(JSON.stringify(record), { endsMs: Math.ceil(clockMs + REMEMBERED_MS) });
+  return seal(JSON.stringify(record), { expiresAtMs: Math.ceil(clockMs + REMEMBERED_MS) });
 }
 
 /** When the remembered request was carried out, by the group's clock in ms. */
 export function recordedMs(entry: Entry): number {
-  return (unseal(entry).endsMs ?? 0) - REMEMBERED_MS;
+  return (unseal(entry).expiresAtMs ?? 0) - REMEMBERED_MS;
 }
 
 /**

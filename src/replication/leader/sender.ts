@@ -17,10 +17,10 @@ import type { Cancel } from "../../base/clock.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { PeerLink } from "../links/peer-link.ts";
-import type { EntriesMessage, NewsMessage } from "../messages.ts";
+import type { EntriesMessage, HeartbeatMessage } from "../messages.ts";
 import { LagClock } from "./lag.ts";
 import type { LeaderParts } from "./leadership.ts";
-import { Microscope } from "./microscope.ts";
+import { WriteTracer } from "./microscope.ts";
 import { sizeOfAll, split } from "./parcels.ts";
 import { SimulatedDelay } from "./simulated-delay.ts";
 import { Thrift } from "./thrift.ts";
@@ -37,7 +37,7 @@ export interface SendingParts extends LeaderParts {
 }
 
 export class Sender {
-  readonly microscope = new Microscope();
+  readonly microscope = new WriteTracer();
   readonly thrift: Thrift;
   readonly #parts: LeaderParts;
   readonly #peers: PeerLink[];
@@ -49,9 +49,9 @@ export class Sender {
   /** Entries up to here were given out to be stored. */
   #givenOut: number;
   #commitWatermark = 0;
-  #newsWanted = false;
+  #heartbeatWanted = false;
   /** What the last news said. */
-  #said: NewsMessage | undefined;
+  #said: HeartbeatMessage | undefined;
   #cancelTelling: Cancel | undefined;
   #cancelSparing: Cancel | undefined;
 
@@ -79,8 +79,8 @@ export class Sender {
   }
 
   /** The news that was asked for is still to be sent. */
-  get newsWanted(): boolean {
-    return this.#newsWanted;
+  get heartbeatWanted(): boolean {
+    return this.#heartbeatWanted;
   }
 
   /** How many bytes are under way to this follower that it has not confirmed. */
@@ -114,8 +114,8 @@ export class Sender {
   look(entry: Entry, takenAtMs: number): void {
     if (this.microscope.armed) {
       const { leader, lab } = this.#parts;
-      const specimen = { entry, takenAtMs, required: leader.writeQuorum, ...lab };
-      this.microscope.begin(specimen, leader.followers.length);
+      const traced = { entry, takenAtMs, required: leader.writeQuorum, ...lab };
+      this.microscope.begin(traced, leader.followers.length);
     }
   }
 
@@ -167,7 +167,7 @@ export class Sender {
 
   /** Sends news at the end of the turn; returns the number of its beat. */
   beat(): number {
-    this.#newsWanted = true;
+    this.#heartbeatWanted = true;
     this.#parts.host.schedule();
     return this.lastBeat + 1;
   }
@@ -188,8 +188,8 @@ export class Sender {
   }
 
   /** Tells the followers the watermarks, and forgets the tombstones that nobody needs any more. */
-  sendNews(): void {
-    this.#newsWanted = false;
+  sendHeartbeat(): void {
+    this.#heartbeatWanted = false;
     const news = this.#news(this.lastBeat + 1);
     this.#said = news;
     this.#sendToAll(news);
@@ -197,13 +197,13 @@ export class Sender {
     pushAll(this.#forgotten, replica.dropTombstones(news.stableWatermark));
   }
 
-  #news(beat: number): NewsMessage {
+  #news(beat: number): HeartbeatMessage {
     const { group, leader } = this.#parts;
     const { epoch, sequence, commitWatermark, stableWatermark } = leader;
     return { type: "news", group, epoch, sequence, commitWatermark, stableWatermark, beat };
   }
 
-  #sendToAll(news: NewsMessage): void {
+  #sendToAll(news: HeartbeatMessage): void {
     const { links, linkQueueBytes } = this.#parts;
     this.#sendHeld();
     links.peers.forEach((peer, index) => {

@@ -7,7 +7,7 @@ import { maxOf, pushAll } from "../../base/arrays.ts";
 import { DelayLine } from "../../base/delay-line.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { LeaderParts } from "./leadership.ts";
-import type { Microscope } from "./microscope.ts";
+import type { WriteTracer } from "./microscope.ts";
 import { sizeOfAll, writesOf } from "./parcels.ts";
 
 /** The way to one follower. */
@@ -32,7 +32,7 @@ interface Held {
 }
 
 interface DelayParts extends Pick<LeaderParts, "clock" | "random" | "lab"> {
-  readonly microscope: Microscope;
+  readonly microscope: WriteTracer;
   /** These entries are due. */
   deliver(entries: readonly Entry[], follower: number): void;
 }

@@ -2,7 +2,7 @@
  * The links from a leader or candidate to all other members, by their *index*: the order of the
  * members without this node. A leader's learners come behind them.
  */
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import type { Member } from "../members.ts";
 import type { Builds } from "./builds.ts";
 import type { LinkPool } from "./link-pool.ts";
@@ -117,7 +117,7 @@ export class PeerLinks {
     const peer = this.#peers[index];
     const worker = peer?.worker;
     const found = peer?.peer?.node;
-    if (worker === undefined || found === worker || SHORTCUT === "by-address") {
+    if (worker === undefined || found === worker || INJECTED_BUG === "by-address") {
       return this.#rejectsTwin(index);
     }
     peer?.reject(`${peer.address} leads to ${found}, not to ${worker}; correct where it leads`);

@@ -5,38 +5,38 @@
  */
 
 import type { GroupIdentity } from "../../api/group-record.ts";
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { FlowMessage } from "../follower/group-follower.ts";
 import type { GroupState } from "../group-state.ts";
 import type { Link } from "../links/network.ts";
 import { ownSlot } from "../members.ts";
 import type {
-  AskMessage,
   DialerMessage,
   FetchMessage,
-  InquireMessage,
   LeadMessage,
   NoteMessage,
+  PreVoteMessage,
+  RequestVoteMessage,
 } from "../messages.ts";
 import { promise, see, withNotes } from "./promises.ts";
-import type { Succession } from "./succession.ts";
+import type { Roles } from "./succession.ts";
 
 /** About how many UTF-16 units of text one page for a candidate carries. */
 const PAGE_BUDGET = 256 * 1024;
 
 export class Acceptor {
   readonly #state: GroupState;
-  readonly #succession: Succession;
+  readonly #roles: Roles;
   #leaderAddress: string | null = null;
   /** Links about which the log has been told: a peer can't fill it by repeating itself. */
   readonly #complainedOf = new WeakSet<Link>();
   /** What the leader has sent in this turn. */
   #inbox: { readonly link: Link; readonly message: FlowMessage }[] = [];
 
-  constructor(state: GroupState, succession: Succession) {
+  constructor(state: GroupState, roles: Roles) {
     this.#state = state;
-    this.#succession = succession;
+    this.#roles = roles;
   }
 
   /** URL of the leader that this node hears or last heard. */
@@ -89,34 +89,34 @@ export class Acceptor {
     }
   }
 
-  #onInquire(link: Link, { generation }: InquireMessage): void {
+  #onInquire(link: Link, { generation }: PreVoteMessage): void {
     // Where nobody appoints there are no generations, whatever a stranger says.
-    this.#succession.settle(this.#state.record.copy > 0 ? generation : 0, () => {
+    this.#roles.settle(this.#state.record.copy > 0 ? generation : 0, () => {
       this.#state.afterwards(() => this.#sayHere(link, 0));
     });
   }
 
-  #onAsk(link: Link, address: string, message: AskMessage): void {
-    const { epoch, identity, candidate, memory, blank, number } = message;
+  #onAsk(link: Link, address: string, message: RequestVoteMessage): void {
+    const { epoch, identity, candidate, incarnation, blank, number } = message;
     const state = this.#state;
     const slot = this.#slotIn(message, address);
     if (this.#isForeign(identity) || isOutside(message)) {
       return;
     }
-    const ask = { epoch, blank: blank ? { slot: candidate, memory } : undefined };
+    const ask = { epoch, blank: blank ? { slot: candidate, incarnation } : undefined };
     const promised = promise(state.record, ask);
     if (promised === undefined) {
       this.#fences(link, epoch);
       return;
     }
     state.update(state.follower.core.blank ? { ...promised, identity, slot } : promised);
-    if (SHORTCUT !== "no-fence") {
-      this.#succession.giveWay(epoch);
+    if (INJECTED_BUG !== "no-fence") {
+      this.#roles.giveWay(epoch);
     }
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
         const { group } = state.options;
-        link.send({ type: "promise", group, epoch, number, facts: state.facts });
+        link.send({ type: "promise", group, epoch, number, voteState: state.voteState });
       }
     });
   }
@@ -128,12 +128,12 @@ export class Acceptor {
       return;
     }
     const { group } = options;
-    const { memory } = record;
+    const { incarnation } = record;
     const page = replica.above(above, Number.POSITIVE_INFINITY, PAGE_BUDGET);
-    const entries = SHORTCUT === "batch-split" ? page.slice(0, 4) : page;
+    const entries = INJECTED_BUG === "batch-split" ? page.slice(0, 4) : page;
     const upTo = entries[entries.length - 1]?.sequence ?? above;
     const last = replica.above(upTo, Number.POSITIVE_INFINITY, 1).length === 0;
-    link.send({ type: "fetched", group, epoch, memory, above, upTo, last, entries });
+    link.send({ type: "fetched", group, epoch, incarnation, above, upTo, last, entries });
   }
 
   #onLead(link: Link, address: string, message: LeadMessage): void {
@@ -159,11 +159,11 @@ export class Acceptor {
     if (this.#fences(link, epoch) || isOutside(message)) {
       return;
     }
-    if (followed > epoch && SHORTCUT !== "no-fence") {
+    if (followed > epoch && INJECTED_BUG !== "no-fence") {
       link.send({ type: "fenced", group, epoch, promised: followed });
       return;
     }
-    this.#succession.giveWay(epoch);
+    this.#roles.giveWay(epoch);
     if (state.leader !== undefined) {
       return;
     }
@@ -171,15 +171,15 @@ export class Acceptor {
     const { blank } = follower.core;
     const changed = blank || record.slot !== slot || message.copy > 0;
     const known = changed ? { ...record, identity, slot } : record;
-    const severed = Math.max(known.severed, message.severed);
-    state.update({ ...(blank ? known : see(known, epoch)), severed });
-    const keeps = follower.core.standing.synced < severed ? 0 : message.vouched;
+    const forcedEpoch = Math.max(known.forcedEpoch, message.forcedEpoch);
+    state.update({ ...(blank ? known : see(known, epoch)), forcedEpoch });
+    const keeps = follower.core.standing.synced < forcedEpoch ? 0 : message.vouched;
     follower.follow({ link, epoch, address }, keeps);
     this.#leaderAddress = address;
     state.afterwards(() => this.#sayHere(link, epoch));
   }
 
-  #onNote(link: Link, { epoch, slot, memory, sequence }: NoteMessage): void {
+  #onNote(link: Link, { epoch, slot, incarnation, sequence }: NoteMessage): void {
     const state = this.#state;
     const { leadership } = state.follower;
     // Only from the leader that it follows: anybody else could depose a leader with a note.
@@ -187,22 +187,22 @@ export class Acceptor {
       return;
     }
     if (!state.follower.core.blank) {
-      state.update(withNotes(see(state.record, epoch), [{ slot, memory, epoch, sequence }]));
+      state.update(withNotes(see(state.record, epoch), [{ slot, incarnation, epoch, sequence }]));
     }
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
         const { group } = state.options;
-        link.send({ type: "noted", group, epoch, slot, memory, blank: state.blank });
+        link.send({ type: "noted", group, epoch, slot, incarnation, blank: state.blank });
       }
     });
   }
 
   /** `epoch`: of the leader that it answers; 0 where it answers an `inquire`. */
   #sayHere(link: Link, epoch: number): void {
-    const { record, follower, facts, leader, options } = this.#state;
+    const { record, follower, voteState, leader, options } = this.#state;
     const leads = leader !== undefined;
     // One that is about to lead is not to be disturbed either.
-    const candidate = this.#succession.candidate;
+    const candidate = this.#roles.candidate;
     const wins = options.failoverMs !== undefined && candidate?.asking === true;
     link.send({
       type: "here",
@@ -211,7 +211,7 @@ export class Acceptor {
       copy: record.copy,
       identity: record.identity,
       promised: record.promised,
-      facts,
+      voteState,
       building: leads ? undefined : follower.core.standing.building,
       leader: leads || wins ? options.address : (follower.leadership?.address ?? ""),
     });
@@ -221,7 +221,7 @@ export class Acceptor {
   #fences(link: Link, epoch: number): boolean {
     const { record, options } = this.#state;
     const { promised, copy } = record;
-    if (epoch >= promised || SHORTCUT === "no-fence") {
+    if (epoch >= promised || INJECTED_BUG === "no-fence") {
       return false;
     }
     if (this.#isNew(link)) {
@@ -234,7 +234,7 @@ export class Acceptor {
   }
 
   /** Without a controller, whoever dials knows this node by an address alone. */
-  #slotIn({ identity, slot, copy }: LeadMessage | AskMessage, dialler: string): number {
+  #slotIn({ identity, slot, copy }: LeadMessage | RequestVoteMessage, dialler: string): number {
     const { address } = this.#state.options;
     return copy > 0 ? slot : ownSlot(identity.members, slot, { address, dialler });
   }
@@ -249,11 +249,11 @@ export class Acceptor {
   #isForeign(identity: GroupIdentity): boolean {
     const { record, follower, leader } = this.#state;
     const blank = leader === undefined && follower.core.blank;
-    return !blank && record.identity?.life !== identity.life;
+    return !blank && record.identity?.groupId !== identity.groupId;
   }
 }
 
 /** Without a controller, a slot is a place among the members. */
-function isOutside({ copy, slot, identity }: LeadMessage | AskMessage): boolean {
+function isOutside({ copy, slot, identity }: LeadMessage | RequestVoteMessage): boolean {
   return copy === 0 && slot >= identity.members.length;
 }

@@ -1,14 +1,14 @@
 /** With what a node stands for the lead: by itself, because a person said so, or appointed. */
 import type { Copy } from "../../api/assignment.ts";
 import type { GroupRecord } from "../../api/group-record.ts";
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import { randomId } from "../../base/random.ts";
 import { epochWithin, firstEpoch, firstSequence } from "../../entries/epoch.ts";
 import type { GroupState } from "../group-state.ts";
 import { inPlace, type Member, membersAsTold } from "../members.ts";
 import { everybody } from "./takeover.ts";
 
-export interface Candidacy {
+export interface Campaign {
   /** All members that may promise, this node among them. */
   readonly members: readonly Member[];
   /** Which of them this node is. */
@@ -42,16 +42,16 @@ export interface Appointed {
 }
 
 /** The copy number of the replica at this slot; 0 where nobody appoints. */
-export function copyOf({ appointed }: Candidacy, slot: number): number {
+export function copyOf({ appointed }: Campaign, slot: number): number {
   return appointed?.copies.get(slot) ?? 0;
 }
 
 /** Without a controller, all members of the group vote. */
-export function candidacyAmong(
+export function campaignAmong(
   state: GroupState,
   { members: addresses, slot }: { readonly members: readonly string[]; readonly slot: number },
-  why: Pick<Candidacy, "told" | "founding"> = {},
-): Candidacy {
+  why: Pick<Campaign, "told" | "founding"> = {},
+): Campaign {
   const members = inPlace(addresses);
   const moved = movedMembers(state);
   const heals = why.told === undefined && state.options.failoverMs !== undefined;
@@ -63,23 +63,23 @@ export function candidacyAmong(
  * the one that is to begin the group. Undefined for all others, unless the group heals itself and
  * this one has waited long enough for a leader (`isDue`).
  */
-export function unaskedCandidacy(state: GroupState, isDue: boolean): Candidacy | undefined {
+export function automaticCampaign(state: GroupState, isDue: boolean): Campaign | undefined {
   const { address, founding } = state.options;
   const { identity, slot, led, synced } = state.record;
   if (!state.blank) {
     const stands = identity !== undefined && (led === synced || isDue);
-    return stands ? candidacyAmong(state, { members: identity.members, slot }) : undefined;
+    return stands ? campaignAmong(state, { members: identity.members, slot }) : undefined;
   }
   if (founding === undefined) {
     return undefined;
   }
   const known = identity?.members.indexOf(address) ?? -1;
   const members = identity === undefined || known < 0 ? founding.members : identity.members;
-  return candidacyAmong(state, { members, slot: Math.max(0, known) }, { founding });
+  return campaignAmong(state, { members, slot: Math.max(0, known) }, { founding });
 }
 
 /** With what this worker stands if the controller has appointed it; undefined if it has not. */
-export function appointedCandidacy(state: GroupState): Candidacy | undefined {
+export function assignedCampaign(state: GroupState): Campaign | undefined {
   const { appointment, blank, follower, options } = state;
   const { node: worker } = options.hello;
   if (appointment === undefined || appointment.assignment.primary !== worker) {
@@ -90,7 +90,7 @@ export function appointedCandidacy(state: GroupState): Candidacy | undefined {
   if (own === undefined) {
     return undefined;
   }
-  const earlier = SHORTCUT === "earlier-forgotten" ? [] : assignment.earlier;
+  const earlier = INJECTED_BUG === "earlier-forgotten" ? [] : assignment.earlier;
   const configurations = [...earlier, assignment];
   const everyone = new Map<number, Copy>();
   for (const copy of configurations.flatMap(({ members }) => members)) {
@@ -137,13 +137,13 @@ export function newGroup({ record, appointment, options }: GroupState): NewGroup
       return undefined;
     }
     const sequence = begun ? firstSequence(timeOfDayMs) : 0;
-    return { epoch, sequence, record: { ...record, severed: epoch } };
+    return { epoch, sequence, record: { ...record, forcedEpoch: epoch } };
   }
   if (founding === undefined) {
     return undefined;
   }
   const { members, writeQuorum } = founding;
-  const identity = { life: randomId(random), members, firstQuorum: writeQuorum };
+  const identity = { groupId: randomId(random), members, firstQuorum: writeQuorum };
   const epoch = firstEpoch({ timeOfDayMs, seen });
   return { epoch, sequence: 0, record: { ...record, identity, slot: 0 } };
 }

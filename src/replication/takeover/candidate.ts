@@ -20,21 +20,21 @@ import type {
   FencedMessage,
   FetchedMessage,
   HereMessage,
-  PromiseMessage,
+  VoteMessage,
 } from "../messages.ts";
-import { type Candidacy, copyOf } from "./candidacy.ts";
+import { type Campaign, copyOf } from "./candidacy.ts";
 import {
   addressesOf,
   type Ending,
-  Hearing,
   LAST_LEADER_MS,
-  newTakeover,
+  newVoteCount,
+  PreVote,
   whyUnsafe,
 } from "./hearing.ts";
 import { type Victory, victoryOf } from "./inheritance.ts";
 import { promise } from "./promises.ts";
 import { asksAround, overtaken, takingOver, tookTooLong } from "./refusals.ts";
-import type { Takeover, TakeoverDecision } from "./takeover.ts";
+import type { ElectionDecision, VoteCount } from "./takeover.ts";
 import { type Waits, waitsOf } from "./waits.ts";
 
 /** How long one that a person told to tries before it gives up. */
@@ -46,7 +46,7 @@ const AGAIN_AFTER_MS_MAX = 300;
 export type Outcome = ({ readonly step: "lead" } & Victory) | Ending;
 
 export interface CandidateOptions {
-  readonly candidacy: Candidacy;
+  readonly campaign: Campaign;
   readonly state: GroupState;
   readonly links: PeerLinks;
   /** Called once at most. */
@@ -55,20 +55,20 @@ export interface CandidateOptions {
 
 export class Candidate {
   readonly #options: CandidateOptions;
-  readonly #candidacy: Candidacy;
+  readonly #campaign: Campaign;
   readonly #state: GroupState;
   readonly #links: PeerLinks;
   readonly #startedMs: number;
   readonly #waits: Waits;
   #phase: "hearing" | "asking" | "fetching" | "over" = "hearing";
   #phaseStartedMs: number;
-  #hearing: Hearing;
+  #preVote: PreVote;
   /** The highest epoch that a fenced message told of. */
   #seen = 0;
   /** The epoch that it asks for. */
   #epoch = 0;
   /** Set from its own promise on. */
-  #takeover: Takeover | undefined;
+  #takeover: VoteCount | undefined;
   /** Set while it fetches. */
   #victory: Victory | undefined;
   /** Why it does not lead yet; where a person told it to, also what they hear if it fails. */
@@ -77,15 +77,15 @@ export class Candidate {
 
   constructor(options: CandidateOptions) {
     this.#options = options;
-    const { candidacy, state, links } = options;
-    this.#candidacy = candidacy;
+    const { campaign, state, links } = options;
+    this.#campaign = campaign;
     this.#state = state;
     this.#links = links;
     this.#startedMs = this.#nowMs;
     this.#phaseStartedMs = this.#startedMs;
     this.#waits = waitsOf(state.options.failoverMs);
-    this.#hearing = new Hearing(options);
-    this.#waitsFor = this.told ? tookTooLong() : asksAround(candidacy.founding?.writeQuorum ?? 1);
+    this.#preVote = new PreVote(options);
+    this.#waitsFor = this.told ? tookTooLong() : asksAround(campaign.founding?.writeQuorum ?? 1);
   }
 
   /** It has promised itself an epoch and asks for the others'. */
@@ -100,7 +100,7 @@ export class Candidate {
 
   /** A person asked for this takeover. */
   get told(): boolean {
-    return this.#candidacy.told !== undefined;
+    return this.#campaign.told !== undefined;
   }
 
   start(): void {
@@ -110,7 +110,7 @@ export class Candidate {
       }
     });
     this.#hear();
-    if (this.#candidacy.appointed !== undefined && this.#phase === "hearing") {
+    if (this.#campaign.appointed !== undefined && this.#phase === "hearing") {
       this.#state.options.clock.after(LAST_LEADER_MS, () => this.#hear());
     }
   }
@@ -122,7 +122,7 @@ export class Candidate {
 
   peerUp(index: number): void {
     if (this.#phase === "hearing") {
-      this.#hearing.inquire(index);
+      this.#preVote.inquire(index);
     } else if (this.asking) {
       // Also while it fetches: a member that comes late may be needed in another one's place.
       this.#ask(this.#links.slotOf(index));
@@ -131,11 +131,11 @@ export class Candidate {
 
   peerDown(index: number): void {
     const slot = this.#links.slotOf(index);
-    this.#hearing.forget(slot);
+    this.#preVote.forget(slot);
     if (this.#phase === "asking") {
       this.#takeover?.disconnected(slot);
     }
-    if (this.#phase === "fetching" && this.#victory?.inheritance.next?.slot === slot) {
+    if (this.#phase === "fetching" && this.#victory?.stateMerge.next?.slot === slot) {
       this.#again();
     }
   }
@@ -147,7 +147,7 @@ export class Candidate {
     } else if (message.epoch === this.#epoch && this.asking) {
       switch (message.type) {
         case "promise":
-          this.#onPromise(slot, message);
+          this.#onVote(slot, message);
           break;
         case "fenced":
           this.#onFenced(message);
@@ -169,7 +169,7 @@ export class Candidate {
       this.#options.ended({ step: "fail", reason: this.#waitsFor });
     } else if (this.#phase === "hearing") {
       this.#links.peers.forEach((_, index) => {
-        this.#hearing.inquire(index);
+        this.#preVote.inquire(index);
       });
       this.#hear();
     } else if (this.#phase === "fetching" && phaseMs >= sourceMs && this.#leavesSource()) {
@@ -185,13 +185,13 @@ export class Candidate {
   // It hears the others out.
 
   #onHere(slot: number, here: HereMessage): void {
-    if (this.#phase === "hearing" && this.#hearing.onHere(slot, here)) {
+    if (this.#phase === "hearing" && this.#preVote.onHere(slot, here)) {
       this.#hear();
     }
   }
 
   #hear(): void {
-    const heard = this.#phase === "hearing" ? this.#hearing.decide() : undefined;
+    const heard = this.#phase === "hearing" ? this.#preVote.decide() : undefined;
     if (heard === undefined) {
       return;
     }
@@ -216,9 +216,9 @@ export class Candidate {
 
   #warnOfAbsent(slots: readonly number[]): void {
     const warning =
-      `A new group began without ${addressesOf(this.#candidacy, slots).join(", ")}: if they ` +
+      `A new group began without ${addressesOf(this.#campaign, slots).join(", ")}: if they ` +
       "hold data of an earlier group, it is left out.";
-    if (this.#candidacy.appointed?.begun === true) {
+    if (this.#campaign.appointed?.begun === true) {
       // The controller knows that this partition has taken writes before.
       this.#state.possibleLoss(warning);
       return;
@@ -247,7 +247,7 @@ export class Candidate {
     state.update(promised);
     state.afterwards(() => {
       if (this.#phase === "asking" && this.#epoch === epoch) {
-        this.#takeover = newTakeover(this.#options);
+        this.#takeover = newVoteCount(this.#options);
         this.#links.peers.forEach((_, index) => {
           this.#ask(this.#links.slotOf(index));
         });
@@ -258,16 +258,16 @@ export class Candidate {
 
   /** Above all epochs that it has heard of; undefined where its generation is over. */
   #newEpoch(): number | undefined {
-    const { members, slot, appointed } = this.#candidacy;
+    const { members, slot, appointed } = this.#campaign;
     const random = this.#state.options.random.next();
-    const seen = Math.max(this.#state.record.promised, this.#seen, this.#hearing.promised);
+    const seen = Math.max(this.#state.record.promised, this.#seen, this.#preVote.promised);
     return appointed === undefined
       ? nextEpoch({ seen, slot, members: members.length, random })
       : epochWithin({ generation: appointed.generation, seen, random });
   }
 
   #ask(slot: number): void {
-    const { identity, memory } = this.#state.record;
+    const { identity, incarnation } = this.#state.record;
     const peer = this.#links.at(slot);
     if (this.#takeover === undefined || identity === undefined || !peer?.connected) {
       return;
@@ -278,10 +278,10 @@ export class Candidate {
       epoch: this.#epoch,
       identity,
       slot,
-      copy: copyOf(this.#candidacy, slot),
+      copy: copyOf(this.#campaign, slot),
       number: this.#takeover.ask(slot),
-      candidate: this.#candidacy.slot,
-      memory,
+      candidate: this.#campaign.slot,
+      incarnation,
       blank: this.#state.blank,
     });
   }
@@ -294,8 +294,8 @@ export class Candidate {
 
   // It counts the promises.
 
-  #onPromise(slot: number, { number, facts }: PromiseMessage): void {
-    const inDoubt = this.#takeover?.promised(slot, number, facts) ?? [];
+  #onVote(slot: number, { number, voteState }: VoteMessage): void {
+    const inDoubt = this.#takeover?.promised(slot, number, voteState) ?? [];
     for (const other of inDoubt) {
       this.#ask(other);
     }
@@ -307,7 +307,7 @@ export class Candidate {
     if (takeover === undefined || this.#phase !== "asking") {
       return;
     }
-    const forced = this.#candidacy.told?.force === true;
+    const forced = this.#campaign.told?.force === true;
     const patient = this.#nowMs - this.#phaseStartedMs < this.#waits.patienceMs;
     let decision = takeover.decide({ force: forced && !patient });
     if (decision.step === "wait") {
@@ -323,30 +323,30 @@ export class Candidate {
 
   // It fetches what the others hold and it does not.
 
-  #beginFetching(decision: TakeoverDecision): void {
+  #beginFetching(decision: ElectionDecision): void {
     if (decision.step === "wait") {
       return;
     }
     const epoch = this.#epoch;
     if (decision.step === "merge" && decision.beyondPromise) {
-      const missing = addressesOf(this.#candidacy, decision.missing).join(", ");
+      const missing = addressesOf(this.#campaign, decision.missing).join(", ");
       this.#state.possibleLoss(
         `Took over in epoch ${Math.floor(epoch)} with fewer nodes than it takes to lose ` +
           `nothing: acknowledged writes that only ${missing || "nodes without their data"} held ` +
           "are lost.",
       );
     }
-    const { members, slot } = this.#candidacy;
-    const { holding, facts } = this.#state;
+    const { members, slot } = this.#campaign;
+    const { holding, voteState } = this.#state;
     const promises = new Map(
       members.map((member) => [member.slot, this.#takeover?.answerOf(member.slot)]),
-    ).set(slot, facts);
+    ).set(slot, voteState);
     this.#victory = victoryOf(decision, { epoch, slot, holding, promises });
     if (this.told) {
       this.#waitsFor = tookTooLong();
     }
     this.#enter("fetching");
-    if (!this.#victory.inheritance.keepsOwn) {
+    if (!this.#victory.stateMerge.keepsOwn) {
       this.#state.stage({ clearIncoming: true });
       this.#state.schedule();
     }
@@ -355,7 +355,7 @@ export class Candidate {
 
   /** Fetches the next page; with the last one the candidacy is won. */
   #fetch(victory: Victory): void {
-    const { next } = victory.inheritance;
+    const { next } = victory.stateMerge;
     if (next === undefined) {
       this.#phase = "over";
       this.#options.ended({ step: "lead", ...victory });
@@ -372,11 +372,11 @@ export class Candidate {
 
   #onFetched(slot: number, page: FetchedMessage): void {
     const victory = this.#victory;
-    const next = victory?.inheritance.next;
+    const next = victory?.stateMerge.next;
     if (this.#phase !== "fetching" || victory === undefined || next?.slot !== slot) {
       return;
     }
-    if (page.memory !== this.#takeover?.answerOf(slot)?.memory) {
+    if (page.incarnation !== this.#takeover?.answerOf(slot)?.incarnation) {
       // It has lost what it promised; whatever it says now is no part of this takeover.
       this.#again();
       return;
@@ -385,7 +385,7 @@ export class Candidate {
       return;
     }
     this.#phaseStartedMs = this.#nowMs;
-    const kept = victory.inheritance.take(slot, page);
+    const kept = victory.stateMerge.take(slot, page);
     if (kept !== undefined) {
       this.#state.stage(kept);
       this.#state.schedule();
@@ -398,7 +398,7 @@ export class Candidate {
    * one's large messages may get lost while its small ones arrive.
    */
   #leavesSource(): boolean {
-    const without = this.#victory?.inheritance.next?.slot;
+    const without = this.#victory?.stateMerge.next?.slot;
     const decision = without === undefined ? undefined : this.#takeover?.decide({ without });
     const isEnough =
       decision?.step === "again" || (decision?.step === "merge" && !decision.beyondPromise);
@@ -412,7 +412,7 @@ export class Candidate {
   #again(): void {
     const { clock, random } = this.#state.options;
     this.#enter("hearing");
-    this.#hearing = new Hearing(this.#options);
+    this.#preVote = new PreVote(this.#options);
     this.#takeover = undefined;
     this.#victory = undefined;
     clock.after(random.next() * AGAIN_AFTER_MS_MAX, () => {

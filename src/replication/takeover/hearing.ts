@@ -4,14 +4,14 @@
  */
 
 import type { GroupIdentity } from "../../api/group-record.ts";
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import { maxOf } from "../../base/arrays.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { GroupState } from "../group-state.ts";
 import { notEnoughReplicas } from "../leader/refusals.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import type { HereMessage } from "../messages.ts";
-import { type Appointed, type Candidacy, copyOf } from "./candidacy.ts";
+import { type Appointed, type Campaign, copyOf } from "./candidacy.ts";
 import { HANDOVER_MS } from "./handover.ts";
 import {
   anotherLeads,
@@ -19,9 +19,9 @@ import {
   ledWithoutThisNode,
   notMember,
   tooFewNodes,
-  unsafeTakeover,
+  unsafeElection,
 } from "./refusals.ts";
-import { Takeover, type TakeoverDecision } from "./takeover.ts";
+import { type ElectionDecision, VoteCount } from "./takeover.ts";
 import { waitsOf } from "./waits.ts";
 
 /** How long an appointed one waits for the leader that it hears to settle what that accepted. */
@@ -45,18 +45,18 @@ export type Ending =
   /** Nobody remembers anything: a new group begins here. `silent`: slots of those not heard. */
   | { readonly step: "found"; readonly silent: readonly number[] };
 
-export interface HearingOptions {
-  readonly candidacy: Candidacy;
+export interface PreVoteOptions {
+  readonly campaign: Campaign;
   readonly state: GroupState;
   readonly links: PeerLinks;
 }
 
-export class Hearing {
-  readonly #options: HearingOptions;
+export class PreVote {
+  readonly #options: PreVoteOptions;
   readonly #startedMs: number;
   readonly #answers = new Map<number, HereMessage>();
 
-  constructor(options: HearingOptions) {
+  constructor(options: PreVoteOptions) {
     this.#options = options;
     this.#startedMs = options.state.options.clock.nowMs();
   }
@@ -71,16 +71,16 @@ export class Hearing {
 
   /** Asks this peer what it knows; it answers with `here`. */
   inquire(index: number): void {
-    const { candidacy, state, links } = this.#options;
+    const { campaign, state, links } = this.#options;
     const { group } = state.options;
-    const copy = copyOf(candidacy, links.slotOf(index));
-    const generation = candidacy.appointed?.generation ?? 0;
+    const copy = copyOf(campaign, links.slotOf(index));
+    const generation = campaign.appointed?.generation ?? 0;
     links.peers[index]?.send({ type: "inquire", group, copy, generation });
   }
 
   /** False where the answer is not about the replica that was meant, but about an older one. */
   onHere(slot: number, here: HereMessage): boolean {
-    if (here.copy !== copyOf(this.#options.candidacy, slot)) {
+    if (here.copy !== copyOf(this.#options.campaign, slot)) {
       return false;
     }
     takeAnswer(this.#answers, slot, here);
@@ -94,12 +94,12 @@ export class Hearing {
 
   /** Undefined: it is too early to say. */
   decide(): Heard | undefined {
-    const { candidacy, state } = this.#options;
-    const { told, appointed } = candidacy;
+    const { campaign, state } = this.#options;
+    const { told, appointed } = campaign;
     if (appointed !== undefined && !state.blank) {
       return this.#waitsForLastLeader(appointed) ? undefined : { step: "ask" };
     }
-    if (candidacy.heals === true && !state.blank) {
+    if (campaign.heals === true && !state.blank) {
       return this.#canvass();
     }
     if (this.#waitsForMore) {
@@ -113,7 +113,7 @@ export class Hearing {
       return this.#begin();
     }
     const { led } = state.record;
-    const ledSince = [...this.#answers.values()].some(({ facts }) => facts.synced > led);
+    const ledSince = [...this.#answers.values()].some(({ voteState }) => voteState.synced > led);
     return told === undefined && ledSince ? { step: "stand back" } : this.#rehearse();
   }
 
@@ -122,7 +122,7 @@ export class Hearing {
    * can have its quorum. So a node that was cut off, or comes and goes, deposes nobody.
    */
   #canvass(): Heard | undefined {
-    if (SHORTCUT === "stands-unasked") {
+    if (INJECTED_BUG === "stands-unasked") {
       return { step: "ask" };
     }
     const { address } = this.#options.state.options;
@@ -155,27 +155,27 @@ export class Hearing {
 
   /** The other members that have not answered, by slot. */
   get #silent(): number[] {
-    const { members, slot: own } = this.#options.candidacy;
+    const { members, slot: own } = this.#options.campaign;
     const slots = members.map(({ slot }) => slot);
     return slots.filter((slot) => slot !== own && !this.#answers.has(slot));
   }
 
   /** The last leader may still have to settle what it has accepted. */
   #waitsForLastLeader({ lastLeader }: Appointed): boolean {
-    const { members } = this.#options.candidacy;
+    const { members } = this.#options.campaign;
     const slot = members.find(({ address }) => address === lastLeader)?.slot;
     return slot !== undefined && !this.#answers.has(slot) && this.#elapsedMs < LAST_LEADER_MS;
   }
 
   /** This node remembers nothing: what do the others remember? */
   #begin(): Heard {
-    const { candidacy, state } = this.#options;
+    const { campaign, state } = this.#options;
     const { address } = state.options;
     const required = this.#blankNeeded;
     const beginning = decideBeginning(this.#answers, required);
     switch (beginning.step) {
       case "conflict": {
-        const groups = beginning.groups.map((slots) => addressesOf(candidacy, slots));
+        const groups = beginning.groups.map((slots) => addressesOf(campaign, slots));
         return { step: "wait", reason: conflict(groups) };
       }
       case "found":
@@ -184,10 +184,10 @@ export class Hearing {
         return { step: "wait", reason: this.#tooFewBlank(beginning.blank, required) };
       case "take over": {
         const { identity } = beginning;
-        if (state.record.identity?.life === identity.life) {
+        if (state.record.identity?.groupId === identity.groupId) {
           return this.#rehearse();
         }
-        return candidacy.appointed === undefined && identity.members.includes(address)
+        return campaign.appointed === undefined && identity.members.includes(address)
           ? { step: "join", identity }
           : { step: "wait", reason: notMember(identity, address) };
       }
@@ -200,32 +200,32 @@ export class Hearing {
    * acknowledged yet, or where nobody has a disk.
    */
   get #blankNeeded(): number {
-    const { candidacy, state } = this.#options;
-    const { appointed, members, founding } = candidacy;
+    const { campaign, state } = this.#options;
+    const { appointed, members, founding } = campaign;
     const all = appointed?.begun === true && state.options.durable;
     return all ? members.length - 1 : (founding?.writeQuorum ?? 0);
   }
 
   #tooFewBlank(connected: number, required: number): KvError {
-    const { candidacy, links } = this.#options;
+    const { campaign, links } = this.#options;
     const missing = this.#silent.flatMap((slot) => {
       const peer = links.at(slot);
       return peer === undefined ? [] : [{ peer, joined: false }];
     });
-    const replaced = candidacy.appointed !== undefined;
+    const replaced = campaign.appointed !== undefined;
     return notEnoughReplicas({ connected, required, missing, replaced });
   }
 
   /** Would it be enough if all of these promised? */
   #rehearse(answers: Answers = this.#answers): Heard {
-    const { candidacy, state } = this.#options;
-    const { told } = candidacy;
-    const rehearsal = newTakeover(this.#options);
+    const { campaign, state } = this.#options;
+    const { told } = campaign;
+    const rehearsal = newVoteCount(this.#options);
     // Twice, as an answer that another one puts in doubt is asked for again.
     for (let round = 0; round < 2; round++) {
-      answers.forEach(({ identity, facts }, slot) => {
-        if (facts.blank || identity?.life === state.record.identity?.life) {
-          rehearsal.promised(slot, rehearsal.ask(slot), facts);
+      answers.forEach(({ identity, voteState }, slot) => {
+        if (voteState.blank || identity?.groupId === state.record.identity?.groupId) {
+          rehearsal.promised(slot, rehearsal.ask(slot), voteState);
         }
       });
     }
@@ -239,35 +239,35 @@ export class Hearing {
 }
 
 /** The counting of promises for this candidacy, which nobody has given yet. */
-export function newTakeover({ candidacy, state }: Omit<HearingOptions, "links">): Takeover {
-  const { slot, electorates, appointed, heals: quorate = false } = candidacy;
+export function newVoteCount({ campaign, state }: Omit<PreVoteOptions, "links">): VoteCount {
+  const { slot, electorates, appointed, heals: quorate = false } = campaign;
   const inMemory = !state.options.durable;
-  const own = state.facts;
+  const own = state.voteState;
   const kind = { inMemory, appointed: appointed !== undefined, quorate };
-  return new Takeover({ slot, electorates, own, ...kind });
+  return new VoteCount({ slot, electorates, own, ...kind });
 }
 
 /** Who is missing for a takeover that loses nothing, in a sentence for people. */
 export function whyUnsafe(
-  decision: Extract<TakeoverDecision, { step: "wait" }>,
-  { candidacy, state }: Omit<HearingOptions, "links">,
+  decision: Extract<ElectionDecision, { step: "wait" }>,
+  { campaign, state }: Omit<PreVoteOptions, "links">,
 ): KvError {
   if (decision.lonely) {
-    const silent = addressesOf(candidacy, decision.missing);
+    const silent = addressesOf(campaign, decision.missing);
     return tooFewNodes(silent, decision.needed - decision.counted.length - decision.blank.length);
   }
   const sorted = (slots: readonly number[]) => slots.toSorted((one, other) => one - other);
   const missing = {
-    silent: addressesOf(candidacy, sorted(decision.missing)),
-    blank: addressesOf(candidacy, sorted(decision.blank)),
+    silent: addressesOf(campaign, sorted(decision.missing)),
+    blank: addressesOf(campaign, sorted(decision.blank)),
     needed: decision.needed - decision.counted.length,
     inMemory: !state.options.durable,
-    moved: candidacy.moved,
+    moved: campaign.moved,
   };
-  return unsafeTakeover(missing, candidacy.told?.force === false);
+  return unsafeElection(missing, campaign.told?.force === false);
 }
 
-export function addressesOf({ members }: Candidacy, slots: readonly number[]): string[] {
+export function addressesOf({ members }: Campaign, slots: readonly number[]): string[] {
   return slots.map((at) => members.find(({ slot }) => slot === at)?.address ?? "?");
 }
 
@@ -276,8 +276,8 @@ export type Answers = ReadonlyMap<number, HereMessage>;
 
 /** The same memory may have answered at another address before: it is counted once. */
 function takeAnswer(answers: Map<number, HereMessage>, slot: number, here: HereMessage): void {
-  for (const [other, { facts }] of answers) {
-    if (facts.memory === here.facts.memory && SHORTCUT !== "by-address") {
+  for (const [other, { voteState }] of answers) {
+    if (voteState.incarnation === here.voteState.incarnation && INJECTED_BUG !== "by-address") {
       answers.delete(other);
     }
   }
@@ -311,13 +311,13 @@ export function decideBeginning(answers: Answers, writeQuorum: number): Beginnin
   const groups = new Map<string, { identity: GroupIdentity; slots: number[] }>();
   let blank = 0;
   answers.forEach((here, slot) => {
-    if (here.facts.blank) {
+    if (here.voteState.blank) {
       blank += 1;
     } else if (here.identity !== undefined) {
-      const { life } = here.identity;
-      const group = groups.get(life) ?? { identity: here.identity, slots: [] };
+      const { groupId } = here.identity;
+      const group = groups.get(groupId) ?? { identity: here.identity, slots: [] };
       group.slots.push(slot);
-      groups.set(life, group);
+      groups.set(groupId, group);
     }
   });
   const [first, second] = groups.values();

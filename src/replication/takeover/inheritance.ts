@@ -9,17 +9,17 @@
  */
 
 import type { GroupRecord } from "../../api/group-record.ts";
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import { maxOf, pushAll } from "../../base/arrays.ts";
 import type { Entry } from "../../entries/entry.ts";
-import { FACTS_KEY } from "../../entries/group-facts.ts";
+import { METADATA_KEY } from "../../entries/group-facts.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import { Replica } from "../../entries/replica.ts";
 import { keepVersion } from "../../entries/sealed-value.ts";
 import type { Holding } from "../follower/holding.ts";
-import type { PromiseAnswer, TakeoverDecision } from "./takeover.ts";
+import type { ElectionDecision, VoteState } from "./takeover.ts";
 
 /** What a source sends of its entries. */
 export interface FetchedPage {
@@ -34,9 +34,9 @@ export interface FetchedPage {
 /** A candidate that has enough promises, and what it gets with them. */
 export interface Victory {
   readonly epoch: number;
-  readonly inheritance: Inheritance;
+  readonly stateMerge: StateMerge;
   /** For the new leader's record, from those who promised. */
-  readonly known: Pick<GroupRecord, "notes" | "severed">;
+  readonly known: Pick<GroupRecord, "notes" | "forcedEpoch">;
 }
 
 /** The candidate as its victory needs it. */
@@ -45,17 +45,17 @@ export interface Winner {
   readonly slot: number;
   readonly holding: Holding;
   /** What each member said with its promise, by slot, the candidate itself included. */
-  readonly promises: ReadonlyMap<number, PromiseAnswer | undefined>;
+  readonly promises: ReadonlyMap<number, VoteState | undefined>;
 }
 
 export function victoryOf(
-  decision: Exclude<TakeoverDecision, { step: "wait" }>,
+  decision: Exclude<ElectionDecision, { step: "wait" }>,
   { epoch, slot: own, holding, promises }: Winner,
 ): Victory {
   const sources = decision.step === "merge" ? decision.sources : [own];
-  const severed = sources.map((source) => promises.get(source)?.severed ?? 0);
+  const forcedEpoch = sources.map((source) => promises.get(source)?.forcedEpoch ?? 0);
   const forced = decision.step === "merge" && decision.beyondPromise;
-  const inheritance = new Inheritance({
+  const stateMerge = new StateMerge({
     epoch,
     own: sources.includes(own) ? holding : undefined,
     sources: sources
@@ -66,11 +66,11 @@ export function victoryOf(
     commitWatermark: Math.max(decision.commitWatermark, holding.commitWatermark),
     sequence: decision.sequence,
   });
-  const known = { notes: decision.notes, severed: forced ? epoch : maxOf(severed) };
-  return { epoch, inheritance, known };
+  const known = { notes: decision.notes, forcedEpoch: forced ? epoch : maxOf(forcedEpoch) };
+  return { epoch, stateMerge, known };
 }
 
-export interface InheritanceOptions {
+export interface StateMergeOptions {
   readonly epoch: number;
   /** What the candidate holds, if it is one of the sources. */
   readonly own: Holding | undefined;
@@ -103,7 +103,7 @@ const UNBOUNDED = Number.POSITIVE_INFINITY;
 
 /** The group's facts and its quorum are read as they are. */
 function isInternalFact(key: string): boolean {
-  return key === FACTS_KEY || key === QUORUM_KEY;
+  return key === METADATA_KEY || key === QUORUM_KEY;
 }
 
 /** It is the idempotency key of a request. */
@@ -111,8 +111,8 @@ function isRemembered(key: string): boolean {
   return isInternal(key) && !isInternalFact(key);
 }
 
-export class Inheritance {
-  readonly #options: InheritanceOptions;
+export class StateMerge {
+  readonly #options: StateMergeOptions;
   readonly #replica: Replica;
   readonly #left: Source[];
   /** Entries for the candidate's own state, which are applied at the end, all or nothing. */
@@ -122,7 +122,7 @@ export class Inheritance {
   /** How far the source that is asked at present has answered. */
   #upTo: number;
 
-  constructor(options: InheritanceOptions) {
+  constructor(options: StateMergeOptions) {
     const { own, sources } = options;
     this.#options = options;
     this.#replica = own?.replica ?? new Replica();
@@ -168,7 +168,7 @@ export class Inheritance {
    */
   #renamed(uncommitted: readonly Entry[], newest: number): Entry[] {
     const { epoch } = this.#options;
-    const keeps = this.#replica.get(FACTS_KEY)?.value !== undefined;
+    const keeps = this.#replica.get(METADATA_KEY)?.value !== undefined;
     let sequence = newest;
     let last = 0;
     return uncommitted.map((entry): Entry => {
@@ -177,7 +177,7 @@ export class Inheritance {
         sequence += 1;
       }
       const { key } = entry;
-      const isForgotten = SHORTCUT === "once-forgotten" && isRemembered(key);
+      const isForgotten = INJECTED_BUG === "once-forgotten" && isRemembered(key);
       const value = isForgotten ? undefined : entry.value;
       const kept = keeps && !isInternalFact(key) ? keepVersion({ ...entry, value }) : value;
       return { key, value: kept, epoch, sequence };

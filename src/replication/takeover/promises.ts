@@ -17,7 +17,7 @@ import { compareVersions } from "../../entries/version.ts";
 export interface Ask {
   readonly epoch: number;
   /** Set if the candidate has lost its memory: its slot, and the id of its new memory. */
-  readonly blank?: { readonly slot: number; readonly memory: string } | undefined;
+  readonly blank?: { readonly slot: number; readonly incarnation: string } | undefined;
 }
 
 /**

@@ -43,7 +43,7 @@ export interface Missing {
 }
 
 /** `asked`: a person asked for the takeover and can force it; nobody else is told of that. */
-export function unsafeTakeover(missing: Missing, asked: boolean): KvError {
+export function unsafeElection(missing: Missing, asked: boolean): KvError {
   const { silent, blank, needed, moved } = missing;
   // A leader that looks for the others where they are not would have nobody to confirm a write.
   const forceHelps = asked && moved === undefined;
@@ -83,7 +83,7 @@ function whatItTakes({ silent, blank, needed, inMemory }: Missing): string {
 }
 
 /** This node remembers nothing, so it has nothing to lead with. */
-export function blankTakeover(members: readonly string[]): KvError {
+export function blankElection(members: readonly string[]): KvError {
   return refused("unsafe", "This node holds nothing of the group; promote one that does.", {
     missing: members,
     needed: 1,

@@ -4,30 +4,30 @@
  */
 
 import { type Assignment, type ClusterIdentity, isNewer } from "../../api/assignment.ts";
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { GroupOptions, GroupState } from "../group-state.ts";
 import { GroupLeader } from "../leader/group-leader.ts";
 import { PeerLinks } from "../links/peer-links.ts";
 import { inPlace, type Member, settingsThatDiffer } from "../members.ts";
 import {
-  appointedCandidacy,
-  type Candidacy,
-  candidacyAmong,
+  assignedCampaign,
+  automaticCampaign,
+  type Campaign,
+  campaignAmong,
   movedMembers,
   newGroup,
-  unaskedCandidacy,
 } from "./candidacy.ts";
 import { Candidate, type Outcome } from "./candidate.ts";
 import type { Inherited, Victory } from "./inheritance.ts";
 import { see } from "./promises.ts";
-import { blankTakeover, superseded } from "./refusals.ts";
-import { Vigil } from "./vigil.ts";
+import { blankElection, superseded } from "./refusals.ts";
+import { ElectionTimer } from "./vigil.ts";
 
 /** How long a deposed leader waits for whoever deposed it before it wants to lead again. */
 const LEAD_AGAIN_AFTER_MS = 2_000;
 
-export class Succession {
+export class Roles {
   readonly #state: GroupState;
   readonly #options: GroupOptions;
   #candidate: Candidate | undefined;
@@ -37,12 +37,12 @@ export class Succession {
   #won: { readonly candidate: Candidate | undefined; readonly victory: Victory } | undefined;
   #leadAgainAtMs = 0;
   /** Undefined where a person promotes. */
-  readonly #vigil: Vigil | undefined;
+  readonly #electionTimer: ElectionTimer | undefined;
   /** A person has made it the leader, and it has not had its quorum since: it is given time. */
   #told = false;
   /** It is to lead no more, since its process ends. */
   #retired = false;
-  #takeovers = 0;
+  #elections = 0;
   #deposed = 0;
   /** A person waits for the outcome of the takeover. */
   #promotion: PromiseWithResolvers<void> | undefined;
@@ -53,7 +53,8 @@ export class Succession {
     this.#state = state;
     this.#options = state.options;
     const { failoverMs } = state.options;
-    this.#vigil = failoverMs === undefined ? undefined : new Vigil(failoverMs, state.options);
+    this.#electionTimer =
+      failoverMs === undefined ? undefined : new ElectionTimer(failoverMs, state.options);
   }
 
   get candidate(): Candidate | undefined {
@@ -65,8 +66,8 @@ export class Succession {
   }
 
   /** How often this node has become the leader. */
-  get takeovers(): number {
-    return this.#takeovers;
+  get elections(): number {
+    return this.#elections;
   }
 
   /** How often it led and a higher epoch ended that. */
@@ -80,7 +81,7 @@ export class Succession {
   }
 
   stop(): void {
-    this.#vigil?.stop();
+    this.#electionTimer?.stop();
     this.#stopped = true;
     this.#state.leader?.end("stops");
     this.#dropCandidate();
@@ -108,13 +109,13 @@ export class Succession {
     }
     const { identity, slot } = this.#state.record;
     if (this.#state.blank || identity === undefined) {
-      throw blankTakeover(identity?.members ?? []);
+      throw blankElection(identity?.members ?? []);
     }
     this.#promotion?.reject(superseded());
     this.#promotion = Promise.withResolvers<void>();
     const promoted = this.#promotion.promise;
     this.#dropCandidate();
-    this.#stand(candidacyAmong(this.#state, { members: identity.members, slot }, { told }));
+    this.#stand(campaignAmong(this.#state, { members: identity.members, slot }, { told }));
     return promoted;
   }
 
@@ -162,7 +163,7 @@ export class Succession {
     const { leader, storageFailure } = this.#state;
     const led = leader ?? this.#leadershipOfNow();
     if (led !== undefined) {
-      this.#vigil?.hears();
+      this.#electionTimer?.hears();
     }
     const busy = led ?? this.#candidate;
     const ends = this.#stopped || this.#retired;
@@ -173,20 +174,20 @@ export class Succession {
       this.#takeOffice();
       return;
     }
-    if (this.#vigil !== undefined && storageFailure !== undefined) {
+    if (this.#electionTimer !== undefined && storageFailure !== undefined) {
       return;
     }
-    const candidacy = unaskedCandidacy(this.#state, this.#vigil?.leftMs === 0);
-    if (candidacy !== undefined) {
-      this.#stand(candidacy);
+    const campaign = automaticCampaign(this.#state, this.#electionTimer?.leftMs === 0);
+    if (campaign !== undefined) {
+      this.#stand(campaign);
     }
   }
 
   /** The leader that it followed spoke last at this time; see Vigil.lost. */
   leaderLost(lastHeardMs: number): void {
-    const vigil = this.#vigil;
-    vigil?.lost(lastHeardMs);
-    vigil?.whenDue(() => this.#considerLeading());
+    const electionTimer = this.#electionTimer;
+    electionTimer?.lost(lastHeardMs);
+    electionTimer?.whenDue(() => this.#considerLeading());
   }
 
   /** The leader that it follows, unless a controller has begun a later generation. */
@@ -202,21 +203,21 @@ export class Succession {
   #takeOffice(): void {
     const state = this.#state;
     const { appointment, record } = state;
-    const candidacy = appointedCandidacy(state);
-    if (appointment === undefined || candidacy === undefined) {
+    const campaign = assignedCampaign(state);
+    if (appointment === undefined || campaign === undefined) {
       return;
     }
-    const { assignment, writeQuorum, life } = appointment;
+    const { assignment, writeQuorum, groupId } = appointment;
     const members = assignment.members.map(({ address }) => address);
-    const identity = { life, members, firstQuorum: writeQuorum };
-    state.update({ ...record, identity, slot: candidacy.slot });
-    this.#stand(candidacy);
+    const identity = { groupId, members, firstQuorum: writeQuorum };
+    state.update({ ...record, identity, slot: campaign.slot });
+    this.#stand(campaign);
   }
 
-  #stand(candidacy: Candidacy): void {
-    const links = this.#linksTo(candidacy.members, candidacy.slot);
+  #stand(campaign: Campaign): void {
+    const links = this.#linksTo(campaign.members, campaign.slot);
     const candidate = new Candidate({
-      candidacy,
+      campaign,
       state: this.#state,
       links,
       ended: (outcome) => this.#ended(outcome),
@@ -292,7 +293,7 @@ export class Succession {
     const { epoch, sequence } = begun;
     if (state.appointment === undefined) {
       this.#settingsCompared = true;
-      this.#options.logger.info("group.founded", { epoch, life: begun.record.identity?.life });
+      this.#options.logger.info("group.founded", { epoch, life: begun.record.identity?.groupId });
     }
     state.update({ ...begun.record, promised: Math.max(epoch, record.promised) });
     this.#inherit(epoch, { replica, sequence, inherited: 0, change: { entries: [] } }, true);
@@ -307,11 +308,11 @@ export class Succession {
     if (won === undefined) {
       return;
     }
-    const { epoch, inheritance, known } = won.victory;
+    const { epoch, stateMerge, known } = won.victory;
     // Somebody may have come before it in this turn.
     if (this.#candidate === won.candidate && this.#mayLead(epoch)) {
       this.#state.update({ ...this.#state.record, ...known });
-      this.#inherit(epoch, inheritance.finish(), false);
+      this.#inherit(epoch, stateMerge.finish(), false);
     }
   }
 
@@ -335,12 +336,12 @@ export class Succession {
 
   /** No higher epoch has been heard of. */
   #mayLead(epoch: number): boolean {
-    return this.#state.record.promised === epoch || SHORTCUT === "no-fence";
+    return this.#state.record.promised === epoch || INJECTED_BUG === "no-fence";
   }
 
   #lead(epoch: number, inherited: Inherited, founder: boolean): void {
     const state = this.#state;
-    const { identity, slot, memory, severed } = state.record;
+    const { identity, slot, incarnation, forcedEpoch } = state.record;
     const candidateLinks = this.#links;
     if (identity === undefined || candidateLinks === undefined || this.#stopped) {
       return;
@@ -356,7 +357,7 @@ export class Succession {
     this.#links = links;
     const leader = new GroupLeader(
       {
-        ...{ ...inherited, epoch, identity, slot, memory, quorum, severed, founder },
+        ...{ ...inherited, epoch, identity, slot, incarnation, quorum, forcedEpoch, founder },
         members: members.map((member) => member.slot),
         copies: new Map(assignment?.members.map((member) => [member.slot, member.copy])),
       },
@@ -370,7 +371,7 @@ export class Succession {
     const { sequence, inherited: uncommitted } = inherited;
     const { logger } = this.#options;
     logger.info("leader.leads", { epoch: generationOf(epoch), sequence, uncommitted });
-    this.#takeovers += 1;
+    this.#elections += 1;
     leader.start();
     if (assignment !== undefined) {
       tend(leader, assignment);
@@ -401,7 +402,7 @@ export class Succession {
     if (leader !== undefined && leader.epoch < epoch) {
       this.#stepDown();
     }
-    this.#vigil?.hears();
+    this.#electionTimer?.hears();
     const candidate = this.#candidate;
     if (candidate !== undefined && !(candidate.told && !candidate.asking)) {
       this.#leadAgainLater();
@@ -421,12 +422,12 @@ export class Succession {
    */
   #giveUp(): void {
     const { leader, storageFailure } = this.#state;
-    if (leader === undefined || this.#vigil === undefined) {
+    if (leader === undefined || this.#electionTimer === undefined) {
       return;
     }
     const works = leader.reachesQuorum && storageFailure === undefined;
     this.#told &&= !works;
-    if (this.#vigil.isOver(works || this.#told)) {
+    if (this.#electionTimer.isOver(works || this.#told)) {
       this.#options.logger.warn("leader.gave_up", { epoch: generationOf(leader.epoch) });
       this.#stepDown();
     }

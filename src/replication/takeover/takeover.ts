@@ -25,16 +25,16 @@
  */
 
 import type { Note } from "../../api/group-record.ts";
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import { maxOf, minOf } from "../../base/arrays.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import { newestNotes } from "./promises.ts";
 
 /** What a member says of itself with its promise, and what a candidate knows of itself. */
-export interface PromiseAnswer {
+export interface VoteState {
   readonly blank: boolean;
-  readonly memory: string;
+  readonly incarnation: string;
   /** Epochs, see GroupRecord. */
   readonly before: number;
   readonly led: number;
@@ -44,14 +44,14 @@ export interface PromiseAnswer {
   /** The highest sequence that it holds or has ever seen used. */
   readonly sequence: number;
   /** See GroupRecord. */
-  readonly severed: number;
+  readonly forcedEpoch: number;
   /** As its quorum entry says. */
   readonly quorum: QuorumState;
   readonly notes: readonly Note[];
 }
 
 /** What a new leader starts with, beside the entries. */
-export interface Inheritance {
+export interface StateMerge {
   /** Everything up to here is committed and held by every source. */
   readonly commitWatermark: number;
   /** The highest sequence that anybody told of; the next one may be used. */
@@ -64,7 +64,7 @@ export interface Inheritance {
   readonly notes: readonly Note[];
 }
 
-export type TakeoverDecision =
+export type ElectionDecision =
   | {
       readonly step: "wait";
       /** How many promises must count. */
@@ -79,7 +79,7 @@ export type TakeoverDecision =
       readonly lonely?: true;
     }
   /** This node led last, and nobody has led since: its own state is the group's. */
-  | ({ readonly step: "again" } & Inheritance)
+  | ({ readonly step: "again" } & StateMerge)
   | ({
       readonly step: "merge";
       /** The synced epoch of the sources. */
@@ -90,10 +90,10 @@ export type TakeoverDecision =
       readonly beyondPromise: boolean;
       /** Slots that have not answered, or whose answer is in doubt. */
       readonly missing: readonly number[];
-    } & Inheritance);
+    } & StateMerge);
 
 interface Received {
-  readonly answer: PromiseAnswer;
+  readonly answer: VoteState;
   /** The number of the ask that this answers. */
   readonly number: number;
 }
@@ -110,10 +110,10 @@ interface Tally {
   readonly together: number;
 }
 
-export class Takeover {
+export class VoteCount {
   readonly #slot: number;
   readonly #electorates: readonly (readonly number[])[];
-  readonly #own: PromiseAnswer;
+  readonly #own: VoteState;
   readonly #inMemory: boolean;
   readonly #appointed: boolean;
   readonly #quorate: boolean;
@@ -134,7 +134,7 @@ export class Takeover {
      */
     readonly electorates: readonly (readonly number[])[];
     /** What the candidate says of itself, after its own promise; it may be blank. */
-    readonly own: PromiseAnswer;
+    readonly own: VoteState;
     /**
      * No member has a disk: once everybody has answered, nobody can come back with more, so the
      * candidate goes on with what there is.
@@ -163,24 +163,24 @@ export class Takeover {
   }
 
   /** Takes a promise; returns the slots to ask again, because their answer is in doubt. */
-  promised(slot: number, number: number, answer: PromiseAnswer): readonly number[] {
+  promised(slot: number, number: number, answer: VoteState): readonly number[] {
     if (slot === this.#slot || number !== this.#lastAsk.get(slot)) {
       return [];
     }
-    if (SHORTCUT !== "by-address") {
-      if (answer.memory === this.#own.memory) {
+    if (INJECTED_BUG !== "by-address") {
+      if (answer.incarnation === this.#own.incarnation) {
         return [];
       }
-      this.#forgetElsewhere(slot, answer.memory);
+      this.#forgetElsewhere(slot, answer.incarnation);
     }
     this.#received.set(slot, { answer, number });
     this.#notes = newestNotes([...this.#notes, ...answer.notes]);
     this.#hear(answer.notes);
     return [...this.#received]
-      .filter(([giver, { answer: given }]) => {
-        return (this.#lastAsk.get(giver) ?? 0) <= this.#doubtedUpTo(given);
+      .filter(([voter, { answer: given }]) => {
+        return (this.#lastAsk.get(voter) ?? 0) <= this.#doubtedUpTo(given);
       })
-      .map(([giver]) => giver);
+      .map(([voter]) => voter);
   }
 
   /** The answer of this slot holds no more; it is to be asked again. */
@@ -202,7 +202,7 @@ export class Takeover {
   }
 
   /** The last answer of this slot, whether it counts or not; undefined where none holds. */
-  answerOf(slot: number): PromiseAnswer | undefined {
+  answerOf(slot: number): VoteState | undefined {
     return this.#received.get(slot)?.answer;
   }
 
@@ -210,7 +210,7 @@ export class Takeover {
    * `force`: go on with what there is, as long as one member remembers anything. `without`: decide
    * as if this slot had not answered.
    */
-  decide(options: { readonly force?: boolean; readonly without?: number } = {}): TakeoverDecision {
+  decide(options: { readonly force?: boolean; readonly without?: number } = {}): ElectionDecision {
     const counted = this.#counted();
     if (options.without !== undefined) {
       counted.delete(options.without);
@@ -232,7 +232,7 @@ export class Takeover {
       this.#ledLast(answers) &&
       tallies.every((tally) => tally.counted.length >= tally.forAgain)
     ) {
-      return { step: "again", ...this.#inheritance([this.#own]) };
+      return { step: "again", ...this.#stateMerge([this.#own]) };
     }
     const missing = this.#missing();
     const everybody = missing.length === 0 && options.without === undefined;
@@ -248,7 +248,7 @@ export class Takeover {
       sources: sources.map(([slot]) => slot),
       beyondPromise: short !== undefined,
       missing,
-      ...this.#inheritance(sources.map(([, answer]) => answer)),
+      ...this.#stateMerge(sources.map(([, answer]) => answer)),
     };
   }
 
@@ -261,17 +261,17 @@ export class Takeover {
   }
 
   /** This memory answers for this slot now, and for no other one. */
-  #forgetElsewhere(slot: number, memory: string): void {
+  #forgetElsewhere(slot: number, incarnation: string): void {
     for (const [other, { answer }] of this.#received) {
-      if (other !== slot && answer.memory === memory) {
+      if (other !== slot && answer.incarnation === incarnation) {
         this.forget(other);
       }
     }
   }
 
   /** The promises that count, by slot. */
-  #counted(): Map<number, PromiseAnswer> {
-    const counted = new Map<number, PromiseAnswer>();
+  #counted(): Map<number, VoteState> {
+    const counted = new Map<number, VoteState>();
     if (remembers(this.#own)) {
       counted.set(this.#slot, this.#own);
     }
@@ -292,14 +292,15 @@ export class Takeover {
   /** Computes C and R for this electorate from the quorums that the newest members tell of. */
   #tally(
     slots: readonly number[],
-    counted: ReadonlyMap<number, PromiseAnswer>,
+    counted: ReadonlyMap<number, VoteState>,
     quorums: readonly QuorumState[],
   ): Tally {
     const told = quorums.length === 0 ? [this.#own.quorum] : quorums;
-    const least = slots.length - minOf(told.map((quorum) => quorum.takeovers));
-    const promises = Math.max(1, SHORTCUT === "r-minus-1" ? least - 1 : least);
+    const least = slots.length - minOf(told.map((quorum) => quorum.elections));
+    const promises = Math.max(1, INJECTED_BUG === "r-minus-1" ? least - 1 : least);
     const copies = maxOf(told.map((quorum) => quorum.writes)) + 1;
-    const notesNeeded = this.#own.blank && this.#missing().length > 0 && SHORTCUT !== "blank-votes";
+    const notesNeeded =
+      this.#own.blank && this.#missing().length > 0 && INJECTED_BUG !== "blank-votes";
     const together = Math.max(promises, copies);
     return {
       counted: slots.filter((slot) => counted.has(slot)),
@@ -317,7 +318,7 @@ export class Takeover {
    * Where a controller appoints, a higher epoch of the same generation was this node's own attempt,
    * and it failed: else this node would have led in that epoch.
    */
-  #ledLast(counted: readonly PromiseAnswer[]): boolean {
+  #ledLast(counted: readonly VoteState[]): boolean {
     const { blank, led, synced } = this.#own;
     const own = (epoch: number) => this.#appointed && generationOf(epoch) <= generationOf(led);
     return (
@@ -328,7 +329,7 @@ export class Takeover {
     );
   }
 
-  #inheritance(sources: readonly PromiseAnswer[]): Inheritance {
+  #stateMerge(sources: readonly VoteState[]): StateMerge {
     const received = [...this.#received.values()].map(({ answer }) => answer.sequence);
     return {
       commitWatermark: maxOf(sources.map((source) => source.commitWatermark)),
@@ -338,9 +339,9 @@ export class Takeover {
   }
 
   #hear(notes: readonly Note[]): void {
-    for (const { memory } of notes) {
-      if (!this.#heard.has(memory)) {
-        this.#heard.set(memory, this.#asks);
+    for (const { incarnation } of notes) {
+      if (!this.#heard.has(incarnation)) {
+        this.#heard.set(incarnation, this.#asks);
       }
     }
   }
@@ -351,11 +352,11 @@ export class Takeover {
   }
 
   /** The number of the last ask whose answer would be in doubt if it said this; 0: none. */
-  #doubtedUpTo({ memory, notes }: PromiseAnswer): number {
-    if (SHORTCUT === "notes-ignored") {
+  #doubtedUpTo({ incarnation, notes }: VoteState): number {
+    if (INJECTED_BUG === "notes-ignored") {
       return 0;
     }
-    const known = new Set([memory, ...notes.map((note) => note.memory)]);
+    const known = new Set([incarnation, ...notes.map((note) => note.incarnation)]);
     const unknown = [...this.#heard].filter(([heard]) => !known.has(heard));
     return maxOf(
       unknown.map(([, asks]) => asks),
@@ -369,25 +370,25 @@ export function everybody(members: number): readonly (readonly number[])[] {
   return [Array.from({ length: members }, (_, slot) => slot)];
 }
 
-function remembers(answer: PromiseAnswer): boolean {
-  return !answer.blank || SHORTCUT === "blank-votes";
+function remembers(answer: VoteState): boolean {
+  return !answer.blank || INJECTED_BUG === "blank-votes";
 }
 
 function lessForAgain(copies: number): number {
-  return SHORTCUT === "again-c-minus-1" ? Math.max(1, copies - 1) : copies;
+  return INJECTED_BUG === "again-c-minus-1" ? Math.max(1, copies - 1) : copies;
 }
 
-type Source = readonly [slot: number, answer: PromiseAnswer];
+type Source = readonly [slot: number, answer: VoteState];
 
 /** All members with the newest state: acknowledgements come out of order, so none is complete. */
 function chooseSources(
-  counted: ReadonlyMap<number, PromiseAnswer>,
+  counted: ReadonlyMap<number, VoteState>,
   newest: readonly Source[],
 ): readonly Source[] {
-  if (SHORTCUT === "merge-all") {
+  if (INJECTED_BUG === "merge-all") {
     return [...counted];
   }
-  if (SHORTCUT === "most-advanced") {
+  if (INJECTED_BUG === "most-advanced") {
     const sequence = maxOf(newest.map(([, answer]) => answer.sequence));
     return newest.filter(([, answer]) => answer.sequence === sequence).slice(0, 1);
   }

@@ -12,7 +12,7 @@ import type { Random } from "../../base/random.ts";
  */
 const SPREAD = 0.1;
 
-export class Vigil {
+export class ElectionTimer {
   readonly #timeoutMs: number;
   readonly #clock: Clock;
   readonly #random: Random;

@@ -13,7 +13,7 @@
  * batches with entries missing. The feed never reports a position inside such a range: it waits
  * until all of the range is committed, and watchers scan across it.
  */
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import { NOW, type WatchOptions } from "../../api/watch.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
@@ -35,7 +35,7 @@ export interface FeedSource {
   /** Writes up to here may have arrived with entries missing. */
   readonly compactedTo: number;
   /** Another one where the group has lost something that was committed, or is another group. */
-  readonly life: string;
+  readonly historyId: string;
   read(entries: Iterable<Entry>): ReadEntry[];
 }
 
@@ -80,7 +80,7 @@ export class Feed implements WatchedFeed {
   watch(options: WatchOptions): GroupWatch {
     const { after, prefix, exact = false, requireLeader = false, watches } = options;
     const asked = after === undefined || after === NOW ? undefined : readToken(after);
-    const isKnown = asked?.life === shorten(this.#source.life);
+    const isKnown = asked?.historyId === shorten(this.#source.historyId);
     const watch = new GroupWatch({
       ...{ prefix, exact, fromNow: after === NOW, requireLeader, watches },
       position: isKnown ? asked.sequence : 0,
@@ -111,12 +111,12 @@ export class Feed implements WatchedFeed {
     }
   }
 
-  get life(): string {
-    return this.#source.life;
+  get historyId(): string {
+    return this.#source.historyId;
   }
 
   token(sequence: number): string {
-    return formatToken({ life: this.#source.life, sequence });
+    return formatToken({ historyId: this.#source.historyId, sequence });
   }
 
   /** Called when something may have been written or committed. */
@@ -235,7 +235,7 @@ export class Feed implements WatchedFeed {
   }
 
   #shown(write: readonly Entry[]): readonly Entry[] {
-    return SHORTCUT === "watch-overtaken"
+    return INJECTED_BUG === "watch-overtaken"
       ? write.filter(({ key, sequence }) => this.#replica?.get(key)?.sequence === sequence)
       : write;
   }

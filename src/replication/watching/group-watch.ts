@@ -2,7 +2,7 @@
  * One who watches a group: what it has been told, and what waits to be read. It keeps a bounded
  * amount: who reads too slowly is told later what has changed by then.
  */
-import { SHORTCUT } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/shortcut.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { pushAll } from "../../base/arrays.ts";
 import type { Entry } from "../../entries/entry.ts";
@@ -32,7 +32,7 @@ export interface Feed {
   /** Removals up to here may be forgotten. */
   readonly forgotten: number;
   /** Another one: what was committed before may be gone, and its sequences are given out again. */
-  readonly life: string;
+  readonly historyId: string;
   token(sequence: number): string;
   read(entries: Iterable<Entry>): ReadEntry[];
   /** What is committed at this key. */
@@ -89,7 +89,7 @@ export class GroupWatch implements Watch {
   #gathered: Entry[] = [];
   #gatheredSize = NOTHING;
   #closed = false;
-  #life: string;
+  #historyId: string;
   readonly #waitingMax: Size;
   readonly #exact: boolean;
   /** Begins where the feed is when it first reads. */
@@ -100,7 +100,7 @@ export class GroupWatch implements Watch {
     this.#exact = exact;
     this.#fromNow = fromNow || exact;
     this.#feed = feed;
-    this.#life = feed.life;
+    this.#historyId = feed.historyId;
     this.#waitingMax = {
       entries: WAITING_MAX.entries / watches,
       units: WAITING_MAX.units / watches,
@@ -136,7 +136,7 @@ export class GroupWatch implements Watch {
 
   /** What there is to tell at once; nothing more comes before it is woken. */
   take(): readonly WatchEvent[] {
-    const opensGap = this.#owesGap && SHORTCUT !== "gap-unannounced";
+    const opensGap = this.#owesGap && INJECTED_BUG !== "gap-unannounced";
     this.#owesGap = false;
     const events = this.#takeEvents();
     return opensGap ? [{ type: "catching-up" }, ...events] : events;
@@ -191,8 +191,8 @@ export class GroupWatch implements Watch {
       this.#waitingSize = NOTHING;
     }
     this.#gather(undefined);
-    if (this.#life !== this.#feed.life) {
-      this.#life = this.#feed.life;
+    if (this.#historyId !== this.#feed.historyId) {
+      this.#historyId = this.#feed.historyId;
       // Who has been told nothing yet has nothing to forget.
       this.#waiting = this.#position > 0 ? [this.#reset()] : this.#waiting;
     }

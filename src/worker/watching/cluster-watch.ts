@@ -11,9 +11,9 @@
  */
 import {
   ALL,
-  type CopyEvent,
-  type CopyStart,
   NOW,
+  type ReplicaEvent,
+  type ReplicaStart,
   type Watch,
   type WatchEvent,
   type WatchOptions,
@@ -43,7 +43,7 @@ export class ClusterWatch implements Watch, Told {
   readonly #sources: Sources;
   /** All that was committed up to here has been told, by partition. */
   readonly #positions = new Map<number, number>();
-  readonly #lives = new Map<number, string>();
+  readonly #historyIds = new Map<number, string>();
   /** Over all lives, once they are known or the watcher has brought it. */
   #check: number | undefined;
   /** Partitions of which more stands than has been told. */
@@ -97,7 +97,7 @@ export class ClusterWatch implements Watch, Told {
     }
   }
 
-  startIn(partition: number): CopyStart {
+  startIn(partition: number): ReplicaStart {
     return this.#positions.get(partition) ?? this.#start;
   }
 
@@ -139,7 +139,7 @@ export class ClusterWatch implements Watch, Told {
   /** What the watcher knows may be wrong: it is to forget it, and is told everything. */
   #beginAnew(): void {
     this.#positions.clear();
-    this.#lives.clear();
+    this.#historyIds.clear();
     this.#begun.clear();
     this.#forgotten.clear();
     this.#check = undefined;
@@ -178,12 +178,12 @@ export class ClusterWatch implements Watch, Told {
   }
 
   /** False where everything has to be told anew. */
-  #hear(event: CopyEvent): boolean {
+  #hear(event: ReplicaEvent): boolean {
     const { partition } = event;
     switch (event.type) {
       case "begins":
         this.#fallBehind(partition);
-        return this.#isSameLife(partition, event.life);
+        return this.#isSameHistory(partition, event.life);
       case "gone":
         this.#fallBehind(partition);
         return !this.#begun.has(partition);
@@ -227,16 +227,16 @@ export class ClusterWatch implements Watch, Told {
     }
   }
 
-  #isSameLife(partition: number, life: string): boolean {
+  #isSameHistory(partition: number, historyId: string): boolean {
     const { partitions } = this.#options;
-    if ((this.#lives.get(partition) ?? life) !== life) {
+    if ((this.#historyIds.get(partition) ?? historyId) !== historyId) {
       return false;
     }
-    this.#lives.set(partition, life);
-    if (this.#lives.size < partitions.length) {
+    this.#historyIds.set(partition, historyId);
+    if (this.#historyIds.size < partitions.length) {
       return true;
     }
-    const check = checkOf(partitions.map((each) => this.#lives.get(each) ?? ""));
+    const check = checkOf(partitions.map((each) => this.#historyIds.get(each) ?? ""));
     const isSame = (this.#check ?? check) === check;
     this.#check = check;
     return isSame;

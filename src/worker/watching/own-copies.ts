@@ -6,10 +6,10 @@
 
 import {
   ALL,
-  type CopiesWatch,
-  type CopiesWatchOptions,
-  type CopyEvent,
-  type CopyStart,
+  type ReplicaEvent,
+  type ReplicaStart,
+  type ReplicasWatch,
+  type ReplicasWatchOptions,
   type WatchEvent,
 } from "../../api/watch.ts";
 import { pushAll } from "../../base/arrays.ts";
@@ -21,32 +21,32 @@ import { EventsToCome } from "./events-to-come.ts";
 /** So many events without a value go out together. */
 const TOGETHER_MAX = 1_000;
 
-export interface OwnCopiesOptions extends CopiesWatchOptions {
+export interface OwnReplicasOptions extends ReplicasWatchOptions {
   /** This worker's replica, where it is one to read from. */
   readonly groupOf: (partition: number) => Group | undefined;
 }
 
 interface Watched {
-  readonly life: string;
+  readonly historyId: string;
   readonly watch: GroupWatch;
   /** Until then the first `begins` announces the gap. */
   caughtUpOnce: boolean;
 }
 
-export class OwnCopies implements CopiesWatch {
+export class OwnReplicas implements ReplicasWatch {
   readonly #watched = new Map<number, Watched>();
   /** Partitions that may have something to tell. */
   readonly #woken = new Set<number>();
-  #told: CopyEvent[] = [];
-  readonly #coming = new EventsToCome<CopyEvent>();
+  #told: ReplicaEvent[] = [];
+  readonly #coming = new EventsToCome<ReplicaEvent>();
 
-  constructor(options: OwnCopiesOptions) {
+  constructor(options: OwnReplicasOptions) {
     for (const [partition, start] of options.after) {
       this.#begin(partition, start, options);
     }
   }
 
-  next(): Promise<readonly CopyEvent[]> {
+  next(): Promise<readonly ReplicaEvent[]> {
     return this.#coming.next(() => this.#take());
   }
 
@@ -60,29 +60,29 @@ export class OwnCopies implements CopiesWatch {
 
   #begin(
     partition: number,
-    start: CopyStart,
-    { prefix, exact = false, requireLeader = false, groupOf, after: all }: OwnCopiesOptions,
+    start: ReplicaStart,
+    { prefix, exact = false, requireLeader = false, groupOf, after: all }: OwnReplicasOptions,
   ): void {
     const group = groupOf(partition);
     if (group === undefined || (requireLeader && group.cutOff)) {
       this.#told.push({ partition, type: "gone" });
       return;
     }
-    const life = group.watchedLife;
-    const token = typeof start === "number" ? formatToken({ life, sequence: start }) : start;
+    const historyId = group.historyId;
+    const token = typeof start === "number" ? formatToken({ historyId, sequence: start }) : start;
     const after = token === ALL ? undefined : token;
     const watch = group.watch({ prefix, exact, requireLeader, after, watches: all.size });
     watch.woken = () => {
       this.#woken.add(partition);
       this.#coming.wake();
     };
-    this.#watched.set(partition, { life, watch, caughtUpOnce: false });
+    this.#watched.set(partition, { historyId, watch, caughtUpOnce: false });
     this.#woken.add(partition);
-    this.#told.push({ partition, type: "begins", life });
+    this.#told.push({ partition, type: "begins", life: historyId });
   }
 
   /** What the next partition has to tell, with what others say that has no value. */
-  #take(): readonly CopyEvent[] {
+  #take(): readonly ReplicaEvent[] {
     const events = this.#told;
     this.#told = [];
     for (const partition of this.#woken) {
@@ -116,9 +116,9 @@ export class OwnCopies implements CopiesWatch {
   }
 }
 
-function copyEvents(partition: number, watched: Watched, event: WatchEvent): CopyEvent[] {
+function copyEvents(partition: number, watched: Watched, event: WatchEvent): ReplicaEvent[] {
   if (event.type === "catching-up") {
-    return watched.caughtUpOnce ? [{ partition, type: "begins", life: watched.life }] : [];
+    return watched.caughtUpOnce ? [{ partition, type: "begins", life: watched.historyId }] : [];
   }
   const { sequence: position } = readToken(event.token);
   if (event.type === "changes") {

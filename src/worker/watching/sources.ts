@@ -3,33 +3,38 @@
  * one, else as few others as possible, each over one stream. What is lost with a worker is looked
  * for at the next one.
  */
-import type { CopiesWatch, CopiesWatchOptions, CopyEvent, CopyStart } from "../../api/watch.ts";
+import type {
+  ReplicaEvent,
+  ReplicaStart,
+  ReplicasWatch,
+  ReplicasWatchOptions,
+} from "../../api/watch.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 
-export interface SourcesOptions extends Omit<CopiesWatchOptions, "after"> {
+export interface SourcesOptions extends Omit<ReplicasWatchOptions, "after"> {
   readonly clock: Clock;
   /** Own URL. */
   readonly address: string;
   /** URLs of the workers that have a copy, as far as is known; this one's only if it can read. */
   readonly workersWith: (partition: number) => readonly string[];
-  readonly open: (to: string, options: CopiesWatchOptions) => CopiesWatch;
+  readonly open: (to: string, options: ReplicasWatchOptions) => ReplicasWatch;
   /** Called when somebody had no copy who should have one. */
   readonly outdated: () => void;
 }
 
 /** What the watcher has been told. */
 export interface Told {
-  startIn(partition: number): CopyStart;
+  startIn(partition: number): ReplicaStart;
   /** Nothing is left to tell of the partition but what is written from now on. */
   isCaughtUp(partition: number): boolean;
 }
 
 interface Stream {
   readonly to: string;
-  readonly watch: CopiesWatch;
+  readonly watch: ReplicasWatch;
   readonly partitions: Set<number>;
   /** The next events, once they have come. */
-  events: readonly CopyEvent[] | undefined;
+  events: readonly ReplicaEvent[] | undefined;
 }
 
 const PAUSE_MS = { first: 20, most: 1_000 };
@@ -76,7 +81,7 @@ export class Sources {
    * What one worker has told, undefined where none has yet. Of a partition that is `gone` or
    * `forgotten` there, another one is going to tell.
    */
-  take(): readonly CopyEvent[] | undefined {
+  take(): readonly ReplicaEvent[] | undefined {
     for (const stream of this.#streams) {
       const { events, partitions } = stream;
       if (events !== undefined) {
@@ -97,7 +102,7 @@ export class Sources {
     return undefined;
   }
 
-  #note({ to, partitions }: Stream, events: readonly CopyEvent[]): void {
+  #note({ to, partitions }: Stream, events: readonly ReplicaEvent[]): void {
     for (const { partition, type } of events) {
       if (type === "gone" || type === "forgotten") {
         partitions.delete(partition);
@@ -195,6 +200,6 @@ export class Sources {
   }
 }
 
-function goneFrom(partition: number): CopyEvent {
+function goneFrom(partition: number): ReplicaEvent {
   return { partition, type: "gone" };
 }

@@ -85,7 +85,7 @@ export class Members {
   readonly logs: LogBook;
   /** With which the group begins. */
   readonly writeQuorum: number;
-  readonly #seen = { takeovers: 0, deposed: 0 };
+  readonly #seen = { elections: 0, deposed: 0 };
 
   constructor(options: MembersOptions) {
     const { directory, durable, writeQuorum = WRITE_QUORUM } = options;
@@ -159,7 +159,7 @@ export class Members {
   }
 
   /** How often a node has become leader, and how often one was fenced, in all lives so far. */
-  counts(): { readonly takeovers: number; readonly deposed: number } {
+  counts(): { readonly elections: number; readonly deposed: number } {
     const now = { ...this.#seen };
     for (const { output } of this.all) count(now, output);
     return now;
@@ -171,8 +171,8 @@ export class Members {
   }
 }
 
-function count(counts: { takeovers: number; deposed: number }, output: string): void {
-  counts.takeovers += output.split('"leader.leads"').length - 1;
+function count(counts: { elections: number; deposed: number }, output: string): void {
+  counts.elections += output.split('"leader.leads"').length - 1;
   counts.deposed += output.split('"leader.deposed"').length - 1;
 }
 

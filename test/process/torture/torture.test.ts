@@ -38,7 +38,7 @@ test("a group with disks keeps its word: leader dies, all six die, one is promot
   expect(found).toEqual([]);
   expect(tally.leaderKills).toBe(3);
   expect(tally.promotions).toBe(1);
-  expect(tally.takeovers).toBeGreaterThanOrEqual(4);
+  expect(tally.elections).toBeGreaterThanOrEqual(4);
   expect(tally.acknowledged).toBeGreaterThan(100);
   expect(tally.reads).toBeGreaterThan(100);
 }, 60_000);

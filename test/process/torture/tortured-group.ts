@@ -58,8 +58,8 @@ export class TorturedGroup {
   async end(keep: boolean): Promise<void> {
     const { members, fillable, tally } = this.#scene;
     await members.end();
-    const { takeovers, deposed } = members.counts();
-    tally.takeovers += takeovers;
+    const { elections, deposed } = members.counts();
+    tally.elections += elections;
     tally.deposed += deposed;
     if (fillable !== undefined) {
       const { disk, member } = fillable;

@@ -1,7 +1,7 @@
 /** What `bun run simulate` is asked, and its help. */
 import { availableParallelism } from "node:os";
 import { Command, InvalidArgumentError, Option } from "commander";
-import { CLUSTER_SHORTCUTS } from "../../../src/api/shortcut.ts";
+import { CLUSTER_BUGS } from "../../../src/api/shortcut.ts";
 
 export interface SimulateOptions {
   readonly seed: number;
@@ -48,8 +48,7 @@ export function readOptions(args: readonly string[]): SimulateOptions {
     workers: flags.workers,
     replays: replays && flags.shortcut === undefined,
     detail: flags.detail === true,
-    partitioned:
-      flags.partitioned === true || Object.hasOwn(CLUSTER_SHORTCUTS, flags.shortcut ?? ""),
+    partitioned: flags.partitioned === true || Object.hasOwn(CLUSTER_BUGS, flags.shortcut ?? ""),
     listsShortcuts: flags.shortcuts === true,
     shortcut: flags.shortcut,
     isWorker: flags.worker === true,

@@ -180,9 +180,9 @@ export class Plots {
   /**
    * The first giver forgets; those after it keep their word, and the leader hears nothing of it.
    */
-  #promised(betrayal: Betrayal, giver: number): void {
+  #promised(betrayal: Betrayal, voter: number): void {
     const { world, random, die, forget, cut } = this.#parts;
-    const member = world.member(giver);
+    const member = world.member(voter);
     if (!betrayal.betrayed) {
       betrayal.betrayed = true;
       if (chance(random, 0.5)) {
@@ -192,7 +192,7 @@ export class Plots {
       }
     } else {
       const leftMs = Math.max(1, betrayal.untilMs - world.clock.nowMs());
-      cut(waysBetween([giver], [betrayal.leader]), "and another one", leftMs);
+      cut(waysBetween([voter], [betrayal.leader]), "and another one", leftMs);
     }
   }
 

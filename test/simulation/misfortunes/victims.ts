@@ -83,9 +83,9 @@ export class Victims {
   #pick(may: (member: Member) => boolean): Member | undefined {
     const random = this.#random;
     if (this.#givers.length > 0 && chance(random, 0.5)) {
-      const giver = this.#world.member(pick(random, this.#givers));
-      if (may(giver)) {
-        return giver;
+      const voter = this.#world.member(pick(random, this.#givers));
+      if (may(voter)) {
+        return voter;
       }
     }
     const possible = this.#world.members.filter(may);

@@ -3,7 +3,7 @@
  * broken, `kept` if none was. With `--define KVNODE_SHORTCUT='"NAME"'` one of them breaks a
  * promise.
  */
-import type { Shortcut } from "../../../src/api/shortcut.ts";
+import type { InjectedBug } from "../../../src/api/shortcut.ts";
 import type { SimulatedRun } from "../result.ts";
 import { formatTrace } from "../trace.ts";
 
@@ -46,7 +46,7 @@ export function playNamed<Schedule extends string, Misfortune extends string>(
 export async function outputOf(
   script: string,
   names: readonly string[],
-  shortcut?: Shortcut,
+  shortcut?: InjectedBug,
 ): Promise<string> {
   const define = shortcut === undefined ? [] : ["--define", `KVNODE_SHORTCUT="${shortcut}"`];
   const program = Bun.spawn({

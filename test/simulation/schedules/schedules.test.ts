@@ -1,6 +1,6 @@
 /** Each mistake that can be switched on is found by the schedule that was written for it. */
 import { expect, test } from "bun:test";
-import { CLUSTER_SHORTCUTS, SHORTCUTS, type Shortcut } from "../../../src/api/shortcut.ts";
+import { CLUSTER_BUGS, INJECTED_BUGS, type InjectedBug } from "../../../src/api/shortcut.ts";
 import { SOON_FOUND } from "../transactions/soon-found.ts";
 import { outputOf } from "./play-alone.ts";
 import { SCHEDULES } from "./schedules.ts";
@@ -13,7 +13,7 @@ const WITH_SHORTCUT = Object.entries(SCHEDULES).flatMap(([name, { finds }]) =>
 );
 
 /** Which rule the schedule breaks with this shortcut: sooner or later the harm is plain. */
-const play = (names: readonly string[], shortcut?: Shortcut) =>
+const play = (names: readonly string[], shortcut?: InjectedBug) =>
   outputOf(`${import.meta.dir}/play.ts`, names, shortcut);
 
 test(
@@ -28,11 +28,11 @@ test(
 );
 
 /** See transactions/shortcuts.test.ts and partitioned/schedules. */
-const ELSEWHERE: readonly string[] = [...SOON_FOUND, ...Object.keys(CLUSTER_SHORTCUTS)];
+const ELSEWHERE: readonly string[] = [...SOON_FOUND, ...Object.keys(CLUSTER_BUGS)];
 
 test("every shortcut has a schedule that finds it", () => {
-  const found: readonly Shortcut[] = WITH_SHORTCUT.map(([, finds]) => finds);
-  const names = Object.keys(SHORTCUTS) as Shortcut[];
+  const found: readonly InjectedBug[] = WITH_SHORTCUT.map(([, finds]) => finds);
+  const names = Object.keys(INJECTED_BUGS) as InjectedBug[];
   const inGroups = names.filter((name) => !ELSEWHERE.includes(name));
   expect(found.toSorted()).toEqual(inGroups.toSorted());
 });

@@ -2,16 +2,16 @@
  * Schedules that chance finds seldom or never, written down: each shows the harm that one mistake
  * does. In a part of the runs one of them comes first, before the run's own misfortunes.
  */
-import type { Shortcut } from "../../../src/api/shortcut.ts";
+import type { InjectedBug } from "../../../src/api/shortcut.ts";
 import type { Parameters } from "../parameters.ts";
 import * as copies from "./copies.ts";
 import type { Stage } from "./stage.ts";
-import * as takeovers from "./takeovers.ts";
+import * as elections from "./takeovers.ts";
 import * as together from "./together.ts";
 
 export interface Schedule {
   /** Where this is switched on it breaks a promise; undefined: it once found a fault. */
-  readonly finds: Shortcut | undefined;
+  readonly finds: InjectedBug | undefined;
   /** What it needs of the group; all else is drawn. */
   readonly needs: Pick<Parameters, "nodes" | "writeQuorum"> & Partial<Parameters>;
   readonly play: (stage: Stage) => void;
@@ -29,21 +29,21 @@ const SLOW_COPIES = { minDelayMs: 40, maxDelayMs: 60 };
 const LARGE_VALUES = { ...CLIENTS, valueLength: 100_000 };
 
 export const SCHEDULES = {
-  "own-promise-alone": { finds: "r-minus-1", needs: THREE, play: takeovers.ownPromiseAlone },
+  "own-promise-alone": { finds: "r-minus-1", needs: THREE, play: elections.ownPromiseAlone },
   overtaken: {
     finds: "most-advanced",
     needs: { ...THREE, minDelayMs: 0, maxDelayMs: 50 },
-    play: takeovers.overtaken,
+    play: elections.overtaken,
   },
-  "dead-value": { finds: "merge-all", needs: THREE, play: takeovers.deadValue },
+  "dead-value": { finds: "merge-all", needs: THREE, play: elections.deadValue },
   "half-way-there": {
     finds: "ack-unsynced",
     needs: { ...THREE, clients: LARGE_VALUES },
     play: copies.halfWayThere,
   },
-  "unfenced-leader": { finds: "no-fence", needs: THREE, play: takeovers.unfencedLeader },
-  "blank-promise": { finds: "blank-votes", needs: THREE, play: takeovers.blankPromise },
-  "promise-under-way": { finds: "forget-promise", needs: THREE, play: takeovers.promiseUnderWay },
+  "unfenced-leader": { finds: "no-fence", needs: THREE, play: elections.unfencedLeader },
+  "blank-promise": { finds: "blank-votes", needs: THREE, play: elections.blankPromise },
+  "promise-under-way": { finds: "forget-promise", needs: THREE, play: elections.promiseUnderWay },
   "forgotten-tombstone": {
     finds: "tombstone-at-quorum",
     needs: THREE,
@@ -52,22 +52,22 @@ export const SCHEDULES = {
   "unnoted-memory": {
     finds: "no-notes",
     needs: { nodes: 6, writeQuorum: 3 },
-    play: takeovers.unnotedMemory,
+    play: elections.unnotedMemory,
   },
   "forgotten-promise": {
     finds: "notes-ignored",
     needs: { nodes: 6, writeQuorum: 3 },
-    play: takeovers.forgottenPromise,
+    play: elections.forgottenPromise,
   },
   "led-since": {
     finds: "again-c-minus-1",
     needs: { nodes: 5, writeQuorum: 2 },
-    play: takeovers.ledSince,
+    play: elections.ledSince,
   },
   "quorum-unheard": {
     finds: "quorum-early",
     needs: { nodes: 5, writeQuorum: 3 },
-    play: takeovers.quorumUnheard,
+    play: elections.quorumUnheard,
   },
   "full-disk": { finds: "ack-before-commit", needs: THREE, play: copies.fullDisk },
   "overwritten-in-catch-up": {
@@ -83,22 +83,22 @@ export const SCHEDULES = {
   "read-of-the-deposed": {
     finds: "read-unconfirmed",
     needs: THREE,
-    play: takeovers.readOfTheDeposed,
+    play: elections.readOfTheDeposed,
   },
   "comes-and-goes": {
     finds: "stands-unasked",
     needs: { ...THREE, failoverMs: 1_000 },
-    play: takeovers.comesAndGoes,
+    play: elections.comesAndGoes,
   },
   "leader-with-one-ear": {
     finds: undefined,
     needs: { nodes: 5, writeQuorum: 2, clients: CLIENTS, failoverMs: 1_000 },
-    play: takeovers.leaderWithOneEar,
+    play: elections.leaderWithOneEar,
   },
   "all-at-once": {
     finds: undefined,
     needs: { ...THREE, failoverMs: 1_000 },
-    play: takeovers.allAtOnce,
+    play: elections.allAtOnce,
   },
   "decided-too-early": {
     finds: "decided-on-uncommitted",
@@ -120,7 +120,7 @@ export const SCHEDULES = {
     needs: { ...TOGETHER, clients: LARGE_VALUES },
     play: together.halfOnDisk,
   },
-  "dies-inheriting": { finds: undefined, needs: THREE, play: takeovers.diesInheriting },
+  "dies-inheriting": { finds: undefined, needs: THREE, play: elections.diesInheriting },
 } as const satisfies Record<string, Schedule>;
 
 export type ScheduleName = keyof typeof SCHEDULES;

@@ -1,5 +1,5 @@
 /** Gathers all stories: the classic ones, and each schedule with its mistake and without it. */
-import type { Shortcut } from "../../../src/api/shortcut.ts";
+import type { InjectedBug } from "../../../src/api/shortcut.ts";
 import { pack } from "../../../src/ui/stories/kept.ts";
 import type { Classic, Story, Telling } from "../../../src/ui/stories/story.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
@@ -50,7 +50,7 @@ export async function gatherStories(): Promise<(Story | Classic)[]> {
 
 /** The correct telling, beside one with the mistake that the schedule finds. */
 async function tellPair(name: string, tale: Tale, withoutMistake: Telling): Promise<Story> {
-  const schedules: Readonly<Record<string, { finds: Shortcut | undefined }>> = {
+  const schedules: Readonly<Record<string, { finds: InjectedBug | undefined }>> = {
     ...CLUSTER_SCHEDULES,
     ...SCHEDULES,
   };
@@ -66,7 +66,7 @@ async function tellPair(name: string, tale: Tale, withoutMistake: Telling): Prom
   };
 }
 
-async function tell(names: readonly string[], mistake?: Shortcut): Promise<Told[]> {
+async function tell(names: readonly string[], mistake?: InjectedBug): Promise<Told[]> {
   const output = await outputOf(SCRIPT, names, mistake);
   return output
     .trim()

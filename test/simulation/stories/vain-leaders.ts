@@ -7,14 +7,14 @@ import { isCarrier } from "./words.ts";
 
 export function withoutVainLeaders(beats: readonly Beat[]): readonly Beat[] {
   const vain = new Set<Beat>();
-  const takeovers = [...beats.entries()].filter(([, beat]) => isBeat(beat, "leads"));
-  for (const [index, [at, beat]] of takeovers.entries()) {
-    const next = takeovers[index + 1];
+  const elections = [...beats.entries()].filter(([, beat]) => isBeat(beat, "leads"));
+  for (const [index, [at, beat]] of elections.entries()) {
+    const next = elections[index + 1];
     const leader = isBeat(beat, "leads") ? beat.tells.node : -1;
     if (next === undefined || beats.slice(at, next[0]).some((each) => isWork(each, leader))) {
       continue;
     }
-    const since = (takeovers[index - 1]?.[0] ?? -1) + 1;
+    const since = (elections[index - 1]?.[0] ?? -1) + 1;
     const own = beats.slice(since, at).filter((each) => isCandidacy(each, leader));
     const end = beats.slice(at, next[0]).find((each) => isEnd(each, leader));
     for (const each of [...own, beat, ...(end === undefined ? [] : [end])]) {

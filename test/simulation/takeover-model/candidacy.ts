@@ -2,10 +2,10 @@
 import type { Note } from "../../../src/api/group-record.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
 import {
+  type ElectionDecision,
   everybody,
-  type PromiseAnswer,
-  Takeover,
-  type TakeoverDecision,
+  VoteCount,
+  type VoteState,
 } from "../../../src/replication/takeover/takeover.ts";
 import type { FetchedMessage, Item, Send, State } from "./messages.ts";
 
@@ -18,22 +18,22 @@ export interface Inherited {
   readonly notes: readonly Note[];
 }
 
-export class Candidacy {
+export class Campaign {
   readonly epoch: number;
   readonly #slot: number;
   readonly #members: number;
-  readonly #own: PromiseAnswer;
+  readonly #own: VoteState;
   readonly #ownState: State;
   readonly #send: Send;
-  readonly takeover: Takeover;
-  #decision: Exclude<TakeoverDecision, { step: "wait" }> | undefined;
+  readonly takeover: VoteCount;
+  #decision: Exclude<ElectionDecision, { step: "wait" }> | undefined;
   readonly #fetched = new Map<number, State>();
 
   constructor(options: {
     epoch: number;
     slot: number;
     members: number;
-    own: PromiseAnswer;
+    own: VoteState;
     ownState: State;
     send: Send;
   }) {
@@ -43,7 +43,7 @@ export class Candidacy {
     this.#own = options.own;
     this.#ownState = options.ownState;
     this.#send = options.send;
-    this.takeover = new Takeover({ ...options, electorates: everybody(options.members) });
+    this.takeover = new VoteCount({ ...options, electorates: everybody(options.members) });
   }
 
   /** Asks whoever has not answered in a way that counts, or fetches again. */
@@ -63,7 +63,7 @@ export class Candidacy {
     return this.#consider();
   }
 
-  promised(from: number, number: number, answer: PromiseAnswer): Inherited | undefined {
+  promised(from: number, number: number, answer: VoteState): Inherited | undefined {
     if (this.#decision !== undefined) {
       return undefined;
     }
@@ -78,7 +78,7 @@ export class Candidacy {
     if (decision?.step !== "merge" || !decision.sources.includes(from)) {
       return undefined;
     }
-    if (message.memory !== this.takeover.answerOf(from)?.memory) {
+    if (message.incarnation !== this.takeover.answerOf(from)?.incarnation) {
       // It has lost what it promised.
       this.takeover.forget(from);
       this.#decision = undefined;
@@ -90,9 +90,9 @@ export class Candidacy {
   }
 
   #ask(slot: number): void {
-    const { memory, blank } = this.#own;
+    const { incarnation, blank } = this.#own;
     const number = this.takeover.ask(slot);
-    this.#send(slot, { type: "ask", epoch: this.epoch, number, memory, blank });
+    this.#send(slot, { type: "ask", epoch: this.epoch, number, incarnation, blank });
   }
 
   #consider(): Inherited | undefined {

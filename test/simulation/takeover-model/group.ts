@@ -42,8 +42,8 @@ export class Group {
     const leading = this.members[0]?.leading;
     for (const { slot, holding } of this.members.slice(1)) {
       if (!holding.blank) {
-        leading?.admissions.begin(slot, holding.record.memory);
-        leading?.admissions.synced(slot, holding.record.memory);
+        leading?.admissions.begin(slot, holding.record.incarnation);
+        leading?.admissions.synced(slot, holding.record.incarnation);
         leading?.joined(slot);
       }
     }
@@ -61,15 +61,15 @@ export class Group {
    */
   get promise(): number {
     const told = this.members.flatMap(({ holding, leading }) => {
-      const leads = leading === undefined ? [] : [leading.quorum.takeovers];
-      return holding.blank ? leads : [...leads, holding.quorum.takeovers];
+      const leads = leading === undefined ? [] : [leading.quorum.elections];
+      return holding.blank ? leads : [...leads, holding.quorum.elections];
     });
     const underWay = this.network.letters.flatMap(({ message }) => {
       const states = message.type === "sync" || message.type === "fetched" ? message.state : null;
       const item = message.type === "append" ? message.item : states?.get(QUORUM_KEY);
       return item?.value === undefined ? [] : [quorumOf({ ...item, value: item.value }, 0)];
     });
-    return Math.min(...told, ...underWay.map(({ takeovers }) => takeovers));
+    return Math.min(...told, ...underWay.map(({ elections }) => elections));
   }
 
   mayLoseMemory(member: Member): boolean {
@@ -95,7 +95,7 @@ export class Group {
     const heard = this.#heardLife[pair] ?? 0;
     // A link that was replaced is read no more: who has answered for himself is certain.
     const replaced = message.type === "noted" && fromLife < heard;
-    if (member === undefined || member.life !== toLife || replaced) {
+    if (member === undefined || member.groupId !== toLife || replaced) {
       return;
     }
     this.#heardLife[pair] = Math.max(heard, fromLife);
@@ -106,7 +106,7 @@ export class Group {
   #post(from: number, to: number, message: Message): void {
     const [sender, receiver] = [this.members[from], this.members[to]];
     if (sender !== undefined && receiver !== undefined && from !== to) {
-      const [fromLife, toLife] = [sender.life, receiver.life];
+      const [fromLife, toLife] = [sender.groupId, receiver.groupId];
       this.network.post({ from, fromLife, to, toLife, message });
     }
   }

@@ -4,7 +4,7 @@ import { QUORUM_KEY, type QuorumState, quorumOf } from "../../../src/entries/quo
 import { compareVersions } from "../../../src/entries/version.ts";
 import { Watermark } from "../../../src/replication/follower/watermark.ts";
 import { withNotes } from "../../../src/replication/takeover/promises.ts";
-import type { PromiseAnswer } from "../../../src/replication/takeover/takeover.ts";
+import type { VoteState } from "../../../src/replication/takeover/takeover.ts";
 import type { Inherited } from "./candidacy.ts";
 import type { Item, SyncMessage } from "./messages.ts";
 
@@ -16,8 +16,8 @@ export class Holding {
   /** The highest sequence that it ever saw used. */
   #sequence = 0;
 
-  constructor(memory: string, firstQuorum: number) {
-    this.record = blankRecord(memory);
+  constructor(incarnation: string, firstQuorum: number) {
+    this.record = blankRecord(incarnation);
     this.#firstQuorum = firstQuorum;
   }
 
@@ -34,12 +34,13 @@ export class Holding {
   }
 
   /** What it says of itself with a promise. */
-  get answer(): PromiseAnswer {
-    const { memory, before, led, synced, watermark, commitWatermark, notes, severed } = this.record;
+  get answer(): VoteState {
+    const { incarnation, before, led, synced, watermark, commitWatermark, notes, forcedEpoch } =
+      this.record;
     const { blank, quorum } = this;
     const sequence = this.#sequence;
-    const told = { memory, before, led, synced, watermark, commitWatermark, notes };
-    return { ...told, blank, quorum, sequence, severed };
+    const told = { incarnation, before, led, synced, watermark, commitWatermark, notes };
+    return { ...told, blank, quorum, sequence, forcedEpoch };
   }
 
   /** The process ended: what it held above a gap is to be sent again. */

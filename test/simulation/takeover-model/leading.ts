@@ -2,14 +2,14 @@
  * A member of the model as leader: writes, acknowledgements, blank nodes, changes of the quorum.
  */
 
-import { SHORTCUT } from "../../../src/api/shortcut.ts";
+import { INJECTED_BUG } from "../../../src/api/shortcut.ts";
 import {
-  isSettled,
+  isStable,
   jointQuorum,
   QUORUM_KEY,
   type QuorumState,
   quorumToValue,
-  settledQuorum,
+  stableQuorum,
 } from "../../../src/entries/quorum-entry.ts";
 import type { Version } from "../../../src/entries/version.ts";
 import { Admissions } from "../../../src/replication/leader/admission.ts";
@@ -76,9 +76,9 @@ export class Leading {
   }
 
   changeQuorum(target: number): Item {
-    const early = SHORTCUT === "quorum-early";
+    const early = INJECTED_BUG === "quorum-early";
     return this.#acceptQuorum(
-      early ? settledQuorum(target) : jointQuorum(this.quorum, target, this.#assumed),
+      early ? stableQuorum(target) : jointQuorum(this.quorum, target, this.#assumed),
     );
   }
 
@@ -86,11 +86,11 @@ export class Leading {
   settleQuorum(): Item | undefined {
     const { writes, target } = this.quorum;
     const holders = [...this.followers.values()].filter((held) => held >= this.#quorumSequence);
-    if (isSettled(this.quorum) || holders.length < writes) {
+    if (isStable(this.quorum) || holders.length < writes) {
       return undefined;
     }
     this.#assumed = target;
-    return this.#acceptQuorum(settledQuorum(target));
+    return this.#acceptQuorum(stableQuorum(target));
   }
 
   #acceptQuorum(quorum: QuorumState): Item {

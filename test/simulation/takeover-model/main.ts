@@ -5,7 +5,7 @@
  * one that is written down. With `--define KVNODE_SHORTCUT='"NAME"'` it looks for that mistake.
  */
 import { parseArgs } from "node:util";
-import { SHORTCUT } from "../../../src/api/shortcut.ts";
+import { INJECTED_BUG } from "../../../src/api/shortcut.ts";
 import { run } from "./schedule.ts";
 import { Violation } from "./truth.ts";
 import { WRITTEN } from "./written.ts";
@@ -46,7 +46,7 @@ function play(name: string, trace?: (line: string) => void): number {
     if (!(error instanceof Violation)) {
       throw error;
     }
-    print(`${SHORTCUT ?? "VIOLATED"}: ${error.message}; by the written schedule ${name}`);
+    print(`${INJECTED_BUG ?? "VIOLATED"}: ${error.message}; by the written schedule ${name}`);
     return 1;
   }
 }
@@ -58,22 +58,22 @@ function search(): number {
     return quorums.map((writeQuorum) => ({ size: Number(size), writeQuorum }));
   });
   const from = Number(values.from);
-  let [runs, acknowledged, takeovers] = [0, 0, 0];
+  let [runs, acknowledged, elections] = [0, 0, 0];
   for (let seed = from; seed < from + Number(values.runs); seed++) {
     for (const group of groups) {
       const outcome = run({ ...group, seed, steps });
       runs += 1;
       acknowledged += outcome.acknowledged;
-      takeovers += outcome.takeovers;
+      elections += outcome.elections;
       if (outcome.violation !== undefined) {
         const { size, writeQuorum } = group;
         const replay = `--size ${size} --quorum ${writeQuorum} --seed ${seed} --steps ${steps}`;
-        print(`${SHORTCUT ?? "VIOLATED"}: ${outcome.violation}; after ${runs} runs: ${replay}`);
+        print(`${INJECTED_BUG ?? "VIOLATED"}: ${outcome.violation}; after ${runs} runs: ${replay}`);
         return 1;
       }
     }
   }
-  const sums = `${runs} runs, ${acknowledged} writes acknowledged, ${takeovers} takeovers`;
-  print(`${SHORTCUT ?? "no shortcut"}: nothing found in ${sums}`);
+  const sums = `${runs} runs, ${acknowledged} writes acknowledged, ${elections} takeovers`;
+  print(`${INJECTED_BUG ?? "no shortcut"}: nothing found in ${sums}`);
   return 0;
 }

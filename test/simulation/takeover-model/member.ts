@@ -1,8 +1,8 @@
 /** One member of the model: what it does and what it answers to each message. */
 
-import { SHORTCUT } from "../../../src/api/shortcut.ts";
+import { INJECTED_BUG } from "../../../src/api/shortcut.ts";
 import { promise, see, withNotes } from "../../../src/replication/takeover/promises.ts";
-import { Candidacy, type Inherited } from "./candidacy.ts";
+import { Campaign, type Inherited } from "./candidacy.ts";
 import { Holding } from "./holding.ts";
 import { Leading } from "./leading.ts";
 import type {
@@ -27,12 +27,12 @@ export interface MemberOptions {
 export class Member {
   readonly slot: number;
   /** Grows with each end of its process; messages to an earlier one are lost. */
-  life = 0;
+  groupId = 0;
   holding: Holding;
   leading: Leading | undefined;
-  candidacy: Candidacy | undefined;
+  candidacy: Campaign | undefined;
   readonly #options: MemberOptions;
-  #memories = 0;
+  #incarnations = 0;
 
   constructor(options: MemberOptions) {
     this.slot = options.slot;
@@ -53,7 +53,7 @@ export class Member {
 
   loseMemory(): void {
     this.#end();
-    this.#memories += 1;
+    this.#incarnations += 1;
     this.holding = this.#emptyHolding();
   }
 
@@ -65,7 +65,7 @@ export class Member {
     }
     this.#end();
     this.holding.restart();
-    if (SHORTCUT === "forget-promise") {
+    if (INJECTED_BUG === "forget-promise") {
       const { record } = this.holding;
       this.holding.record = { ...record, promised: record.synced };
     }
@@ -86,7 +86,7 @@ export class Member {
     }
     this.holding.record = promised;
     this.leading = undefined;
-    this.candidacy = new Candidacy({
+    this.candidacy = new Campaign({
       epoch,
       slot: this.slot,
       members: this.#options.members,
@@ -144,7 +144,7 @@ export class Member {
 
   #fromAbove(from: number, message: FollowerMessage): void {
     const { promised } = this.holding.record;
-    const fence = SHORTCUT !== "no-fence" || message.type !== "append";
+    const fence = INJECTED_BUG !== "no-fence" || message.type !== "append";
     if (message.epoch < promised && fence) {
       this.#options.send(from, { type: "fenced", promised });
     } else {
@@ -159,26 +159,28 @@ export class Member {
     const { epoch } = message;
     const { holding } = this;
     const { blank } = holding;
-    const { memory } = holding.record;
+    const { incarnation } = holding.record;
     switch (message.type) {
       case "ask": {
-        const subject = message.blank ? { slot: from, memory: message.memory } : undefined;
+        const subject = message.blank
+          ? { slot: from, incarnation: message.incarnation }
+          : undefined;
         this.#see(epoch, promise(holding.record, { epoch, blank: subject }));
         return { type: "promise", epoch, number: message.number, answer: holding.answer };
       }
       case "fetch":
-        return { type: "fetched", epoch, memory, state: new Map(holding.items) };
+        return { type: "fetched", epoch, incarnation, state: new Map(holding.items) };
       case "hello":
         if (!blank) {
           this.#see(epoch);
         }
-        return { type: "here", epoch, blank, memory };
+        return { type: "here", epoch, blank, incarnation };
       case "note":
         if (!blank) {
           this.#see(epoch);
           holding.record = withNotes(holding.record, [message.note]);
         }
-        return { type: "noted", epoch, note: message.note, blank, byMemory: memory };
+        return { type: "noted", epoch, note: message.note, blank, byMemory: incarnation };
       case "sync":
         return this.#sync(message);
       case "append":
@@ -189,7 +191,7 @@ export class Member {
   #append({ epoch, item, commitWatermark }: AppendMessage): Message | undefined {
     this.#see(epoch);
     const { holding } = this;
-    if (holding.record.synced !== epoch && SHORTCUT !== "ack-unsynced") {
+    if (holding.record.synced !== epoch && INJECTED_BUG !== "ack-unsynced") {
       return undefined;
     }
     holding.take(item, commitWatermark);
@@ -206,8 +208,8 @@ export class Member {
       this.#options.truth.holds(epoch, state);
     }
     this.holding.sync(message);
-    const { watermark, memory } = this.holding.record;
-    return { type: "synced", epoch, watermark, memory };
+    const { watermark, incarnation } = this.holding.record;
+    return { type: "synced", epoch, watermark, incarnation };
   }
 
   #asLeader(leading: Leading, from: number, message: LeaderMessage): void {
@@ -215,19 +217,19 @@ export class Member {
     switch (message.type) {
       case "here":
         if (message.blank) {
-          this.#admit(leading, from, message.memory);
+          this.#admit(leading, from, message.incarnation);
         } else {
           this.#sendSync(leading, from, false);
         }
         break;
       case "noted": {
         const { note, blank } = message;
-        admissions.noted({ by: from, slot: note.slot, memory: note.memory, blank });
+        admissions.noted({ by: from, slot: note.slot, incarnation: note.incarnation, blank });
         break;
       }
       case "synced":
         leading.joined(from);
-        admissions.synced(from, message.memory);
+        admissions.synced(from, message.incarnation);
         leading.held(from, message.watermark, message.watermark);
         for (const item of this.holding.items.values()) {
           if (item.sequence > message.watermark) {
@@ -245,8 +247,8 @@ export class Member {
     this.#spread(leading.settleQuorum());
   }
 
-  #admit(leading: Leading, slot: number, memory: string): void {
-    const note = leading.admissions.begin(slot, memory);
+  #admit(leading: Leading, slot: number, incarnation: string): void {
+    const note = leading.admissions.begin(slot, incarnation);
     if (note !== undefined) {
       this.holding.record = withNotes(this.holding.record, [note]);
       for (let other = 0; other < this.#options.members; other++) {
@@ -307,7 +309,7 @@ export class Member {
   }): void {
     const { members, truth } = this.#options;
     const { epoch } = from;
-    const leader = `${this.slot}/${this.life}`;
+    const leader = `${this.slot}/${this.groupId}`;
     const acknowledged = (key: string, origin: Item["origin"]) => {
       truth.wrote({ epoch, leader, key, origin });
     };
@@ -318,7 +320,7 @@ export class Member {
   /** A higher epoch ends what it leads or wants to lead. */
   #see(epoch: number, record = see(this.holding.record, epoch)): void {
     this.holding.record = record;
-    if (this.leading !== undefined && this.leading.epoch < epoch && SHORTCUT !== "no-fence") {
+    if (this.leading !== undefined && this.leading.epoch < epoch && INJECTED_BUG !== "no-fence") {
       this.leading = undefined;
     }
     if (this.candidacy !== undefined && this.candidacy.epoch < epoch) {
@@ -327,12 +329,12 @@ export class Member {
   }
 
   #end(): void {
-    this.life += 1;
+    this.groupId += 1;
     this.leading = undefined;
     this.candidacy = undefined;
   }
 
   #emptyHolding(): Holding {
-    return new Holding(`${this.slot}m${this.#memories}`, this.#options.firstQuorum);
+    return new Holding(`${this.slot}m${this.#incarnations}`, this.#options.firstQuorum);
   }
 }

@@ -1,7 +1,7 @@
 /** What the members of the model say to each other. */
 import type { Note } from "../../../src/api/group-record.ts";
 import type { Version } from "../../../src/entries/version.ts";
-import type { PromiseAnswer } from "../../../src/replication/takeover/takeover.ts";
+import type { VoteState } from "../../../src/replication/takeover/takeover.ts";
 
 /** An entry of the model. */
 export interface Item extends Version {
@@ -20,19 +20,19 @@ export type FollowerMessage =
   | { type: "note"; epoch: number; note: Note }
   | SyncMessage
   | AppendMessage
-  | { type: "ask"; epoch: number; number: number; memory: string; blank: boolean }
+  | { type: "ask"; epoch: number; number: number; incarnation: string; blank: boolean }
   | { type: "fetch"; epoch: number };
 
 /** To a leader. */
 export type LeaderMessage =
-  | { type: "here"; epoch: number; blank: boolean; memory: string }
+  | { type: "here"; epoch: number; blank: boolean; incarnation: string }
   | { type: "noted"; epoch: number; note: Note; blank: boolean; byMemory: string }
-  | { type: "synced"; epoch: number; watermark: number; memory: string }
+  | { type: "synced"; epoch: number; watermark: number; incarnation: string }
   | { type: "ack"; epoch: number; sequence: number; watermark: number };
 
 /** To a candidate. */
 export type CandidateMessage =
-  | { type: "promise"; epoch: number; number: number; answer: PromiseAnswer }
+  | { type: "promise"; epoch: number; number: number; answer: VoteState }
   | FetchedMessage;
 
 export type Message =
@@ -61,7 +61,7 @@ export interface AppendMessage {
 export interface FetchedMessage {
   type: "fetched";
   epoch: number;
-  memory: string;
+  incarnation: string;
   state: State;
 }
 

@@ -23,7 +23,7 @@ export class Scene {
   /** The newest message of this kind between these two arrives; false where there is none. */
   deliver(from: number, to: number, type: Message["type"]): boolean {
     const letter = this.group.network.takeLast((one) => {
-      const alive = one.toLife === this.member(to).life;
+      const alive = one.toLife === this.member(to).groupId;
       return alive && one.from === from && one.to === to && one.message.type === type;
     });
     if (letter !== undefined) {
@@ -34,8 +34,8 @@ export class Scene {
 
   /** These answer the candidate, and it fetches what it needs of them. */
   answer(candidate: number, givers: readonly number[]): void {
-    for (const giver of givers) {
-      this.#ask(candidate, giver);
+    for (const voter of givers) {
+      this.#ask(candidate, voter);
     }
     for (const { slot: source } of this.group.members) {
       if (this.deliver(candidate, source, "fetch")) {
@@ -80,10 +80,10 @@ export class Scene {
     }
   }
 
-  #ask(candidate: number, giver: number): void {
-    if (!this.deliver(candidate, giver, "ask")) {
-      throw new Error(`${candidate} does not ask ${giver}`);
+  #ask(candidate: number, voter: number): void {
+    if (!this.deliver(candidate, voter, "ask")) {
+      throw new Error(`${candidate} does not ask ${voter}`);
     }
-    this.deliver(giver, candidate, "promise");
+    this.deliver(voter, candidate, "promise");
   }
 }

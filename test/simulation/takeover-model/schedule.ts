@@ -5,7 +5,7 @@
  */
 import { createSeededRandom, type Random, randomBelow } from "../../../src/base/random.ts";
 import { nextEpoch } from "../../../src/entries/epoch.ts";
-import { isSettled } from "../../../src/entries/quorum-entry.ts";
+import { isStable } from "../../../src/entries/quorum-entry.ts";
 import { chance, pick } from "../draw.ts";
 import { Group } from "./group.ts";
 import type { Leading } from "./leading.ts";
@@ -24,7 +24,7 @@ export interface Outcome {
   /** What was violated; undefined where all held. */
   readonly violation: string | undefined;
   readonly acknowledged: number;
-  readonly takeovers: number;
+  readonly elections: number;
 }
 
 const KEYS = ["a", "b", "c"] as const;
@@ -44,8 +44,8 @@ export function run(options: RunOptions): Outcome {
     }
     violation = error.message;
   }
-  const { acknowledged, takeovers } = schedule.group.truth;
-  return { violation, acknowledged, takeovers };
+  const { acknowledged, elections } = schedule.group.truth;
+  return { violation, acknowledged, elections };
 }
 
 class Schedule {
@@ -137,7 +137,7 @@ class Schedule {
     if (truth.acknowledged === before) {
       throw new Violation("stuck: a write is not acknowledged though all is well");
     }
-    if (!isSettled(leading.quorum)) {
+    if (!isStable(leading.quorum)) {
       throw new Violation("stuck: the quorum's change does not end");
     }
     truth.holds(Number.POSITIVE_INFINITY, leader.holding.items);
@@ -180,7 +180,7 @@ class Schedule {
     const member = this.#victim();
     if (this.group.mayLoseMemory(member)) {
       member.loseMemory();
-      this.group.say(`${member.slot} loses its memory: ${member.holding.record.memory}`);
+      this.group.say(`${member.slot} loses its memory: ${member.holding.record.incarnation}`);
     }
   }
 
@@ -223,18 +223,18 @@ class Schedule {
       this.#campaign(this.#anybody());
       return;
     }
-    const [candidate, giver] = [members[asked.from], members[asked.to]];
+    const [candidate, voter] = [members[asked.from], members[asked.to]];
     const letter = network.takeLast((one) => one === asked);
-    if (letter === undefined || giver === undefined || !this.group.mayLoseMemory(giver)) {
+    if (letter === undefined || voter === undefined || !this.group.mayLoseMemory(voter)) {
       return;
     }
-    this.group.say(`${candidate?.slot} is slow, and ${giver.slot} forgets what it promises to it`);
+    this.group.say(`${candidate?.slot} is slow, and ${voter.slot} forgets what it promises to it`);
     this.group.deliver(letter);
-    giver.loseMemory();
+    voter.loseMemory();
     network.cut((from, to) => from === asked.from || to === asked.from);
     for (let round = 0; round < 4; round++) {
       for (const leader of this.#leaders()) {
-        leader.reach(giver.slot);
+        leader.reach(voter.slot);
       }
       this.#deliverMany(2 * this.#size);
     }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import type { Shortcut } from "../../../src/api/shortcut.ts";
+import type { InjectedBug } from "../../../src/api/shortcut.ts";
 import { run } from "./schedule.ts";
 import { WRITTEN } from "./written.ts";
 
@@ -28,7 +28,7 @@ describe("takeover: crashes, lost memories, cuts, rivals and changes of the quor
 });
 
 /** How many seeds of each group are enough; 0: chance finds it seldom, it is written down. */
-const FOUND_WITHIN: Partial<Record<Shortcut, number>> = {
+const FOUND_WITHIN: Partial<Record<InjectedBug, number>> = {
   "r-minus-1": 100,
   "most-advanced": 100,
   "merge-all": 100,

@@ -12,7 +12,7 @@ export class Violation extends Error {}
 
 export class Truth {
   acknowledged = 0;
-  takeovers = 0;
+  elections = 0;
   /** Per epoch, the newest acknowledged write of each key. */
   readonly #writes = new Map<number, Map<string, Version>>();
   /** The leader that has acknowledged writes in this epoch. */
@@ -55,7 +55,7 @@ export class Truth {
     if (this.#beginnings.has(epoch)) {
       throw new Violation(`two leaders in epoch ${epoch}`);
     }
-    this.takeovers += 1;
+    this.elections += 1;
     this.#beginnings.set(epoch, new Map(state));
     this.holds(epoch, state);
     this.#isOnly(basedOn, state);

@@ -66,20 +66,20 @@ export class Lives {
   #begin(): void {
     const key = `life${this.#count++}`;
     const ttlMs = Math.round(logUniform(this.#random, 50, LIFE_MS_MAX));
-    const life: Life = { key, ttlMs, writtenAtMs: this.#world.clock.nowMs() };
+    const groupId: Life = { key, ttlMs, writtenAtMs: this.#world.clock.nowMs() };
     this.#ask(
       (process) => {
         const operations = [{ do: "put", key, value: "1", ttlMs }] as const;
         return this.#world.serviceOf(process).transact({ conditions: [], operations });
       },
-      (answer) => (answer === undefined ? this.start() : this.#follow(life)),
+      (answer) => (answer === undefined ? this.start() : this.#follow(groupId)),
     );
   }
 
   /** Reads it now and then until it is gone. */
-  #follow(life: Life): void {
+  #follow(groupId: Life): void {
     const { clock } = this.#world;
-    const { key, ttlMs, writtenAtMs } = life;
+    const { key, ttlMs, writtenAtMs } = groupId;
     clock.after(this.#random.next() * 2 * (ttlMs / READS), () => {
       if (!this.#working) {
         return;
@@ -91,13 +91,13 @@ export class Lives {
           const result = answer?.results[0];
           const ageMs = clock.nowMs() - writtenAtMs;
           if (result === undefined) {
-            this.#follow(life);
+            this.#follow(groupId);
           } else if (result.value === undefined) {
-            this.#wentAfter(life, ageMs);
+            this.#wentAfter(groupId, ageMs);
             this.start();
           } else {
-            this.#isLeft(life, result.ttlMs ?? Number.POSITIVE_INFINITY);
-            this.#follow(life);
+            this.#isLeft(groupId, result.ttlMs ?? Number.POSITIVE_INFINITY);
+            this.#follow(groupId);
           }
         },
       );

@@ -76,8 +76,8 @@ export class Member {
   /** A process starts here, with what is on the disk, if there is one. */
   start(): void {
     const world = this.#world;
-    const life = this.#starts++;
-    const name = `node${this.slot}.${life}`;
+    const groupId = this.#starts++;
+    const name = `node${this.slot}.${groupId}`;
     const random = createStream(world.parameters.seed, name);
     const gate = new ProcessGate(world.clock, {
       stepped: () => world.stepped(started),

@@ -119,8 +119,8 @@ class World {
     return this.assignments().map((assignment) => assignment?.generation ?? 0);
   }
 
-  life(id: string): string | undefined {
-    return this.controller.state?.byId.get(id)?.life;
+  liveness(id: string): string | undefined {
+    return this.controller.state?.byId.get(id)?.liveness;
   }
 }
 
@@ -161,12 +161,12 @@ describe("a restart", () => {
     world.restart();
     const before = world.generations();
     await world.live(5);
-    expect(world.life("w1")).toBe("unheard");
+    expect(world.liveness("w1")).toBe("unheard");
     expect(world.generations()).toEqual(before);
     await world.live(4);
-    expect(world.life("w1")).toBe("down");
+    expect(world.liveness("w1")).toBe("down");
     expect(world.generations()).not.toEqual(before);
-    expect(world.life("w2")).toBe("up");
+    expect(world.liveness("w2")).toBe("up");
   });
 
   test("in the middle of moves never issues a generation twice", async () => {
@@ -224,7 +224,7 @@ describe("while the disk takes nothing", () => {
     await world.live(3);
     expect(world.controller.failure).toBeUndefined();
     expect(world.generations()).not.toEqual(before);
-    expect(world.life("w2")).toBe("up");
+    expect(world.liveness("w2")).toBe("up");
     expect(world.controller.counters.failures).toBeGreaterThan(0);
   });
 
@@ -237,7 +237,7 @@ describe("while the disk takes nothing", () => {
     expect(world.controller.failure).toBeDefined();
     store.broken = false;
     await world.live(2);
-    expect(["w1", "w2", "w3", "w4", "w5"].map((id) => world.life(id))).toEqual(
+    expect(["w1", "w2", "w3", "w4", "w5"].map((id) => world.liveness(id))).toEqual(
       Array.from({ length: 5 }, () => "up"),
     );
   });

@@ -1,7 +1,7 @@
 /** What must hold of every assignment that replaces another, whatever happened before. */
 import { expect } from "bun:test";
 import type { Assignment, Configuration, Copy } from "../../../src/api/assignment.ts";
-import { copiesOf } from "../../../src/api/assignment.ts";
+import { replicasOf } from "../../../src/api/assignment.ts";
 import type { ModelWorkers } from "./model-workers.ts";
 
 export class DecisionRules {
@@ -44,8 +44,8 @@ export class DecisionRules {
   }
 
   #checkNumbers(before: Assignment | undefined, next: Assignment): void {
-    const kept = before === undefined ? [] : copiesOf(before).map(nameOf);
-    for (const copy of copiesOf(next)) {
+    const kept = before === undefined ? [] : replicasOf(before).map(nameOf);
+    for (const copy of replicasOf(next)) {
       const name = `${next.partition} ${copy.worker}`;
       const highest = this.#numbers.get(name) ?? 0;
       if (!kept.includes(nameOf(copy))) {

@@ -5,7 +5,7 @@
  * promises of its own members and of each earlier set, a write enough members that hold it.
  */
 import type { Assignment, Copy } from "../../../src/api/assignment.ts";
-import type { CopyReport, FollowerReport, Heartbeat } from "../../../src/api/heartbeat.ts";
+import type { FollowerReport, Heartbeat, ReplicaReport } from "../../../src/api/heartbeat.ts";
 
 export interface ModelCopy {
   copy: number;
@@ -59,7 +59,7 @@ export class ModelWorkers {
   }
 
   heartbeat(worker: ModelWorker): Heartbeat {
-    const copies = [...worker.copies].map(([partition, copy]): CopyReport => {
+    const copies = [...worker.copies].map(([partition, copy]): ReplicaReport => {
       return {
         partition,
         copy: copy.copy,

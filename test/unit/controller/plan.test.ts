@@ -190,7 +190,7 @@ describe("plan", () => {
     const world = settled(4);
     const { mapVersion } = world.state;
     world.step({ kind: "controller sleeps", a: 0, b: 0 });
-    expect(world.state.workers.every((worker) => worker.life === "up")).toBe(true);
+    expect(world.state.workers.every((worker) => worker.liveness === "up")).toBe(true);
     expect(world.state.mapVersion).toBe(mapVersion);
   });
 
@@ -198,7 +198,7 @@ describe("plan", () => {
     const world = settled(4);
     const before = assignments(world);
     world.step({ kind: "controller restart", a: 0, b: 0 });
-    expect(world.state.workers.map((worker) => worker.life)).toEqual(Array(4).fill("unheard"));
+    expect(world.state.workers.map((worker) => worker.liveness)).toEqual(Array(4).fill("unheard"));
     rounds(world, 6);
     expect(assignments(world)).toEqual(before);
     expect(states(world)).toEqual(["ok"]);
@@ -242,11 +242,11 @@ describe("heard", () => {
     ["an address that lives under another id", { id: "worker9" }, "address_taken"],
     ["decisions that the controller has forgotten", { mapVersion: 1_000 }, "controller_behind"],
   ] as const)("refuses %s and changes nothing", (_, change, code) => {
-    const { dirty, facts, workers } = world.state;
-    const before = [dirty.size, facts.length, workers.length];
+    const { dirty, clusterChanges, workers } = world.state;
+    const before = [dirty.size, clusterChanges.length, workers.length];
     const answer = heard(world.state, { ...heartbeat, ...change }, world.state.nowMs);
     expect(answer.refused?.code).toBe(code);
-    expect([dirty.size, facts.length, workers.length]).toEqual(before);
+    expect([dirty.size, clusterChanges.length, workers.length]).toEqual(before);
   });
 
   test("a process that was replaced is believed only when the newer one stays silent", () => {

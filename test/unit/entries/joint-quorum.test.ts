@@ -2,26 +2,26 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import {
-  isSettled,
+  isStable,
   jointQuorum,
   QUORUM_KEY,
   type QuorumState,
   quorumOf,
   quorumToValue,
-  settledQuorum,
+  stableQuorum,
 } from "../../../src/entries/quorum-entry.ts";
 
-const state = (writes: number, takeovers: number, target: number): QuorumState => ({
+const state = (writes: number, elections: number, target: number): QuorumState => ({
   writes,
-  takeovers,
+  elections,
   target,
 });
 
 describe("the first step of a change", () => {
   const table: readonly [string, QuorumState, number, number | undefined, QuorumState][] = [
-    ["raised from 2 to 4", settledQuorum(2), 4, 2, state(4, 2, 4)],
-    ["lowered from 4 to 2", settledQuorum(4), 2, 4, state(4, 2, 2)],
-    ["asked for what it is", settledQuorum(3), 3, 3, state(3, 3, 3)],
+    ["raised from 2 to 4", stableQuorum(2), 4, 2, state(4, 2, 4)],
+    ["lowered from 4 to 2", stableQuorum(4), 2, 4, state(4, 2, 2)],
+    ["asked for what it is", stableQuorum(3), 3, 3, state(3, 3, 3)],
     [
       "raised to 4 and back to 2 by the leader that raised it",
       state(4, 2, 4),
@@ -45,14 +45,14 @@ describe("the first step of a change", () => {
   test("never lets a write do with less than any takeover assumes, however changes follow", () => {
     const targets = fc.array(fc.nat(6), { minLength: 1, maxLength: 8 });
     const property = fc.property(fc.nat(6), targets, (first, wanted) => {
-      let quorum = settledQuorum(first);
+      let quorum = stableQuorum(first);
       for (const target of wanted) {
         quorum = jointQuorum(quorum, target, first);
         expect(quorum.target).toBe(target);
-        expect(quorum.takeovers).toBeLessThanOrEqual(Math.min(quorum.writes, target));
+        expect(quorum.elections).toBeLessThanOrEqual(Math.min(quorum.writes, target));
         // Nobody but this leader may have heard of any of it.
         expect(quorum.writes).toBeGreaterThanOrEqual(first);
-        expect(isSettled(quorum)).toBe(quorum.writes === target && quorum.takeovers === target);
+        expect(isStable(quorum)).toBe(quorum.writes === target && quorum.elections === target);
       }
     });
     fc.assert(property);
@@ -60,7 +60,7 @@ describe("the first step of a change", () => {
 });
 
 describe("the entry of the quorum", () => {
-  const counts = fc.record({ writes: fc.nat(30), takeovers: fc.nat(30), target: fc.nat(30) });
+  const counts = fc.record({ writes: fc.nat(30), elections: fc.nat(30), target: fc.nat(30) });
 
   test("says what was put into it", () => {
     const property = fc.property(counts, (quorum) => {
@@ -71,7 +71,7 @@ describe("the entry of the quorum", () => {
   });
 
   test("is the quorum of the first day where there is none", () => {
-    expect(quorumOf(undefined, 3)).toEqual(settledQuorum(3));
-    expect(isSettled(quorumOf(undefined, 3))).toBe(true);
+    expect(quorumOf(undefined, 3)).toEqual(stableQuorum(3));
+    expect(isStable(quorumOf(undefined, 3))).toBe(true);
   });
 });

@@ -28,7 +28,7 @@ const arbitraryEntry: fc.Arbitrary<Entry> = fc.record({
     fc.string({ unit: "binary", minLength: 1, maxLength: 70 }),
   ),
   value: fc.oneof(
-    fc.constantFrom(undefined, "1", '""', '"\ufffd"', seal("1", { endsMs: 5 })),
+    fc.constantFrom(undefined, "1", '""', '"\ufffd"', seal("1", { expiresAtMs: 5 })),
     // What begins as a sealed value is one.
     fc.string({ unit: "binary", maxLength: 200 }).filter((text) => !isSealed(text)),
   ),

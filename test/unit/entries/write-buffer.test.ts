@@ -17,12 +17,12 @@ const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = 
   forgotten: (it) => it.forgotten,
   tombstones: (it) => it.tombstones,
   expiryStats: (it) => it.expiryStats(() => 0),
-  someEnd: (it) => it.someEnd,
+  hasExpiringKeys: (it) => it.hasExpiringKeys,
   internalKeys: (it) => it.internalKeys,
   mayLack: (it) => it.mayLack(3),
   removed: (it) => it.removed(0, ALL),
   ended: (it) => it.ended(1_000, 9),
-  endedInternally: (it) => it.endedInternally(1_000, 9),
+  expiredInternalKeys: (it) => it.expiredInternalKeys(1_000, 9),
   get: (it) => it.get("a"),
   peek: (it) => it.peek("a")?.valueLength,
   apply: (it) => it.apply({ key: "a", value: "0", epoch: 1, sequence: 2 }),
@@ -48,7 +48,7 @@ const history = fc
   .array(
     fc.record({
       key: fc.constantFrom("a", "b", `${INTERNAL_PREFIX}c`),
-      value: fc.constantFrom(undefined, "1", '"a longer one"', seal("2", { endsMs: 5 })),
+      value: fc.constantFrom(undefined, "1", '"a longer one"', seal("2", { expiresAtMs: 5 })),
     }),
   )
   .map((all) => all.map((each, at): Entry => ({ ...each, epoch: 1, sequence: at + 1 })));

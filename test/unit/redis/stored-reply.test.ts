@@ -32,7 +32,7 @@ test("any JSON has the same reply both ways, or none the quick way", () => {
 
 test.each([
   ["a removed value", undefined],
-  ["one that ends", seal("1", { endsMs: 5 })],
+  ["one that ends", seal("1", { expiresAtMs: 5 })],
   ["raw bytes", seal('"/w=="', { raw: true })],
   ["a long one", "1".repeat(1_000)],
 ])("the general way is left %s", (_, value) => {

@@ -239,11 +239,11 @@ describe("a copy that moves", () => {
     const workers = await founded();
     await write(workers, "a", "k");
     await workers.untilHolds(() => workers.valueAt("c", "k") === '"k"');
-    const { memory } = workers.group("c").record;
+    const { incarnation } = workers.group("c").record;
     const renewed = [...copies("ab"), ...copies("c", 2)];
     workers.assign({ generation: 2, primary: "a", members: renewed, earlier: earlier(1) });
     expect(workers.group("c").blank).toBe(true);
-    expect(workers.group("c").record.memory).not.toBe(memory);
+    expect(workers.group("c").record.incarnation).not.toBe(incarnation);
     await workers.untilHolds(() => workers.valueAt("c", "k") === '"k"');
   });
 

@@ -29,10 +29,10 @@ export class DiskModel {
   differenceFrom(replica: Replica): string | undefined {
     const inMemory = new Map([...replica.all()].map((entry) => [entry.key, entry]));
     for (const key of new Set([...inMemory.keys(), ...this.current.keys()])) {
-      const memory = text(inMemory.get(key));
+      const incarnation = text(inMemory.get(key));
       const disk = text(this.current.get(key));
-      if (memory !== disk) {
-        return `"${key}" is ${memory} in memory and ${disk} on disk`;
+      if (incarnation !== disk) {
+        return `"${key}" is ${incarnation} in memory and ${disk} on disk`;
       }
     }
     return undefined;

@@ -18,7 +18,7 @@
  * - `commits`: the commit watermark is contiguous. Catches "the highest committed".
  */
 import type { Entry } from "../../../src/entries/entry.ts";
-import { settledQuorum } from "../../../src/entries/quorum-entry.ts";
+import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { Follower } from "../../../src/replication/follower/follower.ts";
 import { Leader } from "../../../src/replication/leader/leader.ts";
@@ -89,7 +89,7 @@ export class GroupWorld {
       sequence: 0,
       inherited: 0,
       followerCount: options.followers,
-      quorum: settledQuorum(options.writeQuorum),
+      quorum: stableQuorum(options.writeQuorum),
       pageBudget: PAGE_BUDGET,
     });
   }

@@ -1,8 +1,8 @@
 /** What a leader sees of one write, on a virtual clock: each time is known to the digit. */
 import { expect, test } from "bun:test";
-import type { CopyTrace, WriteTrace } from "../../../src/api/write-trace.ts";
+import type { ReplicaTrace, WriteTrace } from "../../../src/api/write-trace.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
-import { Microscope } from "../../../src/replication/leader/microscope.ts";
+import { WriteTracer } from "../../../src/replication/leader/microscope.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 
 async function cluster(options: { writeQuorum: number; minDelayMs?: number; maxDelayMs?: number }) {
@@ -18,7 +18,7 @@ function look(group: MemoryCluster): WriteTrace {
   return trace;
 }
 
-const byConfirmation = (one: CopyTrace, other: CopyTrace) =>
+const byConfirmation = (one: ReplicaTrace, other: ReplicaTrace) =>
   (one.confirmedMs ?? Number.POSITIVE_INFINITY) - (other.confirmedMs ?? Number.POSITIVE_INFINITY);
 
 test("the k-th confirmation releases the answer, and each delay is seen", async () => {
@@ -94,7 +94,7 @@ test("a write that times out has no answer, whatever comes later", async () => {
 
 test("a copy arrives half a round trip after it left, and is held as long before its word", () => {
   const entry: Entry = { key: "key", value: "1", epoch: 1, sequence: 7 };
-  const microscope = new Microscope();
+  const microscope = new WriteTracer();
   microscope.arm();
   const delays = { minDelayMs: 0, maxDelayMs: 0 };
   microscope.begin({ entry, required: 1, takenAtMs: 1_000, ...delays }, 3);

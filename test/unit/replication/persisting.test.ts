@@ -91,9 +91,9 @@ function openFollower() {
 }
 
 const scope = (epoch: number) => ({ group: 0, epoch });
-const lead = (epoch: number, life = "A"): PeerMessage => ({
-  ...{ type: "lead", ...scope(epoch), slot: 1, copy: 0, vouched: 0, severed: 0 },
-  identity: { life, members: MEMBERS, firstQuorum: 1 },
+const lead = (epoch: number, groupId = "A"): PeerMessage => ({
+  ...{ type: "lead", ...scope(epoch), slot: 1, copy: 0, vouched: 0, forcedEpoch: 0 },
+  identity: { groupId, members: MEMBERS, firstQuorum: 1 },
 });
 const firstPage = (epoch: number): PeerMessage => ({
   ...{ type: "page", ...scope(epoch), notes: [] },
@@ -153,7 +153,7 @@ describe("a follower", () => {
     const again = new RecordingLink();
     open(again, lead(1));
     await clock.advance(1);
-    expect(again.sent.at(-1)).toMatchObject({ type: "here", facts: { watermark: 1 } });
+    expect(again.sent.at(-1)).toMatchObject({ type: "here", voteState: { watermark: 1 } });
   });
 
   test("fences a leader of an older epoch than it has heard of, and keeps the newer", async () => {
@@ -200,7 +200,7 @@ describe("a follower", () => {
     await clock.advance(1);
     open(foreign, lead(1, "B"), firstPage(1), entries(1, 1));
     await clock.advance(1);
-    expect(foreign.sent.at(-1)).toMatchObject({ type: "here", identity: { life: "A" } });
+    expect(foreign.sent.at(-1)).toMatchObject({ type: "here", identity: { groupId: "A" } });
     expect(node.group.replica.keys).toBe(0);
     ownEvents.message(entries(1, 1));
     await clock.advance(1);

@@ -4,8 +4,8 @@ import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { GroupChange } from "../../../src/api/storage.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
-import { FACTS_KEY, factsToValue } from "../../../src/entries/group-facts.ts";
-import { QUORUM_KEY, quorumToValue, settledQuorum } from "../../../src/entries/quorum-entry.ts";
+import { METADATA_KEY, metadataToValue } from "../../../src/entries/group-facts.ts";
+import { QUORUM_KEY, quorumToValue, stableQuorum } from "../../../src/entries/quorum-entry.ts";
 import { seal } from "../../../src/entries/sealed-value.ts";
 import { versionOf } from "../../../src/storage/schema.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
@@ -32,15 +32,18 @@ const entry = (key: string, value: string | undefined, sequence: number, epoch =
 /** What the first release writes too. */
 const KNOWN: readonly (readonly [string, readonly Entry[]])[] = [
   ["plain values and tombstones", [entry("a", '"\\u0001"', 1), entry("b", undefined, 2)]],
-  ["a quorum", [entry(QUORUM_KEY, quorumToValue(settledQuorum(1)), 1)]],
+  ["a quorum", [entry(QUORUM_KEY, quorumToValue(stableQuorum(1)), 1)]],
   ["entries that were put in by hand", [entry("a", "1", 1, 0), entry("b", "2", 1, 0)]],
   ["one sequence in two epochs", [entry("a", "1", 1, 1), entry("b", "2", 1, 2)]],
 ];
 
 const NEWS: readonly (readonly [string, readonly Entry[]])[] = [
   ["a batch", [entry("a", "1", 7), entry("b", "2", 7)]],
-  ["a value that ends", [entry("a", seal("1", { endsMs: 5 }), 7)]],
-  ["a key of the group's own", [entry(FACTS_KEY, factsToValue({ clockMs: 1, forgottenMs: 0 }), 7)]],
+  ["a value that ends", [entry("a", seal("1", { expiresAtMs: 5 }), 7)]],
+  [
+    "a key of the group's own",
+    [entry(METADATA_KEY, metadataToValue({ clockMs: 1, forgottenMs: 0 }), 7)],
+  ],
 ];
 
 describe("a file stays at version 2", () => {

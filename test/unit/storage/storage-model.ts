@@ -105,18 +105,18 @@ const arbitraryEntries = fc.array(arbitraryEntry, { maxLength: 12 });
 export const arbitraryRecord: fc.Arbitrary<GroupRecord> = fc.record({
   identity: fc.option(
     fc.record({
-      life: fc.string(),
+      groupId: fc.string(),
       members: fc.array(fc.webUrl(), { maxLength: 3 }),
       firstQuorum: fc.nat(5),
     }),
     { nil: undefined },
   ),
   slot: fc.integer({ min: -1, max: 6 }),
-  memory: fc.string(),
+  incarnation: fc.string(),
   copy: fc.nat(),
   promised: arbitraryEpoch,
   before: arbitraryEpoch,
-  severed: arbitraryEpoch,
+  forcedEpoch: arbitraryEpoch,
   led: arbitraryEpoch,
   synced: arbitraryEpoch,
   watermark: arbitrarySequence,
@@ -124,7 +124,7 @@ export const arbitraryRecord: fc.Arbitrary<GroupRecord> = fc.record({
   notes: fc.array(
     fc.record({
       slot: fc.nat(6),
-      memory: fc.string(),
+      incarnation: fc.string(),
       epoch: arbitraryEpoch,
       sequence: arbitrarySequence,
     }),

@@ -1,8 +1,8 @@
 /** What the page says and draws of one write, for every way that it can go. */
 import { expect, test } from "bun:test";
 import type { SeenCopy, SeenWrite } from "../../../src/api/write-trace.ts";
-import { Microscope } from "../../../src/ui/microscope.ts";
-import { microscopeCard } from "../../../src/ui/microscope-view.ts";
+import { WriteTracePoller } from "../../../src/ui/microscope.ts";
+import { writeTraceCard } from "../../../src/ui/microscope-view.ts";
 import { findAll, textOf } from "../../../src/ui/tree.ts";
 
 const copy = (node: string, delayMs: number, confirmed = true): SeenCopy => ({
@@ -22,9 +22,9 @@ const WRITE: SeenWrite = {
 async function shown(change: Partial<SeenWrite>): Promise<string> {
   const body = { write: { ...WRITE, ...change } };
   const ask = async () => ({ status: 200, ok: true, text: "", body, ms: 1 });
-  const microscope = new Microscope({ ask, redraw() {} });
+  const microscope = new WriteTracePoller({ ask, redraw() {} });
   await microscope.observe();
-  return textOf(microscopeCard(microscope, 600));
+  return textOf(writeTraceCard(microscope, 600));
 }
 
 test("copies stand in the order of their confirmations, with theory for the k-th", async () => {
@@ -59,7 +59,7 @@ test("without a simulated delay there is no theory, and who came back has caught
 });
 
 test("one that takes very long does not make all others too small to see", async () => {
-  const microscope = new Microscope({
+  const microscope = new WriteTracePoller({
     ask: async () => {
       const write = { ...WRITE, copies: [copy("a", 5), copy("b", 10), copy("c", 60_000)] };
       return { status: 200, ok: true, text: "", body: { write }, ms: 1 };
@@ -67,7 +67,7 @@ test("one that takes very long does not make all others too small to see", async
     redraw() {},
   });
   await microscope.observe();
-  const bars = findAll(microscopeCard(microscope, 600), ({ attributes }) => {
+  const bars = findAll(writeTraceCard(microscope, 600), ({ attributes }) => {
     return attributes.class === "part-delay";
   });
   const widths = bars.map(({ attributes }) => Number(attributes.width));
@@ -78,9 +78,9 @@ test("one that takes very long does not make all others too small to see", async
 test("a card without any width yet has no bar of a negative one", async () => {
   const body = { write: WRITE };
   const ask = async () => ({ status: 200, ok: true, text: "", body, ms: 1 });
-  const microscope = new Microscope({ ask, redraw() {} });
+  const microscope = new WriteTracePoller({ ask, redraw() {} });
   await microscope.observe();
-  const bars = findAll(microscopeCard(microscope, 0), ({ tag }) => tag === "rect");
+  const bars = findAll(writeTraceCard(microscope, 0), ({ tag }) => tag === "rect");
   const widths = bars.map(({ attributes }) => Number(attributes.width));
   expect(widths.length).toBeGreaterThan(4);
   expect(Math.min(...widths)).toBeGreaterThan(0);

@@ -1,7 +1,7 @@
 /** When a worker speaks to its controller, and what of. */
 import { describe, expect, test } from "bun:test";
 import type { Assignment } from "../../../src/api/assignment.ts";
-import type { CopyReport, Heartbeat, HeartbeatAnswer } from "../../../src/api/heartbeat.ts";
+import type { Heartbeat, HeartbeatAnswer, ReplicaReport } from "../../../src/api/heartbeat.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { Heartbeats } from "../../../src/worker/heartbeats.ts";
@@ -22,11 +22,11 @@ const ASSIGNMENT: Assignment = {
 
 const LEADS = { generation: 1, epoch: 1, open: true, founded: true, possibleLosses: 0 };
 
-function report(partition: number, synced = 1): CopyReport {
+function report(partition: number, synced = 1): ReplicaReport {
   return { partition, copy: 1, blank: false, synced, leads: undefined };
 }
 
-function leading(lagEntries: number): CopyReport {
+function leading(lagEntries: number): ReplicaReport {
   const followers = [{ worker: "w2", copy: 1, connected: true, synced: true, lagEntries }];
   return { ...report(0), leads: { ...LEADS, followers } };
 }
@@ -36,7 +36,7 @@ function speaking(answer: (heartbeat: Heartbeat, count: number) => Promise<Heart
   const clock = new VirtualClock();
   const sent: { atMs: number; copies: number[]; complete: boolean }[] = [];
   const log: string[] = [];
-  const copies = new Map<number, CopyReport>();
+  const copies = new Map<number, ReplicaReport>();
   const note = (event: string) => void log.push(event);
   const heartbeats = new Heartbeats({
     intervalMs: 1_000,

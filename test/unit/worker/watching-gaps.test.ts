@@ -1,6 +1,6 @@
 /** Gaps in a cluster watch, and workers that are cut off. */
 import { describe, expect, test } from "bun:test";
-import type { CopyEvent } from "../../../src/api/watch.ts";
+import type { ReplicaEvent } from "../../../src/api/watch.ts";
 import { followWatch } from "../../support/follow-watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
@@ -39,7 +39,7 @@ describe("a cluster watch", () => {
       () => heldAfter(watcher.events).has("key") && watcher.caughtUp,
       10_000,
     );
-    const relay = place.service.partitioned.watchCopies({
+    const relay = place.service.partitioned.watchReplicas({
       ...{ prefix: "", requireLeader: true, after: new Map([[0, "all" as const]]) },
     });
     expect(await relay.next()).toEqual([{ partition: 0, type: "gone" }]);
@@ -62,8 +62,8 @@ describe("a cluster watch", () => {
     const cluster = new MemoryPartitioned({ workers: 3, partitions: 1 });
     await cluster.start();
     const { service } = cluster.primaryOf("key");
-    const relay = service.partitioned.watchCopies({ prefix: "", after: new Map([[0, 0]]) });
-    const events: CopyEvent[] = [...(await cluster.outcome(relay.next()))];
+    const relay = service.partitioned.watchReplicas({ prefix: "", after: new Map([[0, 0]]) });
+    const events: ReplicaEvent[] = [...(await cluster.outcome(relay.next()))];
     const writes = Array.from({ length: 1_100 }, () => service.write("key", "1"));
     await cluster.outcome(Promise.all(writes));
     events.push(...(await cluster.outcome(relay.next())));

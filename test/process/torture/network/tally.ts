@@ -6,14 +6,14 @@ export class NetworkTally extends Counts {
   unrests = 0;
   promotions = 0;
   refusedPromotions = 0;
-  takeovers = 0;
+  elections = 0;
   deposed = 0;
 
   override describe(): readonly string[] {
     return [
       ...super.describe(),
       `nodes parted: ${this.partings} times; links at unrest: ${this.unrests} times`,
-      `takeovers: ${this.takeovers}, after ${this.promotions} promotions and ` +
+      `takeovers: ${this.elections}, after ${this.promotions} promotions and ` +
         `${this.refusedPromotions} refused ones; leaders deposed: ${this.deposed}`,
     ];
   }

@@ -99,8 +99,8 @@ class ConnectedGroup {
     const { members, wires, tally } = this.#scene;
     wires.set([]);
     await members.end();
-    const { takeovers, deposed } = members.counts();
-    tally.takeovers += takeovers;
+    const { elections, deposed } = members.counts();
+    tally.elections += elections;
     tally.deposed += deposed;
   }
 }

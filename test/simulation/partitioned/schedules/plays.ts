@@ -32,7 +32,7 @@ export function opensWithNobody(stage: ClusterStage): void {
   fromOthers();
   stage.until("does A lead anew", () => stage.group("A")?.leader !== undefined);
   stage.cut("A", "BD");
-  stage.world.runUntil(() => stage.isSettled, 400);
+  stage.world.runUntil(() => stage.isStable, 400);
   stage.pass(100);
   stage.kill("A");
   stage.until("is there another primary", () => stage.leads("B") || stage.leads("D"));
@@ -80,7 +80,7 @@ export function oldCopy(stage: ClusterStage): void {
   stage.drain("C");
   stage.kill("C");
   stage.until("is C forgotten", () => stage.membersAre("ABD") && stage.leads("A"));
-  stage.until("is that settled", () => stage.isSettled);
+  stage.until("is that settled", () => stage.isStable);
   stage.until("is it removed", stage.ask("A", "delete", stage.key));
   stage.until("is the tombstone gone", () => isForgotten(stage, "ABD"));
   stage.until("is C taken for down", () => stage.isDown("C"));
@@ -97,7 +97,7 @@ export function returnsToTombstones(stage: ClusterStage): void {
   settleAt(stage, "C");
   stage.kill("C");
   stage.until("is C replaced", () => stage.membersAre("ABD") && stage.leads("A"));
-  stage.until("is that settled", () => stage.isSettled);
+  stage.until("is that settled", () => stage.isStable);
   stage.until("is it removed", stage.ask("A", "delete", stage.key));
   stage.pass(2_000);
   stage.start("C");
@@ -129,10 +129,10 @@ export function movesInPeace(stage: ClusterStage): void {
     stage.pass(100);
     stage.drain("A");
     stage.until("is A emptied", () => stage.membersAre("BCD") && stage.leads("B"));
-    stage.until("is that settled", () => stage.isSettled);
+    stage.until("is that settled", () => stage.isStable);
     stage.drain("A", false);
     stage.until("is A back", () => stage.membersAre("ABC") && stage.leads("A"));
-    stage.until("is that settled", () => stage.isSettled);
+    stage.until("is that settled", () => stage.isStable);
     stage.pass(100);
   });
 }
@@ -146,7 +146,7 @@ export function leavesInPeace(stage: ClusterStage): void {
     stage.pass(100);
     stage.start("A");
     stage.until("is A back", () => stage.membersAre("ABC") && stage.leads("A"));
-    stage.until("is that settled", () => stage.isSettled);
+    stage.until("is that settled", () => stage.isStable);
     stage.pass(100);
   });
 }

@@ -1,6 +1,6 @@
 /** Each mistake that a cluster can make is found by the schedule that was written for it. */
 import { expect, test } from "bun:test";
-import { CLUSTER_SHORTCUTS, type Shortcut } from "../../../../src/api/shortcut.ts";
+import { CLUSTER_BUGS, type InjectedBug } from "../../../../src/api/shortcut.ts";
 import { outputOf } from "../../schedules/play-alone.ts";
 import { CLUSTER_SCHEDULES } from "./schedules.ts";
 
@@ -12,7 +12,7 @@ const WITH_SHORTCUT = Object.entries(CLUSTER_SCHEDULES).flatMap(([name, { finds 
 );
 
 /** Which rule the schedule breaks with this shortcut: sooner or later the harm is plain. */
-const play = (names: readonly string[], shortcut?: Shortcut) =>
+const play = (names: readonly string[], shortcut?: InjectedBug) =>
   outputOf(`${import.meta.dir}/play.ts`, names, shortcut);
 
 test(
@@ -27,8 +27,8 @@ test(
 );
 
 test("every shortcut of a cluster has a schedule that finds it", () => {
-  const found: readonly Shortcut[] = WITH_SHORTCUT.map(([, finds]) => finds);
-  const names = Object.keys(CLUSTER_SHORTCUTS) as Shortcut[];
+  const found: readonly InjectedBug[] = WITH_SHORTCUT.map(([, finds]) => finds);
+  const names = Object.keys(CLUSTER_BUGS) as InjectedBug[];
   expect(names.filter((name) => !found.includes(name))).toEqual([]);
 });
 

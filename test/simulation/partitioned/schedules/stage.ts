@@ -69,11 +69,11 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
   /** The controller has not heard it for too long. */
   isDown(letter: string): boolean {
     const { process } = this.world.controller;
-    return process?.controller.state?.byId.get(this.at(letter).id)?.life === "down";
+    return process?.controller.state?.byId.get(this.at(letter).id)?.liveness === "down";
   }
 
   /** The newest generation holds all that earlier ones did, and nobody learns. */
-  get isSettled(): boolean {
+  get isStable(): boolean {
     const { earlier, learners } = this.decided;
     return earlier.length === 0 && learners.length === 0;
   }

@@ -3,7 +3,7 @@
  * that it has no copy, and a crash left it the data, it might take that for one that counts when it
  * is given a copy again; if it lost the data first, it would have forgotten what it promised.
  */
-import { type Assignment, copiesOf } from "../../../../src/api/assignment.ts";
+import { type Assignment, replicasOf } from "../../../../src/api/assignment.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { MAP_GROUP } from "../../../../src/worker/worker-map.ts";
 import type { Disk } from "../../world/disk.ts";
@@ -39,7 +39,7 @@ export class DroppedCopies {
       return known.has;
     }
     const assignment = JSON.parse(entry.value as string) as Assignment;
-    const has = copiesOf(assignment).some(({ worker }) => worker === this.#worker);
+    const has = replicasOf(assignment).some(({ worker }) => worker === this.#worker);
     this.#known.set(partition, { entry, has });
     return has;
   }

@@ -13,7 +13,7 @@ export function portrayCluster(world: Surroundings): string[] {
       return `${partition}: ${role} ${numbers} knows ${group.assignment?.revision}${why}`;
     });
     const map = process?.worker.map.version;
-    return `${id}: ${seen?.life} ${contact} map ${map}; ${groups.join("; ")}`;
+    return `${id}: ${seen?.liveness} ${contact} map ${map}; ${groups.join("; ")}`;
   });
   const partitions = (state?.partitions ?? []).map(({ assignment, lead, avoided }) => {
     return `${JSON.stringify(assignment)} lead ${JSON.stringify(lead)} ${JSON.stringify(avoided)}`;

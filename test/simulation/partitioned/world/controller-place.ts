@@ -59,13 +59,13 @@ export class ControllerPlace implements ControllerSite {
       wallAheadMs: () => this.wallAheadMs,
     });
     const host = { slot: this.slot, gate, encoder: new FrameEncoder() };
-    const life = { machineUp: true, diedAtMs: Number.POSITIVE_INFINITY };
+    const groupId = { machineUp: true, diedAtMs: Number.POSITIVE_INFINITY };
     const controller = new Controller({
       settings: settingsOf(parameters),
       ...{ clock, random, logger: createTraceLogger(trace, name) },
       store: this.#openStore(gate),
     });
-    this.#process = { ...host, kind: "controller", name, clock, controller, ...life };
+    this.#process = { ...host, kind: "controller", name, clock, controller, ...groupId };
     this.#machineUp = true;
     trace.tell(`${name} starts`);
     gate.run(() => {

@@ -82,7 +82,7 @@ export class WorkerPlace implements WorkerSite {
       ...{ shared: world.clock, gate, offsetMs: random.next() * 1_000_000 },
       rate: 1 + (random.next() * 2 - 1) * parameters.clockDrift,
     });
-    const life = {
+    const groupId = {
       machineUp: true,
       diedAtMs: Number.POSITIVE_INFINITY,
       unanswered: new Set<() => void>(),
@@ -93,7 +93,7 @@ export class WorkerPlace implements WorkerSite {
       name,
       place: this,
       clock,
-      ...life,
+      ...groupId,
     } as unknown as WorkerProcess;
     const worker = new Worker({
       ...{ settings: settingsOf(this, parameters), clock, random },

@@ -15,7 +15,7 @@ const WRITES = 3;
 
 function note(
   leader: Admissions,
-  subject: { slot: number; memory: string },
+  subject: { slot: number; incarnation: string },
   by: { noted?: number[]; blank?: number[] },
 ): void {
   for (const other of by.noted ?? []) {
@@ -27,7 +27,7 @@ function note(
 }
 
 describe("admission: a blank node", () => {
-  const subject = { slot: 2, memory: "new" };
+  const subject = { slot: 2, incarnation: "new" };
 
   test("is admitted once C nodes have noted its memory, the leader included (N=6, W=3)", () => {
     const leader = admissions();
@@ -78,7 +78,7 @@ describe("admission: a blank node", () => {
     const first = leader.begin(2, "old");
     const second = leader.begin(2, "new");
     expect([first?.sequence, second?.sequence]).toEqual([1, 2]);
-    note(leader, { slot: 2, memory: "old" }, { noted: [3, 4, 5] });
+    note(leader, { slot: 2, incarnation: "old" }, { noted: [3, 4, 5] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
@@ -86,7 +86,7 @@ describe("admission: a blank node", () => {
     const leader = admissions();
     leader.begin(2, "new");
     leader.begin(2, "of another node");
-    expect(leader.begin(2, "new")).toMatchObject({ memory: "new", sequence: 3 });
+    expect(leader.begin(2, "new")).toMatchObject({ incarnation: "new", sequence: 3 });
     note(leader, subject, { noted: [3, 4, 5] });
     expect(leader.take(WRITES)).toMatchObject([{ ...subject, because: "noted" }]);
   });
@@ -129,7 +129,7 @@ describe("admission: the founder of a group", () => {
   test("admits the first memory of each slot, and no second one without notes", () => {
     const leader = admissions({ founded: true });
     leader.begin(2, "first");
-    expect(leader.take(WRITES)).toMatchObject([{ memory: "first", because: "first" }]);
+    expect(leader.take(WRITES)).toMatchObject([{ incarnation: "first", because: "first" }]);
     leader.begin(2, "second");
     expect(leader.take(WRITES)).toEqual([]);
   });
@@ -153,7 +153,7 @@ describe("admission: more blank nodes than the promise covers (N=6, W=3)", () =>
   test("are admitted without notes once they have shown to be blank at the same time", () => {
     const leader = blankAtOnce(4);
     expect(leader.take(WRITES)).toEqual([]);
-    note(leader, { slot: 4, memory: "new 4" }, { blank: [1, 2, 3] });
+    note(leader, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
     const admitted = leader.take(WRITES);
     expect(admitted.map(({ slot, because }) => [slot, because])).toEqual([
       [1, "loss"],
@@ -165,24 +165,24 @@ describe("admission: more blank nodes than the promise covers (N=6, W=3)", () =>
 
   test("those that are not more wait for notes", () => {
     const leader = blankAtOnce(3);
-    note(leader, { slot: 3, memory: "new 3" }, { blank: [1, 2] });
+    note(leader, { slot: 3, incarnation: "new 3" }, { blank: [1, 2] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
   test("one that was blank once and may follow another by now does not count", () => {
     const leader = blankAtOnce(4);
-    note(leader, { slot: 4, memory: "new 4" }, { blank: [2, 3] });
+    note(leader, { slot: 4, incarnation: "new 4" }, { blank: [2, 3] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
   test("one that has been synced in between does not count, nor one that has left", () => {
     const synced = blankAtOnce(4);
     synced.synced(1, "new 1");
-    note(synced, { slot: 4, memory: "new 4" }, { blank: [1, 2, 3] });
+    note(synced, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
     expect(synced.take(WRITES)).toEqual([]);
     const left = blankAtOnce(4);
     left.left(1);
-    note(left, { slot: 4, memory: "new 4" }, { blank: [1, 2, 3] });
+    note(left, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
     expect(left.take(WRITES)).toEqual([]);
   });
 });

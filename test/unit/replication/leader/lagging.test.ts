@@ -1,6 +1,6 @@
 /** A follower that can't take all that is written still shows newer states, each of them whole. */
 import { expect, test } from "bun:test";
-import { settledQuorum } from "../../../../src/entries/quorum-entry.ts";
+import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Follower } from "../../../../src/replication/follower/follower.ts";
 import { Leader } from "../../../../src/replication/leader/leader.ts";
@@ -16,7 +16,7 @@ const BREATH = 20;
 test("a follower that falls behind again and again shows newer and newer states", () => {
   const leader = new Leader({
     ...{ epoch: 1, replica: new Replica(), sequence: 0, inherited: 0, followerCount: 1 },
-    ...{ quorum: settledQuorum(0), pageBudget: PAGE * 24 },
+    ...{ quorum: stableQuorum(0), pageBudget: PAGE * 24 },
   });
   const follower = new Follower(() => new Replica());
   const turnPage = () => {

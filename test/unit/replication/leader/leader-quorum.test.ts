@@ -9,7 +9,7 @@ import {
   QUORUM_KEY,
   type QuorumState,
   quorumOf,
-  settledQuorum,
+  stableQuorum,
 } from "../../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Leader } from "../../../../src/replication/leader/leader.ts";
@@ -33,7 +33,7 @@ class Changing {
       sequence: 0,
       inherited: 0,
       followerCount: followers,
-      quorum: inherited ?? settledQuorum(writeQuorum),
+      quorum: inherited ?? stableQuorum(writeQuorum),
       pageBudget: 1_000,
     });
     this.held.forEach((_, follower) => {
@@ -42,8 +42,8 @@ class Changing {
   }
 
   get quorum(): [number, number, number] {
-    const { writes, takeovers, target } = this.leader.quorum;
-    return [writes, takeovers, target];
+    const { writes, elections, target } = this.leader.quorum;
+    return [writes, elections, target];
   }
 
   write(): void {
@@ -84,11 +84,11 @@ class Changing {
     const nodes = this.held.length + 1;
     for (let set = 1; set < 1 << nodes; set++) {
       const members = Array.from({ length: nodes }, (_, at) => at).filter((at) => (set >> at) % 2);
-      const takeovers = Math.min(...members.map((node) => this.#quorumAt(node).takeovers));
+      const elections = Math.min(...members.map((node) => this.#quorumAt(node).elections));
       const missed = [...this.#committed].find((sequence) =>
         members.every((node) => !this.#holds(node, sequence)),
       );
-      if (members.length >= nodes - takeovers && missed !== undefined) {
+      if (members.length >= nodes - elections && missed !== undefined) {
         return `${members} carry a takeover and don't know ${missed}`;
       }
     }
@@ -186,7 +186,7 @@ describe("a change of the quorum", () => {
   });
 
   test("quorum: a raise that another leader began is taken back (N=5, W=1)", () => {
-    const group = new Changing(4, 1, { writes: 3, takeovers: 1, target: 3 });
+    const group = new Changing(4, 1, { writes: 3, elections: 1, target: 3 });
     group.change(1);
     // That leader may have ended it: a takeover may count on three followers already.
     expect(group.quorum).toEqual([3, 1, 1]);
@@ -262,8 +262,8 @@ describe("changes of the quorum", () => {
         }
       }
       group.level(...group.held.keys());
-      const { writes, takeovers, target } = group.leader.quorum;
-      expect([writes, takeovers]).toEqual([target, target]);
+      const { writes, elections, target } = group.leader.quorum;
+      expect([writes, elections]).toEqual([target, target]);
     });
     return fc.check(property, { numRuns: 1_000, endOnFailure: true });
   };

@@ -2,7 +2,7 @@
  * The leader's book-keeping about its followers, case by case; leader-follower.test.ts is random.
  */
 import { describe, expect, test } from "bun:test";
-import { settledQuorum } from "../../../../src/entries/quorum-entry.ts";
+import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Leader } from "../../../../src/replication/leader/leader.ts";
 
@@ -14,7 +14,7 @@ function createLeader(options: { followerCount: number; writeQuorum: number }): 
     sequence: 0,
     inherited: 0,
     followerCount,
-    quorum: settledQuorum(writeQuorum),
+    quorum: stableQuorum(writeQuorum),
     pageBudget: 1_000,
   });
 }
@@ -67,7 +67,7 @@ describe("a leader", () => {
     leader.answeredBy(1, "one");
     leader.joined(1, { ...SYNCED, watermark: 1 });
     expect(acknowledge(leader, 1, 1)).toEqual([]);
-    expect(leader.followers.map(({ memory, synced }) => [memory, synced])).toEqual([
+    expect(leader.followers.map(({ incarnation, synced }) => [incarnation, synced])).toEqual([
       ["", false],
       ["one", true],
       ["", false],

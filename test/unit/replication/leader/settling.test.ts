@@ -1,7 +1,7 @@
 /** What a leader says of a request whose answer was lost, by what the group has forgotten. */
 import { describe, expect, test } from "bun:test";
-import type { DoubtfulRequest } from "../../../../src/api/transaction.ts";
-import { FACTS_KEY, factsToValue } from "../../../../src/entries/group-facts.ts";
+import type { InDoubtRequest } from "../../../../src/api/transaction.ts";
+import { METADATA_KEY, metadataToValue } from "../../../../src/entries/group-facts.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { planSettling } from "../../../../src/replication/leader/plans.ts";
 
@@ -10,9 +10,9 @@ const CLOCK_MS = 100_000;
 /** The outcome where the newest forgotten request was carried out at `forgottenMs`. */
 function outcomeOf(forgottenMs: number, ageMs?: number): string {
   const replica = new Replica();
-  const value = factsToValue({ clockMs: CLOCK_MS, forgottenMs });
-  replica.apply({ key: FACTS_KEY, value, epoch: 1, sequence: 1 });
-  const doubtful: DoubtfulRequest = {
+  const value = metadataToValue({ clockMs: CLOCK_MS, forgottenMs });
+  replica.apply({ key: METADATA_KEY, value, epoch: 1, sequence: 1 });
+  const doubtful: InDoubtRequest = {
     ...{ idempotencyKey: "lost", key: "a" },
     ...(ageMs !== undefined && { ageMs }),
   };

@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, test } from "bun:test";
 import type { Logger } from "../../../../src/base/log.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
 import { createSeededRandom } from "../../../../src/base/random.ts";
-import { settledQuorum } from "../../../../src/entries/quorum-entry.ts";
+import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Joining } from "../../../../src/replication/leader/joining.ts";
 import { Leader } from "../../../../src/replication/leader/leader.ts";
@@ -417,9 +417,13 @@ describe("a worker that is found at another one's address", () => {
     groupOf(2);
     await clock.advance(100);
     const leadership = {
-      ...{ epoch: 1, replica: new Replica(), sequence: 0, inherited: 0, quorum: settledQuorum(0) },
-      ...{ identity: { life: "life", members: [], firstQuorum: 0 }, slot: 0, memory: "memory" },
-      ...{ members: [], copies: new Map<number, number>(), severed: 0, founder: false },
+      ...{ epoch: 1, replica: new Replica(), sequence: 0, inherited: 0, quorum: stableQuorum(0) },
+      ...{
+        identity: { groupId: "life", members: [], firstQuorum: 0 },
+        slot: 0,
+        incarnation: "memory",
+      },
+      ...{ members: [], copies: new Map<number, number>(), forcedEpoch: 0, founder: false },
     };
     const leader = new Leader<QuorumRace>({ ...leadership, followerCount: 0, pageBudget: 1_000 });
     const links = new PeerLinks({

@@ -1,12 +1,12 @@
 /** What one who wants to lead makes of what the others say, before anybody promises anything. */
 import { describe, expect, test } from "bun:test";
 import type { GroupIdentity } from "../../../../src/api/group-record.ts";
-import { settledQuorum } from "../../../../src/entries/quorum-entry.ts";
+import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
 import type { HereMessage } from "../../../../src/replication/messages.ts";
 import { decideBeginning, livingLeader } from "../../../../src/replication/takeover/hearing.ts";
 
 const SELF = "http://self";
-const identity = (life: string): GroupIdentity => ({ life, members: [SELF], firstQuorum: 1 });
+const identity = (groupId: string): GroupIdentity => ({ groupId, members: [SELF], firstQuorum: 1 });
 
 function here(remembers: string | undefined, leader = ""): HereMessage {
   return {
@@ -16,17 +16,17 @@ function here(remembers: string | undefined, leader = ""): HereMessage {
     copy: 0,
     identity: remembers === undefined ? undefined : identity(remembers),
     promised: 0,
-    facts: {
+    voteState: {
       blank: remembers === undefined,
-      severed: 0,
-      memory: "memory",
+      forcedEpoch: 0,
+      incarnation: "memory",
       before: 0,
       led: 0,
       synced: remembers === undefined ? 0 : 1,
       watermark: 0,
       commitWatermark: 0,
       sequence: 0,
-      quorum: settledQuorum(1),
+      quorum: stableQuorum(1),
       notes: [],
     },
     building: undefined,
@@ -91,7 +91,11 @@ describe("a living leader", () => {
   const elsewhere = { ...here("A", other), identity: theirs };
   const table: readonly [string, (HereMessage | undefined)[], string | undefined][] = [
     ["is the one that somebody hears", [N, R, here("A", other)], other],
-    ["is heard by one that is not synced yet", [{ ...here("A", other), facts: B.facts }, N], other],
+    [
+      "is heard by one that is not synced yet",
+      [{ ...here("A", other), voteState: B.voteState }, N],
+      other,
+    ],
     ["is not that of a group without this node", [N, elsewhere], undefined],
     ["is not this node itself", [N, here("A", SELF)], undefined],
     ["is nobody where nobody hears one", [N, R, B], undefined],

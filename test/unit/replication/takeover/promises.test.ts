@@ -4,8 +4,8 @@ import { promise, see, withNotes } from "../../../../src/replication/takeover/pr
 
 const RECORD: GroupRecord = { ...blankRecord("own"), promised: 3, before: 2, synced: 3 };
 
-function note(epoch: number, sequence: number, memory = `${epoch}.${sequence}`): Note {
-  return { slot: 4, memory, epoch, sequence };
+function note(epoch: number, sequence: number, incarnation = `${epoch}.${sequence}`): Note {
+  return { slot: 4, incarnation, epoch, sequence };
 }
 
 describe("promises", () => {
@@ -32,8 +32,8 @@ describe("promises", () => {
   });
 
   test("a blank candidate's memory is noted with the promise", () => {
-    const promised = promise(RECORD, { epoch: 8.5, blank: { slot: 4, memory: "new" } });
-    expect(promised?.notes).toEqual([{ slot: 4, memory: "new", epoch: 8.5, sequence: 0 }]);
+    const promised = promise(RECORD, { epoch: 8.5, blank: { slot: 4, incarnation: "new" } });
+    expect(promised?.notes).toEqual([{ slot: 4, incarnation: "new", epoch: 8.5, sequence: 0 }]);
   });
 });
 
@@ -44,7 +44,7 @@ describe("notes", () => {
     ["an older one that comes late changes nothing", note(6, 1), note(5, 9), "6.1"],
   ])("%s", (_, first, second, kept) => {
     const notes = withNotes(withNotes(RECORD, [first]), [second]).notes;
-    expect(notes.map(({ memory }) => memory)).toEqual([kept]);
+    expect(notes.map(({ incarnation }) => incarnation)).toEqual([kept]);
   });
 
   test("each slot has its own", () => {

@@ -19,7 +19,7 @@ import type { Acknowledgement, CatchUpPage } from "../../../../src/replication/l
 import { RecordKeeper } from "../../../../src/replication/record-keeper.ts";
 import type { Inherited } from "../../../../src/replication/takeover/inheritance.ts";
 import { promise } from "../../../../src/replication/takeover/promises.ts";
-import type { PromiseAnswer } from "../../../../src/replication/takeover/takeover.ts";
+import type { VoteState } from "../../../../src/replication/takeover/takeover.ts";
 import { DiskModel } from "../disk-model.ts";
 
 /** Two or three small entries. */
@@ -118,23 +118,23 @@ export class Member {
     return this.slot < leader ? this.slot : this.slot - 1;
   }
 
-  facts(): PromiseAnswer {
+  voteState(): VoteState {
     const { epoch, replica, watermark, commitWatermark } = this.holding;
-    const { memory, before, led, notes, severed } = this.keeper.record;
+    const { incarnation, before, led, notes, forcedEpoch } = this.keeper.record;
     const sequence = Math.max(replica.newest, watermark);
-    const place = { synced: epoch, watermark, commitWatermark, sequence, severed };
-    return { blank: epoch === 0, memory, before, led, notes, quorum: this.quorum, ...place };
+    const place = { synced: epoch, watermark, commitWatermark, sequence, forcedEpoch };
+    return { blank: epoch === 0, incarnation, before, led, notes, quorum: this.quorum, ...place };
   }
 
   /** Promises this epoch and gives way; undefined: it has promised a higher one. */
-  promise(epoch: number): PromiseAnswer | undefined {
+  promise(epoch: number): VoteState | undefined {
     const record = promise(this.keeper.record, { epoch });
     if (record === undefined) {
       return undefined;
     }
     this.keeper.update(record);
     this.giveWay(epoch);
-    return this.facts();
+    return this.voteState();
   }
 
   /** Whatever is older than this epoch ends here. */
@@ -188,7 +188,7 @@ export class Member {
   /** The process begins anew with what is on its disk. */
   restart(): void {
     this.disk.reopen();
-    const record: GroupRecord = this.disk.record ?? blankRecord(this.keeper.record.memory);
+    const record: GroupRecord = this.disk.record ?? blankRecord(this.keeper.record.incarnation);
     this.#begin(record);
   }
 

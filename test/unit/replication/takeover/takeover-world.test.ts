@@ -103,14 +103,14 @@ function keyOf(pick: number): string {
 
 /** Runs schedules until one breaks a check; `sabotage` builds a fault in. */
 function explore(runs: number, sabotage: Sabotage = {}, options: fc.Parameters<unknown> = {}) {
-  const seen = { takeovers: 0, changeOvers: 0 };
+  const seen = { elections: 0, changeOvers: 0 };
   const property = fc.property(schedule, ({ members, writeQuorum, steps }) => {
     const world = new TakeoverWorld({ members, writeQuorum: writeQuorum % members, sabotage });
     for (const each of steps) {
       take(world, each);
     }
     world.heal(steps.length);
-    seen.takeovers += world.takeovers;
+    seen.elections += world.elections;
     seen.changeOvers += world.changeOvers;
   });
   const result = fc.check(property, { numRuns: runs, ...(options as object) });
@@ -124,7 +124,7 @@ describe("members whose leader changes", () => {
       throw new Error(`${result.errorInstance}\n${fc.defaultReportMessage(result)}`);
     }
     // The checks must not pass because nothing happened.
-    expect(seen.takeovers).toBeGreaterThan(result.numRuns);
+    expect(seen.elections).toBeGreaterThan(result.numRuns);
     expect(seen.changeOvers).toBeGreaterThan(result.numRuns);
   }, 600_000);
 });

@@ -24,16 +24,16 @@ import { Replica } from "../../../../src/entries/replica.ts";
 import { compareVersions, type Version } from "../../../../src/entries/version.ts";
 import type { Compared, Holding } from "../../../../src/replication/follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "../../../../src/replication/leader/progress.ts";
-import { Inheritance } from "../../../../src/replication/takeover/inheritance.ts";
+import { StateMerge } from "../../../../src/replication/takeover/inheritance.ts";
 import {
+  type ElectionDecision,
   everybody,
-  Takeover,
-  type TakeoverDecision,
+  VoteCount,
 } from "../../../../src/replication/takeover/takeover.ts";
 import { type Down, type Link, Member, PAGE_BUDGET } from "./takeover-member.ts";
 import { Truth } from "./takeover-truth.ts";
 
-type Merge = Extract<TakeoverDecision, { step: "merge" }>;
+type Merge = Extract<ElectionDecision, { step: "merge" }>;
 
 /** Faults built in on purpose, to see that the checks find them. */
 export interface Sabotage {
@@ -67,7 +67,7 @@ export class TakeoverWorld {
   /** Roots that readers have seen, by slot and key. */
   #seen: Map<string, Version[]>[];
   /** How often a takeover came about, and an overlay changed over. */
-  takeovers = 0;
+  elections = 0;
   changeOvers = 0;
 
   constructor({ members, writeQuorum, sabotage = {} }: WorldOptions) {
@@ -302,12 +302,12 @@ export class TakeoverWorld {
     if (own === undefined) {
       return;
     }
-    const takeover = new Takeover({ slot, electorates: everybody(this.members.length), own });
+    const takeover = new VoteCount({ slot, electorates: everybody(this.members.length), own });
     for (const each of asked) {
       const answer = each === slot ? undefined : this.#member(each).promise(epoch);
       if (answer !== undefined) {
         this.endTurn(each);
-        takeover.promised(each, takeover.ask(each), this.#member(each).facts());
+        takeover.promised(each, takeover.ask(each), this.#member(each).voteState());
       }
     }
     const { forced: force = false, merge } = this.#sabotage;
@@ -472,7 +472,7 @@ export class TakeoverWorld {
     }
   }
 
-  #inherit(candidate: Member, epoch: number, decision: Merge | TakeoverDecision): void {
+  #inherit(candidate: Member, epoch: number, decision: Merge | ElectionDecision): void {
     if (decision.step === "wait") {
       return;
     }
@@ -481,7 +481,7 @@ export class TakeoverWorld {
     const others = sources.filter((slot) => slot !== candidate.slot).map((at) => this.#member(at));
     const due = newestOf(sources.map((slot) => this.#member(slot)));
     const { commitWatermark, sequence } = decision;
-    const inheritance = new Inheritance({
+    const stateMerge = new StateMerge({
       epoch,
       own,
       sources: others.map(({ slot, holding }) => ({ slot, watermark: holding.watermark })),
@@ -491,20 +491,20 @@ export class TakeoverWorld {
     if (own === undefined) {
       candidate.keeper.stage({ clearIncoming: true });
     }
-    for (let next = inheritance.next; next !== undefined; next = inheritance.next) {
+    for (let next = stateMerge.next; next !== undefined; next = stateMerge.next) {
       const { slot, above } = next;
       const { replica } = this.#member(slot);
       const entries = replica.above(above, Number.POSITIVE_INFINITY, PAGE_BUDGET);
       const upTo = entries[entries.length - 1]?.sequence ?? above;
       const last = replica.above(upTo, Number.POSITIVE_INFINITY, 1).length === 0;
-      candidate.keeper.stage(inheritance.take(slot, { above, upTo, last, entries }));
+      candidate.keeper.stage(stateMerge.take(slot, { above, upTo, last, entries }));
     }
-    const { replica, ...rest } = inheritance.finish();
+    const { replica, ...rest } = stateMerge.finish();
     this.#checkInherited(replica, { due, epoch, commitWatermark });
     const renamed = [...replica.all()].filter((entry) => entry.epoch === epoch).length;
     const inherited = this.#sabotage.usedAlone === true ? renamed : rest.inherited;
     this.#lead(candidate, epoch, { ...rest, replica, inherited });
-    this.takeovers += 1;
+    this.elections += 1;
   }
 
   #checkInherited(

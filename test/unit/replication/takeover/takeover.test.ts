@@ -1,40 +1,40 @@
 import { describe, expect, test } from "bun:test";
-import { settledQuorum } from "../../../../src/entries/quorum-entry.ts";
+import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
 import {
   everybody,
-  type PromiseAnswer,
-  Takeover,
+  VoteCount,
+  type VoteState,
 } from "../../../../src/replication/takeover/takeover.ts";
 
 /** A member that remembers epoch 1 and follows slot 0, with a quorum of 2. */
-const PLAIN: PromiseAnswer = {
+const PLAIN: VoteState = {
   blank: false,
-  severed: 0,
-  memory: "m",
+  forcedEpoch: 0,
+  incarnation: "m",
   before: 1,
   led: 0,
   synced: 1,
   watermark: 10,
   commitWatermark: 8,
   sequence: 10,
-  quorum: settledQuorum(2),
+  quorum: stableQuorum(2),
   notes: [],
 };
-const BLANK: Partial<PromiseAnswer> = { blank: true, synced: 0, sequence: 0 };
+const BLANK: Partial<VoteState> = { blank: true, synced: 0, sequence: 0 };
 
 interface Scenario {
   members?: number;
   appointed?: boolean;
-  own?: Partial<PromiseAnswer>;
+  own?: Partial<VoteState>;
   inMemory?: boolean;
   /** By slot, what each has answered, in this order. */
-  answers: Record<number, Partial<PromiseAnswer>>;
+  answers: Record<number, Partial<VoteState>>;
 }
 
 /** Slot 1 wants to lead. */
-function takeoverOf(scenario: Scenario): Takeover {
+function takeoverOf(scenario: Scenario): VoteCount {
   const { members = 5, appointed = false, own = {}, inMemory = false, answers } = scenario;
-  const takeover = new Takeover({
+  const takeover = new VoteCount({
     appointed,
     slot: 1,
     electorates: everybody(members),
@@ -48,9 +48,9 @@ function takeoverOf(scenario: Scenario): Takeover {
 }
 
 /** This slot is asked and promises; gives who must be asked again. */
-function promises(takeover: Takeover, slot: number, answer: Partial<PromiseAnswer> = {}) {
+function promises(takeover: VoteCount, slot: number, answer: Partial<VoteState> = {}) {
   const number = takeover.ask(slot);
-  return takeover.promised(slot, number, { ...PLAIN, memory: `m${slot}`, ...answer });
+  return takeover.promised(slot, number, { ...PLAIN, incarnation: `m${slot}`, ...answer });
 }
 
 describe("takeover: how many promises it needs", () => {
@@ -71,18 +71,18 @@ describe("takeover: how many promises it needs", () => {
   });
 
   test.each([
-    ["while it is lowered 4 → 2", { writes: 4, takeovers: 2, target: 2 }, 3],
-    ["while it is raised 2 → 4", { writes: 4, takeovers: 2, target: 4 }, 3],
-    ["once it is 4", settledQuorum(4), 1],
+    ["while it is lowered 4 → 2", { writes: 4, elections: 2, target: 2 }, 3],
+    ["while it is raised 2 → 4", { writes: 4, elections: 2, target: 4 }, 3],
+    ["once it is 4", stableQuorum(4), 1],
   ])("by the quorum's lower number, %s (N=5)", (_, quorum, needed) => {
     const decision = takeoverOf({ own: { quorum }, answers: {} }).decide();
     expect(decision).toMatchObject(needed === 1 ? { step: "merge" } : { step: "wait", needed });
   });
 
   test("by the least that those of the highest synced epoch tell, and by nobody else", () => {
-    const old = { synced: 1, quorum: settledQuorum(1) };
-    const newer = { synced: 7, quorum: settledQuorum(3) };
-    const joint = { synced: 7, quorum: { writes: 3, takeovers: 2, target: 3 } };
+    const old = { synced: 1, quorum: stableQuorum(1) };
+    const newer = { synced: 7, quorum: stableQuorum(3) };
+    const joint = { synced: 7, quorum: { writes: 3, elections: 2, target: 3 } };
     expect(takeoverOf({ own: newer, answers: { 0: old } }).decide().step).toBe("merge");
     expect(takeoverOf({ own: newer, answers: { 0: joint } }).decide()).toMatchObject({ needed: 3 });
   });
@@ -113,7 +113,12 @@ describe("takeover: whose state it takes", () => {
   });
 
   test("what somebody has noted is handed on, the newest of each slot", () => {
-    const note = (epoch: number, memory: string) => ({ slot: 4, memory, epoch, sequence: 1 });
+    const note = (epoch: number, incarnation: string) => ({
+      slot: 4,
+      incarnation,
+      epoch,
+      sequence: 1,
+    });
     const newer = { notes: [note(5, "newer")] };
     const takeover = takeoverOf({ answers: { 0: newer, 2: { notes: [note(3, "older")] } } });
     promises(takeover, 0, newer);
@@ -122,32 +127,32 @@ describe("takeover: whose state it takes", () => {
 });
 
 describe("takeover: the one that led last leads again", () => {
-  const own = { led: 1, synced: 1, before: 1, quorum: settledQuorum(1) };
+  const own = { led: 1, synced: 1, before: 1, quorum: stableQuorum(1) };
 
   test("with C promises where that is less than R (N=5, W=1)", () => {
     expect(takeoverOf({ own, answers: {} }).decide()).toMatchObject({ step: "wait" });
-    const decision = takeoverOf({ own, answers: { 0: { quorum: settledQuorum(1) } } }).decide();
+    const decision = takeoverOf({ own, answers: { 0: { quorum: stableQuorum(1) } } }).decide();
     expect(decision).toEqual({ step: "again", commitWatermark: 8, sequence: 10, notes: [] });
   });
 
   test("with R promises where that is less than C (N=5, W=4)", () => {
-    const high = { ...own, quorum: settledQuorum(4) };
+    const high = { ...own, quorum: stableQuorum(4) };
     expect(takeoverOf({ own: high, answers: {} }).decide()).toMatchObject({ step: "again" });
   });
 
   test("but not when anybody had promised a higher epoch", () => {
-    const answers = { 0: { quorum: settledQuorum(1), before: 2 } };
+    const answers = { 0: { quorum: stableQuorum(1), before: 2 } };
     expect(takeoverOf({ own, answers }).decide()).toMatchObject({ step: "wait", needed: 4 });
   });
 
   test("nor when it had itself, nor when its state is another leader's", () => {
-    const answers = { 0: { quorum: settledQuorum(1) } };
+    const answers = { 0: { quorum: stableQuorum(1) } };
     expect(takeoverOf({ own: { ...own, before: 2 }, answers }).decide().step).toBe("wait");
     expect(takeoverOf({ own: { ...own, synced: 3 }, answers }).decide().step).toBe("wait");
   });
 
   test("although it has tried in vain since, where it alone may in that generation", () => {
-    const quorum = settledQuorum(1);
+    const quorum = stableQuorum(1);
     const tried = { ...own, led: 1.25, synced: 1.25, before: 1.5, quorum };
     const answers = { 0: { quorum, synced: 1.25, before: 1.5 } };
     const decide = (appointed: boolean, before: number) => {
@@ -160,8 +165,8 @@ describe("takeover: the one that led last leads again", () => {
   });
 
   test("while the quorum changes it needs the higher one's C (N=5, 1 → 2)", () => {
-    const raised = { ...own, quorum: { writes: 2, takeovers: 1, target: 2 } };
-    const answer = { quorum: settledQuorum(1) };
+    const raised = { ...own, quorum: { writes: 2, elections: 1, target: 2 } };
+    const answer = { quorum: stableQuorum(1) };
     expect(takeoverOf({ own: raised, answers: { 0: answer } }).decide().step).toBe("wait");
     expect(takeoverOf({ own: raised, answers: { 0: answer, 2: answer } }).decide().step).toBe(
       "again",
@@ -171,7 +176,7 @@ describe("takeover: the one that led last leads again", () => {
 
 describe("takeover: a candidate that lost its memory", () => {
   test("does not count itself and needs C others where that is more than R (N=5, W=3)", () => {
-    const quorum = settledQuorum(3);
+    const quorum = stableQuorum(3);
     const three = { 0: { quorum }, 2: { quorum }, 3: { quorum } };
     expect(takeoverOf({ own: BLANK, answers: three }).decide()).toMatchObject({ needed: 4 });
     const four = { ...three, 4: { quorum } };
@@ -182,7 +187,7 @@ describe("takeover: a candidate that lost its memory", () => {
   });
 
   test("or every other member's answer, of which R remember (N=5, W=3)", () => {
-    const quorum = settledQuorum(3);
+    const quorum = stableQuorum(3);
     const answers = { 0: { quorum }, 2: { quorum }, 3: BLANK, 4: BLANK };
     expect(takeoverOf({ own: BLANK, answers }).decide()).toMatchObject({
       step: "merge",
@@ -222,24 +227,24 @@ describe("takeover: with fewer promises than it needs", () => {
 describe("takeover: a memory that answers for two slots, one after the other", () => {
   test("counts once, for the last of them", () => {
     const takeover = takeoverOf({ answers: { 2: {} } });
-    promises(takeover, 3, { memory: "m2" });
+    promises(takeover, 3, { incarnation: "m2" });
     expect(takeover.decide()).toMatchObject({ step: "wait", counted: [1, 3], missing: [0, 2, 4] });
-    promises(takeover, 2, { memory: "another" });
+    promises(takeover, 2, { incarnation: "another" });
     expect(takeover.decide().step).toBe("merge");
   });
 
   test("does not count where it is the candidate's own", () => {
     const takeover = takeoverOf({
-      own: { memory: "own" },
-      answers: { 2: {}, 3: { memory: "own" } },
+      own: { incarnation: "own" },
+      answers: { 2: {}, 3: { incarnation: "own" } },
     });
     expect(takeover.decide()).toMatchObject({ step: "wait", counted: [1, 2] });
   });
 });
 
 describe("takeover: answers in doubt", () => {
-  const noted = (slot: number, memory: string) => ({
-    notes: [{ slot, memory, epoch: 1, sequence: 1 }],
+  const noted = (slot: number, incarnation: string) => ({
+    notes: [{ slot, incarnation, epoch: 1, sequence: 1 }],
   });
 
   test("who does not know a new memory is asked again, and does not count till then", () => {
@@ -266,7 +271,7 @@ describe("takeover: answers in doubt", () => {
     const takeover = takeoverOf({ answers: {} });
     const early = takeover.ask(2);
     promises(takeover, 0, noted(2, "other"));
-    expect(takeover.promised(2, early, { ...PLAIN, memory: "m2" })).toEqual([2]);
+    expect(takeover.promised(2, early, { ...PLAIN, incarnation: "m2" })).toEqual([2]);
   });
 
   test("a note of the memory that has answered casts no doubt", () => {

@@ -5,7 +5,7 @@ import { Feed } from "../../../../src/replication/watching/feed.ts";
 
 test("it is told nothing until this node knows as much, and then only what is new", async () => {
   const replica = new Replica();
-  const source = { replica, epoch: 1, committed: 0, compactedTo: 0, life: "life" };
+  const source = { replica, epoch: 1, committed: 0, compactedTo: 0, historyId: "life" };
   const take = (sequence: number) => {
     replica.apply({ key: `k${sequence}`, value: "1", epoch: 1, sequence });
     source.committed = sequence;

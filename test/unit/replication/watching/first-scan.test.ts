@@ -30,7 +30,7 @@ test("removals that were forgotten before it began don't make it begin anew", as
   const replica = filled();
   // As after catch-up from nothing.
   replica.mayLack(KEYS.length);
-  const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, life: "life" };
+  const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, historyId: "life" };
   const feed = new Feed({ ...source, read: (entries) => [...entries] });
   const watch = feed.watch({ prefix: "", after: undefined });
   expect(await told(watch)).toEqual([...KEYS, "caught-up"]);
@@ -39,7 +39,7 @@ test("removals that were forgotten before it began don't make it begin anew", as
 
 test("what an uncommitted write replaces is told, on whichever page it stood", async () => {
   const replica = filled();
-  const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, life: "life" };
+  const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, historyId: "life" };
   const feed = new Feed({ ...source, read: (entries) => [...entries] });
   const watch = feed.watch({ prefix: "", after: undefined });
   replica.apply({ key: "a", value: "1", epoch: 1, sequence: KEYS.length + 1 });

@@ -1,0 +1,47 @@
+/** A group record as the JSON text of a node file, where some fields have other names. */
+import type { GroupIdentity, GroupRecord, Note } from "../api/group-record.ts";
+
+type StoredIdentity = Omit<GroupIdentity, "groupId"> & { readonly life: string };
+type StoredNote = Omit<Note, "incarnation"> & { readonly memory: string };
+
+/** These names are part of the file format. */
+interface StoredRecord
+  extends Omit<GroupRecord, "identity" | "incarnation" | "notes" | "forcedEpoch"> {
+  readonly identity: StoredIdentity | undefined;
+  readonly memory: string;
+  readonly notes: readonly StoredNote[];
+  readonly severed: number;
+}
+
+/** Encodes a record for the `groups` table and the commit log. */
+export function recordToJson(record: GroupRecord): string {
+  const { identity, incarnation, notes, forcedEpoch, ...same } = record;
+  const stored: StoredRecord = {
+    identity: identity && toStoredIdentity(identity),
+    ...same,
+    memory: incarnation,
+    notes: notes.map(({ incarnation: memory, ...note }) => ({ ...note, memory })),
+    severed: forcedEpoch,
+  };
+  return JSON.stringify(stored);
+}
+
+/** Decodes what `recordToJson` has written, in this release or an earlier one. */
+export function recordFromJson(text: string): GroupRecord {
+  const { identity, memory, notes, severed, ...same } = JSON.parse(text) as StoredRecord;
+  return {
+    identity: identity && fromStoredIdentity(identity),
+    ...same,
+    incarnation: memory,
+    notes: notes.map(({ memory: incarnation, ...note }) => ({ ...note, incarnation })),
+    forcedEpoch: severed,
+  };
+}
+
+function toStoredIdentity({ groupId, ...same }: GroupIdentity): StoredIdentity {
+  return { life: groupId, ...same };
+}
+
+function fromStoredIdentity({ life, ...same }: StoredIdentity): GroupIdentity {
+  return { groupId: life, ...same };
+}

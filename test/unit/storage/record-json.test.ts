@@ -1,0 +1,40 @@
+/** The stored field names are part of the file format, whatever the code calls the fields. */
+import { expect, test } from "bun:test";
+import { blankRecord, type GroupRecord } from "../../../src/api/group-record.ts";
+import { jointQuorum, quorumToValue, stableQuorum } from "../../../src/entries/quorum-entry.ts";
+import { seal } from "../../../src/entries/sealed-value.ts";
+import { recordFromJson, recordToJson } from "../../../src/storage/record-json.ts";
+
+const COUNTERS = {
+  ...{ slot: 1, copy: 0, promised: 7, before: 4, led: 0, synced: 7 },
+  ...{ watermark: 12, commitWatermark: 11, half: true },
+};
+const STORED = {
+  ...COUNTERS,
+  identity: { life: "group", members: ["http://a:1", "http://b:1"], firstQuorum: 1 },
+  memory: "own",
+  notes: [{ slot: 0, memory: "other", epoch: 7, sequence: 1 }],
+  severed: 4,
+};
+const RECORD: GroupRecord = {
+  ...COUNTERS,
+  identity: { groupId: "group", members: ["http://a:1", "http://b:1"], firstQuorum: 1 },
+  incarnation: "own",
+  notes: [{ slot: 0, incarnation: "other", epoch: 7, sequence: 1 }],
+  forcedEpoch: 4,
+};
+
+test("a group record is read and written with the field names of node files 2 and 3", () => {
+  expect(recordFromJson(JSON.stringify(STORED))).toEqual(RECORD);
+  expect(JSON.parse(recordToJson(RECORD))).toEqual(STORED);
+});
+
+test("the record of an empty node survives a round trip", () => {
+  expect(recordFromJson(recordToJson(blankRecord("new")))).toStrictEqual(blankRecord("new"));
+});
+
+test("the quorum entry and a value's header keep their stored field names", () => {
+  const raised = jointQuorum(stableQuorum(1), 2);
+  expect(quorumToValue(raised)).toBe('{"writes":2,"takeovers":1,"target":2}');
+  expect(seal("1", { expiresAtMs: 5, raw: true })).toBe('\u0001{"endsMs":5,"raw":true}\n1');
+});
