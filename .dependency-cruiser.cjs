@@ -39,9 +39,9 @@ const PURE_BASE = "^src/base/(arrays|deadline-heap|invariant|errors|hash|utf8|va
 /** The rules of replication: each decides from what it is told, so that one number repeats a run. */
 const PURE_REPLICATION =
   "^src/replication/(" +
-  "leader/(leader|progress|pending-writes|sequence-window|lag|admission|microscope)|" +
+  "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
   "follower/(follower|before|incoming|watermark|holding)|" +
-  "takeover/(takeover|promises|inheritance))\\.ts$";
+  "election/(vote-count|votes|state-merge))\\.ts$";
 
 const OUTSIDE = ["^node_modules/", "^node:", "^bun(:|$)", "^[a-z_/]+$"];
 
@@ -193,15 +193,15 @@ module.exports = {
       name: "dialects-are-known-by-the-app-alone",
       comment: "the reports' dialects are a layer that can be taken away: only http/app.ts adds it",
       severity: "error",
-      from: { path: "^(src|bench)/", pathNot: ["^src/http/app\\.ts$", "^src/http/seeds/"] },
-      to: { path: "^src/http/seeds/" },
+      from: { path: "^(src|bench)/", pathNot: ["^src/http/app\\.ts$", "^src/http/compat/"] },
+      to: { path: "^src/http/compat/" },
     },
     ...only({
       name: "cli-is-a-client",
       comment: "src/cli speaks to nodes over HTTP: it knows settings and base, not the node",
-      from: { path: inside("cli") },
+      from: { path: inside("cli", "lab") },
       to: [
-        inside("cli", "base", "config", "linearizability"),
+        inside("cli", "lab", "base", "config", "linearizability"),
         // Where a key belongs, how a worker is asked for itself alone, and how a backup is written.
         "^src/api/(placement|forward-port|backup)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
@@ -238,8 +238,8 @@ module.exports = {
     library("elysia", "^src/http/"),
     library("@elysiajs", "^src/http/"),
     library("prom-client", "^src/http/"),
-    library("commander", ["^src/cli/", "^src/main\\.ts$"]),
-    library("picocolors", ["^src/cli/", "^src/base/log-output\\.ts$"]),
+    library("commander", [inside("cli", "lab"), "^src/main\\.ts$"]),
+    library("picocolors", [inside("cli", "lab"), "^src/base/log-output\\.ts$"]),
   ],
   options: {
     doNotFollow: { path: "node_modules" },

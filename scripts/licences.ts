@@ -14,7 +14,7 @@ export function licencesOf(files: readonly string[]): string {
     if (licence === undefined) throw new Error(`${folder} has no licence.`);
     return `${name} ${version}\n\n${readFileSync(join(folder, licence), "utf8").trim()}\n`;
   });
-  return [readFileSync("src/http/scalar/LICENSE", "utf8"), ...licences].join(
+  return [readFileSync("src/http/openapi/scalar/LICENSE", "utf8"), ...licences].join(
     `\n${"-".repeat(80)}\n`,
   );
 }

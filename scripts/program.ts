@@ -1,17 +1,17 @@
 /** How the program is bundled, whatever is made of the bundle. */
 import type { BunPlugin } from "bun";
-import { bundlePageScripts } from "../src/http/page-script.ts";
+import { bundlePageScripts } from "../src/http/pages/page-script.ts";
 
 /** The line that brings the simulator's switch into a file. */
-const SWITCH_IMPORT = /^import \{ SHORTCUT \} from "[^"]+\/shortcut\.ts";$/m;
+const SWITCH_IMPORT = /^import \{ INJECTED_BUG \} from "[^"]+\/injected-bug\.ts";$/m;
 
 /**
  * Takes the simulator's mistakes out. The bundler carries no constant from one module into another,
  * so each module would keep its mistakes and ask at run time whether one is on. Without the import
  * `SHORTCUT` is a free name, which `define` settles, and what can't happen any more is left out.
  */
-const withoutShortcuts: BunPlugin = {
-  name: "without-shortcuts",
+const withoutInjectedBugs: BunPlugin = {
+  name: "without-injected-bugs",
   setup(build) {
     build.onLoad(
       { filter: /[\\/]src[\\/](replication|controller|worker)[\\/].*\.ts$/ },
@@ -33,6 +33,6 @@ export const PROGRAM = {
     KVNODE_PAGE_SCRIPTS: JSON.stringify(await bundlePageScripts()),
   },
   minify: { whitespace: true, syntax: true, identifiers: false },
-  plugins: [withoutShortcuts],
+  plugins: [withoutInjectedBugs],
   throw: false,
 } as const satisfies Partial<Bun.BuildConfig>;

@@ -9,7 +9,7 @@ import { brotliCompressSync } from "node:zlib";
 
 const PACKAGE = "@scalar/api-reference";
 const SCRIPT = "package/dist/browser/standalone.js";
-const KEPT_AS = "src/http/scalar/standalone.js.br";
+const KEPT_AS = "src/http/openapi/scalar/standalone.js.br";
 
 const [version = "latest"] = process.argv.slice(2);
 const workshop = mkdtempSync(join(tmpdir(), "kvnode-scalar-"));

@@ -10,7 +10,7 @@ import { withHttps } from "./base/loopback.ts";
 import { runProgram } from "./cli/program.ts";
 import { isSettingOfDetail } from "./config/describe.ts";
 import type { ReadSettings } from "./config/read-settings.ts";
-import { labPage } from "./http/lab-page.ts";
+import { labPage } from "./http/pages/lab-page.ts";
 import { serveController } from "./serving/controller.ts";
 import { serveGroupNode } from "./serving/group-node.ts";
 import { warmUp } from "./serving/warm-up/warm-up.ts";

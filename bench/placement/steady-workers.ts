@@ -2,8 +2,8 @@
 
 import type { Heartbeat, LeadReport, ReplicaReport } from "../../src/api/heartbeat.ts";
 import type { ClusterState } from "../../src/controller/cluster-state.ts";
-import { heard } from "../../src/controller/hear.ts";
 import { apply, type Decisions, plan } from "../../src/controller/plan.ts";
+import { heard } from "../../src/controller/receive-heartbeat.ts";
 
 /** One heartbeat and the plan that follows it; it reports these replicas, if any are given. */
 export function beat(

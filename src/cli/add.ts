@@ -6,7 +6,13 @@ import { confirmation, sendWrite } from "./at-leader.ts";
 import { addClientOptions, asOption, type ClientOptions } from "./client-options.ts";
 import { type NodeRequest, pathOfKey } from "./node-client.ts";
 import { printLine, showKey, showTtl } from "./output.ts";
-import { headersOf, idempotencyKeyOption, type TermOptions, ttlOption, ttlText } from "./terms.ts";
+import {
+  headersOf,
+  idempotencyKeyOption,
+  type TermOptions,
+  ttlOption,
+  ttlText,
+} from "./write-options.ts";
 
 /** Adds the command to the program. */
 export function addAdd(program: Command): void {

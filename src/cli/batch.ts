@@ -8,8 +8,8 @@ import { printEntries, type ShownEntry } from "./entry-table.ts";
 import { readStdin, textOf } from "./input.ts";
 import type { Reply } from "./node-client.ts";
 import { printLine } from "./output.ts";
-import { headersOf, idempotencyKeyOption, type TermOptions } from "./terms.ts";
 import { readBytes } from "./transfer/read-bytes.ts";
+import { headersOf, idempotencyKeyOption, type TermOptions } from "./write-options.ts";
 
 /** Adds the command to the program. */
 export function addBatch(program: Command): void {

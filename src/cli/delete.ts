@@ -11,7 +11,7 @@ import {
   idempotencyKeyOption,
   ifVersionOption,
   type TermOptions,
-} from "./terms.ts";
+} from "./write-options.ts";
 
 interface DeleteOptions extends ClientOptions, TermOptions {}
 

@@ -4,8 +4,8 @@ import { CommandError, EXIT } from "../base/exit-code.ts";
 import { addClientOptions, parseCount } from "./client-options.ts";
 import { type FileImportOptions, importFile } from "./import/import-file.ts";
 import { importRedis, type RedisImportOptions } from "./import/redis/import-redis.ts";
-import { durationOption } from "./terms.ts";
 import { formOption } from "./transfer/forms.ts";
+import { durationOption } from "./write-options.ts";
 
 interface ImportOptions extends FileImportOptions, RedisImportOptions {
   readonly from?: string;

@@ -13,7 +13,7 @@ import type { HeldLock } from "./lock/held-lock.ts";
 import { runHeld } from "./lock/run-held.ts";
 import { takeLock } from "./lock/take-lock.ts";
 import { goOnUnheard, printNote, showKey } from "./output.ts";
-import { durationOption } from "./terms.ts";
+import { durationOption } from "./write-options.ts";
 
 interface LockOptions extends ClientOptions {
   /** In ms. */

@@ -15,7 +15,7 @@ import {
   type TermOptions,
   ttlOption,
   ttlText,
-} from "./terms.ts";
+} from "./write-options.ts";
 
 interface PutOptions extends ClientOptions, TermOptions {
   readonly string?: boolean;

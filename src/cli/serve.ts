@@ -5,8 +5,8 @@ import type { OnLinkRules } from "../api/link-rules.ts";
 import { type ReadSettings, readSettings } from "../config/read-settings.ts";
 import { SettingError } from "../config/setting.ts";
 import { flagOf, SETTINGS, type SettingName, settingNames, variablesOf } from "../config/table.ts";
+import { hearParent } from "../lab/cluster/parent.ts";
 import { exampleHelp } from "./client-options.ts";
-import { hearParent } from "./local-cluster/parent.ts";
 import { goOnUnheard } from "./output.ts";
 
 /**

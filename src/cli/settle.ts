@@ -4,7 +4,7 @@ import { CommandError, EXIT } from "../base/exit-code.ts";
 import { refusalOfWrite, requestAtLeader } from "./at-leader.ts";
 import { addClientOptions, asOption, type ClientOptions, clientOf } from "./client-options.ts";
 import { printLine } from "./output.ts";
-import { durationOption, parseIdempotencyKey, ttlText } from "./terms.ts";
+import { durationOption, parseIdempotencyKey, ttlText } from "./write-options.ts";
 
 interface SettleOptions extends ClientOptions {
   /** In ms. */

@@ -6,9 +6,9 @@ import { defaultAddress, whyMisleading } from "./address.ts";
 import { asMeant, oddSign, trimAll } from "./as-meant.ts";
 import { concerns, type Described, describeSettings } from "./describe.ts";
 import { misspeltVariables } from "./misspelt.ts";
+import { resolveSettings } from "./resolve.ts";
 import { type Environment, NotAllowed, quoteGiven, SettingError } from "./setting.ts";
 import type { CommonSettings, Settings } from "./settings.ts";
-import { resolveSettings } from "./settle.ts";
 import {
   flagOf,
   type Parsed,

@@ -13,7 +13,7 @@ import type { ClusterIdentity } from "../api/assignment.ts";
 import type { ControllerCounters } from "../api/controller-service.ts";
 import type { ControllerStore, RecordChange } from "../api/controller-store.ts";
 import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../api/heartbeat.ts";
-import { INJECTED_BUG } from "../api/shortcut.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import { StorageError } from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
@@ -24,7 +24,7 @@ import { firstEpoch } from "../entries/epoch.ts";
 import type { ClusterState, PlanSettings } from "./cluster-state.ts";
 import { createCluster } from "./create-cluster.ts";
 import { type ClusterEvent, EventLog } from "./events.ts";
-import { heard, setDraining } from "./hear.ts";
+import { assignmentsSince, hasSuccessors } from "./heartbeat-answer.ts";
 import {
   beginsHashTags,
   type ClusterSettings,
@@ -34,10 +34,10 @@ import {
 } from "./identity.ts";
 import { pass } from "./pass.ts";
 import { apply, isEmpty, plan } from "./plan.ts";
+import { heard, setDraining } from "./receive-heartbeat.ts";
 import { decisionRecords, fromRecords, identityRecord, type StoredCluster } from "./records.ts";
 import { Refusals, refused, stopping, storageFailed, unknownWorker } from "./refusals.ts";
 import { Rounds } from "./rounds.ts";
-import { assignmentsSince, hasSuccessors } from "./told.ts";
 
 /** A member that is away longer is forgotten: it comes back blank. */
 const RETAIN_MS = 3_600_000;

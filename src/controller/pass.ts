@@ -1,7 +1,7 @@
 /** What the mere passing of time changes: who is down, and who has waited long enough. */
 import type { ClusterState, Partition } from "./cluster-state.ts";
-import { forgetReports } from "./hear.ts";
 import { isOverdue, isRetainedTooLong } from "./patience.ts";
+import { forgetReports } from "./receive-heartbeat.ts";
 
 /**
  * To be called every `checkIntervalMs`; `plan` may have something to do then. A controller that

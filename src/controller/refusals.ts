@@ -3,7 +3,7 @@
 import type { RefusalView } from "../api/status.ts";
 import type { StorageError } from "../api/storage.ts";
 import { type ErrorCode, type KvError, refusal } from "../base/errors.ts";
-import type { Refusal, RefusalCode } from "./hear.ts";
+import type { Refusal, RefusalCode } from "./receive-heartbeat.ts";
 
 const CODES: Readonly<Record<RefusalCode, ErrorCode>> = {
   other_protocol: "invalid_request",

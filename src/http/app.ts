@@ -1,37 +1,37 @@
 /** The whole HTTP surface of a node of a group, one feature a part. Serve it with its `fetch`. */
 
 import type { KvService } from "../api/service.ts";
-import { backup } from "./backup.ts";
-import { BodyBudget } from "./body-budget.ts";
-import { composeApp } from "./compose-app.ts";
-import { config } from "./config.ts";
-import { contents } from "./contents.ts";
-import { health } from "./health.ts";
-import { hold } from "./hold.ts";
-import { keyCalls, keysFirst, kv } from "./kv.ts";
-import { labWrite } from "./lab-write.ts";
-import { list } from "./list.ts";
-import { createMetrics, type Metrics } from "./metrics.ts";
-import { metricsRoute } from "./metrics-route.ts";
+import { config } from "./admin/config.ts";
+import { health } from "./admin/health.ts";
+import { hold } from "./admin/hold.ts";
+import { promote } from "./admin/promote.ts";
+import { root } from "./admin/root.ts";
+import { status } from "./admin/status.ts";
+import { workerStatus } from "./admin/worker-status.ts";
+import { report000, report000Status } from "./compat/report-000.ts";
+import { report001 } from "./compat/report-001.ts";
+import { report002 } from "./compat/report-002.ts";
+import { report003 } from "./compat/report-003.ts";
+import { report004 } from "./compat/report-004.ts";
+import { viaLeader } from "./forwarding/via-leader.ts";
+import { backup } from "./kv/backup.ts";
+import { contents } from "./kv/contents.ts";
+import { keyCalls, keysFirst, kv } from "./kv/kv.ts";
+import { list } from "./kv/list.ts";
+import { transact } from "./kv/transact.ts";
+import { transactions } from "./kv/transactions.ts";
+import { countWrites } from "./kv/writes.ts";
+import { createMetrics, type Metrics } from "./metrics/metrics.ts";
+import { metricsRoute } from "./metrics/metrics-route.ts";
+import { sayStale } from "./metrics/requests.ts";
+import { labWrite } from "./pages/lab-write.ts";
+import { stories } from "./pages/stories.ts";
+import { ui } from "./pages/ui.ts";
 import { type AppOptions, withSentHere } from "./parts.ts";
-import { promote } from "./promote.ts";
-import { sayStale } from "./requests.ts";
-import { root } from "./root.ts";
-import { report000, report000Status } from "./seeds/report-000.ts";
-import { report001 } from "./seeds/report-001.ts";
-import { report002 } from "./seeds/report-002.ts";
-import { report003 } from "./seeds/report-003.ts";
-import { report004 } from "./seeds/report-004.ts";
-import { status } from "./status.ts";
-import { stories } from "./stories.ts";
-import { transact } from "./transact.ts";
-import { transactions } from "./transactions.ts";
-import { ui } from "./ui.ts";
-import { viaLeader } from "./via-leader.ts";
-import { watch } from "./watch.ts";
-import { watchReplicas } from "./watch-copies.ts";
-import { workerStatus } from "./worker-status.ts";
-import { countWrites } from "./writes.ts";
+import { BodyBudget } from "./request/body-budget.ts";
+import { composeApp } from "./server/compose-app.ts";
+import { watch } from "./watch/watch.ts";
+import { watchReplicas } from "./watch/watch-copies.ts";
 
 export interface NodeAppOptions extends AppOptions<KvService, Metrics> {
   /** Where others reach this node. */

@@ -8,10 +8,10 @@ import type { Access } from "../security/access.ts";
 import { scopeService, scopeWrites } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
 import { tokenOf } from "./access/caller.ts";
-import type { BodyLimits } from "./body.ts";
-import type { Connections } from "./connections.ts";
 import type { ControllerMetrics } from "./controller/metrics.ts";
-import type { Metrics } from "./metrics.ts";
+import type { Metrics } from "./metrics/metrics.ts";
+import type { BodyLimits } from "./request/body.ts";
+import type { Connections } from "./server/connections.ts";
 
 export interface AppOptions<Service, Measures> {
   readonly service: Service;

@@ -6,15 +6,17 @@
 
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
 import { blankRecord, type GroupRecord, type Note } from "../api/group-record.ts";
-import { INJECTED_BUG } from "../api/shortcut.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { GroupChange, StoredGroup } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { type Random, randomId } from "../base/random.ts";
 import { GroupClock } from "../entries/group-clock.ts";
-import { METADATA_KEY, metadataOf } from "../entries/group-facts.ts";
+import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
 import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
 import { Replica } from "../entries/replica.ts";
+import type { VoteState } from "./election/vote-count.ts";
+import { withNotes } from "./election/votes.ts";
 import type { Shown } from "./follower/before.ts";
 import { GroupFollower } from "./follower/group-follower.ts";
 import type { Holding } from "./follower/holding.ts";
@@ -26,8 +28,6 @@ import type { HelloMessage } from "./messages.ts";
 import type { Pace } from "./pace.ts";
 import { PossibleLosses } from "./possible-losses.ts";
 import { type Change, RecordKeeper } from "./record-keeper.ts";
-import { withNotes } from "./takeover/promises.ts";
-import type { VoteState } from "./takeover/takeover.ts";
 
 export interface GroupOptions {
   readonly group: number;

@@ -6,7 +6,7 @@
  * What comes meanwhile joins it; that is little, as its participants take in next to nothing then.
  */
 
-import { INJECTED_BUG } from "../api/shortcut.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import { type GroupChange, type Storage, StorageError } from "../api/storage.ts";
 import { pushAll } from "../base/arrays.ts";
 import type { Clock } from "../base/clock.ts";

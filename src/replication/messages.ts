@@ -9,10 +9,10 @@
 
 import type { GroupIdentity, Note } from "../api/group-record.ts";
 import type { Entry } from "../entries/entry.ts";
+import type { FetchedPage } from "./election/state-merge.ts";
+import type { VoteState } from "./election/vote-count.ts";
 import type { Building, Compared, Comparison } from "./follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "./leader/progress.ts";
-import type { FetchedPage } from "./takeover/inheritance.ts";
-import type { VoteState } from "./takeover/takeover.ts";
 
 /** The first message on a link, from both ends: it says who is there. */
 export interface HelloMessage {

@@ -4,8 +4,8 @@
  * the same node from other ones.
  */
 import { blankRecord } from "../api/group-record.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { ReadLevel } from "../api/service.ts";
-import { INJECTED_BUG } from "../api/shortcut.ts";
 import type { GroupChange, Storage, StoredGroup } from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";

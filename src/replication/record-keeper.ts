@@ -5,11 +5,11 @@
  */
 
 import type { GroupRecord } from "../api/group-record.ts";
-import { INJECTED_BUG } from "../api/shortcut.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { GroupChange } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
+import { see } from "./election/votes.ts";
 import type { Holding } from "./follower/holding.ts";
-import { see } from "./takeover/promises.ts";
 
 /** How often the watermarks are stored at least, while entries are. */
 const RECORD_EVERY_MS = 100;

@@ -13,8 +13,8 @@ import {
 import { withListeningPort } from "../config/read-settings.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { createApp } from "../http/app.ts";
-import { createMetrics } from "../http/metrics.ts";
-import { measureStorage } from "../http/storage-metrics.ts";
+import { createMetrics } from "../http/metrics/metrics.ts";
+import { measureStorage } from "../http/metrics/storage-metrics.ts";
 import { RedisListener } from "../redis/listener.ts";
 import type { AcceptLink, Network } from "../replication/links/network.ts";
 import { createMemoryStorage } from "../storage/memory.ts";

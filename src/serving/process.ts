@@ -8,8 +8,8 @@ import type { CountingLogger } from "../base/log.ts";
 import { stopSignals } from "../base/stop-signals.ts";
 import type { ReadSettings } from "../config/read-settings.ts";
 import type { CommonSettings } from "../config/settings.ts";
-import { Connections } from "../http/connections.ts";
-import { listen, type PeerSockets } from "../http/server.ts";
+import { Connections } from "../http/server/connections.ts";
+import { listen, type PeerSockets } from "../http/server/server.ts";
 import { type Security, startSecurity } from "./security.ts";
 import { orRefuse } from "./start-failure.ts";
 

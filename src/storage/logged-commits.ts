@@ -8,11 +8,11 @@
  * more, from the log, which changes nothing. A row that the later span has too need not be folded.
  */
 import { randomBytes } from "node:crypto";
+import { CheckpointBacklog } from "./checkpoint-backlog.ts";
+import { type CheckpointStep, checkpointSteps, checkpointWeight } from "./checkpoint-steps.ts";
 import { CommitLog, readLog, removeLog } from "./commit-log.ts";
-import { type CheckpointStep, checkpointSteps, checkpointWeight } from "./fold-steps.ts";
 import type { LoggedChange } from "./log-record.ts";
 import type { Tables } from "./tables.ts";
-import { CheckpointBacklog } from "./unfolded.ts";
 
 /** A span is half as large as the database, within these bounds: see `#spanBytesMax`. */
 const SPAN_BYTES_MIN = 8 * 1024 * 1024;

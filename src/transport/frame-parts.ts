@@ -4,9 +4,9 @@ import type { GroupIdentity, Note } from "../api/group-record.ts";
 import type { Entry } from "../entries/entry.ts";
 import { NO_VALUE, PackedEntry } from "../entries/packed-entry.ts";
 import { QUORUM_KEY } from "../entries/quorum-entry.ts";
+import type { VoteState } from "../replication/election/vote-count.ts";
 import type { Building } from "../replication/follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "../replication/leader/progress.ts";
-import type { VoteState } from "../replication/takeover/takeover.ts";
 import {
   type ByteReader,
   COUNT,

@@ -12,12 +12,12 @@ import { Lab } from "./lab.ts";
 import { questionBefore } from "./lab-questions.ts";
 import { labCard } from "./lab-view.ts";
 import { Live } from "./live.ts";
-import { WriteTracePoller } from "./microscope.ts";
-import { writeTraceCard } from "./microscope-view.ts";
 import { type NodeStatus, toNodeStatus, UNKNOWN_NODE } from "./node-status.ts";
 import type { Fields, Page, PageParts } from "./page.ts";
 import { answerArea, button, failureNote, type Note } from "./parts.ts";
 import { h, type Tree } from "./tree.ts";
+import { WriteTracePoller } from "./write-trace.ts";
+import { writeTraceCard } from "./write-trace-view.ts";
 
 /** What to do about a node that does not answer, by what it was. */
 const WHILE_SILENT: Readonly<Record<string, string>> = {

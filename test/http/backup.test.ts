@@ -1,7 +1,7 @@
 /** `GET /backup` while clients write: what it holds stood together at one moment. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { createHash } from "node:crypto";
-import { PASSED_ON_HEADER } from "../../src/http/pass-on.ts";
+import { PASSED_ON_HEADER } from "../../src/http/forwarding/pass-on.ts";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";

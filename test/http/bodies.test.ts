@@ -1,7 +1,7 @@
 /** What many large bodies at once may cost. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { connect, type Socket } from "node:net";
-import { BodyBudget } from "../../src/http/body-budget.ts";
+import { BodyBudget } from "../../src/http/request/body-budget.ts";
 import { call } from "../support/call.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES, startHttpNode } from "../support/http-group.ts";
 import { kvErrorOf } from "../support/kv-error.ts";

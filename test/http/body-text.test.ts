@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { KvError } from "../../src/base/errors.ts";
-import { checkValue, onlyFields, parseFields, valueOfBody } from "../../src/http/body.ts";
+import { checkValue, onlyFields, parseFields, valueOfBody } from "../../src/http/request/body.ts";
 import { kvErrorOf } from "../support/kv-error.ts";
 
 const PLAIN = ['""', '"a"', '"a b~!"', '":}"', '"{1e999}"', '"12345678901234567890"'];

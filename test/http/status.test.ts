@@ -1,6 +1,6 @@
 /** What `/status` says of a node and of its group. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { statusFields } from "../../src/http/status.ts";
+import { statusFields } from "../../src/http/admin/status.ts";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 

@@ -1,6 +1,6 @@
 /** An answer that is sent piece by piece: what its client and its source see of it. */
 import { afterAll, beforeEach, expect, test } from "bun:test";
-import { streamMembers } from "../../src/http/stream.ts";
+import { streamMembers } from "../../src/http/response/stream.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const VALUE = "x".repeat(1_000);

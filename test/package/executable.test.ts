@@ -1,7 +1,7 @@
 /** What the executable holds, seen in its bytes. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { INJECTED_BUGS } from "../../src/api/shortcut.ts";
+import { INJECTED_BUGS } from "../../src/api/injected-bug.ts";
 
 const EXECUTABLE = process.env.KVNODE_BINARY ?? "";
 

@@ -1,9 +1,9 @@
 /** `kvnode cluster --redis-port`. */
 import { expect, test } from "bun:test";
-import { planCluster } from "../../src/cli/local-cluster/plan.ts";
-import { planHealing } from "../../src/cli/local-cluster/plan-healing.ts";
-import { planPartitioned } from "../../src/cli/local-cluster/plan-partitioned.ts";
-import { refuseTakenPorts } from "../../src/cli/local-cluster/ports.ts";
+import { planCluster } from "../../src/lab/cluster/plan.ts";
+import { planHealing } from "../../src/lab/cluster/plan-healing.ts";
+import { planPartitioned } from "../../src/lab/cluster/plan-partitioned.ts";
+import { refuseTakenPorts } from "../../src/lab/cluster/ports.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
 import { startKvnode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";

@@ -3,7 +3,7 @@
  * tells that run's story. Exit codes: 0 all kept (or the shortcut was found), 1 a promise was
  * broken (or the shortcut was not found), 2 wrong usage.
  */
-import { INJECTED_BUG, INJECTED_BUGS } from "../../src/api/shortcut.ts";
+import { INJECTED_BUG, INJECTED_BUGS } from "../../src/api/injected-bug.ts";
 import { runCrew } from "./command/crew.ts";
 import { readOptions, type SimulateOptions } from "./command/options.ts";
 import { ProgressLine } from "./command/progress.ts";

@@ -1,7 +1,7 @@
 /** kvnode's end of the guard process, through which it runs commands. See DESIGN.md. */
 import { constants } from "node:os";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
-import { selfCommand } from "../local-cluster/self-command.ts";
+import { selfCommand } from "../../lab/cluster/self-command.ts";
 import { printNote } from "../output.ts";
 import { pause } from "../pause.ts";
 import { findProgram, startError } from "./find-program.ts";

@@ -1,7 +1,7 @@
 /** What this process was started with, and therefore what its commands are started with. */
 import { closeSync, constants as files, openSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
-import { CALLED } from "../local-cluster/self-command.ts";
+import { CALLED } from "../../lab/cluster/self-command.ts";
 import { environmentWithProxies } from "../proxies.ts";
 import { inheritedDescriptors } from "./open-files.ts";
 

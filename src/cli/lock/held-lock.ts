@@ -9,7 +9,7 @@ import { randomUUID } from "node:crypto";
 import type { Deadline } from "../guard/messages.ts";
 import { isDenial, type NodeRequest, pathOfKey, type Reply } from "../node-client.ts";
 import { pause } from "../pause.ts";
-import { headersOf, ttlText } from "../terms.ts";
+import { headersOf, ttlText } from "../write-options.ts";
 import { askUntil, type LockTerms } from "./lock-terms.ts";
 
 /** The time to live is renewed when this part of it is over. */

@@ -5,7 +5,7 @@ import { refusalOfWrite } from "../at-leader.ts";
 import { type NodeRequest, pathOfKey, withQuery } from "../node-client.ts";
 import { showKey } from "../output.ts";
 import { pause } from "../pause.ts";
-import { headersOf, ttlText } from "../terms.ts";
+import { headersOf, ttlText } from "../write-options.ts";
 import { HeldLock } from "./held-lock.ts";
 import { askOnce, type FinalReply, type LockTerms, type Trouble } from "./lock-terms.ts";
 

@@ -1,8 +1,8 @@
 /** A line in the log for each call that changes who leads, who belongs or what a write needs. */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import type { LogFields, Logger } from "../../base/log.ts";
-import type { Connections } from "../connections.ts";
-import { type Fetch, pathOf } from "../requests.ts";
+import { type Fetch, pathOf } from "../metrics/requests.ts";
+import type { Connections } from "../server/connections.ts";
 import { callerOf } from "./caller.ts";
 import { ruleOf } from "./rules.ts";
 

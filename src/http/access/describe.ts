@@ -1,6 +1,6 @@
 /** The rules of access as OpenAPI says them. */
 import type { DocumentDecoration } from "elysia";
-import { errorAnswers } from "../error-docs.ts";
+import { errorAnswers } from "../openapi/error-docs.ts";
 import { type Rule, ruleOf } from "./rules.ts";
 
 /** For `components.securitySchemes`. */

@@ -3,8 +3,8 @@ import { KvError } from "../../base/errors.ts";
 import type { Access } from "../../security/access.ts";
 import { HANDSHAKE_HEADER, PROOF_HEADER } from "../../security/peer-proof.ts";
 import { notProved } from "../../security/peer-sessions.ts";
-import { errorAnswer, NOT_STORED } from "../answers.ts";
-import type { Connections } from "../connections.ts";
+import { errorAnswer, NOT_STORED } from "../response/answers.ts";
+import type { Connections } from "../server/connections.ts";
 
 /** Answers a step of the handshake, or refuses a stranger; undefined: the request may go on. */
 export function gatePeer(

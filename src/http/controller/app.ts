@@ -1,14 +1,14 @@
 /** The whole HTTP surface of a controller, one feature a part. Serve it with its `fetch`. */
 
 import type { ControllerService } from "../../api/controller-service.ts";
-import { BodyBudget } from "../body-budget.ts";
-import { composeApp } from "../compose-app.ts";
-import { controllerHealth } from "../health.ts";
-import { controllerMetricsRoute } from "../metrics-route.ts";
+import { controllerHealth } from "../admin/health.ts";
+import { controllerRoot } from "../admin/root.ts";
+import { controllerMetricsRoute } from "../metrics/metrics-route.ts";
+import { stories } from "../pages/stories.ts";
+import { ui } from "../pages/ui.ts";
 import type { AppOptions } from "../parts.ts";
-import { controllerRoot } from "../root.ts";
-import { stories } from "../stories.ts";
-import { ui } from "../ui.ts";
+import { BodyBudget } from "../request/body-budget.ts";
+import { composeApp } from "../server/compose-app.ts";
 import { drain } from "./drain.ts";
 import { heartbeat } from "./heartbeat.ts";
 import { map } from "./map.ts";

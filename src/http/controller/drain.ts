@@ -2,11 +2,11 @@
 
 import { Elysia } from "elysia";
 import { noteAsked } from "../access/audit.ts";
-import { jsonOf } from "../answers.ts";
-import { invalidRequest, onlyFields, parseFields, readBody } from "../body.ts";
-import { describeRoute } from "../openapi.ts";
+import { describeRoute } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
-import { strictQuery } from "../query.ts";
+import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
+import { strictQuery } from "../request/query.ts";
+import { jsonOf } from "../response/answers.ts";
 import { WORKER_EXAMPLE, WORKER_SCHEMA } from "./workers.ts";
 
 /** Answers when it is stored; the partitions move afterwards. */

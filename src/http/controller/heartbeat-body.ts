@@ -11,7 +11,7 @@ import {
   type ReplicaReport,
 } from "../../api/heartbeat.ts";
 import { withoutHttps } from "../../base/loopback.ts";
-import { invalidRequest } from "../body.ts";
+import { invalidRequest } from "../request/body.ts";
 
 /** The settings of a worker whose heartbeat names none: those that a worker has by default. */
 const DEFAULT_SETTINGS = { partitions: 64, replicas: 3, writeQuorum: 2 };

@@ -3,10 +3,10 @@
 import { Elysia } from "elysia";
 import { KvError } from "../../base/errors.ts";
 import { noteAsked } from "../access/audit.ts";
-import { jsonOf } from "../answers.ts";
-import { type BodyLimits, invalidRequest, readBody } from "../body.ts";
-import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi.ts";
+import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
+import { type BodyLimits, invalidRequest, readBody } from "../request/body.ts";
+import { jsonOf } from "../response/answers.ts";
 import { readHeartbeat } from "./heartbeat-body.ts";
 
 /** Enough for the reports of 65,536 replicas. */

@@ -2,10 +2,10 @@
 import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
 import type { PartitionView } from "../../api/status.ts";
-import { jsonOf } from "../answers.ts";
-import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi.ts";
+import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
-import { strictQuery } from "../query.ts";
+import { strictQuery } from "../request/query.ts";
+import { jsonOf } from "../response/answers.ts";
 
 /** With `?key=` one partition, else all. */
 export function map({ service }: ControllerParts) {

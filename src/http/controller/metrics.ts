@@ -10,7 +10,7 @@ import {
   defineRequests,
   metricsIn,
   type RequestCounter,
-} from "../process-metrics.ts";
+} from "../metrics/process-metrics.ts";
 
 export interface ControllerMetrics extends RequestCounter {
   /** The whole exposition in Prometheus' text format. */

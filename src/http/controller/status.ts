@@ -5,11 +5,11 @@ import { PARTITION_STATES } from "../../api/status.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
 import { CLUSTER_EVENTS } from "../../base/log-events.ts";
 import { generationOf } from "../../entries/epoch.ts";
-import { jsonOf } from "../answers.ts";
-import { invalidRequest } from "../body.ts";
-import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi.ts";
+import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
-import { strictQuery } from "../query.ts";
+import { invalidRequest } from "../request/body.ts";
+import { strictQuery } from "../request/query.ts";
+import { jsonOf } from "../response/answers.ts";
 import { WORKER_EXAMPLE, WORKER_SCHEMA } from "./workers.ts";
 
 /** Both are for people and their tools; workers hear what they need in answers to heartbeats. */

@@ -4,10 +4,10 @@
  */
 import { Elysia } from "elysia";
 import { refusal } from "../../base/errors.ts";
-import { NOT_NOW, UNCERTAIN } from "../kv-docs.ts";
-import { ANY_OBJECT, describeRoute, type ParameterDoc } from "../openapi.ts";
+import { createPassOn } from "../forwarding/pass-on.ts";
+import { NOT_NOW, UNCERTAIN } from "../openapi/kv-docs.ts";
+import { ANY_OBJECT, describeRoute, type ParameterDoc } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
-import { createPassOn } from "../pass-on.ts";
 
 const PREFIX = "/via/";
 

@@ -1,9 +1,9 @@
 /** `GET /workers`: who has registered, and who lives. */
 import { Elysia } from "elysia";
-import { jsonOf } from "../answers.ts";
-import { describeRoute, schemaOf } from "../openapi.ts";
+import { describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
-import { strictQuery } from "../query.ts";
+import { strictQuery } from "../request/query.ts";
+import { jsonOf } from "../response/answers.ts";
 
 /** All of them, by slot. */
 export function workers({ service }: ControllerParts) {

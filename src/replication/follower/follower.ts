@@ -16,7 +16,7 @@
  * returns, and then sends what `takeAcknowledgement` returns.
  */
 
-import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";

@@ -24,7 +24,7 @@
  * Admissions end with their leader. Until then only the number of memories and of notes grows.
  */
 import type { Note } from "../../api/group-record.ts";
-import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 
 /** A node that may be brought up to date and then acknowledge. */
 export interface Admitted {

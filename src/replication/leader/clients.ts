@@ -12,10 +12,10 @@ import type {
 } from "../../api/transaction.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
-import { METADATA_KEY } from "../../entries/group-facts.ts";
+import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import { isStable } from "../../entries/quorum-entry.ts";
 import { type ReadEntry, readAt } from "../../entries/sealed-value.ts";
-import { Handover } from "../takeover/handover.ts";
+import { Handover } from "../election/handover.ts";
 import { answerOf } from "./evaluation.ts";
 import { Expiry } from "./expiry.ts";
 import type { PendingWrite, ReleasedWrite } from "./pending-writes.ts";

@@ -5,7 +5,7 @@
  * A key whose time is over counts as absent, though its entry may still stand.
  */
 
-import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type {
   Condition,
   Failure,

@@ -4,7 +4,7 @@
  * its removal must not rest on a write that may vanish.
  */
 import type { Entry } from "../../entries/entry.ts";
-import { METADATA_KEY, metadataOf, metadataToValue } from "../../entries/group-facts.ts";
+import { METADATA_KEY, metadataOf, metadataToValue } from "../../entries/group-metadata.ts";
 import {
   isRecordKey,
   REMEMBERED_MAX,

@@ -3,8 +3,9 @@
  * new memory, asks again until they have, and tells people where more was lost than the promise
  * covers.
  */
+
+import type { VoteState } from "../election/vote-count.ts";
 import type { NotedMessage } from "../messages.ts";
-import type { VoteState } from "../takeover/takeover.ts";
 import { Admissions } from "./admission.ts";
 import type { PagingParts } from "./page-sender.ts";
 import { NOTHING } from "./progress.ts";

@@ -6,8 +6,8 @@
  */
 
 import type { Copy } from "../../api/assignment.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { RemoveAnswer } from "../../api/service.ts";
-import { INJECTED_BUG } from "../../api/shortcut.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import type {
   InDoubtRequest,

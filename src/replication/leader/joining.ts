@@ -5,8 +5,8 @@
  * they are brought up to date to become members later.
  */
 import type { Copy } from "../../api/assignment.ts";
-import { INJECTED_BUG } from "../../api/shortcut.ts";
-import { METADATA_KEY } from "../../entries/group-facts.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { HereMessage, NotedMessage } from "../messages.ts";
 import { GroupAdmission } from "./group-admission.ts";

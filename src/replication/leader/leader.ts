@@ -14,7 +14,7 @@
  *
  * Only grow: epoch, sequence, commit watermark, and a follower's watermark as long as it lives.
  */
-import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { invariant } from "../../base/invariant.ts";
 import type { Entry } from "../../entries/entry.ts";
 import {

@@ -4,11 +4,11 @@
  */
 
 import type { RequestId } from "../../api/idempotency-key.ts";
-import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Condition, InDoubtRequest, Settled, Transaction } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
 import type { Entry } from "../../entries/entry.ts";
-import { METADATA_KEY, metadataOf, metadataToValue } from "../../entries/group-facts.ts";
+import { METADATA_KEY, metadataOf, metadataToValue } from "../../entries/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { type Evaluation, evaluate, keysRead } from "./evaluation.ts";
 import { overloaded } from "./refusals.ts";

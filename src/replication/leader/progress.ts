@@ -12,7 +12,7 @@
  *
  * Only grow: the watermark and the pages' end, as long as the same memory answers.
  */
-import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Entry } from "../../entries/entry.ts";
 
 /** A follower's word on what it holds. */

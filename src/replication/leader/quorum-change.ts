@@ -1,5 +1,5 @@
 /** How a leader changes the write quorum, and what a client that asks for it waits for. */
-import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { KvError } from "../../base/errors.ts";
 import { isStable } from "../../entries/quorum-entry.ts";
 import { FORCED_QUORUM_RISK, tooFewCanConfirm } from "./refusals.ts";

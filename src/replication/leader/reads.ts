@@ -3,7 +3,7 @@
  * that was sent after the read was asked for, so that nobody can have taken over before. One beat
  * serves all reads that ask in one turn.
  */
-import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { KvError } from "../../base/errors.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { tooFewCanConfirm } from "./refusals.ts";

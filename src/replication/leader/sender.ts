@@ -20,10 +20,10 @@ import type { PeerLink } from "../links/peer-link.ts";
 import type { EntriesMessage, HeartbeatMessage } from "../messages.ts";
 import { LagClock } from "./lag.ts";
 import type { LeaderParts } from "./leadership.ts";
-import { WriteTracer } from "./microscope.ts";
-import { sizeOfAll, split } from "./parcels.ts";
+import { sizeOfAll, split } from "./message-batches.ts";
 import { SimulatedDelay } from "./simulated-delay.ts";
 import { Thrift } from "./thrift.ts";
+import { WriteTracer } from "./write-tracer.ts";
 
 /**
  * After this time without a write the followers are told that the last ones are committed, so that

@@ -7,8 +7,8 @@ import { maxOf, pushAll } from "../../base/arrays.ts";
 import { DelayLine } from "../../base/delay-line.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { LeaderParts } from "./leadership.ts";
-import type { WriteTracer } from "./microscope.ts";
-import { sizeOfAll, writesOf } from "./parcels.ts";
+import { sizeOfAll, writesOf } from "./message-batches.ts";
+import type { WriteTracer } from "./write-tracer.ts";
 
 /** The way to one follower. */
 interface Lane {

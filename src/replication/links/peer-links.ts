@@ -2,7 +2,7 @@
  * The links from a leader or candidate to all other members, by their *index*: the order of the
  * members without this node. A leader's learners come behind them.
  */
-import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Member } from "../members.ts";
 import type { Builds } from "./builds.ts";
 import type { LinkPool } from "./link-pool.ts";

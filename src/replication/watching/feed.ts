@@ -13,7 +13,7 @@
  * batches with entries missing. The feed never reports a position inside such a range: it waits
  * until all of the range is committed, and watchers scan across it.
  */
-import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { NOW, type WatchOptions } from "../../api/watch.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { isInternal } from "../../entries/internal-keys.ts";

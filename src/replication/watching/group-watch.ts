@@ -2,7 +2,7 @@
  * One who watches a group: what it has been told, and what waits to be read. It keeps a bounded
  * amount: who reads too slowly is told later what has changed by then.
  */
-import { INJECTED_BUG } from "../../api/shortcut.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { pushAll } from "../../base/arrays.ts";
 import type { Entry } from "../../entries/entry.ts";

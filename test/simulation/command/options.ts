@@ -1,7 +1,7 @@
 /** What `bun run simulate` is asked, and its help. */
 import { availableParallelism } from "node:os";
 import { Command, InvalidArgumentError, Option } from "commander";
-import { CLUSTER_BUGS } from "../../../src/api/shortcut.ts";
+import { CLUSTER_BUGS } from "../../../src/api/injected-bug.ts";
 
 export interface SimulateOptions {
   readonly seed: number;

@@ -3,7 +3,7 @@
  * broken, `kept` if none was. With `--define KVNODE_SHORTCUT='"NAME"'` one of them breaks a
  * promise.
  */
-import type { InjectedBug } from "../../../src/api/shortcut.ts";
+import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import type { SimulatedRun } from "../result.ts";
 import { formatTrace } from "../trace.ts";
 

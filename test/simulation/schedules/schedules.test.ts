@@ -1,6 +1,6 @@
 /** Each mistake that can be switched on is found by the schedule that was written for it. */
 import { expect, test } from "bun:test";
-import { CLUSTER_BUGS, INJECTED_BUGS, type InjectedBug } from "../../../src/api/shortcut.ts";
+import { CLUSTER_BUGS, INJECTED_BUGS, type InjectedBug } from "../../../src/api/injected-bug.ts";
 import { SOON_FOUND } from "../transactions/soon-found.ts";
 import { outputOf } from "./play-alone.ts";
 import { SCHEDULES } from "./schedules.ts";

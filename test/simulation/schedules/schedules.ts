@@ -2,7 +2,7 @@
  * Schedules that chance finds seldom or never, written down: each shows the harm that one mistake
  * does. In a part of the runs one of them comes first, before the run's own misfortunes.
  */
-import type { InjectedBug } from "../../../src/api/shortcut.ts";
+import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import type { Parameters } from "../parameters.ts";
 import * as copies from "./copies.ts";
 import type { Stage } from "./stage.ts";

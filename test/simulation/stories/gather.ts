@@ -1,5 +1,5 @@
 /** Gathers all stories: the classic ones, and each schedule with its mistake and without it. */
-import type { InjectedBug } from "../../../src/api/shortcut.ts";
+import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import { pack } from "../../../src/ui/stories/kept.ts";
 import type { Classic, Story, Telling } from "../../../src/ui/stories/story.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";

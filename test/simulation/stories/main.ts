@@ -3,7 +3,7 @@
  * the page as a folder of files that any web server, or a browser alone, can show.
  */
 import { mkdirSync } from "node:fs";
-import { STORY_PARTS, storiesDocument } from "../../../src/http/stories.ts";
+import { STORY_PARTS, storiesDocument } from "../../../src/http/pages/stories.ts";
 import { gatherStories, TOLD, textOf } from "./gather.ts";
 
 const FOLDER = "dist/stories";

@@ -6,7 +6,7 @@ import {
   everybody,
   VoteCount,
   type VoteState,
-} from "../../../src/replication/takeover/takeover.ts";
+} from "../../../src/replication/election/vote-count.ts";
 import type { FetchedMessage, Item, Send, State } from "./messages.ts";
 
 export interface Inherited {

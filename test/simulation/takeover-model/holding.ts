@@ -2,9 +2,9 @@
 import { blankRecord, type GroupRecord } from "../../../src/api/group-record.ts";
 import { QUORUM_KEY, type QuorumState, quorumOf } from "../../../src/entries/quorum-entry.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
+import type { VoteState } from "../../../src/replication/election/vote-count.ts";
+import { withNotes } from "../../../src/replication/election/votes.ts";
 import { Watermark } from "../../../src/replication/follower/watermark.ts";
-import { withNotes } from "../../../src/replication/takeover/promises.ts";
-import type { VoteState } from "../../../src/replication/takeover/takeover.ts";
 import type { Inherited } from "./candidacy.ts";
 import type { Item, SyncMessage } from "./messages.ts";
 

@@ -2,7 +2,7 @@
  * A member of the model as leader: writes, acknowledgements, blank nodes, changes of the quorum.
  */
 
-import { INJECTED_BUG } from "../../../src/api/shortcut.ts";
+import { INJECTED_BUG } from "../../../src/api/injected-bug.ts";
 import {
   isStable,
   jointQuorum,

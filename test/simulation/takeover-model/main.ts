@@ -5,7 +5,7 @@
  * one that is written down. With `--define KVNODE_SHORTCUT='"NAME"'` it looks for that mistake.
  */
 import { parseArgs } from "node:util";
-import { INJECTED_BUG } from "../../../src/api/shortcut.ts";
+import { INJECTED_BUG } from "../../../src/api/injected-bug.ts";
 import { run } from "./schedule.ts";
 import { Violation } from "./truth.ts";
 import { WRITTEN } from "./written.ts";

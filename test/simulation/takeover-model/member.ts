@@ -1,7 +1,7 @@
 /** One member of the model: what it does and what it answers to each message. */
 
-import { INJECTED_BUG } from "../../../src/api/shortcut.ts";
-import { promise, see, withNotes } from "../../../src/replication/takeover/promises.ts";
+import { INJECTED_BUG } from "../../../src/api/injected-bug.ts";
+import { promise, see, withNotes } from "../../../src/replication/election/votes.ts";
 import { Campaign, type Inherited } from "./candidacy.ts";
 import { Holding } from "./holding.ts";
 import { Leading } from "./leading.ts";

@@ -1,7 +1,7 @@
 /** What the members of the model say to each other. */
 import type { Note } from "../../../src/api/group-record.ts";
 import type { Version } from "../../../src/entries/version.ts";
-import type { VoteState } from "../../../src/replication/takeover/takeover.ts";
+import type { VoteState } from "../../../src/replication/election/vote-count.ts";
 
 /** An entry of the model. */
 export interface Item extends Version {

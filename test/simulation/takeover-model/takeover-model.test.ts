@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import type { InjectedBug } from "../../../src/api/shortcut.ts";
+import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import { run } from "./schedule.ts";
 import { WRITTEN } from "./written.ts";
 

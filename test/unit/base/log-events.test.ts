@@ -5,7 +5,7 @@ import type { ControllerStatus, NodeStatus } from "../../../src/api/status.ts";
 import { countingLogger, silentLogger } from "../../../src/base/log.ts";
 import { CLUSTER_EVENTS, eventsOf, eventsTable } from "../../../src/base/log-events.ts";
 import { createControllerMetrics } from "../../../src/http/controller/metrics.ts";
-import { createMetrics } from "../../../src/http/metrics.ts";
+import { createMetrics } from "../../../src/http/metrics/metrics.ts";
 
 const SRC = resolve(import.meta.dir, "../../../src");
 const LISTS = { followers: [], members: [], possibleLoss: [] };

@@ -1,11 +1,11 @@
 /** What the commands make of what a person types, and how they show what a node says. */
 import { describe, expect, test } from "bun:test";
 import { asOption } from "../../../src/cli/client-options.ts";
-import { showLogLine } from "../../../src/cli/local-cluster/log-lines.ts";
 import { pathOfKey } from "../../../src/cli/node-client.ts";
 import { DEFAULT_NODE, parseNode } from "../../../src/cli/node-url.ts";
 import { printable, showKey } from "../../../src/cli/output.ts";
 import { toJsonText } from "../../../src/cli/put.ts";
+import { showLogLine } from "../../../src/lab/cluster/log-lines.ts";
 
 describe("a value on the command line", () => {
   test.each([
@@ -144,7 +144,7 @@ describe("a node's log line in the cluster's output", () => {
     // Whether there is a terminal is asked once, when the module is loaded: hence a process.
     const program = `
       process.stdout.isTTY = true;
-      const { showLogLine } = await import("./src/cli/local-cluster/log-lines.ts");
+      const { showLogLine } = await import("./src/lab/cluster/log-lines.ts");
       const line = JSON.stringify({ level: 40, msg: "said \\u001b[31mred" });
       process.stdout.write(showLogLine("leader", line, "warnings"));`;
     const env = { ...process.env, NO_COLOR: "", TERM: "xterm" };

@@ -1,6 +1,6 @@
 /** What a node calls itself comes into a shell's command: only where nothing can be misread. */
 import { describe, expect, test } from "bun:test";
-import { fill } from "../../../src/cli/prove/fault-commands.ts";
+import { fill } from "../../../src/lab/prove/fault-commands.ts";
 
 describe("a command of kvnode prove", () => {
   test("names the node, its host and its port", () => {

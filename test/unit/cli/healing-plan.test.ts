@@ -1,7 +1,7 @@
 /** What `kvnode cluster --auto-failover` is going to start. */
 import { describe, expect, test } from "bun:test";
-import { settingsOf } from "../../../src/cli/local-cluster/node-plan.ts";
-import { planHealing } from "../../../src/cli/local-cluster/plan-healing.ts";
+import { settingsOf } from "../../../src/lab/cluster/node-plan.ts";
+import { planHealing } from "../../../src/lab/cluster/plan-healing.ts";
 
 type Texts = Readonly<Record<string, string | undefined>>;
 

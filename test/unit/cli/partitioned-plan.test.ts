@@ -1,11 +1,11 @@
 /** What `kvnode cluster --partitioned` and `--auto-failover` are going to start. */
 import { describe, expect, test } from "bun:test";
-import { settingsOf } from "../../../src/cli/local-cluster/node-plan.ts";
+import { settingsOf } from "../../../src/lab/cluster/node-plan.ts";
 import {
   LAB,
   type PartitionedOptions,
   planPartitioned,
-} from "../../../src/cli/local-cluster/plan-partitioned.ts";
+} from "../../../src/lab/cluster/plan-partitioned.ts";
 
 type Texts = Readonly<Record<string, string | undefined>>;
 

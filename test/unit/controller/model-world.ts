@@ -9,11 +9,11 @@ import type {
   WorkerRecord,
 } from "../../../src/controller/cluster-state.ts";
 import { createCluster } from "../../../src/controller/create-cluster.ts";
-import { heard, setDraining } from "../../../src/controller/hear.ts";
+import { assignmentsSince } from "../../../src/controller/heartbeat-answer.ts";
 import { partitionStatus } from "../../../src/controller/partition-status.ts";
 import { pass } from "../../../src/controller/pass.ts";
 import { apply, plan } from "../../../src/controller/plan.ts";
-import { assignmentsSince } from "../../../src/controller/told.ts";
+import { heard, setDraining } from "../../../src/controller/receive-heartbeat.ts";
 import { DecisionRules } from "./decision-rules.ts";
 import { type ModelWorker, ModelWorkers } from "./model-workers.ts";
 

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import type { Copy } from "../../../src/api/assignment.ts";
 import type { LeadReport } from "../../../src/api/heartbeat.ts";
-import { heard } from "../../../src/controller/hear.ts";
-import { hasSuccessors } from "../../../src/controller/told.ts";
+import { hasSuccessors } from "../../../src/controller/heartbeat-answer.ts";
+import { heard } from "../../../src/controller/receive-heartbeat.ts";
 import { ModelWorld, type WorldStep } from "./model-world.ts";
 
 function settled(workers: number, options: { partitions?: number; joined?: number } = {}) {

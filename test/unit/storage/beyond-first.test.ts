@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { GroupChange } from "../../../src/api/storage.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
-import { METADATA_KEY, metadataToValue } from "../../../src/entries/group-facts.ts";
+import { METADATA_KEY, metadataToValue } from "../../../src/entries/group-metadata.ts";
 import { QUORUM_KEY, quorumToValue, stableQuorum } from "../../../src/entries/quorum-entry.ts";
 import { seal } from "../../../src/entries/sealed-value.ts";
 import { versionOf } from "../../../src/storage/schema.ts";

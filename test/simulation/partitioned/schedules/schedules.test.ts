@@ -1,6 +1,6 @@
 /** Each mistake that a cluster can make is found by the schedule that was written for it. */
 import { expect, test } from "bun:test";
-import { CLUSTER_BUGS, type InjectedBug } from "../../../../src/api/shortcut.ts";
+import { CLUSTER_BUGS, type InjectedBug } from "../../../../src/api/injected-bug.ts";
 import { outputOf } from "../../schedules/play-alone.ts";
 import { CLUSTER_SCHEDULES } from "./schedules.ts";
 

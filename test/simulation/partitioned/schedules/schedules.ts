@@ -2,7 +2,7 @@
  * Schedules of a whole cluster that chance finds seldom or never, written down: each shows the harm
  * that one mistake does.
  */
-import type { InjectedBug } from "../../../../src/api/shortcut.ts";
+import type { InjectedBug } from "../../../../src/api/injected-bug.ts";
 import type { ClusterParameters } from "../parameters.ts";
 import * as plays from "./plays.ts";
 import type { ClusterStage } from "./stage.ts";

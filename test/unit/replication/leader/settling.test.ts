@@ -1,7 +1,7 @@
 /** What a leader says of a request whose answer was lost, by what the group has forgotten. */
 import { describe, expect, test } from "bun:test";
 import type { InDoubtRequest } from "../../../../src/api/transaction.ts";
-import { METADATA_KEY, metadataToValue } from "../../../../src/entries/group-facts.ts";
+import { METADATA_KEY, metadataToValue } from "../../../../src/entries/group-metadata.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { planSettling } from "../../../../src/replication/leader/plans.ts";
 

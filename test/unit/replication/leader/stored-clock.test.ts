@@ -1,6 +1,10 @@
 /** The clock by which a key ends is stored with it, unless this leader has stored it before. */
 import { expect, test } from "bun:test";
-import { METADATA_KEY, metadataOf, metadataToValue } from "../../../../src/entries/group-facts.ts";
+import {
+  METADATA_KEY,
+  metadataOf,
+  metadataToValue,
+} from "../../../../src/entries/group-metadata.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { planTransaction } from "../../../../src/replication/leader/plans.ts";
 

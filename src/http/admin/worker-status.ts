@@ -1,0 +1,114 @@
+/** `GET /status` of a worker: its replicas, and how it stands with its controller. */
+import { Elysia } from "elysia";
+import type { PartitionedService } from "../../api/service.ts";
+import { formatDuration } from "../../base/duration.ts";
+import { describeRoute, schemaOf } from "../openapi/openapi.ts";
+import type { HttpParts } from "../parts.ts";
+import { strictQuery } from "../request/query.ts";
+import { jsonOf } from "../response/answers.ts";
+import { readinessFields, WHY_NOT_READY } from "./status.ts";
+
+/** Costs a walk over the replicas, and never over the keys. */
+export function workerStatus({ address, service }: HttpParts, partitioned: PartitionedService) {
+  return new Elysia({ name: "worker-status" }).get(
+    "/status",
+    ({ request }) => {
+      // `data` is allowed, so that one call fits every kind of node; a worker never sends its data.
+      strictQuery(request.url, ["data"]);
+      const { node, role, keys, minDelayMs, maxDelayMs, ...rest } = partitioned.status();
+      return jsonOf({
+        node,
+        address: address ?? null,
+        role,
+        keys,
+        ...rest,
+        ...readinessFields(service.readiness()),
+        minDelay: formatDuration(minDelayMs),
+        maxDelay: formatDuration(maxDelayMs),
+        node_type: role,
+        data_count: keys,
+      });
+    },
+    { detail: DOC },
+  );
+}
+
+const REPLICA = {
+  partition: 7,
+  generation: 1,
+  role: "primary",
+  primary: "http://worker1:8001",
+  synced: true,
+  blank: false,
+  watermark: 42,
+  commitWatermark: 42,
+  keys: 1,
+  followers: [{ worker: "w2", connected: true, synced: true, lagEntries: 0 }],
+};
+
+const REPLICA_SCHEMA = schemaOf(
+  REPLICA,
+  ["partition", "generation", "role", "primary", "synced", "watermark"],
+  {
+    generation: { description: "Of what the controller has decided for it." },
+    role: { enum: ["primary", "candidate", "replica", "learner", "away"] },
+    primary: { nullable: true, description: "URL of who leads it." },
+    followers: { description: "At the primary." },
+  },
+);
+
+const EXAMPLE = {
+  node: "w1",
+  address: "http://worker1:8001",
+  role: "worker",
+  keys: 1,
+  controller: "http://controller:8000",
+  controllerState: "heard",
+  controllerReason: null,
+  cluster: { id: "5f0c1d2e3a4b5c6d", name: "kvnode", partitions: 64, replicas: 3, writeQuorum: 2 },
+  durable: true,
+  primaries: 1,
+  partitions: [REPLICA],
+  possibleLoss: [],
+  ready: true,
+  reason: null,
+  minDelay: "0ms",
+  maxDelay: "0ms",
+  node_type: "worker",
+  data_count: 1,
+};
+
+const DOC = describeRoute({
+  tag: "cluster",
+  summary: "Status of this worker and its copies",
+  description:
+    "`ready` and `reason` are as in `/ready`. `cluster` is null until a controller has taken the " +
+    "worker in; `controllerState` says how it stands with it now, and `controllerReason` why " +
+    "where that is `lost` or `refused`: reads and writes go on meanwhile. The controller's " +
+    "`/status` shows the whole cluster.",
+  parameters: [
+    {
+      name: "data",
+      in: "query",
+      description: "Ignored: a worker's status never holds keys and values.",
+      example: false,
+      schema: { type: "boolean" },
+    },
+  ],
+  answers: {
+    200: {
+      description: "What the worker knows now.",
+      schema: schemaOf(EXAMPLE, ["node", "role", "controller", "cluster", "partitions"], {
+        address: { nullable: true },
+        role: { enum: ["worker"] },
+        controllerState: { enum: ["none", "heard", "lost", "refused"] },
+        controllerReason: { type: "string", nullable: true },
+        cluster: { nullable: true },
+        partitions: { items: REPLICA_SCHEMA },
+        reason: WHY_NOT_READY,
+      }),
+      example: EXAMPLE,
+    },
+  },
+  errors: ["invalid_request"],
+});

@@ -1,0 +1,109 @@
+/**
+ * Report 001: `POST /write`, as JSON or as query parameters, and `GET /read?key=`. Report 003 has
+ * the same two calls; its integer `version` stands beside.
+ */
+import { Elysia } from "elysia";
+import { checkKey } from "../../api/keys.ts";
+import { writeItem } from "../kv/transactions.ts";
+import { answerLike, describeRoute } from "../openapi/openapi.ts";
+import { type HttpParts, keysFor } from "../parts.ts";
+import { queryOf } from "../request/query.ts";
+import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
+import {
+  answering,
+  type ErrorForm,
+  failures,
+  ITEM_IN_QUERY,
+  ITEM_SCHEMA,
+  isQuorumFailure,
+  readItemOrQuery,
+  requiredParameter,
+} from "./dialect.ts";
+
+/** The calls of report 001. */
+export function report001(parts: HttpParts) {
+  const { service } = parts;
+  const node = quote(service.nodeId);
+
+  const write = answering(parts, toError, async (request) => {
+    const { key, value } = await readItemOrQuery(request, parts);
+    const { version, acks } = await writeItem(request, parts, { key, value });
+    return jsonText(
+      `{"status":"success","key":${quote(key)},"value":${value},"node":${node},` +
+        `"version":${version.sequence},"acks":${acks}}`,
+    );
+  });
+
+  const read = answering(parts, toError, async (request) => {
+    const key = checkKey(requiredParameter(queryOf(request.url, ["key"]), "key"));
+    const entry = await keysFor(request, parts).service.readLocal(key);
+    if (entry?.value === undefined) {
+      return jsonOf(noSuchKey(key), 404);
+    }
+    return jsonText(
+      `{"key":${quote(key)},"value":${entry.value},"node":${node},"version":${entry.sequence}}`,
+    );
+  });
+
+  return new Elysia({ name: "report-001" })
+    .post("/write", write, { parse: "none", detail: WRITE_DOC })
+    .get("/read", read, { detail: READ_DOC });
+}
+
+function noSuchKey(key: string) {
+  const message = "There is no such key.";
+  return { status: "error", error: "not_found", detail: message, message, key };
+}
+
+/** `detail` is where report 001's framework puts its sentence. */
+const toError: ErrorForm = (error) => {
+  const fields = { ...errorFields(error), status: "error", detail: error.message };
+  return [fields, isQuorumFailure(error) ? 503 : error.status];
+};
+
+const WRITE_DOC = describeRoute({
+  tag: "report 001",
+  summary: "Write a value (reports 001 and 003)",
+  description:
+    "Key and value as JSON or as query parameters, where the value is a text. A failed quorum is " +
+    "503 here; `outcome` says whether the write may survive.",
+  parameters: ITEM_IN_QUERY,
+  body: { required: false, schema: ITEM_SCHEMA, example: { key: "greeting", value: "hello" } },
+  answers: {
+    200: answerLike("Acknowledged.", {
+      status: "success",
+      key: "greeting",
+      value: "hello",
+      node: "leader",
+      version: 42,
+      acks: 3,
+    }),
+    ...failures(toError, {
+      invalid_request: "Bad input.",
+      not_leader: "Not the leader.",
+      too_large: "The value is too large.",
+      quorum_timeout: "The quorum failed, or the node is not ready.",
+    }),
+  },
+});
+
+const READ_DOC = describeRoute({
+  tag: "report 001",
+  summary: "Read what this node holds (reports 001 and 003)",
+  parameters: [
+    { name: "key", in: "query", required: true, description: "The key.", example: "greeting" },
+  ],
+  answers: {
+    200: answerLike("The value.", {
+      key: "greeting",
+      value: "hello",
+      node: "follower1",
+      version: 42,
+    }),
+    404: answerLike("No such key.", noSuchKey("greeting"), ["status", "error", "detail"]),
+    ...failures(toError, {
+      invalid_request: "Bad input.",
+      recovering: "Nothing known yet.",
+    }),
+  },
+});

@@ -1,0 +1,143 @@
+/**
+ * Report 002: `PUT` or `POST /put/{key}`, `POST /admin/set_quorum`, `GET /admin/store`; its
+ * `GET /get/{key}` stands in report-000.ts.
+ */
+
+import { Elysia } from "elysia";
+import type { KvService } from "../../api/service.ts";
+import { formatVersion } from "../../entries/version.ts";
+import { noteAsked } from "../access/audit.ts";
+import { readQuorum } from "../admin/config.ts";
+import { keyOfPath } from "../kv/keys.ts";
+import { writeItem } from "../kv/transactions.ts";
+import { ANY_VALUE, answerLike, describeRoute, KEY_IN_PATH } from "../openapi/openapi.ts";
+import type { HttpParts } from "../parts.ts";
+import { invalidRequest, parseFields, readBody } from "../request/body.ts";
+import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
+import { streamMembers } from "../response/stream.ts";
+import {
+  acksOf,
+  answering,
+  type ErrorForm,
+  failures,
+  isQuorumFailure,
+  valueField,
+} from "./dialect.ts";
+
+/** The calls of report 002. */
+export function report002(parts: HttpParts) {
+  const { service } = parts;
+
+  const put = answering(parts, putError, async (request) => {
+    const key = keyOfPath(request.url, "/put/");
+    const fields = parseFields(await readBody(request, parts));
+    const value = valueField(fields, parts);
+    const { version, acks } = await writeItem(request, parts, { key, value });
+    return jsonText(
+      `{"status":"ok","replicas_confirmed":${acks},"key":${quote(key)},` +
+        `"version":"${formatVersion(version)}"}`,
+    );
+  });
+
+  const setQuorum = answering(parts, adminError, async (request) => {
+    const fields = parseFields(await readBody(request, parts));
+    const text = fields.get("quorum");
+    if (text === undefined) {
+      throw invalidRequest('The field "quorum" is missing in the body.', { field: "quorum" });
+    }
+    const quorum = readQuorum(text, "quorum");
+    const { writeQuorum } = await service.configure(noteAsked(request, { writeQuorum: quorum }));
+    return jsonOf({ status: "ok", quorum: writeQuorum });
+  });
+
+  const store = answering(parts, adminError, () =>
+    streamMembers('{"store":{', storeMembers(service), "}}"),
+  );
+
+  return new Elysia({ name: "report-002" })
+    .put("/put/*", put, { parse: "none", detail: PUT_DOC })
+    .post("/put/*", put, { parse: "none", detail: PUT_DOC })
+    .post("/admin/set_quorum", setQuorum, { parse: "none", detail: QUORUM_DOC })
+    .get("/admin/store", store, { detail: STORE_DOC });
+}
+
+function* storeMembers(service: KvService): Iterable<string> {
+  for (const { key, value } of service.entries()) yield `${quote(key)}:${value}`;
+}
+
+const putError: ErrorForm = (error) => {
+  const fields = errorFields(error);
+  if (error.code === "not_leader") {
+    return [{ ...fields, error: "not leader", code: error.code }, error.status];
+  }
+  const status = isQuorumFailure(error) ? 500 : error.status;
+  const reason = isQuorumFailure(error) ? "quorum not reached" : error.message;
+  return [{ ...fields, status: "error", replicas_confirmed: acksOf(error), reason }, status];
+};
+
+const adminError: ErrorForm = (error) => {
+  return [{ ...errorFields(error), status: "error", reason: error.message }, error.status];
+};
+
+const PUT_DOC = describeRoute({
+  tag: "report 002",
+  summary: "Write a value (report 002)",
+  description: "A failed quorum is 500 here; `outcome` says whether the write may survive.",
+  parameters: [KEY_IN_PATH],
+  body: {
+    schema: { type: "object", required: ["value"], properties: { value: ANY_VALUE } },
+    example: { value: "hello" },
+  },
+  answers: {
+    200: answerLike("Acknowledged.", {
+      status: "ok",
+      replicas_confirmed: 3,
+      key: "greeting",
+      version: "1.42",
+    }),
+    ...failures(putError, {
+      invalid_request: "Bad input.",
+      not_leader: "Not the leader.",
+      too_large: "The value is too large.",
+      quorum_timeout: "The quorum failed.",
+      stopping: "Not ready to serve.",
+    }),
+  },
+});
+
+const QUORUM_DOC = describeRoute({
+  tag: "report 002",
+  summary: "Set the write quorum (report 002)",
+  body: {
+    schema: {
+      type: "object",
+      required: ["quorum"],
+      properties: { quorum: { type: "integer", minimum: 0 } },
+    },
+    example: { quorum: 3 },
+  },
+  answers: {
+    200: answerLike("It holds from now on.", { status: "ok", quorum: 3 }),
+    ...failures(adminError, {
+      invalid_request: "Bad input; nothing changed.",
+      not_leader: "Not the leader.",
+    }),
+  },
+});
+
+const STORE_DOC = describeRoute({
+  tag: "report 002",
+  summary: "All keys and values (report 002)",
+  description: "Streamed, in no order, while writes go on.",
+  answers: {
+    200: {
+      description: "All live keys.",
+      schema: {
+        type: "object",
+        properties: { store: { type: "object", additionalProperties: true } },
+      },
+      example: { store: { greeting: "hello" } },
+    },
+    ...failures(adminError, { recovering: "Nothing known yet." }),
+  },
+});

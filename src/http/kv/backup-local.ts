@@ -1,0 +1,142 @@
+/**
+ * `GET /backup?level=local`: a backup from whatever copies are reachable, for when there is no
+ * leader. It reads replicas directly, because a watch waits for a leader to say what is committed.
+ */
+import type { KvService, PartitionedService } from "../../api/service.ts";
+import type { Watch, WatchEvent } from "../../api/watch.ts";
+import { KvError, refusal } from "../../base/errors.ts";
+import { memberTexts } from "../../base/json-text.ts";
+import type { ReadEntry } from "../../entries/sealed-value.ts";
+import type { PassOn } from "../forwarding/pass-on.ts";
+
+/** Approximate size of one page, in UTF-16 units. */
+const PAGE_UNITS = 64 * 1024;
+
+type Pages = Iterable<readonly ReadEntry[]> | AsyncIterable<readonly ReadEntry[]>;
+
+export interface LocalBackupOptions {
+  readonly service: KvService;
+  /** Its token is passed on to other workers. */
+  readonly request: Request;
+  readonly passOn: PassOn;
+  /** At a worker: only its own copy of this partition. */
+  readonly partition: number | undefined;
+}
+
+/** Every entry, then `caught-up`. Rejects if some keys have no readable copy. */
+export async function localBackup(options: LocalBackupOptions): Promise<Watch> {
+  const { service, partition } = options;
+  const { partitioned } = service;
+  if (partitioned === undefined) return watchOf([pagesOf(service.entries())]);
+  if (partition === undefined) return watchOf(await findCopies(partitioned, options));
+  if (!partitioned.hasReadableCopy(partition)) throw noCopy(partition);
+  return watchOf([pagesOf(partitioned.entries(partition))]);
+}
+
+/** Finds a copy of every partition before the response starts, so that an error can name one. */
+async function findCopies(
+  partitioned: PartitionedService,
+  { request, passOn }: LocalBackupOptions,
+): Promise<readonly Pages[]> {
+  // Throws while the worker has not joined a cluster, which must not look like an empty one.
+  partitioned.partitionOf("");
+  const { url, headers, signal } = request;
+  const ask = (method: string, address: string, partition: number) =>
+    passOn(
+      new Request(url, { method, headers, signal }),
+      { address, name: "The worker", details: {}, unreachable: "worker_unreachable" },
+      `backup?level=local&partition=${partition}`,
+    );
+  const unreachable = new Set<string>();
+  async function findRemote(partition: number): Promise<Pages> {
+    for (const address of partitioned.workersWith(partition)) {
+      if (unreachable.has(address)) continue;
+      const answer = await ask("HEAD", address, partition).catch(() => undefined);
+      if (answer?.ok) return remotePages(() => ask("GET", address, partition));
+      if (answer === undefined) unreachable.add(address);
+    }
+    throw noCopy(partition);
+  }
+  const copies: Pages[] = [];
+  const { partitions = 0 } = partitioned.status().cluster ?? {};
+  for (let partition = 0; partition < partitions; partition++) {
+    const isHere = partitioned.hasReadableCopy(partition);
+    copies.push(isHere ? pagesOf(partitioned.entries(partition)) : await findRemote(partition));
+  }
+  return copies;
+}
+
+function noCopy(partition: number): KvError {
+  return refusal(
+    "recovering",
+    `No reachable worker has a readable copy of partition ${partition}, so the result would be ` +
+      "incomplete; start one of its workers and try again.",
+    { partition },
+  );
+}
+
+function* pagesOf(entries: Iterable<ReadEntry>): Generator<readonly ReadEntry[]> {
+  let page: ReadEntry[] = [];
+  let units = 0;
+  for (const entry of entries) {
+    page.push(entry);
+    units += entry.key.length + (entry.value?.length ?? 0);
+    if (units < PAGE_UNITS) continue;
+    yield page;
+    [page, units] = [[], 0];
+  }
+  yield page;
+}
+
+/** The entries in another worker's backup; throws if that ends before its last line. */
+async function* remotePages(open: () => Promise<Response>): AsyncGenerator<readonly ReadEntry[]> {
+  const { ok, body } = await open();
+  const beganAtMs = performance.now();
+  let rest = "";
+  for await (const text of (ok && body?.pipeThrough(new TextDecoderStream())) || []) {
+    const lines = (rest + text).split("\n");
+    rest = lines.pop() ?? "";
+    const elapsedMs = performance.now() - beganAtMs;
+    yield lines
+      .filter((line) => line.startsWith('{"key":'))
+      .map((line) => entryOf(line, elapsedMs));
+    if (lines.at(-1)?.startsWith('{"moment":')) return;
+  }
+  throw refusal("worker_unreachable", "A worker stopped sending its copy.");
+}
+
+function entryOf(line: string, elapsedMs: number): ReadEntry {
+  const members = memberTexts(line);
+  const [base64, ends] = [members.get("base64"), members.get("ends")];
+  return {
+    key: JSON.parse(members.get("key") ?? "") as string,
+    value: base64 ?? members.get("value"),
+    // Backups do not contain versions.
+    ...{ epoch: 0, sequence: 0 },
+    ...(base64 !== undefined && { raw: true }),
+    ...(ends !== undefined && { ttlMs: Number(ends) - elapsedMs }),
+  };
+}
+
+/** Ends without `caught-up` if a copy is lost on the way. */
+function watchOf(copies: readonly Pages[]): Watch {
+  async function* read(): AsyncGenerator<WatchEvent, undefined> {
+    try {
+      for (const pages of copies) {
+        for await (const entries of pages) yield { type: "changes", token: "", entries };
+      }
+      yield { type: "caught-up", token: "" };
+    } catch (error) {
+      // Network errors have a code. Anything else is a bug, and must not be hidden.
+      if (!(error instanceof KvError) && !("code" in Object(error))) throw error;
+    }
+  }
+  const events = read();
+  return {
+    async next() {
+      const { value } = await events.next();
+      return value === undefined ? [] : [value];
+    },
+    close: () => void events.return(undefined).catch(() => {}),
+  };
+}

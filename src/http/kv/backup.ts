@@ -1,0 +1,228 @@
+/** `GET /backup`: everything at one moment. `POST /restore`: whether a backup may come here. */
+import { createHash } from "node:crypto";
+import { Elysia } from "elysia";
+import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup.ts";
+import type { KvService } from "../../api/service.ts";
+import type { Watch, WatchEvent } from "../../api/watch.ts";
+import { refusal } from "../../base/errors.ts";
+import type { ReadEntry } from "../../entries/sealed-value.ts";
+import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
+import { createPassOn } from "../forwarding/pass-on.ts";
+import { answerLike, describeRoute } from "../openapi/openapi.ts";
+import type { HttpParts } from "../parts.ts";
+import { invalidRequest } from "../request/body.ts";
+import { strictQuery } from "../request/query.ts";
+import { jsonOf, NOT_STORED, quote } from "../response/answers.ts";
+import { othersFirst } from "../response/stream.ts";
+import { valueField } from "../response/transaction-text.ts";
+import { localBackup } from "./backup-local.ts";
+import { partitionOfQuery } from "./contents.ts";
+
+const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NOT_STORED };
+
+/** While others ask for something, a page is followed by a pause so many times as long. */
+const REST = { times: 20, msMax: 250 };
+/** Most of the work for a cluster's page is done before it is asked for, and by other workers. */
+const CLUSTER_REST = { times: 80, msMax: 1_000 };
+
+const FIRST_KEY = { prefix: "", after: null, limit: 1 };
+
+const encoder = new TextEncoder();
+
+/** The routes for backup and restore, at any node of a group or any worker. */
+export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
+  const passOn = createPassOn(forwardTimeoutMs, { bodyMsMax: null });
+  const orAtLeader = createLeaderFallback(service, passOn);
+
+  function respond(request: Request, moment: Watch, stale: boolean): Response {
+    if (request.method === "HEAD") {
+      moment.close();
+      return new Response(null, { headers: HEADERS });
+    }
+    request.signal.addEventListener("abort", () => moment.close());
+    const rest = service.partitioned === undefined ? REST : CLUSTER_REST;
+    const text = new BackupText(moment, () => (connections?.busy ? rest : undefined));
+    return new Response(text.stream(stale), { headers: HEADERS });
+  }
+
+  async function save(request: Request): Promise<Response> {
+    const { isLocal, partition } = readQuery(request.url, service);
+    connections?.spare(request);
+    if (isLocal) {
+      return respond(request, await localBackup({ service, request, passOn, partition }), true);
+    }
+    // Fails if a partition has no primary; once the response has started, it could only stall.
+    if (service.partitioned !== undefined) await service.list(FIRST_KEY);
+    return orAtLeader(request, async () => respond(request, await service.moment(), false));
+  }
+
+  async function checkEmpty(request: Request): Promise<Response> {
+    strictQuery(request.url, []);
+    const check = async () => {
+      // Only a confirmed leader knows that there are no keys: a follower may lag.
+      const leading = service.here ?? service;
+      await leading.readLinearizable("restore");
+      const { items, next } = await leading.list(FIRST_KEY);
+      if (items.length === 0 && next === null) return jsonOf({ empty: true });
+      throw refusal(
+        "not_empty",
+        "There are keys here already, and a backup is restored only where there are none: " +
+          "begin with an empty group or cluster.",
+      );
+    };
+    // A follower that rejects writes rejects this too, which sends the client to the leader.
+    return service.here === undefined ? check() : orAtLeader(request, check);
+  }
+
+  return new Elysia({ name: "backup" })
+    .get("/backup", ({ request }) => save(request), { detail: BACKUP_DOC })
+    .post("/restore", ({ request }) => checkEmpty(request), { parse: "none", detail: RESTORE_DOC });
+}
+
+function readQuery(url: string, { partitioned }: KvService) {
+  const query = strictQuery(url, partitioned === undefined ? ["level"] : ["level", "partition"]);
+  const level = query.get("level") ?? "linearizable";
+  if (level !== "local" && level !== "linearizable") {
+    throw invalidRequest("The level must be local or linearizable.", { field: "level" });
+  }
+  const partition = partitionOfQuery(query);
+  if (partition !== undefined && level !== "local") {
+    throw invalidRequest("A backup of one partition needs level=local.", { field: "partition" });
+  }
+  return { isLocal: level === "local", partition };
+}
+
+/** Writes the lines that src/api/backup.ts describes. */
+class BackupText {
+  readonly #moment: Watch;
+  readonly #sum = createHash("sha256");
+  readonly #beganAtMs = performance.now();
+  /** Undefined while nobody else asks for anything. */
+  readonly #restNow: () => typeof REST | undefined;
+  #entries = 0;
+  #resets = 0;
+  /** What the last page took of the node's time. */
+  #pageMs = 0;
+
+  constructor(moment: Watch, restNow: () => typeof REST | undefined) {
+    this.#moment = moment;
+    this.#restNow = restNow;
+  }
+
+  /** Breaks off without a last line where the node can't go on. */
+  stream(stale: boolean): ReadableStream<Uint8Array> {
+    const made = new Date().toISOString();
+    const head: BackupHead = {
+      kvnode: "backup",
+      format: BACKUP_FORMAT,
+      made,
+      ...(stale && { stale }),
+    };
+    return new ReadableStream<Uint8Array>({
+      start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
+      pull: async (controller) => {
+        await this.#rest();
+        const beganAtMs = performance.now();
+        const events = await this.#moment.next();
+        if (events.length === 0) {
+          // With a reason, the runtime would print a stack trace into the log.
+          controller.error();
+          return;
+        }
+        controller.enqueue(this.#bytes(events.map((event) => this.#lines(event)).join("")));
+        this.#pageMs = performance.now() - beganAtMs;
+        if (events.some(({ type }) => type === "caught-up")) {
+          this.#moment.close();
+          controller.enqueue(encoder.encode(`${JSON.stringify(this.#end())}\n`));
+          controller.close();
+        }
+      },
+      cancel: () => this.#moment.close(),
+    });
+  }
+
+  /** Leaves most of the node's time to those who write and read. */
+  async #rest(): Promise<void> {
+    const rest = this.#restNow();
+    if (rest === undefined) return othersFirst();
+    const restMs = Math.min(rest.msMax, rest.times * this.#pageMs);
+    await new Promise((resolve) => setTimeout(resolve, restMs));
+  }
+
+  #bytes(text: string): Uint8Array {
+    const bytes = encoder.encode(text);
+    this.#sum.update(bytes);
+    return bytes;
+  }
+
+  #lines(event: WatchEvent): string {
+    switch (event.type) {
+      case "changes":
+        this.#entries += event.entries.length;
+        return event.entries.map((entry) => this.#line(entry)).join("");
+      case "reset":
+        this.#entries += 1;
+        this.#resets += 1;
+        return '{"reset":true}\n';
+      case "catching-up":
+      case "caught-up":
+        return "";
+    }
+  }
+
+  #line(entry: ReadEntry): string {
+    const { key, value, ttlMs } = entry;
+    if (value === undefined) return `{"key":${quote(key)}}\n`;
+    const ends = ttlMs === undefined ? "" : `,"ends":${Math.ceil(this.#sinceMs() + ttlMs)}`;
+    // JSON text may have line feeds between its values.
+    const stands = valueField(entry).replace(/[\r\n]+/g, " ");
+    return `{"key":${quote(key)},${stands}${ends}}\n`;
+  }
+
+  #end(): BackupEnd {
+    const moment = Math.floor(this.#sinceMs());
+    const sha256 = this.#sum.digest("hex");
+    return { moment, entries: this.#entries, resets: this.#resets, sha256 };
+  }
+
+  #sinceMs(): number {
+    return performance.now() - this.#beganAtMs;
+  }
+}
+
+const BACKUP_DOC = describeRoute({
+  tag: "cluster",
+  summary: "Back everything up",
+  description:
+    "Everything that stood at one moment, while writes go on: lines of JSON, the last one with a " +
+    "sum over all others. `kvnode backup` saves it, and `kvnode restore` brings it back. " +
+    "A follower forwards the request to its leader.",
+  parameters: [
+    {
+      name: "level",
+      in: "query",
+      description:
+        "`local` needs no leader: it reads this node's copy, which may lack recent writes. A " +
+        "worker fetches the partitions that it lacks from others, unless `partition` names one.",
+      example: "linearizable",
+      schema: { type: "string", enum: ["linearizable", "local"] },
+    },
+  ],
+  answers: {
+    200: {
+      description: "The backup.",
+      contentType: "application/x-ndjson",
+      schema: { type: "string" },
+      example: '{"kvnode":"backup","format":1,"made":"2026-01-31T12:00:00.000Z"}\n',
+    },
+  },
+  errors: ["invalid_request", "not_leader", "upgrade_first", "recovering", "storage_failed"],
+});
+
+const RESTORE_DOC = describeRoute({
+  tag: "cluster",
+  summary: "Ask whether a backup may be restored here",
+  description: "Only where there are no keys. `kvnode restore` asks first, and then writes them.",
+  answers: { 200: answerLike("There are no keys.", { empty: true }, ["empty"]) },
+  errors: ["invalid_request", "not_empty", "not_leader", "recovering", "storage_failed"],
+});

@@ -1,0 +1,116 @@
+/** `GET /digest` and `GET /dump`: what a node holds, as one short text and as a whole. */
+import { Elysia } from "elysia";
+import { wholeNumberOf } from "../../base/json-text.ts";
+import { generationOf } from "../../entries/epoch.ts";
+import type { ReadEntry } from "../../entries/sealed-value.ts";
+import { STORED } from "../openapi/kv-docs.ts";
+import { answerLike, describeRoute } from "../openapi/openapi.ts";
+import type { HttpParts } from "../parts.ts";
+import { invalidRequest } from "../request/body.ts";
+import { queryOf, strictQuery } from "../request/query.ts";
+import { jsonOf, quote } from "../response/answers.ts";
+import { othersFirst, streamMembers } from "../response/stream.ts";
+import { ttlField, valueField } from "../response/transaction-text.ts";
+
+/** A worker answers with all its replicas, or with that of one partition. */
+export function contents({ service }: HttpParts) {
+  const { partitioned } = service;
+  const ofWorker = partitioned && { parameters: [PARTITION_IN_QUERY] };
+  const notMember = partitioned === undefined ? [] : (["not_member"] as const);
+
+  return new Elysia({ name: "contents" })
+    .get(
+      "/digest",
+      async ({ request }) => {
+        const query = strictQuery(request.url, partitioned === undefined ? [] : ["partition"]);
+        const partition = partitionOfQuery(query);
+        const own = partition === undefined ? undefined : partitioned?.digest(partition);
+        return jsonOf(await inTurns<object>(own ?? service.digest()));
+      },
+      {
+        detail: describeRoute({
+          tag: "cluster",
+          summary: "Compare nodes quickly",
+          description:
+            "Two nodes that hold the same keys, values and versions give the same digest.",
+          ...ofWorker,
+          answers: {
+            200: answerLike(
+              "Live keys and the digest over them.",
+              { keys: 100, digest: "9c1f04d2a7b35e68" },
+              ["keys", "digest"],
+            ),
+          },
+          errors: ["invalid_request", ...notMember],
+        }),
+      },
+    )
+    .get(
+      "/dump",
+      ({ request }) => {
+        // Report 003 calls this too, so parameters that are unknown here are ignored.
+        const partition = partitioned && partitionOfQuery(queryOf(request.url, ["partition"]));
+        const own = partition === undefined ? undefined : partitioned?.entries(partition);
+        return streamMembers("{", members(own ?? service.entries()), "}");
+      },
+      {
+        detail: describeRoute({
+          tag: "cluster",
+          summary: "Every key with value and version",
+          description:
+            "Streamed, in no order, while writes go on. `version` is the sequence, a whole " +
+            "number as report 003 expects it; `epoch` completes it.",
+          ...ofWorker,
+          answers: { 200: DUMPED },
+          errors: ["recovering", ...notMember],
+        }),
+      },
+    );
+}
+
+const PARTITION_IN_QUERY = {
+  name: "partition",
+  in: "query",
+  description: "Only this worker's copy of that partition; default: all its copies.",
+  example: 7,
+  schema: { type: "integer", minimum: 0 },
+} as const;
+
+const DUMPED = {
+  description: "All live keys.",
+  schema: {
+    type: "object",
+    additionalProperties: {
+      type: "object",
+      required: ["version", "epoch"],
+      properties: { ...STORED, version: { type: "integer" }, epoch: { type: "integer" } },
+    },
+  },
+  example: { greeting: { value: "hello", version: 42, epoch: 1 } },
+};
+
+/** Undefined where the query names none; whether the worker has a replica is its own to say. */
+export function partitionOfQuery(query: ReadonlyMap<string, string>): number | undefined {
+  const text = query.get("partition");
+  if (text === undefined) return undefined;
+  const partition = wholeNumberOf(text);
+  if (partition !== undefined && partition >= 0) return partition;
+  throw invalidRequest("The partition must be a whole number from 0.", { field: "partition" });
+}
+
+/** Carries the steps out, and lets other calls be served between two of them. */
+async function inTurns<T>(steps: Generator<undefined, T>): Promise<T> {
+  for (;;) {
+    const step = steps.next();
+    if (step.done) return step.value;
+    await othersFirst();
+  }
+}
+
+function* members(entries: Iterable<ReadEntry>): Iterable<string> {
+  for (const entry of entries) {
+    const { key, sequence, epoch } = entry;
+    const stands = `${valueField(entry)},"version":${sequence},"epoch":${generationOf(epoch)}`;
+    yield `${quote(key)}:{${stands}${ttlField(entry)}}`;
+  }
+}

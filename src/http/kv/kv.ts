@@ -1,0 +1,197 @@
+/** `PUT`, `GET` and `DELETE /kv/{key}`: the canonical calls on one key, and the hot path. */
+import { Elysia } from "elysia";
+import type { FoundEntry, ReadLevel } from "../../api/service.ts";
+import { KvError, refusal } from "../../base/errors.ts";
+import type { Logger } from "../../base/log.ts";
+import { formatVersion } from "../../entries/version.ts";
+import { createLeaderRead } from "../forwarding/forward.ts";
+import type { Fetch } from "../metrics/requests.ts";
+import { DELETE_DOC, GET_DOC, PUT_DOC } from "../openapi/kv-docs.ts";
+import { type HttpParts, keysFor } from "../parts.ts";
+import { invalidRequest } from "../request/body.ts";
+import { acceptsVersion, namesTag } from "../request/entity-tags.ts";
+import { strictQuery } from "../request/query.ts";
+import {
+  ASKED_AGAIN,
+  errorAnswer,
+  NOT_STORED,
+  quote,
+  taggedText,
+  toKvError,
+} from "../response/answers.ts";
+import { ttlField, valueField } from "../response/transaction-text.ts";
+import { isLater, readLater } from "../watch/waiting-read.ts";
+import { createKeyWrites } from "./key-writes.ts";
+import { keyOfPath } from "./keys.ts";
+import { isRaw, rawAnswer } from "./raw.ts";
+
+const PREFIX = "/kv/";
+const READ_PARAMETERS = ["key", "level", "raw", "atleast", "wait"];
+
+/** No path begins before. */
+const ORIGIN_MIN = "https://".length;
+
+/** The calls on one key, by their method. */
+export type KeyCalls = Readonly<Record<"GET" | "PUT" | "DELETE", Fetch>>;
+
+/** Makes them for a node. */
+export function keyCalls(parts: HttpParts): KeyCalls {
+  const { service } = parts;
+  const { put, remove } = createKeyWrites(parts);
+  const ownNode = quote(service.nodeId);
+  const readAtLeader = createLeaderRead(parts);
+  const { partitioned, readLevel } = service;
+  const levelByDefault = readLevel ?? (partitioned === undefined ? "local" : "linearizable");
+
+  function get(request: Request): Response | Promise<Response> {
+    const { url } = request;
+    const key = keyOfPath(url, PREFIX);
+    const query = url.includes("?") ? strictQuery(url, READ_PARAMETERS) : undefined;
+    if (query !== undefined && isLater(query)) return getLater(request, key, query);
+    const level = query === undefined ? levelByDefault : levelOf(query, levelByDefault);
+    if (level === "linearizable") return getLinearizable(request, key);
+    const found = keysFor(request, parts).service.readLocal(key);
+    if (found instanceof Promise) {
+      return found.then((entry) => answerRead(request, key, entry, nameOf(entry?.node)));
+    }
+    return answerRead(request, key, found, ownName());
+  }
+
+  async function getLinearizable(request: Request, key: string): Promise<Response> {
+    let entry: FoundEntry | undefined;
+    try {
+      entry = await keysFor(request, parts).service.readLinearizable(key);
+    } catch (error) {
+      if (!(error instanceof KvError) || error.code !== "not_leader") throw error;
+      return readAtLeader(request, key);
+    }
+    return answerRead(request, key, entry, nameOf(entry?.node));
+  }
+
+  /** A local read that waits for something first. */
+  async function getLater(
+    request: Request,
+    key: string,
+    query: ReadonlyMap<string, string>,
+  ): Promise<Response> {
+    const entry = await readLater(request, keysFor(request, parts), { key, query });
+    return answerRead(
+      request,
+      key,
+      entry,
+      entry?.node === undefined ? ownName() : nameOf(entry.node),
+    );
+  }
+
+  /** As JSON text; another node's where that one has answered. */
+  function nameOf(node: string | undefined): string {
+    return node === undefined ? ownNode : quote(node);
+  }
+
+  /** The same, with why this node's own replica may be old, where it may. */
+  function ownName(): string {
+    const { warning } = service;
+    return warning === undefined ? ownNode : `${ownNode},"warning":${quote(warning)}`;
+  }
+
+  return { GET: get, PUT: put, DELETE: remove };
+}
+
+/** The same calls as a feature of an app. */
+export function kv(calls: KeyCalls) {
+  const put = ({ request }: Called) => calls.PUT(request);
+  const get = ({ request }: Called) => calls.GET(request);
+  const remove = ({ request }: Called) => calls.DELETE(request);
+  const hidden = { parse: "none", detail: { hide: true } } as const;
+  return (
+    new Elysia({ name: "kv" })
+      .put("/kv/*", put, { parse: "none", detail: PUT_DOC })
+      .get("/kv/*", get, { detail: GET_DOC })
+      .delete("/kv/*", remove, { parse: "none", detail: DELETE_DOC })
+      .put("/kv", failWithoutKey, hidden)
+      .delete("/kv", failWithoutKey, hidden)
+      // An empty key in the path: `?key=` may name one, else it is an empty key. The wildcard does
+      // not take these, since the routes without a slash at their end do.
+      .put("/kv/", put, hidden)
+      .get("/kv/", get, hidden)
+      .delete("/kv/", remove, hidden)
+  );
+}
+
+interface Called {
+  readonly request: Request;
+}
+
+/**
+ * Answers calls on one key at once, and leaves all others to the app: its router and what it makes
+ * for each call take a tenth of a read.
+ */
+export function keysFirst(calls: KeyCalls, logger: Logger, app: Fetch): Fetch {
+  const byMethod = new Map<string, Fetch>(Object.entries(calls));
+  const fail = (error: unknown, request: Request) => errorAnswer(toKvError(error, logger, request));
+  return (request) => {
+    const { url, method } = request;
+    const call = byMethod.get(method);
+    if (call === undefined || !url.startsWith(PREFIX, url.indexOf("/", ORIGIN_MIN))) {
+      return app(request);
+    }
+    try {
+      const answered = call(request);
+      if (answered instanceof Response) return answered;
+      return answered.catch((error) => fail(error, request));
+    } catch (error) {
+      return fail(error, request);
+    }
+  };
+}
+
+function levelOf(query: ReadonlyMap<string, string>, byDefault: ReadLevel): ReadLevel {
+  const level = query.get("level") ?? byDefault;
+  if (level === "local" || level === "linearizable") return level;
+  throw invalidRequest("The level is unknown; use local or linearizable.", { field: "level" });
+}
+
+function answerRead(
+  request: Request,
+  key: string,
+  entry: FoundEntry | undefined,
+  node: string,
+): Response {
+  if (entry === undefined) throw notFound(key, undefined);
+  const version = formatVersion(entry);
+  if (entry.value === undefined) throw notFound(key, version);
+  const wanted = request.headers.get("if-match");
+  if (wanted !== null && !acceptsVersion(wanted, version)) throw otherVersion(key, version);
+  const known = request.headers.get("if-none-match");
+  const tag = `"${version}"`;
+  // The time to live changes while the tag stays, so a cached copy would show an old one.
+  const caching = entry.ttlMs === undefined ? ASKED_AGAIN : NOT_STORED;
+  if (known !== null && namesTag(known, tag)) {
+    return new Response(null, { status: 304, headers: { etag: tag, "cache-control": caching } });
+  }
+  if (request.url.includes("?") && isRaw(request.url)) return rawAnswer(entry, tag);
+  const answer = taggedText(
+    `{"key":${quote(key)},${valueField(entry)},"version":"${version}"${ttlField(entry)},` +
+      `"node":${node}}`,
+    tag,
+  );
+  if (caching !== ASKED_AGAIN) answer.headers.set("cache-control", caching);
+  return answer;
+}
+
+function otherVersion(key: string, version: string): KvError {
+  const message = `The key has version ${version}, which If-Match does not name.`;
+  return refusal("condition_failed", message, { key, version });
+}
+
+function notFound(key: string, version: string | undefined): KvError {
+  return new KvError({
+    code: "not_found",
+    message: "There is no such key.",
+    details: { key, ...(version === undefined ? {} : { version }) },
+  });
+}
+
+function failWithoutKey(): never {
+  throw invalidRequest("The key is missing; name it in the path: /kv/{key}.", { field: "key" });
+}

@@ -1,0 +1,117 @@
+/** `POST /transact`: how a node sends on a lenient transaction, which `POST /batch` can't say. */
+import { Elysia, getSchemaValidator, t } from "elysia";
+import { checkKey } from "../../api/keys.ts";
+import {
+  BATCH_BYTES_MAX,
+  KEY_STATES,
+  type Transaction,
+  TTL_MS_MAX,
+} from "../../api/transaction.ts";
+import { ANY_OBJECT, answerLike, describeRoute } from "../openapi/openapi.ts";
+import { type HttpParts, keysFor } from "../parts.ts";
+import { checkValue, invalidRequest, readBody } from "../request/body.ts";
+import { strictQuery } from "../request/query.ts";
+import { jsonOf } from "../response/answers.ts";
+
+/** A byte of a command may take so many here: values are JSON text within JSON. */
+const GROWTH_MAX = 8;
+
+/** At every node with keys. */
+export function transact(parts: HttpParts) {
+  const { maxValueBytes, service } = parts;
+  const limits = { ...parts, maxValueBytes: GROWTH_MAX * (BATCH_BYTES_MAX + maxValueBytes) };
+  // Compiled when it is first needed, which at most nodes is never.
+  let validator: ReturnType<typeof createValidator> | undefined;
+  return new Elysia({ name: "transact" }).post(
+    "/transact",
+    async ({ request }) => {
+      strictQuery(request.url, []);
+      const body = parse(await readBody(request, limits));
+      validator ??= createValidator();
+      if (!validator.Check(body)) throw notOfNode();
+      const transaction = checked(body as Transaction, maxValueBytes);
+      const answer = await keysFor(request, parts).service.transact(transaction);
+      return jsonOf({ node: service.nodeId, ...answer });
+    },
+    { parse: "none", detail: DOC },
+  );
+}
+
+function createValidator() {
+  const closed = { additionalProperties: false };
+  const between = (minimum: number, maximum: number) =>
+    t.Number({ minimum, maximum, multipleOf: 1 });
+  const count = between(0, Number.MAX_SAFE_INTEGER);
+  const [key, flag, ttlMs] = [t.String(), t.Optional(t.Literal(true)), between(0, TTL_MS_MAX)];
+  const stored = { value: t.String(), raw: flag };
+  const fields = {
+    get: {},
+    delete: {},
+    put: { ...stored, ttlMs: t.Optional(ttlMs), keepsTtl: flag },
+    append: { ...stored, bytesMax: count },
+    add: { by: between(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER) },
+    addDecimal: { by: t.String() },
+    renew: { ttlMs: t.Union([ttlMs, t.Null()]) },
+    test: {
+      is: t.Union(KEY_STATES.map((is) => t.Literal(is))),
+      ttlMs: t.Optional(ttlMs),
+      guards: count,
+    },
+  };
+  const operations = Object.entries(fields).map(([name, own]) => {
+    return t.Object({ do: t.Literal(name), key, ...own }, closed);
+  });
+  const condition = {
+    key,
+    version: t.Optional(t.String()),
+    exists: t.Optional(t.Boolean()),
+    unchangedSince: t.Optional(count),
+  };
+  const transaction = {
+    conditions: t.Array(t.Object(condition, closed)),
+    operations: t.Array(t.Union(operations)),
+    lenient: t.Literal(true),
+    holdersOf: t.Optional(count),
+  };
+  return getSchemaValidator(t.Object(transaction, closed));
+}
+
+/** Where no secret is set anybody may call, so keys and values are checked as a client's are. */
+function checked(transaction: Transaction, maxValueBytes: number): Transaction {
+  if (transaction.conditions.length + transaction.operations.length === 0) throw notOfNode();
+  for (const { key } of transaction.conditions) checkKey(key);
+  const operations = transaction.operations.map((operation) => {
+    checkKey(operation.key);
+    if (operation.do !== "put" && operation.do !== "append") return operation;
+    const text = parse(operation.value);
+    if (typeof text !== "string") throw notOfNode();
+    if (operation.raw && Buffer.from(text, "base64").toString("base64") !== text) throw notOfNode();
+    const value = checkValue(JSON.stringify(text), maxValueBytes);
+    return { ...operation, value, bytesMax: maxValueBytes };
+  });
+  return { ...transaction, operations };
+}
+
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw notOfNode();
+  }
+}
+
+function notOfNode() {
+  return invalidRequest("That is no transaction as nodes send them on; clients use POST /batch.");
+}
+
+const DOC = describeRoute({
+  tag: "cluster",
+  summary: "Carry out what a Redis client has asked of another node",
+  description: "For nodes alone; its form may change. Clients use `POST /batch`.",
+  body: {
+    schema: ANY_OBJECT,
+    example: { conditions: [], operations: [{ do: "get", key: "greeting" }], lenient: true },
+  },
+  answers: { 200: answerLike("Done.", { node: "leader", results: [{ key: "greeting" }] }) },
+  errors: ["invalid_request", "not_leader", "condition_failed", "too_large", "quorum_timeout"],
+});

@@ -1,0 +1,138 @@
+/** `PATCH /kv/{key}`, `POST /batch` and `POST /settle`, and conditional writes to one key. */
+
+import { Elysia } from "elysia";
+import { checkKey } from "../../api/keys.ts";
+import type { Operation, TransactionAnswer } from "../../api/transaction.ts";
+import { BATCH_BYTES_MAX } from "../../api/transaction.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { Version } from "../../entries/version.ts";
+import { BATCH_DOC, PATCH_DOC, SETTLE_DOC } from "../openapi/transaction-docs.ts";
+import { type HttpParts, keysFor } from "../parts.ts";
+import { readBatch, wholeNumber } from "../request/batch-body.ts";
+import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
+import { conditionsOf, hasTerms, onceOf, requestIdOf } from "../request/preconditions.ts";
+import { strictQuery } from "../request/query.ts";
+import { ttlOf, ttlOfJson } from "../request/ttl.ts";
+import { quote, writtenText } from "../response/answers.ts";
+import {
+  confirmedFields,
+  resultText,
+  ttlField,
+  valueField,
+  versionText,
+} from "../response/transaction-text.ts";
+import { keyOfPath } from "./keys.ts";
+
+/** Does one operation on the key of a request, on the terms that its headers name. */
+async function transactOne(
+  request: Request,
+  parts: HttpParts,
+  operation: Operation,
+): Promise<TransactionAnswer> {
+  const conditions = conditionsOf(request, operation.key);
+  const transaction = onceOf(request, { conditions, operations: [operation] });
+  return await keysFor(request, parts).writes.transact(transaction);
+}
+
+/** Writes one value, on the terms that the request's headers name, if any. */
+export async function writeItem(
+  request: Request,
+  parts: HttpParts,
+  { key, value }: { readonly key: string; readonly value: string },
+): Promise<{ readonly version: Version; readonly acks: number }> {
+  if (!hasTerms(request)) {
+    const { entry, acks } = await keysFor(request, parts).writes.write(key, value);
+    return { version: entry, acks };
+  }
+  const { version, acks } = await transactOne(request, parts, { do: "put", key, value });
+  invariant(version !== null, "what was put has a version");
+  return { version, acks };
+}
+
+/** A `PUT` or `DELETE` that a plain write is not enough for, answered as one. */
+export async function writeOnTerms(
+  request: Request,
+  parts: HttpParts,
+  operation: Operation,
+): Promise<Response> {
+  const answer = await transactOne(request, parts, operation);
+  const [result] = answer.results;
+  const existed = result?.existed === undefined ? "" : `"existed":${result.existed},`;
+  return writtenText(
+    `{"key":${quote(operation.key)},"version":${versionText(answer.version)},${existed}` +
+      `${confirmedFields(answer, quote(answer.node ?? parts.service.nodeId))}}`,
+  );
+}
+
+/** Everything that is done whole or not at all. */
+export function transactions(parts: HttpParts) {
+  const ownNode = quote(parts.service.nodeId);
+  const nodeOf = ({ node }: TransactionAnswer) => (node === undefined ? ownNode : quote(node));
+
+  async function patch(request: Request): Promise<Response> {
+    const { url } = request;
+    if (url.includes("?")) strictQuery(url, ["key"]);
+    const key = keyOfPath(url, "/kv/");
+    const fields = parseFields(await readBody(request, parts));
+    const answer = await transactOne(request, parts, patchOf(key, fields));
+    const [result] = answer.results;
+    if (result === undefined) throw new Error("one operation has one result");
+    return writtenText(
+      `{"key":${quote(key)},${valueField(result)},"version":${versionText(result.version)}` +
+        `${ttlField(result)},${confirmedFields(answer, nodeOf(answer))}}`,
+    );
+  }
+
+  async function batch(request: Request): Promise<Response> {
+    strictQuery(request.url, []);
+    const limits = { ...parts, maxValueBytes: BATCH_BYTES_MAX };
+    const asked = readBatch(await readBody(request, limits), parts.maxValueBytes);
+    const { writes } = keysFor(request, parts);
+    const answer = await writes.transact(onceOf(request, asked));
+    return writtenText(
+      `{"version":${versionText(answer.version)},` +
+        `"results":[${answer.results.map(resultText).join(",")}],` +
+        `${confirmedFields(answer, nodeOf(answer))}}`,
+    );
+  }
+
+  async function settle(request: Request): Promise<Response> {
+    strictQuery(request.url, []);
+    const fields = parseFields(await readBody(request, parts));
+    onlyFields(fields, ["idempotencyKey", "key", "age"]);
+    const age = fields.get("age");
+    const settled = await keysFor(request, parts).service.settle({
+      ...requestIdOf(request, textOf(fields, "idempotencyKey")),
+      key: checkKey(textOf(fields, "key")),
+      ...(age === undefined ? {} : { ageMs: ttlOf(textOf(fields, "age"), "age") }),
+    });
+    const version =
+      settled.outcome === "applied" ? `,"version":${versionText(settled.version)}` : "";
+    return writtenText(`{"outcome":"${settled.outcome}"${version}}`);
+  }
+
+  return new Elysia({ name: "transactions" })
+    .patch("/kv/*", ({ request }) => patch(request), { parse: "none", detail: PATCH_DOC })
+    .patch("/kv/", ({ request }) => patch(request), { parse: "none", detail: { hide: true } })
+    .post("/batch", ({ request }) => batch(request), { parse: "none", detail: BATCH_DOC })
+    .post("/settle", ({ request }) => settle(request), { parse: "none", detail: SETTLE_DOC });
+}
+
+function patchOf(key: string, fields: ReadonlyMap<string, string>): Operation {
+  onlyFields(fields, ["add", "ttl"]);
+  const by = fields.get("add");
+  const ttl = fields.get("ttl");
+  const ends = ttl === undefined ? {} : { ttlMs: ttlOfJson(ttl) };
+  if (by !== undefined) return { do: "add", key, by: wholeNumber(by, "add"), ...ends };
+  if (ends.ttlMs === undefined) {
+    throw invalidRequest('The body is empty; send {"add": 1}, {"ttl": "30s"} or both.');
+  }
+  return { do: "renew", key, ttlMs: ends.ttlMs };
+}
+
+function textOf(fields: ReadonlyMap<string, string>, name: string): string {
+  const text = fields.get(name);
+  const value: unknown = text === undefined ? undefined : JSON.parse(text);
+  if (typeof value === "string") return value;
+  throw invalidRequest(`The field "${name}" must be there, as a text.`, { field: name });
+}

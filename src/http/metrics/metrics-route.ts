@@ -1,0 +1,43 @@
+/** `GET /metrics`: Prometheus' text format, with states as they are at this moment. */
+import { Elysia } from "elysia";
+import { describeRoute } from "../openapi/openapi.ts";
+import type { ControllerParts, HttpParts } from "../parts.ts";
+import { NOT_STORED } from "../response/answers.ts";
+
+/** At a node of a group, and at a worker. */
+export function metricsRoute({ service, metrics, connections }: HttpParts) {
+  return exposition(metrics.contentType, 'kvnode_writes_total{outcome="acknowledged"} 42', () => {
+    const [status, counters] = [service.status(), service.counters?.()];
+    const { ready } = service.readiness();
+    return metrics.render({ status, ready, counters, connections: connections?.counts() });
+  });
+}
+
+/** At a controller. */
+export function controllerMetricsRoute({ service, metrics }: ControllerParts) {
+  return exposition(metrics.contentType, 'kvnode_workers{status="up"} 4', () =>
+    metrics.render(service.status(), service.counters()),
+  );
+}
+
+function exposition(contentType: string, example: string, render: () => Promise<string>) {
+  const headers = { "content-type": contentType, "cache-control": NOT_STORED };
+  return new Elysia({ name: "metrics" }).get(
+    "/metrics",
+    async () => new Response(await render(), { headers }),
+    {
+      detail: describeRoute({
+        tag: "operation",
+        summary: "Metrics for Prometheus",
+        answers: {
+          200: {
+            description: "Prometheus' text format, version 0.0.4.",
+            contentType: "text/plain",
+            schema: { type: "string" },
+            example,
+          },
+        },
+      }),
+    },
+  );
+}

@@ -1,0 +1,84 @@
+/** What happens to every request and answer, whatever its route. */
+import type { KvService } from "../../api/service.ts";
+import type { RequestCounter } from "./process-metrics.ts";
+
+/** Answers requests. */
+export type Fetch = (request: Request) => Response | Promise<Response>;
+
+/** The path of a request's URL as routers match it: with its escapes, without the query. */
+export function pathOf(url: string): string {
+  const start = url.indexOf("/", "https://".length);
+  const query = url.indexOf("?", start);
+  return query === -1 ? url.slice(start) : url.slice(start, query);
+}
+
+/** First segments that are counted by name; all else is `other`, or strangers could fill memory. */
+const COUNTED_SEGMENTS = [
+  ...["kv", "status", "config", "digest", "dump", "health", "ready", "metrics", "swagger"],
+  ...["set", "get", "write", "read", "put", "admin", "ping", "replicate"],
+  ...[
+    "keys",
+    "batch",
+    "settle",
+    "watch",
+    "pull",
+    "map",
+    "workers",
+    "heartbeat",
+    "events",
+    "via",
+    "stories",
+  ],
+];
+const ROUTE_CLASSES: ReadonlyMap<string, string> = new Map([
+  ["", "/"],
+  ...COUNTED_SEGMENTS.map((segment) => [segment, `/${segment}`] as const),
+]);
+
+/** Counts answers by route class and status. */
+export function countRequests(metrics: RequestCounter, handle: Fetch): Fetch {
+  return (request) => {
+    const answer = handle(request);
+    const route = routeClass(request.url);
+    if (answer instanceof Response) {
+      metrics.requestAnswered(route, answer.status);
+      return answer;
+    }
+    return answer.then((response) => {
+      metrics.requestAnswered(route, response.status);
+      return response;
+    });
+  };
+}
+
+function routeClass(url: string): string {
+  const start = url.indexOf("/", url.indexOf("://") + 3) + 1;
+  let end = start;
+  while (end < url.length) {
+    const code = url.charCodeAt(end);
+    if (code === 0x2f || code === 0x3f) break;
+    end++;
+  }
+  return ROUTE_CLASSES.get(url.slice(start, end)) ?? "other";
+}
+
+/**
+ * What a follower answers that no leader reaches may be old. So each of its answers has the header
+ * `Warning: 110` (stale, RFC 7234, section 5.5.1) as long as there is reason.
+ */
+export function sayStale(service: KvService, fetch: Fetch): Fetch {
+  return (request) => {
+    const answer = fetch(request);
+    const { warning } = service;
+    if (warning === undefined) return answer;
+    const header = `110 kvnode "${warning}"`;
+    return answer instanceof Promise
+      ? answer.then((response) => withWarning(response, header))
+      : withWarning(answer, header);
+  };
+}
+
+function withWarning(response: Response, header: string): Response {
+  response.headers.set("warning", header);
+  return response;
+}

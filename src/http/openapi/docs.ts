@@ -1,0 +1,126 @@
+/**
+ * `GET /swagger`: every route as OpenAPI, and a page to read and try them. The page's script comes
+ * from this executable, and all that would ask or tell another host is off.
+ */
+
+import { resolve } from "node:path";
+import { promisify } from "node:util";
+import { brotliDecompress } from "node:zlib";
+import { swagger } from "@elysiajs/swagger";
+import { type DocumentDecoration, Elysia } from "elysia";
+import { SECURITY_SCHEMES, withAccess } from "../access/describe.ts";
+import { tagOf, unchanged } from "../request/entity-tags.ts";
+import { ASKED_AGAIN } from "../response/answers.ts";
+import { ERROR_SCHEMA } from "./error-docs.ts";
+import scalarPath from "./scalar/standalone.js.br" with { type: "file" };
+
+const SCRIPT_ROUTE = "/swagger/scalar.js";
+const SCRIPT_TYPE = "text/javascript; charset=utf-8";
+
+/** No fonts, assistant, telemetry, proxy or editor from elsewhere. */
+const OFFLINE_PAGE = {
+  spec: { url: "/swagger/json" },
+  agent: { disabled: true },
+  mcp: { disabled: true },
+  telemetry: false,
+  withDefaultFonts: false,
+  hideClientButton: true,
+  showDeveloperTools: "never",
+  proxyUrl: "",
+};
+
+/** The browser's own lock on the page: whatever the script tries, nothing leaves this node. */
+const ONLY_THIS_NODE = [
+  "default-src 'self'",
+  "script-src 'self' 'unsafe-inline' 'unsafe-eval'",
+  "style-src 'self' 'unsafe-inline'",
+  "img-src 'self' data: blob:",
+  "font-src 'self' data:",
+  "worker-src 'self' blob:",
+  "form-action 'none'",
+].join("; ");
+
+/** The page's script, from the first time that somebody asks for it. */
+let scalar: Promise<Buffer> | undefined;
+
+interface DescribedRoute {
+  readonly method: string;
+  readonly path: string;
+  readonly hooks: { detail?: DocumentDecoration };
+}
+
+/** What stands above the routes. */
+export interface DocsOptions {
+  /** Of the executable. */
+  readonly version: string;
+  readonly description: string;
+  /** Every tag that a route may have; those without a route are left out. */
+  readonly tags: readonly { readonly name: string; readonly description: string }[];
+  /** How the path of a route with a wildcard is written; default: the wildcard is `{key}`. */
+  readonly templates?: Readonly<Record<string, string>>;
+}
+
+/** The page, its script, and `/swagger/json`, which describes the given routes. */
+export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
+  const { version, description, tags, templates = {} } = options;
+  for (const { method, path, hooks } of routes) {
+    if (hooks.detail !== undefined) hooks.detail = withAccess(method, path, hooks.detail);
+  }
+  const used = new Set(routes.flatMap(({ hooks }) => hooks.detail?.tags ?? []));
+  return new Elysia({ name: "docs" })
+    .onBeforeHandle(({ set }) => {
+      set.headers["content-security-policy"] = ONLY_THIS_NODE;
+      // The next executable at this address describes other calls.
+      set.headers["cache-control"] = ASKED_AGAIN;
+    })
+    .get(SCRIPT_ROUTE, ({ request }) => script(request), { detail: { hide: true } })
+    .use(
+      swagger({
+        path: "/swagger",
+        scalarCDN: SCRIPT_ROUTE,
+        scalarConfig: OFFLINE_PAGE,
+        documentation: {
+          info: {
+            title: "kvnode",
+            version,
+            description,
+          },
+          tags: tags.filter(({ name }) => used.has(name)),
+          components: { schemas: { Error: ERROR_SCHEMA }, securitySchemes: SECURITY_SCHEMES },
+          paths: wildcardPaths(routes, templates),
+        },
+      }),
+    );
+}
+
+async function script(request: Request): Promise<Response> {
+  scalar ??= unpack(scalarPath);
+  const headers = { etag: tagOf(await scalar), "cache-control": ASKED_AGAIN };
+  return (
+    unchanged(request, headers) ??
+    new Response(await scalar, { headers: { ...headers, "content-type": SCRIPT_TYPE } })
+  );
+}
+
+async function unpack(path: string): Promise<Buffer> {
+  // In a bundle the path begins at the bundle.
+  return promisify(brotliDecompress)(await Bun.file(resolve(import.meta.dir, path)).bytes());
+}
+
+/** The plugin leaves out routes that end in a wildcard; they are described as `{key}`. */
+function wildcardPaths(
+  routes: readonly DescribedRoute[],
+  templates: Readonly<Record<string, string>>,
+) {
+  const paths: Record<string, Record<string, DocumentDecoration>> = {};
+  for (const { method, path, hooks } of routes) {
+    if (!path.endsWith("/*") || hooks.detail === undefined) continue;
+    const template = templates[path] ?? `${path.slice(0, -1)}{key}`;
+    const name = method.toLowerCase();
+    paths[template] ??= {};
+    // Generators make function names of it, so it has no slashes.
+    const operationId = `${name + path.slice(1, -2).replaceAll("/", "_")}ByKey`;
+    paths[template][name] = { operationId, ...hooks.detail };
+  }
+  return paths;
+}

@@ -1,0 +1,165 @@
+/** How conditional changes, batches and settled doubts are described in OpenAPI. */
+import type { BatchAnswer, Confirmed, Entry, Settled } from "../../api/answers.ts";
+import { OPERATIONS_MAX } from "../request/batch-body.ts";
+import { NOT_NOW, STORED, UNCERTAIN, VERSION } from "./kv-docs.ts";
+import { ANY_VALUE, closedObject, describeRoute, KEY_IN_PATH, schemaOf } from "./openapi.ts";
+import { IDEMPOTENCY_KEY, REFUSED_TERMS, TERMS, TTL } from "./precondition-docs.ts";
+
+const ERRORS = [
+  ...(["invalid_request", "not_leader", "too_large"] as const),
+  ...REFUSED_TERMS,
+  ...NOT_NOW,
+  ...UNCERTAIN,
+];
+
+const PATCHED = {
+  ...{ key: "greeting", value: "hello", version: "1.42", ttl: "1h" },
+  ...{ acks: 3, required: 3, node: "leader" },
+} satisfies Entry & Confirmed;
+
+export const PATCH_DOC = describeRoute({
+  tag: "keys",
+  summary: "Add to a number, or renew a time to live",
+  description:
+    "`add` takes a whole number; an absent key is 0, and its time to live stays unless `ttl` " +
+    "stands beside it. `ttl` alone renews the time to live (null removes it) and keeps value and " +
+    "version.",
+  parameters: [KEY_IN_PATH, ...TERMS],
+  body: {
+    schema: {
+      type: "object",
+      additionalProperties: false,
+      properties: { add: { type: "integer" }, ttl: TTL },
+    },
+    example: { ttl: "1h" },
+  },
+  answers: {
+    200: {
+      description: "What stands there now.",
+      schema: schemaOf(PATCHED, ["key", "version", "acks", "required", "node"], {
+        ...STORED,
+        version: VERSION,
+      }),
+      example: PATCHED,
+    },
+  },
+  errors: ["not_found", ...ERRORS],
+});
+
+const KEY = { type: "string", minLength: 1, description: "The key." };
+const VERSIONS = { type: "array", items: VERSION };
+
+const CONDITION = {
+  ...closedObject(["key"], {
+    key: KEY,
+    exists: { type: "boolean" },
+    version: VERSION,
+    versionIn: { ...VERSIONS, description: "The key has one of these versions." },
+    versionNotIn: { ...VERSIONS, description: "The key is absent or has another version." },
+    value: ANY_VALUE,
+  }),
+  minProperties: 2,
+};
+
+const OPERATION = {
+  oneOf: [
+    closedObject(["put", "value"], { put: KEY, value: ANY_VALUE, ttl: TTL }),
+    closedObject(["put", "base64"], { put: KEY, base64: STORED.base64, ttl: TTL }),
+    closedObject(["delete"], { delete: KEY }),
+    closedObject(["add"], { add: KEY, by: { type: "integer" }, ttl: TTL }),
+    closedObject(["get"], { get: KEY }),
+    closedObject(["renew", "ttl"], { renew: KEY, ttl: TTL }),
+  ],
+};
+
+const RESULT = schemaOf({}, ["key", "version"], {
+  key: KEY,
+  ...STORED,
+  version: { ...VERSION, nullable: true, description: "Null if the key does not exist." },
+  existed: { type: "boolean", description: "For a `delete`: whether the key existed." },
+});
+
+const BATCH = {
+  if: [{ key: "{shop}/order/7", exists: false }],
+  do: [
+    { add: "{shop}/sold", by: 1 },
+    { put: "{shop}/order/7", value: "paid" },
+  ],
+};
+
+const DONE = {
+  version: "1.44",
+  results: [
+    { key: "{shop}/sold", value: 12, version: "1.44" },
+    { key: "{shop}/order/7", version: "1.44" },
+  ],
+  ...{ acks: 3, required: 3, node: "leader" },
+} satisfies BatchAnswer;
+
+export const BATCH_DOC = describeRoute({
+  tag: "keys",
+  summary: "Change several keys, all or nothing",
+  description:
+    "Conditions name a key and `version`, `exists` or `value`. Operations apply in order under " +
+    "one version: `put` with `value` (or `base64`) and `ttl`, `delete`, `add` with `by`, `get`, " +
+    "`renew` with `ttl`. Up to 1,000 operations and 4 MiB. In a partitioned cluster all keys " +
+    "must be in one partition: a part in braces chooses it.",
+  parameters: [IDEMPOTENCY_KEY],
+  body: {
+    schema: closedObject(["do"], {
+      if: { type: "array", maxItems: OPERATIONS_MAX, items: CONDITION },
+      do: { type: "array", minItems: 1, maxItems: OPERATIONS_MAX, items: OPERATION },
+    }),
+    example: BATCH,
+  },
+  answers: {
+    200: {
+      description: "All of it is done; a result for each operation, in order.",
+      schema: schemaOf(DONE, Object.keys(DONE), {
+        version: { ...VERSION, nullable: true },
+        results: { type: "array", items: RESULT },
+      }),
+      example: DONE,
+    },
+  },
+  errors: ["not_found", "many_partitions", ...ERRORS],
+});
+
+const OUTCOMES = ["applied", "void", "unknown"] satisfies Settled["outcome"][];
+
+export const SETTLE_DOC = describeRoute({
+  tag: "keys",
+  summary: "Find out what became of a request",
+  description:
+    "For a request with an idempotency key whose answer was lost. `void` is final: should the " +
+    "request arrive later, it is refused. `unknown` where its key may have been forgotten; `age` " +
+    "(how long ago it was sent) makes that rarer.",
+  body: {
+    schema: {
+      type: "object",
+      required: ["idempotencyKey", "key"],
+      additionalProperties: false,
+      properties: {
+        idempotencyKey: { type: "string" },
+        key: { type: "string", description: "A key that the request named." },
+        age: { type: "string", example: "5s" },
+      },
+    },
+    example: { idempotencyKey: "b1f6c1d2-7a6e-4f0e-9a57-0d2f3a9a1c55", key: "greeting" },
+  },
+  answers: {
+    200: {
+      description: "What became of it, for good.",
+      schema: {
+        type: "object",
+        required: ["outcome"],
+        properties: {
+          outcome: { type: "string", enum: OUTCOMES },
+          version: { ...VERSION, nullable: true },
+        },
+      },
+      example: { outcome: "applied", version: "1.42" } satisfies Settled,
+    },
+  },
+  errors: ["invalid_request", "not_leader", "upgrade_first", ...NOT_NOW, ...UNCERTAIN],
+});

@@ -1,0 +1,69 @@
+/** The page of stories at `/stories`, the same at every node and in a folder of files. */
+import { Elysia } from "elysia";
+import base from "../../ui/styles/base.css" with { type: "text" };
+import forms from "../../ui/styles/forms.css" with { type: "text" };
+import frame from "../../ui/styles/frame.css" with { type: "text" };
+import lab from "../../ui/styles/lab.css" with { type: "text" };
+import phone from "../../ui/styles/phone.css" with { type: "text" };
+import look from "../../ui/styles/stories.css" with { type: "text" };
+import { describeRoute } from "../openapi/openapi.ts";
+import { pageScript } from "./page-script.ts";
+import { PAGE_HEADERS, type PagePart, part, SCRIPT_TYPE, STYLE_TYPE } from "./ui.ts";
+
+/** What the document loads, by the name that stands in it. */
+export const STORY_PARTS = {
+  "stories.js": { text: () => pageScript("stories"), type: SCRIPT_TYPE },
+  "stories.css": {
+    text: () => [base, forms, frame, lab, phone, look].join("\n"),
+    type: STYLE_TYPE,
+  },
+} as const satisfies Record<string, PagePart>;
+
+export function stories() {
+  const hidden = { detail: { hide: true } } as const;
+  return new Elysia({ name: "stories" })
+    .get(
+      "/stories",
+      () => new Response(storiesDocument({ parts: "/ui/", home: "/" }), { headers: PAGE_HEADERS }),
+      {
+        detail: describeRoute({
+          tag: "operation",
+          summary: "Stories of replication",
+          description:
+            "A page for a browser. It shows, message by message, how replication behaves, how " +
+            "each of the mistakes that the simulator knows breaks a promise, and what prevents it.",
+          answers: {
+            200: {
+              description: "The page.",
+              contentType: "text/html",
+              schema: { type: "string" },
+            },
+          },
+        }),
+      },
+    )
+    .get("/ui/stories.js", ({ request }) => part(request, STORY_PARTS["stories.js"]), hidden)
+    .get("/ui/stories.css", ({ request }) => part(request, STORY_PARTS["stories.css"]), hidden);
+}
+
+/** The HTML, with where its parts are, and the page that it leads back to. */
+export function storiesDocument(where: { readonly parts: string; readonly home?: string }): string {
+  const { parts, home } = where;
+  const back = home === undefined ? "" : ` data-home="${home}"`;
+  return `<!doctype html>
+<html lang="en"${back}>
+  <head>
+    <meta charset="utf-8">
+    <meta name="viewport" content="width=device-width, initial-scale=1">
+    <meta name="color-scheme" content="light dark">
+    <title>Stories of replication – kvnode</title>
+    <link rel="icon" href="${parts}icon.svg" type="image/svg+xml">
+    <link rel="stylesheet" href="${parts}stories.css">
+    <script defer src="${parts}stories.js"></script>
+  </head>
+  <body>
+    <noscript>This page needs its script.</noscript>
+  </body>
+</html>
+`;
+}

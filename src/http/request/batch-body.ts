@@ -1,0 +1,160 @@
+/** The body of `POST /batch` as a transaction: `{"if": […], "do": […]}`. */
+
+import { checkKey } from "../../api/keys.ts";
+import type { Condition, Operation, Transaction } from "../../api/transaction.ts";
+import { elementTexts, memberTexts, wholeNumberOf } from "../../base/json-text.ts";
+import { checkValue, invalidRequest, onlyFields, parseFields } from "./body.ts";
+import { VERSION_FORM } from "./preconditions.ts";
+import { ttlOfJson } from "./ttl.ts";
+
+/** How many operations and conditions a batch may have. */
+export const OPERATIONS_MAX = 1_000;
+
+type Fields = ReadonlyMap<string, string>;
+
+/** By the field that names the operation, those that may stand beside it. */
+const OPERATIONS = {
+  put: ["value", "base64", "ttl"],
+  delete: [],
+  add: ["by", "ttl"],
+  get: [],
+  renew: ["ttl"],
+} as const;
+
+type Name = keyof typeof OPERATIONS;
+
+/** Throws `invalid_request`, which names the place, where the batch is not in order. */
+export function readBatch(text: string, maxValueBytes: number): Omit<Transaction, "once"> {
+  const fields = parseFields(text);
+  onlyFields(fields, ["if", "do"]);
+  const conditions = listOf(fields, "if").map((item, at) => readCondition(item, `if[${at}]`));
+  const operations = listOf(fields, "do").map((item, at) =>
+    readOperation(item, `do[${at}]`, maxValueBytes),
+  );
+  if (operations.length === 0) {
+    throw invalidRequest('The batch is empty; name what to do in "do".', { field: "do" });
+  }
+  if (operations.length > OPERATIONS_MAX || conditions.length > OPERATIONS_MAX) {
+    throw invalidRequest(
+      `A batch has at most ${OPERATIONS_MAX} operations and as many conditions; send several.`,
+      { field: operations.length > OPERATIONS_MAX ? "do" : "if" },
+    );
+  }
+  return { conditions, operations };
+}
+
+function listOf(fields: Fields, name: string): Fields[] {
+  const text = fields.get(name);
+  if (text === undefined) return [];
+  const value: unknown = JSON.parse(text);
+  const isList = Array.isArray(value) && value.every((item) => isObject(item));
+  if (!isList) throw invalidRequest(`"${name}" must be a list of objects.`, { field: name });
+  return elementTexts(text).map((item) => memberTexts(item));
+}
+
+function isObject(value: unknown): boolean {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function readCondition(fields: Fields, place: string): Condition {
+  onlyFields(fields, ["key", "version", "versionIn", "versionNotIn", "exists", "value"]);
+  if (fields.size < 2) {
+    throw invalidRequest(`${place} needs a key and one of version, exists and value.`, {
+      field: place,
+    });
+  }
+  const version = fields.get("version");
+  const exists = fields.get("exists");
+  const value = fields.get("value");
+  if (version !== undefined && !/^"\d+\.\d+"$/.test(version)) {
+    throw invalidRequest(`${place}: a version is a text such as "1.42".`, { field: place });
+  }
+  if (exists !== undefined && exists !== "true" && exists !== "false") {
+    throw invalidRequest(`${place}: exists is true or false.`, { field: place });
+  }
+  // The order of the fields is part of a request's fingerprint; see `conditionsOf`.
+  return {
+    key: keyOf(fields, "key", place),
+    ...(exists === undefined ? {} : { exists: exists === "true" }),
+    ...(version === undefined ? {} : { version: version.slice(1, -1) }),
+    ...readVersions(fields, "versionIn", place),
+    ...readVersions(fields, "versionNotIn", place),
+    ...(value === undefined ? {} : { value }),
+  };
+}
+
+function readVersions(fields: Fields, name: "versionIn" | "versionNotIn", place: string) {
+  const text = fields.get(name);
+  if (text === undefined) return {};
+  const list: unknown = JSON.parse(text);
+  const isVersion = (item: unknown) => typeof item === "string" && VERSION_FORM.test(item);
+  if (Array.isArray(list) && list.every(isVersion)) return { [name]: list as string[] };
+  throw invalidRequest(`${place}: ${name} must be a list of versions, such as ["1.42", "1.43"].`, {
+    field: place,
+  });
+}
+
+function readOperation(fields: Fields, place: string, maxValueBytes: number): Operation {
+  const names = (Object.keys(OPERATIONS) as Name[]).filter((name) => fields.has(name));
+  const [name] = names;
+  if (name === undefined || names.length > 1) {
+    throw invalidRequest(
+      `${place} must have one of ${Object.keys(OPERATIONS).join(", ")}, with the key.`,
+      { field: place },
+    );
+  }
+  onlyFields(fields, [name, ...OPERATIONS[name]]);
+  const key = keyOf(fields, name, place);
+  const ttl = fields.get("ttl");
+  const ttlMs = ttl === undefined ? undefined : ttlOfJson(ttl);
+  const ends = ttlMs === undefined ? {} : { ttlMs };
+  switch (name) {
+    case "put":
+      return { do: "put", key, ...readPut(fields, place, maxValueBytes), ...ends };
+    case "add":
+      return { do: "add", key, by: wholeNumber(fields.get("by") ?? "1", place), ...ends };
+    case "renew":
+      if (ttlMs === undefined) {
+        throw invalidRequest(`${place} needs a ttl, or null for none.`, { field: place });
+      }
+      return { do: "renew", key, ttlMs };
+    default:
+      return { do: name, key };
+  }
+}
+
+function readPut(fields: Fields, place: string, maxValueBytes: number) {
+  const value = fields.get("value");
+  const base64 = fields.get("base64");
+  if ((value === undefined) === (base64 === undefined)) {
+    throw invalidRequest(`${place} needs a value, or bytes as base64, and not both.`, {
+      field: place,
+    });
+  }
+  if (base64 === undefined) return { value: checkValue(value as string, maxValueBytes) };
+  const text: unknown = JSON.parse(base64);
+  if (typeof text !== "string" || Buffer.from(text, "base64").toString("base64") !== text) {
+    throw invalidRequest(`${place}: base64 is a text of letters, digits, + and /, padded with =.`, {
+      field: place,
+    });
+  }
+  return { value: checkValue(base64, maxValueBytes), raw: true } as const;
+}
+
+/** A whole number that a double keeps, from its JSON text. */
+export function wholeNumber(text: string, place: string): number {
+  const number = wholeNumberOf(text);
+  if (number !== undefined) return number;
+  throw invalidRequest(`${place}: what is added must be a whole number below 2^53.`, {
+    field: place,
+  });
+}
+
+function keyOf(fields: Fields, name: string, place: string): string {
+  const text = fields.get(name);
+  const key: unknown = text === undefined ? undefined : JSON.parse(text);
+  if (typeof key !== "string") {
+    throw invalidRequest(`${place}: the key must be a text.`, { field: place });
+  }
+  return checkKey(key);
+}

@@ -1,0 +1,30 @@
+/** Times to live as clients write them. */
+
+import type { TimeToLive } from "../../api/transaction.ts";
+import { TTL_MS_MAX } from "../../api/transaction.ts";
+import { durationMs, readDuration } from "../../base/duration.ts";
+import { invalidRequest } from "./body.ts";
+
+/** A time to live from a JSON text: `"30s"`, or null for none. */
+export function ttlOfJson(text: string): TimeToLive {
+  const value: unknown = JSON.parse(text);
+  if (value === null) return null;
+  if (typeof value === "string") return ttlOf(value);
+  throw invalidTtl(text);
+}
+
+/** `30s`, `5m`, `1h30m` → ms. */
+export function ttlOf(text: string, name = "ttl"): number {
+  const read = readDuration(text);
+  if (read?.unit === undefined) throw invalidTtl(text, name);
+  const ttlMs = durationMs(read.amount, read.unit);
+  if (ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
+  throw invalidRequest(`The ${name} must be from 1ms to ten years (87600h).`, { field: name });
+}
+
+function invalidTtl(text: string, name = "ttl") {
+  return invalidRequest(
+    `The ${name} ${text.slice(0, 32)} is no duration; write a number with its unit, such as "30s".`,
+    { field: name },
+  );
+}

@@ -1,0 +1,105 @@
+/** The laboratory of a running cluster: what it does, it does to real processes. */
+import type { LinkRule } from "../../api/link-rules.ts";
+import { CommandError, EXIT } from "../../base/exit-code.ts";
+import type { ChildNode } from "../cluster/child-node.ts";
+import type { RunningCluster } from "../cluster/running-cluster.ts";
+import type { LabNode, LinkFault, LocalLab, NodeDeed } from "./local-lab.ts";
+
+const WHOLE: LinkFault = { cut: false, delayMs: 0 };
+
+const ANSWER_POLL_MS = 20;
+const ANSWER_TIMEOUT_MS = 10_000;
+
+export class ClusterLab implements LocalLab {
+  readonly partitioned: boolean;
+  readonly #running: RunningCluster;
+  /** By where a link begins, and then by where it ends. */
+  readonly #faults = new Map<string, Map<string, LinkFault>>();
+
+  constructor(running: RunningCluster, { partitioned }: Pick<LocalLab, "partitioned">) {
+    this.#running = running;
+    this.partitioned = partitioned;
+  }
+
+  get nodes(): readonly LabNode[] {
+    return this.#running.nodes.map((node) => ({
+      name: node.plan.id,
+      url: node.plan.address,
+      state: node.frozen ? "frozen" : node.running ? "running" : "stopped",
+    }));
+  }
+
+  async act(name: string, deed: NodeDeed): Promise<void> {
+    const node = this.#find(name);
+    if (deed === "start") return this.#start(node);
+    if (!node.running) throw new CommandError(`${name} does not run; start it first.`, EXIT.usage);
+    if (deed === "freeze") return node.freeze();
+    if (deed === "stop") return this.#running.end(node, "SIGTERM");
+    if (deed === "kill") return this.#running.end(node, "SIGKILL");
+    node.thaw();
+    await untilItAnswers(node);
+  }
+
+  faultOf(from: string, to: string): LinkFault | undefined {
+    return this.#faults.get(from)?.get(to);
+  }
+
+  async setLink(from: string, to: string, { cut, delayMs }: LinkFault): Promise<void> {
+    const ends = [this.#find(from), this.#find(to)];
+    if (from === to) throw new CommandError("A link has two ends.", EXIT.usage);
+    const faults = this.#faults.get(from) ?? new Map<string, LinkFault>();
+    this.#faults.set(from, faults);
+    if (cut || delayMs > 0) faults.set(to, { cut, delayMs });
+    else faults.delete(to);
+    // The other end has to know that nothing can be dialled.
+    await this.#tell(ends);
+  }
+
+  async heal(): Promise<void> {
+    this.#faults.clear();
+    const ill = this.nodes.filter(({ state }) => state !== "running");
+    await Promise.all([
+      this.#tell(this.#running.nodes),
+      ...ill.map(({ name, state }) => this.act(name, state === "frozen" ? "thaw" : "start")),
+    ]);
+  }
+
+  async #tell(nodes: readonly ChildNode[]): Promise<void> {
+    await Promise.all(nodes.map((node) => node.setLinkRules(this.#rulesOf(node))));
+  }
+
+  #rulesOf({ plan }: ChildNode): readonly LinkRule[] {
+    return this.#running.nodes.flatMap(({ plan: { id, port } }) => {
+      const [there, back] = [this.faultOf(plan.id, id), this.faultOf(id, plan.id)];
+      if (there === undefined && back === undefined) return [];
+      return [{ port, ...(there ?? WHOLE), back: back ?? WHOLE }];
+    });
+  }
+
+  async #start(node: ChildNode): Promise<void> {
+    // Twice the same wish is granted once.
+    const rules = this.#rulesOf(node);
+    await untilItAnswers(node.running ? node : this.#running.startAgain(node, rules));
+  }
+
+  #find(name: string): ChildNode {
+    const node = this.#running.nodes.find(({ plan }) => plan.id === name);
+    if (node !== undefined) return node;
+    throw new CommandError(`There is no node ${JSON.stringify(name)} here.`, EXIT.usage);
+  }
+}
+
+async function untilItAnswers(node: ChildNode): Promise<void> {
+  const { id, address } = node.plan;
+  const deadline = performance.now() + ANSWER_TIMEOUT_MS;
+  while (node.running && !node.frozen && performance.now() < deadline) {
+    const signal = AbortSignal.timeout(ANSWER_TIMEOUT_MS);
+    const answers = await fetch(`${address}/health`, { signal }).then(
+      () => true,
+      () => false,
+    );
+    if (answers) return;
+    await Bun.sleep(ANSWER_POLL_MS);
+  }
+  throw new CommandError(`${id} does not answer; the cluster's terminal says why.`, EXIT.no);
+}

@@ -1,0 +1,40 @@
+/** Faults on a local `kvnode cluster`, by the page that it serves for breaking it. */
+import type { LabView } from "../../api/lab-view.ts";
+import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { type NodeClient, refusal } from "../../cli/node-client.ts";
+import type { Deed, Hand } from "./faults.ts";
+
+/** Throws CommandError where there is no such page. */
+export async function labHandOf(lab: NodeClient): Promise<Hand> {
+  const { nodes, partitioned } = (await lab.get("/lab/state")) as unknown as LabView;
+  if (!Array.isArray(nodes)) {
+    const hint = "kvnode cluster prints its address (Break it by hand)";
+    throw new CommandError(`${lab.url} is no page for breaking a cluster: ${hint}.`, EXIT.usage);
+  }
+  const names = nodes.map(({ name }) => name);
+  const ask = async (path: string, wish: object) => {
+    const reply = await lab.request({ method: "POST", path, body: JSON.stringify(wish) });
+    if (!reply.ok) throw refusal(reply);
+  };
+  const separate = async (node: string, cut: boolean) => {
+    const others = names.filter((name) => name !== node);
+    const links = others.flatMap((other) => [
+      { from: node, to: other, cut },
+      { from: other, to: node, cut },
+    ]);
+    for (const link of links) await ask("/lab/link", link);
+  };
+  const controllers = nodes.filter(({ status }) => partitioned && status?.role === "controller");
+  return {
+    faults: ["kill", "freeze", "isolate"],
+    others: controllers.map(({ name, url }) => ({ id: name, address: url, client: lab.at(url) })),
+    check({ id, address }) {
+      if (nodes.some(({ name, url }) => name === id && url === address)) return;
+      throw new CommandError(`${id} at ${address} is no node of ${lab.url}.`, EXIT.usage);
+    },
+    act({ id }, deed: Deed) {
+      if (deed === "isolate" || deed === "rejoin") return separate(id, deed === "isolate");
+      return ask("/lab/node", { node: id, deed });
+    },
+  };
+}

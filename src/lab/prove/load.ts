@@ -1,0 +1,112 @@
+/**
+ * Clients that write, read and delete a few keys, one operation after the other, and write down
+ * what they saw. Every written value is unique, so that a read tells which write it saw. Nothing is
+ * sent twice: a copy of a lost write that arrives late would be another write.
+ */
+
+import { CommandError } from "../../base/exit-code.ts";
+import { type Random, randomBelow } from "../../base/random.ts";
+import { NeverSentError } from "../../cli/call-errors.ts";
+import { type NodeRequest, pathOfKey, type Reply } from "../../cli/node-client.ts";
+import { pause } from "../../cli/pause.ts";
+import { type Answer, type Question, toOperation } from "../../linearizability/answered-call.ts";
+import type { Operation } from "../../linearizability/history.ts";
+import type { TestedNode, TestedNodes } from "./tested-nodes.ts";
+
+export interface LoadOptions {
+  readonly nodes: TestedNodes;
+  readonly keys: readonly string[];
+  /** Each value lives so long, so that nothing stays even where this process is killed. */
+  readonly ttlMs: number;
+  /** How long a client waits: one that hangs on a frozen node sees nothing of the others. */
+  readonly timeoutMs: number;
+  readonly random: Random;
+}
+
+const CLIENTS = 12;
+const READ_SHARE = 0.5;
+const DELETE_SHARE = 0.1;
+/** From one operation of a client to its next: it is a test, not a flood. */
+const PACE_MS = 10;
+/** After a refusal: who has no leader or no quorum needs a moment. */
+const REFUSED_PACE_MS = 50;
+
+const METHODS = { write: "PUT", read: "GET", delete: "DELETE" } as const;
+
+export class Load {
+  /** By their end. */
+  readonly history: Operation[] = [];
+  readonly #options: LoadOptions;
+  #written = 0;
+
+  constructor(options: LoadOptions) {
+    this.#options = options;
+  }
+
+  /** Begins no more operations when the signal comes; resolves when the last ones have ended. */
+  async run(signal: AbortSignal): Promise<void> {
+    const clients = Array.from({ length: CLIENTS }, (_, client) => this.#work(client, signal));
+    await Promise.all(clients);
+  }
+
+  /** What stands in the end, as every node says it. */
+  async readAll(): Promise<void> {
+    const { nodes, keys } = this.#options;
+    for (const [index, node] of nodes.all.entries()) {
+      const reads = keys.map((key) =>
+        this.#ask(node, { client: CLIENTS + index, key, kind: "read" }),
+      );
+      await Promise.all(reads);
+    }
+  }
+
+  async #work(client: number, signal: AbortSignal): Promise<void> {
+    const { nodes, random } = this.#options;
+    while (!signal.aborted) {
+      const question = this.#nextQuestion(client);
+      const began = performance.now();
+      const outcome = await this.#ask(nodes.choose(question.kind !== "read", random), question);
+      const paceMs = outcome === "refused" ? REFUSED_PACE_MS : PACE_MS;
+      await pause(began + paceMs - performance.now(), signal);
+    }
+  }
+
+  #nextQuestion(client: number): Question {
+    const { keys, random } = this.#options;
+    const key = keys[randomBelow(random, keys.length)] as string;
+    const chance = random.next();
+    if (chance < READ_SHARE) return { client, key, kind: "read" };
+    if (chance < READ_SHARE + DELETE_SHARE) return { client, key, kind: "delete" };
+    this.#written += 1;
+    return { client, key, kind: "write", value: JSON.stringify(`value-${this.#written}`) };
+  }
+
+  async #ask(node: TestedNode, question: Question): Promise<Operation["outcome"]> {
+    const invokedAtMs = performance.now();
+    const [reply, answer] = await this.#send(node, question);
+    const asked = { ...question, node: node.id };
+    const operation = toOperation(asked, answer, [invokedAtMs, performance.now()]);
+    this.#options.nodes.heard(node, reply);
+    this.history.push(operation);
+    return operation.outcome;
+  }
+
+  async #send(node: TestedNode, question: Question): Promise<[Reply | undefined, Answer]> {
+    try {
+      const client = node.client.within(this.#options.timeoutMs);
+      const reply = await client.request(this.#toRequest(question));
+      return [reply, { status: reply.status, body: reply.text, neverSent: false }];
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      return [undefined, { status: 0, body: "", neverSent: error instanceof NeverSentError }];
+    }
+  }
+
+  #toRequest({ kind, key, value }: Question): NodeRequest {
+    const path = pathOfKey(key);
+    if (kind === "read") return { path: `${path}?level=linearizable` };
+    if (value === undefined) return { method: METHODS[kind], path };
+    const body = `{"value":${value},"ttl":"${this.#options.ttlMs}ms"}`;
+    return { method: METHODS[kind], path, body };
+  }
+}

@@ -1,0 +1,117 @@
+/** What a leader sees of one write, on a virtual clock: each time is known to the digit. */
+import { expect, test } from "bun:test";
+import type { ReplicaTrace, WriteTrace } from "../../../src/api/write-trace.ts";
+import type { Entry } from "../../../src/entries/entry.ts";
+import { WriteTracer } from "../../../src/replication/leader/write-tracer.ts";
+import { MemoryCluster } from "../../support/memory-cluster.ts";
+
+async function cluster(options: { writeQuorum: number; minDelayMs?: number; maxDelayMs?: number }) {
+  const group = new MemoryCluster({ followers: 5, ...options });
+  await group.start();
+  expect(group.leader.service.lookAtWrite()).toBeUndefined();
+  return group;
+}
+
+function look(group: MemoryCluster): WriteTrace {
+  const trace = group.leader.service.lookAtWrite();
+  if (trace === undefined) throw new Error("nothing was seen");
+  return trace;
+}
+
+const byConfirmation = (one: ReplicaTrace, other: ReplicaTrace) =>
+  (one.confirmedMs ?? Number.POSITIVE_INFINITY) - (other.confirmedMs ?? Number.POSITIVE_INFINITY);
+
+test("the k-th confirmation releases the answer, and each delay is seen", async () => {
+  const group = await cluster({ writeQuorum: 3, minDelayMs: 10, maxDelayMs: 100 });
+  // The links' round trips are measured by then.
+  await group.clock.advance(2_000);
+  const { entry } = await group.outcome(group.write("key", "1"));
+  const answered = look(group);
+  expect(answered).toMatchObject({ entry, required: 3, minDelayMs: 10, maxDelayMs: 100 });
+  expect(answered.copies.filter(({ confirmedMs }) => confirmedMs !== undefined)).toHaveLength(3);
+
+  await group.clock.advance(100);
+  const { copies, answeredMs, releasedBy, storedMs } = look(group);
+  const sorted = copies.toSorted(byConfirmation);
+  expect(releasedBy).toBe(sorted[2]!.node);
+  expect(answeredMs).toBe(sorted[2]!.confirmedMs);
+  expect(storedMs).toBe(0);
+  for (const { delayMs, leftMs, arrivedMs, heldMs, confirmedMs } of copies) {
+    expect(delayMs).toBeWithin(10, 100);
+    // The way takes no time in this world but the delay.
+    expect(leftMs).toBeCloseTo(delayMs!, 6);
+    expect(confirmedMs).toBeCloseTo(delayMs!, 6);
+    expect([arrivedMs, heldMs]).toEqual([leftMs, confirmedMs]);
+  }
+  expect(new Set(copies.map(({ delayMs }) => delayMs)).size).toBe(5);
+});
+
+test("only the first write after a look is looked at", async () => {
+  const group = await cluster({ writeQuorum: 5 });
+  await group.outcome(group.write("first", "1"));
+  await group.outcome(group.write("second", "1"));
+  expect(look(group).entry.key).toBe("first");
+  await group.outcome(group.leader.service.remove("second"));
+  expect(look(group).entry).toMatchObject({ key: "second", value: undefined });
+});
+
+test("a change of the quorum is no write that anybody asked for", async () => {
+  const group = await cluster({ writeQuorum: 1 });
+  await group.outcome(group.leader.service.configure({ writeQuorum: 2 }));
+  expect(group.leader.service.lookAtWrite()).toBeUndefined();
+});
+
+test("with a quorum of 0 the leader's own storage releases the answer", async () => {
+  const group = await cluster({ writeQuorum: 0, minDelayMs: 10, maxDelayMs: 10 });
+  await group.outcome(group.write("key", "1"));
+  expect(look(group)).toMatchObject({ releasedBy: "leader", answeredMs: 0 });
+});
+
+test("to who was away no copy left, and it is seen when it has caught up", async () => {
+  const group = await cluster({ writeQuorum: 2 });
+  group.cut(4);
+  await group.untilHolds(() => group.synced === 4);
+  await group.outcome(group.write("key", "1"));
+  expect(look(group).copies[4]).toMatchObject({ leftMs: undefined, confirmedMs: undefined });
+  await group.untilEqual();
+  const { leftMs, confirmedMs } = look(group).copies[4]!;
+  expect(leftMs).toBeUndefined();
+  expect(confirmedMs).toBeGreaterThan(0);
+});
+
+test("a write that times out has no answer, whatever comes later", async () => {
+  const group = await cluster({ writeQuorum: 5 });
+  group.stall(0);
+  await expect(group.outcome(group.write("key", "1"))).rejects.toMatchObject({
+    code: "quorum_timeout",
+  });
+  group.resume(0);
+  await group.untilEqual();
+  const { answeredMs, releasedBy, copies } = look(group);
+  expect([answeredMs, releasedBy]).toEqual([undefined, undefined]);
+  expect(copies[0]!.confirmedMs).toBeGreaterThan(1_000);
+});
+
+test("a copy arrives half a round trip after it left, and is held as long before its word", () => {
+  const entry: Entry = { key: "key", value: "1", epoch: 1, sequence: 7 };
+  const microscope = new WriteTracer();
+  microscope.arm();
+  const delays = { minDelayMs: 0, maxDelayMs: 0 };
+  microscope.begin({ entry, required: 1, takenAtMs: 1_000, ...delays }, 3);
+  const said = { synced: true, watermark: 7, pagedTo: 0, above: [], beat: 0 };
+  for (const follower of [0, 1, 2]) {
+    microscope.left(follower, 1_001);
+    microscope.confirmed(follower, said, [], 1_010);
+  }
+  const trace = microscope.look("leader", [
+    { node: "near", roundTripMs: 4 },
+    // This round trip was quicker than any before it.
+    { node: "lucky", roundTripMs: 20 },
+    { node: "unmeasured", roundTripMs: undefined },
+  ]);
+  expect(trace?.copies).toMatchObject([
+    { node: "near", leftMs: 1, arrivedMs: 3, heldMs: 8, confirmedMs: 10 },
+    { node: "lucky", leftMs: 1, arrivedMs: 5.5, heldMs: 5.5, confirmedMs: 10 },
+    { node: "unmeasured", arrivedMs: undefined, heldMs: undefined, confirmedMs: 10 },
+  ]);
+});
