@@ -185,7 +185,11 @@ module.exports = {
       name: "the-page-stands-alone",
       comment: "src/ui runs in a browser and speaks HTTP: it knows itself and base, and no library",
       from: { path: inside("ui") },
-      to: [inside("ui"), "^src/base/(arrays|json-text|words|duration|order-statistic)\\.ts$"],
+      to: [
+        inside("ui"),
+        "^src/base/(arrays|json-text|words|duration|order-statistic)\\.ts$",
+        "^src/api/quorum-risk\\.ts$",
+      ],
       // What an answer looks like.
       toTypes: [inside("api")],
     }),
@@ -203,7 +207,7 @@ module.exports = {
       to: [
         inside("cli", "lab", "base", "config", "linearizability"),
         // Where a key belongs, how a worker is asked for itself alone, and how a backup is written.
-        "^src/api/(placement|forward-port|backup)\\.ts$",
+        "^src/api/(placement|forward-port|backup|idempotency-key|quorum-risk)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
         "^src/api/(keys|transaction)\\.ts$",
         // How tokens are written, and how `kvnode cluster` reaches the nodes that it has started.
