@@ -11,6 +11,7 @@ import { hasTest, testNamesIn } from "./test-names.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 const PAGE = readFileSync(join(ROOT, "docs/guarantees.md"), "utf8");
+const INDEX = readFileSync(join(ROOT, "docs/guarantee-tests.md"), "utf8");
 /** What is promised: in short, and then with all limits. */
 const PROMISES = [
   between("In short", "Not promised, in short"),
@@ -22,9 +23,10 @@ function between(first: string, last: string): string {
   return PAGE.split(`\n## ${first}\n`)[1]?.split(`\n## ${last}\n`)[0] ?? "";
 }
 
-const NOTE = /^\[\^([a-z0-9-]+)\]: `([^`]+)` › (.+)$/;
+const CITATION = /\[†\]\(guarantee-tests\.md#([a-z0-9-]+)\)/g;
+const NOTE = /^- <a id="([a-z0-9-]+)"><\/a>`([^`]+)` › (.+)$/;
 /** Of a simulator, which rule of its many, or which misfortune is survived. */
-const WITH_PART = /^(.+), (?:rule|misfortune) `([a-zA-Z]+)`$/;
+const WITH_PART = /^(.+), (?:rule|fault) `([a-zA-Z]+)`$/;
 
 /** The rules, and the misfortunes of a group or of a cluster, whichever this file is about. */
 function partsOf(file: string): string[] {
@@ -39,7 +41,7 @@ interface Reference {
   readonly part: string | undefined;
 }
 
-const references = PAGE.split("\n").flatMap((line): Reference[] => {
+const references = INDEX.split("\n").flatMap((line): Reference[] => {
   const [, note = "", file = "", rest = ""] = NOTE.exec(line) ?? [];
   const [, name = rest, part] = WITH_PART.exec(rest) ?? [];
   return note === "" ? [] : [{ note, file, name, part }];
@@ -51,9 +53,10 @@ function sentencesOf(text: string): string[] {
   return items.flatMap((item) => {
     const plain = item
       .replaceAll(/`[^`]*`/g, "X")
+      .replaceAll(CITATION, "†")
       .replaceAll(/\s+/g, " ")
       .trim();
-    return plain.split(/(?<=[.:](?:\[\^[a-z0-9-]+\])*) (?=[A-Z*])/).filter(Boolean);
+    return plain.split(/(?<=[.:]†*) (?=[A-Z*])/).filter(Boolean);
   });
 }
 
@@ -73,13 +76,13 @@ describe("the page of guarantees", () => {
     expect(inShort.length).toBeGreaterThan(10);
     expect(withLimits.length).toBeGreaterThan(40);
     const sentences = [...inShort, ...withLimits];
-    expect(sentences.filter((sentence) => !/\[\^[a-z0-9-]+\]$/.test(sentence))).toEqual([]);
+    expect(sentences.filter((sentence) => !sentence.endsWith("†"))).toEqual([]);
   });
 
   test("has each of its notes once, and uses it", () => {
     const notes = references.map(({ note }) => note);
     expect(notes).toEqual([...new Set(notes)]);
-    const used = [...PAGE.matchAll(/\[\^([a-z0-9-]+)\](?!:)/g)].map(([, note]) => note as string);
+    const used = [...PAGE.matchAll(CITATION)].map(([, note]) => note as string);
     expect([...new Set(used)].toSorted()).toEqual(notes.toSorted());
   });
 });
