@@ -205,7 +205,7 @@ module.exports = {
       comment: "src/cli speaks to nodes over HTTP: it knows settings and base, not the node",
       from: { path: inside("cli", "lab") },
       to: [
-        inside("cli", "lab", "base", "config", "linearizability"),
+        inside("cli", "lab", "client", "base", "config", "linearizability"),
         // Where a key belongs, how a worker is asked for itself alone, and how a backup is written.
         "^src/api/(placement|forward-port|backup|idempotency-key|quorum-risk)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
@@ -218,6 +218,13 @@ module.exports = {
       // What an answer looks like.
       toTypes: [inside("api")],
     }),
+    {
+      name: "cli-does-not-import-the-lab",
+      comment: "src/lab builds on src/cli, never the reverse: main.ts registers the lab's commands",
+      severity: "error",
+      from: { path: inside("cli") },
+      to: { path: inside("lab", "linearizability") },
+    },
     ...only({
       name: "the-checker-knows-no-store",
       comment: "src/linearizability judges what clients saw: it knows nothing of what it judges",

@@ -11,6 +11,7 @@ import { runProgram } from "./cli/program.ts";
 import { isSettingOfDetail } from "./config/describe.ts";
 import type { ReadSettings } from "./config/read-settings.ts";
 import { labPage } from "./http/pages/lab-page.ts";
+import { labCommands } from "./lab/commands.ts";
 import { serveController } from "./serving/controller.ts";
 import { serveGroupNode } from "./serving/group-node.ts";
 import { warmUp } from "./serving/warm-up/warm-up.ts";
@@ -50,4 +51,5 @@ function crash(error: unknown): never {
 
 process.on("uncaughtException", crash);
 process.on("unhandledRejection", crash);
-process.exitCode = await runProgram({ serve, storedMembers, labPage }, process.argv.slice(2));
+const lab = labCommands({ storedMembers, labPage });
+process.exitCode = await runProgram({ serve, lab }, process.argv.slice(2));

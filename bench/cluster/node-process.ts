@@ -6,8 +6,8 @@ import { mkdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { Subprocess } from "bun";
 import { RUNTIME_ENVIRONMENT } from "../../src/base/runtime-environment.ts";
+import { STOP_WITH_STDIN } from "../../src/cli/parent.ts";
 import { SETTINGS, settingNames } from "../../src/config/table.ts";
-import { STOP_WITH_STDIN } from "../../src/lab/cluster/parent.ts";
 import { BenchError } from "../runner/bench-error.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");

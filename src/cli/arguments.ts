@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import type { CommanderError } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { quoteGiven } from "../config/setting.ts";
-import { CALLED } from "../lab/cluster/self-command.ts";
+import { CALLED } from "./self-command.ts";
 
 /** Throws CommandError where an argument has lost bytes: it would name another key. */
 export function refuseLostBytes(args: readonly string[]): void {

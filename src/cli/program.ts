@@ -4,10 +4,6 @@ import packageJson from "../../package.json" with { type: "json" };
 import { KvError } from "../base/errors.ts";
 import { CommandEnd, CommandError, EXIT, EXIT_HELP } from "../base/exit-code.ts";
 import { SettingError } from "../config/setting.ts";
-import type { StoredMembers } from "../lab/cluster/kept-data.ts";
-import { addCluster } from "../lab/cluster.ts";
-import type { LabPage } from "../lab/faults/serve-lab.ts";
-import { addProve } from "../lab/prove.ts";
 import { addRolesToHelp } from "./access/roles.ts";
 import { addAdd } from "./add.ts";
 import { adviceFor, isAssignment, refuseLostBytes, withoutSecretArguments } from "./arguments.ts";
@@ -39,10 +35,13 @@ import { addWatch } from "./watch.ts";
 /** What the commands need of the rest of the program. */
 export interface ProgramParts {
   readonly serve: Serve;
-  /** See storage/stored-members.ts. */
-  readonly storedMembers: StoredMembers;
-  /** See http/lab-page.ts. */
-  readonly labPage: LabPage;
+  readonly lab: LabCommands;
+}
+
+/** Registers the commands that src/lab implements. */
+export interface LabCommands {
+  addCluster(program: Command): void;
+  addProve(program: Command): void;
 }
 
 const FIRST_STEPS = `
@@ -64,7 +63,7 @@ export function createProgram(parts: ProgramParts): Command {
     .configureOutput({ outputError: () => {} })
     .addHelpText("after", FIRST_STEPS + EXIT_HELP);
   addServe(program, parts.serve);
-  addCluster(program, parts);
+  parts.lab.addCluster(program);
   addGet(program);
   addPut(program);
   addDelete(program);
@@ -80,7 +79,7 @@ export function createProgram(parts: ProgramParts): Command {
   addImport(program);
   addStatus(program);
   addCheck(program);
-  addProve(program);
+  parts.lab.addProve(program);
   addPromote(program);
   addDrain(program);
   addHealth(program);

@@ -5,9 +5,9 @@ import type { OnLinkRules } from "../api/link-rules.ts";
 import { type ReadSettings, readSettings } from "../config/read-settings.ts";
 import { SettingError } from "../config/setting.ts";
 import { flagOf, SETTINGS, type SettingName, settingNames, variablesOf } from "../config/table.ts";
-import { hearParent } from "../lab/cluster/parent.ts";
 import { exampleHelp } from "./client-options.ts";
 import { goOnUnheard } from "./output.ts";
+import { hearParent } from "./parent.ts";
 
 /**
  * Runs a node until it is stopped; errors that a person can cause are thrown as CommandError. What

@@ -54,7 +54,7 @@ interface ClusterFlags {
 }
 
 /** What the command needs of the rest of the program. */
-interface ClusterParts {
+export interface ClusterParts {
   readonly storedMembers: StoredMembers;
   readonly labPage: LabPage;
 }

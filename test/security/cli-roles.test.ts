@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { COMMAND_RULES, commandsTable } from "../../src/cli/access/roles.ts";
-import { createProgram, type ProgramParts } from "../../src/cli/program.ts";
+import { commandLine } from "../support/command-line.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";
 import { startKvnode } from "../support/kvnode-process.ts";
@@ -41,7 +41,7 @@ beforeAll(async () => {
 afterAll(() => nodes[Symbol.asyncDispose]());
 
 test("every command has one row, which its help and the docs repeat", () => {
-  const { commands } = createProgram({} as ProgramParts);
+  const { commands } = commandLine();
   const listed = COMMAND_RULES.flatMap((rule) => rule.commands);
   expect(listed.toSorted()).toEqual(commands.map((each) => each.name()).toSorted());
   const docs = readFileSync(join(import.meta.dir, "../../docs/roles.md"), "utf8");

@@ -4,8 +4,8 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { ERROR_STATUS } from "../../src/base/errors.ts";
 import { EXIT_HELP } from "../../src/base/exit-code.ts";
-import { createProgram, type ProgramParts } from "../../src/cli/program.ts";
 import { settingsTable } from "../../src/config/table.ts";
+import { commandLine } from "../support/command-line.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 const README = read("README.md");
@@ -116,7 +116,7 @@ describe("the pages", () => {
   test("have a row for each command of the executable, and no other", () => {
     const table = read("docs/settings.md").split("\n## The command line\n")[1] ?? "";
     const rows = [...table.matchAll(/^\| `kvnode(?:` or `kvnode)? ([a-z]+)/gm)];
-    const program = createProgram({} as ProgramParts);
+    const program = commandLine();
     expect(rows.map(([, name]) => name)).toEqual(program.commands.map((each) => each.name()));
   });
 

@@ -2,10 +2,10 @@
 
 import type { LinkRule } from "../../api/link-rules.ts";
 import { RUNTIME_ENVIRONMENT } from "../../base/runtime-environment.ts";
+import { LINK_RULES, RULES_HOLD, STOP_WITH_STDIN } from "../../cli/parent.ts";
+import { selfCommand } from "../../cli/self-command.ts";
 import { forEachLine } from "./log-lines.ts";
 import type { NodePlan } from "./node-plan.ts";
-import { LINK_RULES, RULES_HOLD, STOP_WITH_STDIN } from "./parent.ts";
-import { selfCommand } from "./self-command.ts";
 
 /** How a child ended. */
 export interface ChildEnd {

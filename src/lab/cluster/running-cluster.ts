@@ -9,11 +9,11 @@ import { stopSignals } from "../../base/stop-signals.ts";
 import { transport } from "../../cli/access/transport.ts";
 import { UntrustedError } from "../../cli/call-errors.ts";
 import { colors, printNote } from "../../cli/output.ts";
+import { nameForPeople } from "../../cli/self-command.ts";
 import { type ChildEnd, ChildNode } from "./child-node.ts";
 import { showLogLine } from "./log-lines.ts";
 import { type NodePlan, settingsOf, warmUpMsOf } from "./node-plan.ts";
 import { findTakenPorts, holdersOf, showHolder } from "./ports.ts";
-import { nameForPeople } from "./self-command.ts";
 
 const READY_POLL_MS = 20;
 const ASK_TIMEOUT_MS = 1_000;

@@ -4,13 +4,13 @@ import { dirname } from "node:path";
 import type { ControllerStatus } from "../../api/status.ts";
 import { formatDuration } from "../../base/duration.ts";
 import { colors, count, printLine, printTable, shellWord } from "../../cli/output.ts";
+import { nameForPeople } from "../../cli/self-command.ts";
 import type { CommonSettings, ControllerSettings } from "../../config/settings.ts";
 import type { ChildNode } from "./child-node.ts";
 import { addressOf } from "./node-plan.ts";
 import type { ClusterPlan } from "./plan.ts";
 import type { HealingPlan } from "./plan-healing.ts";
 import type { PartitionedPlan } from "./plan-partitioned.ts";
-import { nameForPeople } from "./self-command.ts";
 
 interface Started {
   /** What the controller says of the cluster. */

@@ -3,8 +3,8 @@
  * end of the child's standard input: a line there says which of its links have faults, and its end
  * says that the parent has ended, however that came: the system closes it also after a SIGKILL.
  */
-import type { LinkRule, OnLinkRules } from "../../api/link-rules.ts";
-import { writeLine } from "../../base/log-output.ts";
+import type { LinkRule, OnLinkRules } from "../api/link-rules.ts";
+import { writeLine } from "../base/log-output.ts";
 
 /** Set for a child, which ends when its parent does. */
 export const STOP_WITH_STDIN = "KVNODE_STOP_WITH_STDIN";
