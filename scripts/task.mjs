@@ -8,9 +8,10 @@ import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runAudit } from "./audit.mjs";
-import { concludeWith, runChecks, runTests } from "./checks.mjs";
+import { runChecks } from "./checks.mjs";
 import { BUN, installMissing } from "./install.mjs";
 import { runInForeground, secondsSince } from "./steps.mjs";
+import { printTotals, runTests, runTier } from "./tests.mjs";
 
 const EXECUTABLE = join("dist", "kvnode");
 const BUILD_INPUTS = ["src", "scripts", "package.json", "package-lock.json"];
@@ -24,16 +25,10 @@ const TASKS = {
   release: (args) => runInForeground(BUN, ["scripts/release.ts", ...args]),
   postpack: () => runInForeground(BUN, ["scripts/pack.ts"]),
   "renew:scalar": (args) => runInForeground(BUN, ["scripts/renew-scalar.ts", ...args]),
-  async test(args) {
-    const built = await buildIfStale();
-    if (built !== 0) return concludeWith([{ passed: 0, failed: 1, skipped: 0 }]);
-    // The tests of whole processes run the executable itself.
-    const env = { KVNODE_BINARY: EXECUTABLE };
-    if (args.length > 0) return concludeWith([await runTests(args, env)]);
-    return concludeWith([await runChecks(), runAudit(), await runTests([], env)]);
-  },
+  test: (args) => test("quick", args),
+  "test:all": (args) => test("all", args),
   async check() {
-    return concludeWith([await runChecks()]);
+    return printTotals([await runChecks()]);
   },
   format: () =>
     runInForeground(process.execPath, [
@@ -41,7 +36,7 @@ const TASKS = {
     ]),
   // Named without `.test.`, so that plain `bun test` leaves it alone: it needs Docker and minutes.
   "test:compose": async () =>
-    concludeWith([
+    printTotals([
       await runTests(["./test/compose/compose.ts"]),
       await runTests(["./test/compose/partitioned.ts"]),
       await runTests(["./test/compose/machines.ts"]),
@@ -49,7 +44,7 @@ const TASKS = {
   async "test:upgrade"() {
     const built = await buildIfStale();
     if (built !== 0) return built;
-    return concludeWith([
+    return printTotals([
       await runTests(["./test/upgrade/upgrade.ts"], { KVNODE_BINARY: EXECUTABLE }),
     ]);
   },
@@ -92,6 +87,20 @@ const TASKS = {
  */
 async function runMeasurement(question, args) {
   return (await buildIfStale()) || runInForeground(BUN, ["bench/main.ts", question, ...args]);
+}
+
+/**
+ * Runs the checks and the tests of a tier, or only the tests that `args` select.
+ *
+ * @param {"quick" | "all"} tier
+ * @param {string[]} args for `bun test`
+ */
+async function test(tier, args) {
+  if ((await buildIfStale()) !== 0) return printTotals([{ passed: 0, failed: 1, skipped: 0 }]);
+  // Process tests run the executable, which starts three times faster than the sources.
+  const env = { KVNODE_BINARY: EXECUTABLE, TEST_TIER: tier };
+  if (args.length > 0) return printTotals([await runTests(args, env)]);
+  return printTotals([await runChecks(), runAudit(), await runTier(tier, env)]);
 }
 
 /** Resolves to the exit code of the build, 0 where there was nothing to do. */

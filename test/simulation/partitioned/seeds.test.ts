@@ -3,17 +3,18 @@
  * many as one likes.
  */
 import { expect, test } from "bun:test";
+import { byTier } from "../../support/tier.ts";
 import { formatVerdict } from "../command/report.ts";
 import { runClusterSeed } from "./run.ts";
 
-const SEEDS = 100;
+const SEEDS = byTier({ quick: 8, all: 100 });
 
 test(`${SEEDS} clusters keep every promise through bad luck`, () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const result = runClusterSeed({ seed });
     expect(result.violation === undefined ? "" : formatVerdict(result)).toBe("");
   }
-}, 60_000);
+});
 
 test("a run of a cluster is the same each time, and another one for each seed", () => {
   const hashes = [1, 2, 3, 1, 2, 3].map((seed) => runClusterSeed({ seed }).hash);
