@@ -1,10 +1,10 @@
-/** Builds the client for `import` and `require`: one file each for every runtime, and the types. */
+/** Builds the client: one bundle for `import`, one for `require`, and the type declarations. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 const COMMONJS_TYPES = "./types/client/connect.d.ts";
 
-/** The fields of a package.json that lead to the client. */
+/** The package.json fields that export the client. */
 export const CLIENT_MANIFEST = {
   // For tools that do not read `exports`, such as TypeScript with `"module": "commonjs"`.
   main: "./client.cjs",
@@ -19,7 +19,7 @@ export const CLIENT_MANIFEST = {
   },
 };
 
-/** Writes the client into the folder of a package. */
+/** Writes the client into a package directory. */
 export async function buildClient(folder: string): Promise<void> {
   await bundle(folder, "esm", "client.js");
   await bundle(folder, "cjs", "client.cjs");
@@ -32,14 +32,14 @@ async function bundle(outdir: string, format: "esm" | "cjs", entry: string): Pro
     outdir,
     naming: { entry },
     format,
-    // It names nothing that only one runtime has.
+    // The client uses no runtime-specific APIs, so this target works everywhere.
     target: "browser",
     throw: false,
   });
-  if (!success) throw new AggregateError(logs, "The client can't be bundled.");
+  if (!success) throw new AggregateError(logs, "Cannot bundle the client.");
 }
 
-/** The types are declared once, as CommonJS: an ES module can import those, but not the reverse. */
+/** Types are declared once, as CommonJS: ES modules can import those, but not the reverse. */
 function declareTypes(folder: string): void {
   const types = join(folder, "types");
   const flags = ["--noEmit", "false", "--declaration", "--emitDeclarationOnly", "--rootDir", "src"];
@@ -47,7 +47,8 @@ function declareTypes(folder: string): void {
     ...[process.execPath, "node_modules/typescript/bin/tsc", "-p", "src/client"],
     ...[...flags, "--outDir", types],
   ]);
-  if (!compiler.success) throw new Error(`The client has no types: ${compiler.stdout}`);
+  if (!compiler.success)
+    throw new Error(`Cannot generate the client's type declarations: ${compiler.stdout}`);
   // The compiler leaves `.ts` in import paths, which not every module resolution accepts.
   for (const name of readdirSync(types, { recursive: true, encoding: "utf8" })) {
     if (!name.endsWith(".d.ts")) continue;

@@ -1,37 +1,40 @@
 /**
- * Makes an executable for Linux hear SIGTERM and Ctrl-C from its first instruction on.
+ * Patches a Linux executable so that it handles SIGTERM and SIGINT from its first instruction.
  *
- * The kernel drops a signal to process 1 of a container for which that has no handler, and Bun runs
- * for tens of milliseconds before the first line of ours could set one (oven-sh/bun#38843 is about
- * that). A node that is told to stop in that time would go on until Docker kills it 10 s later. So
- * the executable begins with a few instructions of its own: as process 1 it is ended by these two
- * signals, as any other process is by default. Once a node serves it listens for them itself.
+ * The kernel drops a signal sent to PID 1 of a container unless the process has a handler for it,
+ * and Bun runs for tens of milliseconds before our code can install one (oven-sh/bun#38843). A node
+ * stopped in that window would keep running until Docker kills it 10 s later. The patch adds a few
+ * instructions at the entry point that make PID 1 exit on these two signals, as any other process
+ * does by default. A node installs its own handlers once it is serving.
  *
- * Nothing simpler works: whatever a program sets or starts itself comes after those milliseconds,
- * and an init of the container (`docker run --init`) is up to whoever runs it.
+ * Nothing simpler works: anything the program does itself comes too late, and only the operator can
+ * give the container an init process (`docker run --init`).
  *
- * The instructions lie behind the file in a segment of their own, which takes the place of the
- * notes in the table of the segments: nobody reads those at run time.
+ * The instructions are appended to the file as a new segment. Its program header replaces that of
+ * the notes segment, which is not read at run time.
  */
 import { closeSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
 
-/** Instructions, with the one among them that jumps to where the program began before. */
+/** Machine code that includes a jump to the original entry point. */
 interface Code {
   readonly bytes: Buffer;
-  /** Puts the distance to the old beginning into the jump, the instruction that begins at `at`. */
+  /**
+   * The offset of the jump instruction; `jump` writes the distance to the original entry point
+   * there.
+   */
   readonly at: number;
   jump(bytes: Buffer, at: number, distance: number): void;
 }
 
 /**
- * What each does: if getpid() is 1, sigaction(SIGTERM) and sigaction(SIGINT) with a handler that
- * ends with exit_group(128 + signal); then it goes on as if nothing had been.
+ * If getpid() is 1, each variant installs a handler for SIGTERM and SIGINT that calls
+ * exit_group(128 + signal). It then jumps to the original entry point.
  */
 const CODES: Readonly<Record<number, Code>> = {
   // x86-64
   62: {
     bytes: hex(`
-      4889d3            mov rbx, rdx          what the loader hands over
+      4889d3            mov rbx, rdx          save the loader's argument
       b827000000 0f05   getpid()
       83f801 7528       unless 1: to (1)
       488d053e000000    lea rax, [handler]
@@ -49,7 +52,7 @@ const CODES: Readonly<Record<number, Code>> = {
   // arm64
   183: {
     bytes: hex(`
-      f30300aa          mov x19, x0           what the loader hands over
+      f30300aa          mov x19, x0           save the loader's argument
       881580d2 010000d4 getpid()
       1f0400f1 41010054 unless 1: to (1)
       ff8300d1 09020010 e97f00a9 ff7f01a9   { handler, no flags, none, no mask } on the stack
@@ -70,22 +73,22 @@ const CODES: Readonly<Record<number, Code>> = {
 
 const SEGMENT = { load: 1, note: 4 } as const;
 const READ_AND_EXECUTE = 5;
-/** The largest page of any Linux that Bun runs on. */
+/** The largest page size of any Linux system that Bun supports. */
 const PAGE = 0x10000n;
 
-/** Changes the file; throws, and leaves it as it is, where Bun makes executables another way. */
-export function hearEarlySignals(path: string): void {
+/** Patches the file in place. Throws without changing it if its layout is not the expected one. */
+export function handleEarlySignals(path: string): void {
   const file = openSync(path, "r+");
   try {
     const header = read(file, 0, 64);
     const code = CODES[header.readUInt16LE(18)];
     if (header.readUInt32BE(0) !== 0x7f454c46 || code === undefined) {
-      throw new Error("it is no executable for Linux on x64 or arm64");
+      throw new Error("it is not a Linux executable for x64 or arm64");
     }
     const table = Number(header.readBigUInt64LE(32));
     const segments = read(file, table, 56 * header.readUInt16LE(56));
-    const { place, end } = look(segments);
-    // Instructions of arm64 lie at multiples of four.
+    const { place, end } = findNotes(segments);
+    // arm64 instructions must be aligned to four bytes.
     const offset = (BigInt(fstatSync(file).size) + 15n) & ~15n;
     const address = (end / PAGE + 1n) * PAGE + (offset % PAGE);
     const entry = header.readBigUInt64LE(24);
@@ -93,7 +96,7 @@ export function hearEarlySignals(path: string): void {
     code.jump(bytes, code.at, Number(entry - address) - code.at);
     describe(segments.subarray(place), { offset, address, size: BigInt(bytes.length) });
     header.writeBigUInt64LE(address, 24);
-    // The beginning last: until then the file is the program that it was.
+    // Write the entry point last, so that an interrupted patch leaves a working program.
     writeSync(file, bytes, 0, bytes.length, Number(offset));
     writeSync(file, segments, 0, segments.length, table);
     writeSync(file, header, 0, header.length, 0);
@@ -102,8 +105,10 @@ export function hearEarlySignals(path: string): void {
   }
 }
 
-/** Where in the table the notes stand, behind all that is loaded, and where in memory that ends. */
-function look(segments: Buffer): { readonly place: number; readonly end: bigint } {
+/**
+ * Finds the notes header that follows all loadable segments, and the end address of those segments.
+ */
+function findNotes(segments: Buffer): { readonly place: number; readonly end: bigint } {
   let place = -1;
   let end = 0n;
   for (let at = 0; at < segments.length; at += 56) {
@@ -114,7 +119,7 @@ function look(segments: Buffer): { readonly place: number; readonly end: bigint 
     const last = segments.readBigUInt64LE(at + 16) + segments.readBigUInt64LE(at + 40);
     if (last > end) end = last;
   }
-  if (place < 0) throw new Error("it has no notes behind its segments");
+  if (place < 0) throw new Error("it has no notes segment after its loadable segments");
   return { place, end };
 }
 
@@ -135,7 +140,7 @@ function read(file: number, offset: number, length: number): Buffer {
   return bytes;
 }
 
-/** The bytes at the beginning of each line; the words behind them are for people. */
+/** Parses the hex bytes at the start of each line. The rest of the line is a comment. */
 function hex(text: string): Buffer {
   const codes = text.split("\n").map((line) => /^((?:[0-9a-f]{2})+ )*/.exec(line.trim())?.[0]);
   return Buffer.from(codes.join("").replaceAll(" ", ""), "hex");

@@ -1,6 +1,6 @@
 /**
- * Installs what is missing, with whatever package manager is at hand. Plain JavaScript that Node
- * and Bun both run, and no imports from node_modules: when it starts there may be none.
+ * Installs missing dependencies with the available package manager. This file must run on both Node
+ * and Bun, and cannot import from node_modules, which may not exist yet.
  */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -8,42 +8,40 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { secondsSince } from "./steps.mjs";
 
-/** The pinned Bun: everything that is not a script here runs on it. */
+/** The pinned version of Bun, which runs everything except these scripts. */
 export const BUN = join("node_modules", ".bin", "bun");
 
 const STAMP = join("node_modules", ".installed");
 
-/** Installs if node_modules is not what package-lock.json says; throws one sentence if it can't. */
+/** Installs dependencies unless node_modules matches package-lock.json. Throws if that fails. */
 export function installMissing() {
   const wanted = createHash("sha256").update(readFileSync("package-lock.json")).digest("hex");
   const present = existsSync(STAMP) ? readFileSync(STAMP, "utf8") : undefined;
   if (present !== wanted) {
     const startedAt = performance.now();
     const { name, command, args } = packageManager();
-    process.stdout.write(`Installing what is missing, with ${name} … `);
+    process.stdout.write(`Installing dependencies with ${name} … `);
     run(command, args, `${name} could not install the packages`);
     process.stdout.write(`done in ${secondsSince(startedAt)}\n`);
   }
-  placeBun();
+  installBunBinary();
   if (present !== wanted) writeFileSync(STAMP, wanted);
 }
 
-/**
- * The package manager that started us; else npm if there is one; else the Bun that runs this file.
- */
+/** Prefers the package manager that started this script, then npm, then the running Bun. */
 function packageManager() {
   const startedBy = process.env.npm_config_user_agent ?? "";
   const bunRunsThis = process.versions.bun !== undefined;
   if (startedBy.startsWith("npm/") || (!bunRunsThis && !startedBy.startsWith("bun/"))) {
     return { name: "npm", ...npm() };
   }
-  // Frozen: it reads package-lock.json and leaves no lock file of its own beside it.
+  // With this flag, Bun reads package-lock.json and does not write its own lock file.
   const command = bunRunsThis ? process.execPath : "bun";
   return { name: "bun", command, args: ["install", "--frozen-lockfile"] };
 }
 
 function npm() {
-  // `ci` empties node_modules first, which nothing else that runs from it would survive.
+  // `npm ci` empties node_modules first, which would break any process running from it.
   const verb = existsSync("node_modules") ? ["install", "--no-save"] : ["ci"];
   const quiet = ["--include=dev", "--no-audit", "--no-fund", "--no-progress", "--loglevel=error"];
   const script = process.env.npm_execpath;
@@ -52,13 +50,13 @@ function npm() {
     : { command: "npm", args: [...verb, ...quiet] };
 }
 
-/** The bun package puts its binary in place after the install, which settings may forbid. */
-function placeBun() {
+/** The bun package installs its binary in a postinstall script, which npm settings may disable. */
+function installBunBinary() {
   if (spawnSync(BUN, ["--version"]).status === 0) return;
   run(
     process.execPath,
     [join("node_modules", "bun", "install.js")],
-    "Bun could not be put in place",
+    "could not install the Bun binary",
   );
 }
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 /**
- * The command `kvnode` of the npm package: runs the program on the Bun that npm has installed for
- * this machine, and passes arguments, input, signals and the exit code on.
+ * The `kvnode` command of the npm package. It runs the program on the Bun that npm installed for
+ * this platform, and forwards arguments, input, signals and the exit code.
  *
- * The package depends on Bun's binaries themselves. The package `bun` would bring the same ones,
- * but puts them in place by a script at the install, which every user would have to allow.
+ * The package depends directly on Bun's platform binaries. The `bun` package provides the same
+ * binaries, but needs an install script that every user would have to allow.
  */
 import { spawn } from "node:child_process";
 import { existsSync, constants as files, fstatSync, readdirSync, readFileSync } from "node:fs";
@@ -16,40 +16,40 @@ import { fileURLToPath } from "node:url";
 
 const HERE = dirname(fileURLToPath(import.meta.url));
 
-/** As the program says it (src/base/exit-code.ts): 1 would be an answer. */
+/** The exit code for an internal error (src/base/exit-code.ts). Code 1 means a negative result. */
 const FAULT = 70;
 
 const CALLERS_EVERY_MS = 250;
 
 const FLAGS = [
-  // A node's settings are its environment and its flags, not a file that lies where it starts.
+  // A node is configured by its environment and flags, never by files in its working directory.
   "--no-env-file",
   `--config=${devNull}`,
   "--no-install",
-  // It also holds when this process is killed by force and can pass nothing on.
+  // Stops the program even if this process is killed and cannot forward a signal.
   "--no-orphans",
 ];
 
-/** The program: bundled beside this file in what `npm pack` makes, else the sources. */
+/** Returns the bundle next to this file in a packed install, or the sources otherwise. */
 function findProgram() {
   const bundled = join(HERE, "kvnode.js");
   return existsSync(bundled) ? bundled : join(HERE, "..", "src", "main.ts");
 }
 
-/** The path of Bun, or undefined where npm has not installed one that runs here. */
+/** Returns the path of Bun, or undefined if npm did not install one for this platform. */
 function findBun() {
   const system = process.platform === "win32" ? "windows" : process.platform;
   const processor = process.arch === "arm64" ? "aarch64" : process.arch;
   const binary = process.platform === "win32" ? "bun.exe" : "bun";
   const forGlibc = resolve(`@oven/bun-${system}-${processor}/bin/${binary}`);
   const forMusl = resolve(`@oven/bun-${system}-${processor}-musl/bin/${binary}`);
-  // An npm that doesn't know C libraries installs both.
+  // Versions of npm that ignore the `libc` field install both.
   if (forGlibc !== undefined && forMusl !== undefined) return runsOnMusl() ? forMusl : forGlibc;
-  // The package `bun`, where somebody has that too, takes the binary out of the other one.
+  // If the `bun` package is installed too, it has moved the binary out of the platform package.
   return forGlibc ?? forMusl ?? resolve("bun/bin/bun.exe");
 }
 
-/** @param {string} file a package's name and the path in it */
+/** @param {string} file a package name followed by a path inside the package */
 function resolve(file) {
   try {
     return createRequire(import.meta.url).resolve(file);
@@ -74,7 +74,7 @@ function findDescriptors() {
       return [];
     }
   });
-  // Node's own are those of its event loop, and pipes of which it holds both ends.
+  // Skip Node's own descriptors: those of its event loop, and pipes of which it holds both ends.
   const inherited = open.filter(({ stat }) => {
     if ((stat.mode & files.S_IFMT) === 0 || stat.mode === files.S_IFIFO) return false;
     const ends = open.filter((other) => other.stat.ino === stat.ino && other.stat.isFIFO());
@@ -98,38 +98,39 @@ const child = spawn(bun, [...FLAGS, findProgram(), ...process.argv.slice(2)], {
   env: { ...process.env, KVNODE_CALLED: "npx kvnode" },
 });
 child.once("error", (error) => {
-  console.error(`kvnode: ${bun} can't be started: ${error.message}`);
+  console.error(`kvnode: cannot start ${bun}: ${error.message}`);
   process.exitCode = FAULT;
 });
 child.once("exit", (code, signal) => {
   process.exit(code ?? 128 + constants.signals[signal ?? "SIGTERM"]);
 });
 
-/** Whether the program was told to stop; a second signal would end it at once. */
-let told = false;
-// A terminal sends Ctrl-C to all of its foreground processes, so the program has had it already.
+/** Whether the program has received a stop signal. A second one would make it exit immediately. */
+let stopping = false;
+// A terminal sends Ctrl-C to all foreground processes, so the program has already received it.
 const inTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
 for (const signal of /** @type {const} */ (["SIGTERM", "SIGINT", "SIGHUP"])) {
   process.on(signal, () => {
     if (signal === "SIGTERM" || !inTerminal) child.kill(signal);
-    told = true;
+    stopping = true;
   });
 }
-// A signal to npx ends the shell between npx and this process, which hears nothing of it.
+// A signal to npx kills the shell between npx and this process, but never reaches this process.
 if (process.env.npm_command === "exec") {
   const callers = findCallers();
   setInterval(() => {
-    if (told || findCallers() === callers) return;
+    if (stopping || findCallers() === callers) return;
     child.kill("SIGTERM");
-    told = true;
+    stopping = true;
   }, CALLERS_EVERY_MS).unref();
 }
 
-/** The processes that npx consists of, as one text: its shell, and npx itself if that is seen. */
+/** Returns the PIDs of npx as one string: its shell, and npx itself if it is visible. */
 function findCallers() {
   const parent = process.ppid;
   try {
-    // `PID (NAME) STATE PARENT …`; some shells make way for us, so that npx itself is our parent.
+    // The format is `PID (NAME) STATE PARENT …`. Some shells exec their command, so the parent may
+    // be npx itself.
     const [, name, above] =
       /\((.*)\) \S (\d+)/.exec(readFileSync(`/proc/${parent}/stat`, "utf8")) ?? [];
     return name?.endsWith("sh") ? `${parent} ${above}` : `${parent}`;

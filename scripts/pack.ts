@@ -1,20 +1,20 @@
 /**
- * Makes the package that people install: `npm pack` calls this when it has packed the sources, and
- * gets the built program in their place. What is built needs no libraries, so it names none.
+ * Builds the npm package. `npm pack` runs this after packing the sources, and this script replaces
+ * that tarball with one that contains the bundled program. The bundle has no library dependencies.
  *
- * It comes last because the package needs a package.json of its own, and npm would take one only
- * from the place of ours.
+ * It runs after packing because the package needs its own package.json, and npm only packs the one
+ * at the project root.
  */
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import packageJson from "../package.json" with { type: "json" };
 import { buildClient, CLIENT_MANIFEST } from "./client.ts";
-import { licencesOf } from "./licences.ts";
+import { licensesOf } from "./licenses.ts";
 import { PROGRAM } from "./program.ts";
 
 const STAGE = "dist/package";
 
-/** Where `npm pack` was called, and what it was told there. */
+/** The directory in which `npm pack` was run, and its options. */
 const {
   INIT_CWD = ".",
   npm_config_pack_destination: destination = ".",
@@ -28,12 +28,12 @@ const { success, logs, metafile } = await Bun.build({
   target: "bun",
   outdir: STAGE,
   naming: { entry: "kvnode.js", asset: "[name].[ext]" },
-  // Its traces are read without a source map.
+  // Keep the line breaks, because the bundle has no source map for stack traces.
   minify: { ...PROGRAM.minify, whitespace: false },
   metafile: true,
 });
 if (!success || metafile === undefined)
-  throw new AggregateError(logs, "The program can't be bundled.");
+  throw new AggregateError(logs, "Cannot bundle the program.");
 await buildClient(STAGE);
 
 for (const [from, to] of [
@@ -43,7 +43,7 @@ for (const [from, to] of [
 ] as const) {
   copyFileSync(from, join(STAGE, to));
 }
-writeFileSync(join(STAGE, "LICENSES-OF-OTHERS"), licencesOf(Object.keys(metafile.inputs)));
+writeFileSync(join(STAGE, "LICENSES-OF-OTHERS"), licensesOf(Object.keys(metafile.inputs)));
 const { name, version, description, license, type, engines, optionalDependencies } = packageJson;
 const manifest = {
   ...{ name, version, description, license, type },
@@ -61,5 +61,5 @@ const packed = Bun.spawnSync([process.execPath, "pm", "pack", "--quiet", "--dest
   cwd: STAGE,
   stderr: "inherit",
 });
-if (!packed.success) throw new Error(`${STAGE} can't be packed.`);
+if (!packed.success) throw new Error(`Cannot pack ${STAGE}.`);
 console.log(packed.stdout.toString().trim());

@@ -1,14 +1,14 @@
-/** How the program is bundled, whatever is made of the bundle. */
+/** Bundler options shared by the executable and the npm package. */
 import type { BunPlugin } from "bun";
 import { bundlePageScripts } from "../src/http/pages/page-script.ts";
 
-/** The line that brings the simulator's switch into a file. */
+/** The import of the switch that the simulator uses to enable an injected bug. */
 const SWITCH_IMPORT = /^import \{ INJECTED_BUG \} from "[^"]+\/injected-bug\.ts";$/m;
 
 /**
- * Takes the simulator's mistakes out. The bundler carries no constant from one module into another,
- * so each module would keep its mistakes and ask at run time whether one is on. Without the import
- * `SHORTCUT` is a free name, which `define` settles, and what can't happen any more is left out.
+ * Strips injected bugs from the build. The bundler does not propagate constants across modules, so
+ * each module would otherwise keep its bugs and check the switch at run time. Without the import,
+ * `INJECTED_BUG` is a global that `define` replaces, and the dead branches are removed.
  */
 const withoutInjectedBugs: BunPlugin = {
   name: "without-injected-bugs",
@@ -17,14 +17,14 @@ const withoutInjectedBugs: BunPlugin = {
       { filter: /[\\/]src[\\/](replication|controller|worker)[\\/].*\.ts$/ },
       async (file) => {
         const text = await Bun.file(file.path).text();
-        // An empty line stays, so that traces name the right ones.
+        // Leave an empty line, so that line numbers in stack traces stay correct.
         return { contents: text.replace(SWITCH_IMPORT, ""), loader: "ts" };
       },
     );
   },
 };
 
-/** The options that every build shares. The names stay, since traces are read by people. */
+/** Identifiers are not minified, so that stack traces stay readable. */
 export const PROGRAM = {
   entrypoints: ["src/main.ts"],
   format: "esm",

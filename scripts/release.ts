@@ -1,8 +1,8 @@
 /**
- * Builds what a release consists of into dist/release: an executable for each platform, the package
- * for npm, and SHA256SUMS, which `sha256sum --check` reads. `scripts/release linux-x64 linux-arm64`
- * builds those executables alone. Bun fetches its runtime for other platforms from the npm
- * registry, and what is for macOS gets a whole signature only on a Mac.
+ * Builds the release artifacts in dist/release: an executable for each platform, the npm package,
+ * and SHA256SUMS for `sha256sum --check`. `scripts/release linux-x64 linux-arm64` builds only those
+ * executables. Bun downloads its runtime for other platforms from the npm registry. macOS
+ * executables can be fully signed only on a Mac.
  */
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ const PLATFORMS = [
 const chosen = process.argv.slice(2);
 const unknown = chosen.filter((platform) => !PLATFORMS.includes(platform));
 if (unknown.length > 0) {
-  console.error(`No platform: ${unknown.join(", ")}. There are ${PLATFORMS.join(", ")}.`);
+  console.error(`Unknown platform: ${unknown.join(", ")}. Use one of: ${PLATFORMS.join(", ")}.`);
   process.exit(2);
 }
 
@@ -41,7 +41,7 @@ const sums = readdirSync(FOLDER)
   });
 writeFileSync(join(FOLDER, "SHA256SUMS"), sums.join(""));
 
-/** Runs a program to its end; where it fails the release ends. */
+/** Runs a command and aborts the release if it fails. */
 function run(...command: string[]): void {
   const { exitCode } = Bun.spawnSync(command, {
     env: { ...process.env, npm_config_pack_destination: join(process.cwd(), FOLDER) },

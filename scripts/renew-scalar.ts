@@ -1,6 +1,6 @@
 /**
- * Renews the script that draws the page of `/swagger`: `npm run renew:scalar [-- VERSION]`. It is
- * one file of a package that brings 300 others, so the file alone is kept with the sources.
+ * Updates the script that renders `/swagger`: `npm run renew:scalar [-- VERSION]`. The script is
+ * vendored, because it is a single file from a package with 300 dependencies.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,10 +9,10 @@ import { brotliCompressSync } from "node:zlib";
 
 const PACKAGE = "@scalar/api-reference";
 const SCRIPT = "package/dist/browser/standalone.js";
-const KEPT_AS = "src/http/openapi/scalar/standalone.js.br";
+const VENDORED = "src/http/openapi/scalar/standalone.js.br";
 
 const [version = "latest"] = process.argv.slice(2);
-const workshop = mkdtempSync(join(tmpdir(), "kvnode-scalar-"));
+const scratch = mkdtempSync(join(tmpdir(), "kvnode-scalar-"));
 try {
   const packed = run(
     "npm",
@@ -20,18 +20,18 @@ try {
     "--silent",
     `${PACKAGE}@${version}`,
     "--pack-destination",
-    workshop,
+    scratch,
   );
-  run("tar", "-xzf", join(workshop, packed), "-C", workshop, SCRIPT);
-  const script = readFileSync(join(workshop, SCRIPT));
-  writeFileSync(KEPT_AS, brotliCompressSync(script));
-  // Its first lines name the version.
-  console.log(`${KEPT_AS}: ${/@scalar\/api-reference \S+/.exec(script.toString())?.[0]}`);
+  run("tar", "-xzf", join(scratch, packed), "-C", scratch, SCRIPT);
+  const script = readFileSync(join(scratch, SCRIPT));
+  writeFileSync(VENDORED, brotliCompressSync(script));
+  // The script's header contains its version.
+  console.log(`${VENDORED}: ${/@scalar\/api-reference \S+/.exec(script.toString())?.[0]}`);
 } finally {
-  rmSync(workshop, { recursive: true });
+  rmSync(scratch, { recursive: true });
 }
 
-/** Runs a program to its end and gives what it printed. */
+/** Runs a command and returns its output. */
 function run(...command: string[]): string {
   const { success, stdout } = Bun.spawnSync(command, { stderr: "inherit" });
   if (!success) throw new Error(`${command[0]} failed.`);

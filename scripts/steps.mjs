@@ -1,41 +1,41 @@
-/** Steps with a name and a time: how the scripts run a program and say what came of it. */
+/** Helpers that run a program and report its result and duration. */
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 
-/** @param {number} startedAt a `performance.now()` in the past; gives `"3.2 s"` */
+/** @param {number} startedAt an earlier `performance.now()`; the result looks like `"3.2 s"` */
 export function secondsSince(startedAt) {
   return `${((performance.now() - startedAt) / 1000).toFixed(1)} s`;
 }
 
 /**
- * Tests and measurements speak to nodes of this machine, whatever proxy leads to the web; a build
- * for another platform may need that proxy.
+ * Exempts local nodes from any HTTP proxy. The proxy itself stays configured, because a build for
+ * another platform may need it.
  */
-function besidesProxy() {
+function proxyExemptions() {
   const { no_proxy, NO_PROXY } = process.env;
   const hosts = [no_proxy || NO_PROXY, "127.0.0.1", "localhost", "::1"].filter(Boolean).join(",");
   return { NO_PROXY: hosts, no_proxy: hosts };
 }
 
 /**
- * Runs a program in the foreground, with this terminal as its own, and resolves to its exit code.
- * Signals are its business: we wait for it and end as it ends.
+ * Runs a program in the foreground on this terminal and resolves to its exit code. Signals are
+ * forwarded to the program, which decides when to exit.
  *
  * @param {string} command
  * @param {string[]} args
- * @param {Record<string, string>} [env] added to ours
+ * @param {Record<string, string>} [env] added to the current environment
  * @returns {Promise<number>}
  */
 export function runInForeground(command, args, env = {}) {
   const child = spawn(command, args, {
     stdio: "inherit",
-    env: { ...process.env, ...besidesProxy(), ...env },
+    env: { ...process.env, ...proxyExemptions(), ...env },
   });
-  let asked = false;
+  let signaled = false;
   /** @param {NodeJS.Signals} signal */
   const forward = (signal) => {
-    asked = true;
-    // A terminal sends Ctrl-C to the whole foreground group, so the child has had it already.
+    signaled = true;
+    // A terminal sends Ctrl-C to the whole foreground group, so the child has already received it.
     if (signal !== "SIGINT" || !process.stdin.isTTY) child.kill(signal);
   };
   /** @type {NodeJS.Signals[]} */
@@ -44,16 +44,16 @@ export function runInForeground(command, args, env = {}) {
   return new Promise((resolve, reject) => {
     child.once("error", reject);
     child.once("exit", (code, signal) => {
-      // npm passes signals on too: its second one may come when the child has ended, and would make
-      // a clean end look like a crash if nobody listened any more.
-      if (!asked) for (const signal of signals) process.off(signal, forward);
+      // npm forwards signals too. Its copy may arrive after the child has exited, and without a
+      // handler it would make a clean exit look like a crash.
+      if (!signaled) for (const signal of signals) process.off(signal, forward);
       resolve(code ?? 128 + constants.signals[signal ?? "SIGTERM"]);
     });
   });
 }
 
 /**
- * Runs a program quietly and prints one line when it ends, with its output only if it failed.
+ * Runs a program and prints a one-line result. Its output is shown only if it fails.
  *
  * @param {string} name
  * @param {string} command

@@ -1,8 +1,8 @@
 /**
- * What the scripts of package.json call: `node scripts/task.mjs NAME [ARGUMENT...]`.
+ * The entry point for all package.json scripts: `node scripts/task.mjs NAME [ARGUMENT...]`.
  *
- * Every task installs what is missing first, so that each works in a fresh clone with nothing but
- * Node and npm, or nothing but Bun.
+ * Every task first installs missing dependencies, so it works in a fresh clone with only Node and
+ * npm, or only Bun.
  */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -34,7 +34,7 @@ const TASKS = {
     runInForeground(process.execPath, [
       ...["node_modules/@biomejs/biome/bin/biome", "check", "--write"],
     ]),
-  // Named without `.test.`, so that plain `bun test` leaves it alone: it needs Docker and minutes.
+  // These files have no `.test.` in their names, so `bun test` skips them: they need Docker.
   "test:compose": async () =>
     printTotals([
       await runTests(["./test/compose/compose.ts"]),
@@ -53,7 +53,7 @@ const TASKS = {
   "bench:disk": (args) => runMeasurement("disk", args),
   "bench:partitioned": (args) => runMeasurement("partitioned", args),
   "bench:soak": (args) => runMeasurement("soak", args),
-  // It builds what it compares by itself.
+  // This benchmark builds the executables that it compares.
   "bench:guard": (args) => runInForeground(BUN, ["bench/main.ts", "guard", ...args]),
   "bench:growth": (args) => runMeasurement("growth", args),
   "bench:limit": (args) => runMeasurement("limit", args),
@@ -80,7 +80,7 @@ const TASKS = {
 };
 
 /**
- * What is measured is the newest executable.
+ * Runs a benchmark against an up-to-date executable.
  *
  * @param {string} question a folder of bench
  * @param {string[]} args
@@ -103,7 +103,7 @@ async function test(tier, args) {
   return printTotals([await runChecks(), runAudit(), await runTier(tier, env)]);
 }
 
-/** Resolves to the exit code of the build, 0 where there was nothing to do. */
+/** Resolves to the exit code of the build, or 0 if the executable is up to date. */
 async function buildIfStale() {
   const builtAt = statSync(EXECUTABLE, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   if (BUILD_INPUTS.every((input) => changedAt(input) <= builtAt)) return 0;
@@ -114,7 +114,8 @@ async function buildIfStale() {
 }
 
 /**
- * When a file or anything in a folder last changed, in ms; folders count, as a removal shows there.
+ * Returns the latest modification time under a path, in ms. Directories count too, because their
+ * time reflects deleted files.
  *
  * @param {string} path
  * @returns {number}
@@ -131,7 +132,7 @@ async function main() {
   const [name = "", ...args] = process.argv.slice(2);
   const task = TASKS[name];
   if (task === undefined) {
-    throw new Error(`there is no task "${name}"; use one of: ${Object.keys(TASKS).join(", ")}`);
+    throw new Error(`unknown task "${name}"; use one of: ${Object.keys(TASKS).join(", ")}`);
   }
   installMissing();
   process.exitCode = await task(args);

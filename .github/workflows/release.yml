@@ -8,7 +8,7 @@ permissions:
 
 jobs:
   release:
-    # Executables for macOS can only be signed there; all others are built from anywhere.
+    # macOS executables can be signed only on macOS; the others can be built anywhere.
     runs-on: macos-latest
     timeout-minutes: 30
     steps:
@@ -16,7 +16,7 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      - name: The tag is the version
+      - name: Check that the tag matches the version
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
       - run: scripts/release
       - run: dist/release/kvnode-darwin-arm64 --version

@@ -64,7 +64,7 @@ describe.skipIf(Bun.which("npm") === null)("the dependency check", () => {
 
   test("is skipped where no answer comes", async () => {
     const said = await audit(() => new Promise(() => {}), { timeoutMs: 200 });
-    expect(said).toContain("skipped: no answer within 0.2 s");
+    expect(said).toContain("skipped: no response within 0.2 s");
   });
 
   test("is skipped without npm", async () => {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { hearEarlySignals } from "../../scripts/early-signals.ts";
+import { handleEarlySignals } from "../../scripts/early-signals.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
@@ -103,7 +103,7 @@ function written(content: Buffer): string {
 describe("a program that is to hear early signals", () => {
   test.each(["x64", "arm64"] as const)("goes on where it began before (%s)", (processor) => {
     const path = written(tinyProgram(processor));
-    hearEarlySignals(path);
+    handleEarlySignals(path);
     expect(check(readFileSync(path), processor)).toBe(START + 176);
     if (process.platform === "linux" && process.arch === processor) {
       expect(Bun.spawnSync([path]).exitCode).toBe(7);
@@ -112,12 +112,12 @@ describe("a program that is to hear early signals", () => {
 
   test("stays as it is where it is none that is known", () => {
     const twice = written(tinyProgram("x64"));
-    hearEarlySignals(twice);
+    handleEarlySignals(twice);
     const otherProcessor = tinyProgram("x64");
     otherProcessor.writeUInt16LE(243, 18);
     for (const path of [twice, written(otherProcessor), written(Buffer.from("#!/bin/sh\n"))]) {
       const before = readFileSync(path);
-      expect(() => hearEarlySignals(path)).toThrow(/^it (is no|has no)/);
+      expect(() => handleEarlySignals(path)).toThrow(/^it (is not|has no)/);
       expect(readFileSync(path).equals(before)).toBe(true);
     }
   });
