@@ -75,7 +75,7 @@ function countingMicros(seconds: number, followers: number): number {
     ...{ epoch: 1, replica: new Replica(), sequence: 0, inherited: 0, followerCount: followers },
     ...{ quorum: stableQuorum(Math.min(3, followers)), pageBudget: 1 },
   });
-  const said = { synced: true, watermark: 0, pagedTo: 0, above: [], beat: 0 };
+  const said = { synced: true, watermark: 0, pagedTo: 0, above: [], round: 0 };
   for (let follower = 0; follower < followers; follower++) {
     leader.joined(follower, { usable: false, synced: false, watermark: 0, pagedTo: 0 });
     leader.nextPage(follower);

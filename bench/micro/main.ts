@@ -50,7 +50,7 @@ function syncedLeader(followerCount: number, writeQuorum: number): Leader<Quorum
     const nothing = { watermark: 0, pagedTo: 0 };
     leader.joined(follower, { usable: false, synced: false, ...nothing });
     leader.nextPage(follower);
-    leader.acknowledged(follower, { synced: true, ...nothing, above: [], beat: 0 });
+    leader.acknowledged(follower, { synced: true, ...nothing, above: [], round: 0 });
   }
   return leader;
 }
@@ -88,12 +88,12 @@ function benchRace(): void {
       const { sequence: watermark } = race.entry;
       leader.persisted(watermark);
       for (let follower = 0; follower < 5; follower++) {
-        const said = { synced: true, watermark, pagedTo: 0, above: [], beat: 0 };
+        const said = { synced: true, watermark, pagedTo: 0, above: [], round: 0 };
         for (const write of leader.acknowledged(follower, said)) {
           write.waiter?.acknowledged(write.acks, write.required);
         }
       }
-      await race.settled;
+      await race.result;
     });
   }
 }

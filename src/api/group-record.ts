@@ -13,7 +13,7 @@ import type { Version } from "../entries/version.ts";
  * newer of two: the epoch of the leader that had it noted, and a number among that leader's
  * admissions. A candidate that lost its memory has its own noted, with its epoch and sequence 0.
  */
-export interface Note extends Version {
+export interface IncarnationRecord extends Version {
   /** Which member that is: its place among them, or its worker's number. */
   readonly slot: number;
   /** The id of its memory. */
@@ -56,7 +56,7 @@ export interface GroupRecord {
   readonly commitWatermark: number;
   /** Catch-up had brought a part of what it was to bring: there may be half of a batch. */
   readonly half?: boolean;
-  readonly notes: readonly Note[];
+  readonly incarnationRecords: readonly IncarnationRecord[];
   /**
    * The last epoch known to begin with fewer promises than the promise needs (a person forced it);
    * 0 none. What an older state calls committed may be gone from it, so nothing of one is kept.
@@ -77,7 +77,7 @@ export function blankRecord(incarnation: string, copy = 0): GroupRecord {
     synced: 0,
     watermark: 0,
     commitWatermark: 0,
-    notes: [],
+    incarnationRecords: [],
     forcedEpoch: 0,
   };
 }

@@ -5,7 +5,7 @@
  */
 
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
-import { blankRecord, type GroupRecord, type Note } from "../api/group-record.ts";
+import { blankRecord, type GroupRecord, type IncarnationRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { GroupChange, StoredGroup } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
@@ -16,7 +16,7 @@ import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
 import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
 import { Replica } from "../entries/replica.ts";
 import type { VoteState } from "./election/vote-count.ts";
-import { withNotes } from "./election/votes.ts";
+import { withIncarnationRecords } from "./election/votes.ts";
 import type { Shown } from "./follower/before.ts";
 import { GroupFollower } from "./follower/group-follower.ts";
 import type { Holding } from "./follower/holding.ts";
@@ -36,7 +36,7 @@ export interface GroupOptions {
   /** The copy number of this replica, see Copy; 0 where nobody appoints. */
   readonly copy: number;
   /** Set where this node is to begin the group; members: all URLs, its own first. */
-  readonly founding:
+  readonly bootstrap:
     | { readonly members: readonly string[]; readonly writeQuorum: number }
     | undefined;
   readonly stored: StoredGroup | undefined;
@@ -64,7 +64,7 @@ export interface GroupOptions {
 }
 
 /** What the controller has decided for a group, as one of its workers knows it. */
-export interface Appointment {
+export interface GroupAssignment {
   readonly assignment: Assignment;
   /** How many followers must acknowledge a write. */
   readonly writeQuorum: number;
@@ -80,7 +80,7 @@ export class GroupState {
   readonly #keeper: RecordKeeper;
   readonly #clock = new GroupClock();
   #follower: GroupFollower;
-  #appointment: Appointment | undefined;
+  #assigned: GroupAssignment | undefined;
   #afterwards: (() => void)[] = [];
   readonly losses = new PossibleLosses();
 
@@ -106,13 +106,13 @@ export class GroupState {
   }
 
   /** The newest decision of the controller; undefined where nobody appoints. */
-  get appointment(): Appointment | undefined {
-    return this.#appointment;
+  get assigned(): GroupAssignment | undefined {
+    return this.#assigned;
   }
 
-  appoint(assignment: Assignment, cluster: ClusterIdentity): void {
+  assign(assignment: Assignment, cluster: ClusterIdentity): void {
     const groupId = `${cluster.id}/${assignment.partition}`;
-    this.#appointment = { assignment, writeQuorum: cluster.writeQuorum - 1, groupId };
+    this.#assigned = { assignment, writeQuorum: cluster.writeQuorum - 1, groupId };
   }
 
   /** What it holds as a follower; unused while it leads. */
@@ -141,11 +141,11 @@ export class GroupState {
   /** As far as this node has heard. */
   get quorum(): QuorumState {
     const { identity } = this.record;
-    if (this.#appointment !== undefined) {
-      return stableQuorum(this.#appointment.writeQuorum);
+    if (this.#assigned !== undefined) {
+      return stableQuorum(this.#assigned.writeQuorum);
     }
     if (identity === undefined) {
-      return stableQuorum(this.options.founding?.writeQuorum ?? 0);
+      return stableQuorum(this.options.bootstrap?.writeQuorum ?? 0);
     }
     return this.leader?.quorum ?? quorumOf(this.replica.get(QUORUM_KEY), identity.firstQuorum);
   }
@@ -153,7 +153,7 @@ export class GroupState {
   /** What this node says of itself with a promise. */
   get voteState(): VoteState {
     const { epoch, replica, watermark, commitWatermark } = this.holding;
-    const { incarnation, before, led, notes, forcedEpoch } = this.record;
+    const { incarnation, before, led, incarnationRecords, forcedEpoch } = this.record;
     return {
       blank: epoch === 0,
       incarnation,
@@ -165,7 +165,7 @@ export class GroupState {
       sequence: Math.max(replica.newest, watermark),
       forcedEpoch,
       quorum: this.quorum,
-      notes,
+      incarnationRecords,
     };
   }
 
@@ -187,7 +187,7 @@ export class GroupState {
   /** The record from now on; stored with this turn if something is new in it. */
   update(record: GroupRecord): void {
     this.#keeper.update(record);
-    this.losses.onNotes(this.record.notes);
+    this.losses.onIncarnationRecords(this.record.incarnationRecords);
   }
 
   /** To be stored with this turn. */
@@ -210,7 +210,7 @@ export class GroupState {
    * Called now and then: hears the group's clock, which the leader stores. Where nobody has stored
    * one, `first` is its time; only a leader may say so.
    */
-  hearClock(first = 0): void {
+  syncClock(first = 0): void {
     const stored = INJECTED_BUG === "lives-anew" ? undefined : this.replica.get(METADATA_KEY);
     const clockMs = Math.max(first, metadataOf(stored).clockMs);
     const nowMs = this.options.clock.nowMs();
@@ -225,30 +225,30 @@ export class GroupState {
   /** The group's time in ms, as far as this node knows. */
   clockMs(): number {
     if (!this.#clock.started) {
-      this.hearClock();
+      this.syncClock();
     }
     return this.#clock.read(this.options.clock.nowMs());
   }
 
-  get notes(): readonly Note[] {
-    return this.record.notes;
+  get incarnationRecords(): readonly IncarnationRecord[] {
+    return this.record.incarnationRecords;
   }
 
   /** Keeps a note with the next transaction and calls back when that is done. */
-  note(note: Note, kept: () => void): void {
-    this.update(withNotes(this.record, [note]));
+  recordIncarnation(incarnationRecord: IncarnationRecord, kept: () => void): void {
+    this.update(withIncarnationRecords(this.record, [incarnationRecord]));
     this.afterwards(kept);
   }
 
   /** Keeps the notes of a leader whose state this node has just taken over. */
-  inheritNotes(notes: readonly Note[]): void {
+  adoptIncarnationRecords(incarnationRecords: readonly IncarnationRecord[]): void {
     // First, as a blank record takes no notes.
     this.#keeper.describe(this.holding);
-    this.update(withNotes(this.record, notes));
+    this.update(withIncarnationRecords(this.record, incarnationRecords));
   }
 
   /** From now on this node is a follower that holds this, without a leader. */
-  goOnWith(holding: Holding): void {
+  resetFollower(holding: Holding): void {
     this.#follower = new GroupFollower(this.options.group, holding);
   }
 

@@ -31,14 +31,14 @@ import type { DialerMessage } from "./messages.ts";
 import { Contact } from "./watching/contact.ts";
 import { Feed, type FeedSource } from "./watching/feed.ts";
 import type { GroupWatch } from "./watching/group-watch.ts";
-import { Patience } from "./watching/patience.ts";
 import { historyIdOf } from "./watching/token.ts";
+import { Waiters } from "./watching/waiters.ts";
 
 export class Group implements Participant {
   readonly #state: GroupState;
   readonly #roles: Roles;
   readonly #acceptor: Acceptor;
-  readonly #patience: Patience;
+  readonly #waiters: Waiters;
   readonly #contact: Contact;
   /** Tells those who watch; there is one as soon as somebody has. */
   #feed: Feed | undefined;
@@ -46,8 +46,8 @@ export class Group implements Participant {
 
   constructor(options: GroupOptions) {
     this.#state = new GroupState(options, this);
-    this.#state.committed = () => this.#told();
-    this.#patience = new Patience(options.clock);
+    this.#state.committed = () => this.#notifyWaiters();
+    this.#waiters = new Waiters(options.clock);
     this.#contact = new Contact(this.#state);
     this.#roles = new Roles(this.#state);
     this.#acceptor = new Acceptor(this.#state, this.#roles);
@@ -130,14 +130,14 @@ export class Group implements Participant {
    * Resolves with true as soon as this replica holds everything up to this version, or with false
    * after this time. A later epoch includes the earlier ones.
    */
-  holds({ epoch, sequence }: Version, patienceMs: number): Promise<boolean> {
-    return this.#patience.until(() => {
+  holds({ epoch, sequence }: Version, timeoutMs: number): Promise<boolean> {
+    return this.#waiters.until(() => {
       const { holding, leader, follower } = this.#state;
       const generation = generationOf(holding.epoch);
       const isWhole = leader !== undefined || follower.core.synced;
       const reaches = (leader?.sequence ?? follower.core.shownUpTo) >= sequence;
       return isWhole && (generation > epoch || (generation === epoch && reaches));
-    }, patienceMs);
+    }, timeoutMs);
   }
 
   /** Tells what is committed from now on, at whatever node of the group this is. */
@@ -171,8 +171,8 @@ export class Group implements Participant {
   }
 
   /** More may be held or committed than before. */
-  #told(): void {
-    this.#patience.turn();
+  #notifyWaiters(): void {
+    this.#waiters.turn();
     this.#feed?.turn();
   }
 
@@ -200,7 +200,7 @@ export class Group implements Participant {
 
   /** The newest assignment that this node has heard. */
   get assignment(): Assignment | undefined {
-    return this.#state.appointment?.assignment;
+    return this.#state.assigned?.assignment;
   }
 
   /** Why it does not lead yet, where it wants to. */
@@ -241,9 +241,9 @@ export class Group implements Participant {
   }
 
   /** Called now and then. */
-  beat(): void {
-    this.#state.hearClock();
-    this.#roles.beat();
+  tick(): void {
+    this.#state.syncClock();
+    this.#roles.tick();
     this.#contact.check();
     if (this.cutOff) {
       this.#feed?.cutOff();
@@ -251,8 +251,8 @@ export class Group implements Participant {
   }
 
   /** What the controller has decided: it leads, follows, or brings others up to date. */
-  appoint(assignment: Assignment, cluster: ClusterIdentity): void {
-    this.#roles.appoint(assignment, cluster);
+  assign(assignment: Assignment, cluster: ClusterIdentity): void {
+    this.#roles.assign(assignment, cluster);
   }
 
   /** What the controller is to know of this replica. */
@@ -264,12 +264,12 @@ export class Group implements Participant {
   }
 
   #leadReport(): LeadReport | undefined {
-    const { leader, appointment, losses } = this.#state;
+    const { leader, assigned, losses } = this.#state;
     const possibleLosses = losses.raised;
     if (leader === undefined) {
       return undefined;
     }
-    const { members = [], learners = [] } = appointment?.assignment ?? {};
+    const { members = [], learners = [] } = assigned?.assignment ?? {};
     const followers = leader.followerSlots.flatMap(({ index, slot }) => {
       const known = [...members, ...learners].find((copy) => copy.slot === slot);
       if (known === undefined) {
@@ -280,19 +280,19 @@ export class Group implements Participant {
       return [{ worker, copy, connected, synced, lagEntries }];
     });
     const { epoch, open, leadership } = leader;
-    const { founder: founded } = leadership;
+    const { bootstrapped: founded } = leadership;
     return { generation: generationOf(epoch), epoch, open, founded, possibleLosses, followers };
   }
 
   /** Takes the group over; see KvService.promote. */
-  promote(told: { readonly force: boolean }): Promise<void> {
-    return this.#roles.promote(told);
+  promote(manual: { readonly force: boolean }): Promise<void> {
+    return this.#roles.promote(manual);
   }
 
   /** Puts an entry in by hand, below every version of the group; resolves when it is stored. */
   putByHand(item: { key: string; value: string; version?: number }): Promise<void> {
-    const standing = this.replica.get(item.key);
-    const next = standing?.epoch === 0 ? standing.sequence + 1 : 1;
+    const current = this.replica.get(item.key);
+    const next = current?.epoch === 0 ? current.sequence + 1 : 1;
     const { key, value, version: sequence = next } = item;
     this.follower.core.putByHand({ key, value, epoch: 0, sequence });
     return this.#state.stored();
@@ -320,8 +320,8 @@ export class Group implements Participant {
       return [];
     }
     // Both only now: nobody may read here what a crash could still take away.
-    this.#acceptor.takeIn();
-    this.#roles.takeOver();
+    this.#acceptor.applyInbox();
+    this.#roles.applyVictory();
     return this.#state.takeChanges();
   }
 
@@ -331,8 +331,8 @@ export class Group implements Participant {
     }
     this.#state.persisted();
     this.leader?.persisted();
-    this.follower.speak();
-    this.#told();
+    this.follower.sendReplies();
+    this.#notifyWaiters();
   }
 
   turnEnded(): void {

@@ -58,7 +58,7 @@ export class InboundLinks {
   }
 
   /** Called now and then: closes the links on which nobody has spoken for too long. */
-  beat(): void {
+  tick(): void {
     const { clock, silenceMs } = this.#options;
     const latestMs = clock.nowMs() - silenceMs;
     for (const { link, lastHeardMs } of this.#inbound) {

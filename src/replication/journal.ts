@@ -122,7 +122,7 @@ export class Journal {
 
   #commit(): void {
     if (INJECTED_BUG === "ack-before-commit") {
-      this.#tell();
+      this.#notify();
     }
     if (this.#backlog.length > 0) {
       try {
@@ -140,7 +140,7 @@ export class Journal {
         this.#options.logger.info("storage.recovered");
       }
     }
-    this.#tell();
+    this.#notify();
   }
 
   #store(changes: readonly GroupChange[]): void {
@@ -155,7 +155,7 @@ export class Journal {
     this.observer.committed(clock.nowMs() - startedMs, entries);
   }
 
-  #tell(): void {
+  #notify(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#together(() => {
@@ -169,12 +169,12 @@ export class Journal {
   }
 
   /** Called twice a turn: new entries leave before this node's transaction, answers after it. */
-  #together(say: () => void): void {
+  #together(send: () => void): void {
     const { network } = this.#options;
     if (network.together === undefined) {
-      say();
+      send();
     } else {
-      network.together(say);
+      network.together(send);
     }
   }
 

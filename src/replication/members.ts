@@ -29,13 +29,14 @@ export function inPlace(addresses: readonly string[]): readonly Member[] {
 export function ownSlot(
   members: readonly string[],
   slot: number,
-  says: { readonly address: string; readonly dialler: string },
+  addresses: { readonly address: string; readonly dialler: string },
 ): number {
-  const { address, dialler } = says;
+  const { address, dialler } = addresses;
   const place = members.indexOf(address);
   // Where ADDRESS is not set, each node gives the same one: that of its own machine.
-  const isTold = address !== dialler && (!isLoopback(address) || isLoopback(members[slot] ?? ""));
-  return place >= 0 && isTold ? place : slot;
+  const isConfigured =
+    address !== dialler && (!isLoopback(address) || isLoopback(members[slot] ?? ""));
+  return place >= 0 && isConfigured ? place : slot;
 }
 
 /** The record with the members at these URLs, or a sentence about why they can't be there. */
@@ -59,15 +60,18 @@ export function moveMembers(
  * Where the members are according to this node's own ADDRESS and, where it is started as the
  * leader, to FOLLOWERS (`told`: both). Undefined where the group looks for them there already.
  */
-export function membersAsTold(
+export function configuredMembers(
   { identity, slot }: GroupRecord,
-  { address, told = [] }: { readonly address: string; readonly told?: readonly string[] },
+  {
+    address,
+    configured = [],
+  }: { readonly address: string; readonly configured?: readonly string[] },
 ): readonly string[] | undefined {
   const known = identity?.members ?? [];
   const own = known.map((member, at) => (at === slot ? address : member));
-  const strangers = without(told, own);
-  const left = told.length === known.length ? without(own, told) : [];
-  const members = own.map((member) => strangers[left.indexOf(member)] ?? member);
+  const unknown = without(configured, own);
+  const left = configured.length === known.length ? without(own, configured) : [];
+  const members = own.map((member) => unknown[left.indexOf(member)] ?? member);
   return members.every((one, at) => isSamePlace(one, known[at] ?? "")) ? undefined : members;
 }
 
@@ -88,16 +92,16 @@ export interface GroupSettings {
  * members would be if they have moved; see membersAsTold.
  */
 export function settingsThatDiffer(
-  told: GroupSettings,
+  configured: GroupSettings,
   group: GroupSettings,
   moved?: readonly string[],
 ): string[] {
   const sentences: string[] = [];
-  const strangers = without(told.members, group.members);
-  const leftOut = without(group.members, told.members);
-  if (strangers.length > 0 || leftOut.length > 0) {
+  const unknown = without(configured.members, group.members);
+  const leftOut = without(group.members, configured.members);
+  if (unknown.length > 0 || leftOut.length > 0) {
     const differences = [
-      ...(strangers.length > 0 ? [`name ${strangers.join(", ")}, not in this group`] : []),
+      ...(unknown.length > 0 ? [`name ${unknown.join(", ")}, not in this group`] : []),
       ...(leftOut.length > 0 ? [`leave out ${leftOut.join(", ")}, in this group`] : []),
     ];
     const orMove = moved === undefined ? "" : `, or, if they have moved, ${howToMove(moved)}`;
@@ -107,10 +111,10 @@ export function settingsThatDiffer(
         `addresses${orMove}; for a group of others, start all of them with new, empty directories.`,
     );
   }
-  if (told.writeQuorum !== group.writeQuorum) {
+  if (configured.writeQuorum !== group.writeQuorum) {
     sentences.push(
-      `WRITE_QUORUM is ${told.writeQuorum}: that changes nothing, a group keeps the write quorum ` +
-        `that it has, ${group.writeQuorum}. Turn it with PATCH /config.`,
+      `WRITE_QUORUM is ${configured.writeQuorum}: that changes nothing, a group keeps the write ` +
+        `quorum that it has, ${group.writeQuorum}. Turn it with PATCH /config.`,
     );
   }
   return sentences;

@@ -7,7 +7,7 @@
  * `AnswerMessage`s come back.
  */
 
-import type { GroupIdentity, Note } from "../api/group-record.ts";
+import type { GroupIdentity, IncarnationRecord } from "../api/group-record.ts";
 import type { Entry } from "../entries/entry.ts";
 import type { FetchedPage } from "./election/state-merge.ts";
 import type { VoteState } from "./election/vote-count.ts";
@@ -50,7 +50,7 @@ export interface LeaveMessage {
 
 /** "What do you know?" Binds nobody; answered by `here`. */
 export interface PreVoteMessage {
-  readonly type: "inquire";
+  readonly type: "preVote";
   readonly group: number;
   /** As in `lead`. */
   readonly copy: number;
@@ -82,8 +82,8 @@ export interface LeadMessage extends OfEpoch {
 }
 
 /** What this node knows of the group. */
-export interface HereMessage {
-  readonly type: "here";
+export interface StateMessage {
+  readonly type: "state";
   readonly group: number;
   /** The epoch of the `lead` that this answers; 0 where it answers an `inquire`. */
   readonly epoch: number;
@@ -100,7 +100,7 @@ export interface HereMessage {
 
 /** "Promise me this epoch." Answered by `promise` or `fenced`. */
 export interface RequestVoteMessage extends OfEpoch {
-  readonly type: "ask";
+  readonly type: "requestVote";
   readonly identity: GroupIdentity;
   /** Which of the members the receiver is. */
   readonly slot: number;
@@ -116,7 +116,7 @@ export interface RequestVoteMessage extends OfEpoch {
 }
 
 export interface VoteMessage extends OfEpoch {
-  readonly type: "promise";
+  readonly type: "vote";
   readonly number: number;
   readonly voteState: VoteState;
 }
@@ -143,13 +143,13 @@ export interface FetchedMessage extends OfEpoch, FetchedPage {
 }
 
 /** "Note that this member has another memory"; answered by `noted` or `fenced`. */
-export interface NoteMessage extends Note {
-  readonly type: "note";
+export interface RecordIncarnationMessage extends IncarnationRecord {
+  readonly type: "recordIncarnation";
   readonly group: number;
 }
 
-export interface NotedMessage extends OfEpoch {
-  readonly type: "noted";
+export interface IncarnationRecordedMessage extends OfEpoch {
+  readonly type: "incarnationRecorded";
   readonly slot: number;
   readonly incarnation: string;
   /** The sender is blank itself, and has noted nothing. */
@@ -168,7 +168,7 @@ export interface PageMessage extends OfEpoch {
   readonly type: "page";
   readonly page: CatchUpPage;
   /** The notes of the leader, which a follower takes over when this page makes it synced. */
-  readonly notes: readonly Note[];
+  readonly incarnationRecords: readonly IncarnationRecord[];
 }
 
 /** A follower asks its new leader about keys of which it is not sure; answered by `compared`. */
@@ -182,11 +182,11 @@ export interface ComparedMessage extends OfEpoch, Compared {
 
 /** The leader's watermarks; a beat above 0 wants an acknowledgement. */
 export interface HeartbeatMessage extends OfEpoch {
-  readonly type: "news";
+  readonly type: "heartbeat";
   readonly sequence: number;
   readonly commitWatermark: number;
   readonly stableWatermark: number;
-  readonly beat: number;
+  readonly round: number;
 }
 
 /** What the follower holds now. */
@@ -194,7 +194,7 @@ export interface AcknowledgeMessage extends OfEpoch {
   readonly type: "acknowledge";
   /** How many bytes have arrived on this link so far, for the leader's bound. */
   readonly receivedBytes: number;
-  readonly said: Acknowledgement;
+  readonly ack: Acknowledgement;
 }
 
 /** From a node that leads or wants to lead. */
@@ -203,7 +203,7 @@ export type DialerMessage =
   | LeadMessage
   | RequestVoteMessage
   | FetchMessage
-  | NoteMessage
+  | RecordIncarnationMessage
   | EntriesMessage
   | PageMessage
   | ComparedMessage
@@ -211,11 +211,11 @@ export type DialerMessage =
 
 /** Back to it. */
 export type AnswerMessage =
-  | HereMessage
+  | StateMessage
   | VoteMessage
   | FencedMessage
   | FetchedMessage
-  | NotedMessage
+  | IncarnationRecordedMessage
   | CompareMessage
   | AcknowledgeMessage;
 
@@ -230,11 +230,11 @@ export type PeerMessage = LinkMessage | GroupMessage;
 /** Whether this message goes from the node that was dialled to the dialler. */
 export function isAnswer(message: GroupMessage): message is AnswerMessage {
   switch (message.type) {
-    case "here":
-    case "promise":
+    case "state":
+    case "vote":
     case "fenced":
     case "fetched":
-    case "noted":
+    case "incarnationRecorded":
     case "compare":
     case "acknowledge":
       return true;

@@ -28,7 +28,7 @@ import { Pace } from "./pace.ts";
 /** The number of the one group of a leader/follower set-up. */
 const ONLY_GROUP = 0;
 /** How often the node looks after its groups and links. */
-const BEAT_EVERY_MS = 500;
+const TICK_EVERY_MS = 500;
 
 export interface NodeSettings {
   readonly nodeId: string;
@@ -89,7 +89,7 @@ export class Node {
   /** Why this node is not a member of the group that it names; set by MembershipCheck. */
   notMember: string | undefined;
   readonly #leaderless = new Leaderless();
-  #stopBeating: Cancel = () => {};
+  #stopTicking: Cancel = () => {};
   #stopping = false;
 
   constructor(parts: NodeParts) {
@@ -120,7 +120,7 @@ export class Node {
       const members = [address, ...settings.followers];
       this.#add(ONLY_GROUP, {
         copy: 0,
-        founding: role === "leader" ? { members, writeQuorum } : undefined,
+        bootstrap: role === "leader" ? { members, writeQuorum } : undefined,
         stored: this.#moved(this.#takeStored(ONLY_GROUP)),
       });
     }
@@ -186,7 +186,7 @@ export class Node {
     const keeps = INJECTED_BUG === "old-copy-kept" && open !== undefined;
     const stored = keeps ? storedOf(open) : this.#takeStored(group);
     const discards = open !== undefined && !keeps;
-    const opened = this.#add(group, { copy, founding: undefined, stored, discards });
+    const opened = this.#add(group, { copy, bootstrap: undefined, stored, discards });
     opened.start();
     return opened;
   }
@@ -212,7 +212,7 @@ export class Node {
 
   #add(
     group: number,
-    options: Pick<GroupOptions, "copy" | "founding" | "stored" | "discards">,
+    options: Pick<GroupOptions, "copy" | "bootstrap" | "stored" | "discards">,
   ): Group {
     const { logger } = this.#parts;
     const added = new Group({
@@ -239,7 +239,7 @@ export class Node {
   }
 
   start(): void {
-    this.#stopBeating = this.#parts.clock.every(BEAT_EVERY_MS, () => this.#beat());
+    this.#stopTicking = this.#parts.clock.every(TICK_EVERY_MS, () => this.#tick());
     for (const group of this.#groups.values()) {
       group.start();
     }
@@ -249,7 +249,7 @@ export class Node {
    * Where the group heals itself: settles what this node has accepted, gives the lead up, and
    * resolves when another one leads, or after `patienceMs`. At a follower there is nothing to do.
    */
-  async handOver(patienceMs: number): Promise<void> {
+  async handOver(timeoutMs: number): Promise<void> {
     const { group } = this;
     const { leader } = group;
     group.retire();
@@ -258,17 +258,17 @@ export class Node {
       return;
     }
     const { clock } = this.#parts;
-    const deadlineMs = clock.nowMs() + patienceMs;
+    const deadlineMs = clock.nowMs() + timeoutMs;
     while (group.follower.leadership === undefined && clock.nowMs() < deadlineMs) {
       await new Promise<void>((resolve) => clock.after(5, resolve));
     }
   }
 
   /** Accepts no more writes, and resolves when no write or read waits, or after `patienceMs`. */
-  async drain(patienceMs: number): Promise<void> {
+  async drain(timeoutMs: number): Promise<void> {
     this.#stopping = true;
     const { clock } = this.#parts;
-    const deadlineMs = clock.nowMs() + patienceMs;
+    const deadlineMs = clock.nowMs() + timeoutMs;
     const busy = () => [...this.#groups.values()].some(({ leader }) => leader?.busy === true);
     while (busy() && clock.nowMs() < deadlineMs) {
       await new Promise<void>((resolve) => clock.after(5, resolve));
@@ -278,7 +278,7 @@ export class Node {
   /** Closes every link and stores nothing more. */
   stop(): void {
     this.#stopping = true;
-    this.#stopBeating();
+    this.#stopTicking();
     for (const group of this.#groups.values()) {
       group.stop();
     }
@@ -293,7 +293,7 @@ export class Node {
   #leaderLost(leader: string, reason: string): void {
     if (!this.#stopping) {
       this.#parts.logger.warn("leader.lost", { leader, reason });
-      this.#leaderless.told();
+      this.#leaderless.logged();
     }
   }
 
@@ -309,18 +309,18 @@ export class Node {
       return;
     }
     const { clock, logger } = this.#parts;
-    if (this.#leaderless.look(this.asFollower(), clock.nowMs())) {
+    if (this.#leaderless.check(this.asFollower(), clock.nowMs())) {
       logger.warn("leader.missing", { reason: this.warning });
     }
   }
 
-  #beat(): void {
+  #tick(): void {
     for (const group of this.#groups.values()) {
-      group.beat();
+      group.tick();
     }
-    this.#pool.beat();
+    this.#pool.tick();
     this.#lookForLeader();
-    this.#inbound.beat();
+    this.#inbound.tick();
   }
 }
 
@@ -331,7 +331,7 @@ export class Node {
 function silenceFor(failoverMs: number | undefined): number {
   return failoverMs === undefined
     ? SILENCE_MAX_MS
-    : Math.min(SILENCE_MAX_MS, Math.max(2 * BEAT_EVERY_MS, failoverMs - BEAT_EVERY_MS));
+    : Math.min(SILENCE_MAX_MS, Math.max(2 * TICK_EVERY_MS, failoverMs - TICK_EVERY_MS));
 }
 
 /** Only for the mistake `old-copy-kept`. */

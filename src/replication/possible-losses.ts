@@ -6,12 +6,12 @@
  * It is withdrawn once each absent member has joined empty, and becomes permanent if one of them
  * turns out to hold the data of another group.
  */
-import type { Note } from "../api/group-record.ts";
+import type { IncarnationRecord } from "../api/group-record.ts";
 
 /** How many warnings are kept; the log has all of them. */
 const WARNINGS_KEPT = 20;
 
-interface Founding {
+interface Bootstrap {
   readonly warning: string;
   /** The slots of the members that did not answer. */
   readonly absent: readonly number[];
@@ -20,19 +20,19 @@ interface Founding {
 
 export class PossibleLosses {
   #permanent: readonly string[] = [];
-  #founding: Founding | undefined;
+  #bootstrap: Bootstrap | undefined;
   #raised = 0;
 
   /** The current warnings, oldest first. */
   get warnings(): readonly string[] {
-    const founding = this.#founding;
-    if (founding === undefined || founding.state === "withdrawn") return this.#permanent;
-    return [founding.warning, ...this.#permanent];
+    const bootstrap = this.#bootstrap;
+    if (bootstrap === undefined || bootstrap.state === "withdrawn") return this.#permanent;
+    return [bootstrap.warning, ...this.#permanent];
   }
 
   /** How many of the current warnings may still be withdrawn. */
   get pending(): number {
-    return this.#founding?.state === "pending" ? 1 : 0;
+    return this.#bootstrap?.state === "pending" ? 1 : 0;
   }
 
   /** How many warnings were ever raised. Only grows. */
@@ -43,8 +43,8 @@ export class PossibleLosses {
   /** With `absent`, the warning is pending until the members in those slots have joined. */
   raise(warning: string, absent?: readonly number[]): void {
     this.#raised += 1;
-    if (absent !== undefined && this.#founding?.state !== "confirmed") {
-      this.#founding = { warning, absent, state: "pending" };
+    if (absent !== undefined && this.#bootstrap?.state !== "confirmed") {
+      this.#bootstrap = { warning, absent, state: "pending" };
     } else {
       this.#permanent = [...this.#permanent, warning].slice(-WARNINGS_KEPT);
     }
@@ -54,18 +54,23 @@ export class PossibleLosses {
    * Takes the node's current notes. A note is only made of an empty node, and is sent to every
    * member, so this also works after another node has become the leader.
    */
-  onNotes(notes: readonly Note[]): void {
-    const founding = this.#founding;
-    if (founding?.state !== "pending") return;
+  onIncarnationRecords(incarnationRecords: readonly IncarnationRecord[]): void {
+    const bootstrap = this.#bootstrap;
+    if (bootstrap?.state !== "pending") return;
     // A node that answers under two members' names says nothing about the second member.
-    const isUnique = (note: Note) =>
-      notes.every((one) => one === note || one.incarnation !== note.incarnation);
-    const hasJoined = (slot: number) => notes.some((note) => note.slot === slot && isUnique(note));
-    if (founding.absent.every(hasJoined)) founding.state = "withdrawn";
+    const isUnique = (incarnationRecord: IncarnationRecord) =>
+      incarnationRecords.every(
+        (one) => one === incarnationRecord || one.incarnation !== incarnationRecord.incarnation,
+      );
+    const hasJoined = (slot: number) =>
+      incarnationRecords.some(
+        (incarnationRecord) => incarnationRecord.slot === slot && isUnique(incarnationRecord),
+      );
+    if (bootstrap.absent.every(hasJoined)) bootstrap.state = "withdrawn";
   }
 
   /** The member in this slot holds the data of another group. Emptying it later undoes nothing. */
   onForeignData(slot: number): void {
-    if (this.#founding?.absent.includes(slot)) this.#founding.state = "confirmed";
+    if (this.#bootstrap?.absent.includes(slot)) this.#bootstrap.state = "confirmed";
   }
 }

@@ -76,15 +76,15 @@ export class NodeService implements KvService {
     return this.watch({ prefix: "", after: undefined });
   }
 
-  settle(doubtful: InDoubtRequest): Promise<Settled> {
-    return this.#writableLeader().settleDoubt(doubtful);
+  settle(request: InDoubtRequest): Promise<Settled> {
+    return this.#writableLeader().settle(request);
   }
 
   async remove(key: string): Promise<RemoveAnswer> {
     for (;;) {
       const leader = this.#writableLeader();
-      const standing = leader.replica.get(key);
-      if (standing?.value !== undefined) {
+      const current = leader.replica.get(key);
+      if (current?.value !== undefined) {
         return leader.remove(key);
       }
       const entry = await leader.readLinearizable(key);
@@ -130,9 +130,9 @@ export class NodeService implements KvService {
       node: settings.nodeId,
       role: group.role,
       leader: group.leaderAddress,
-      epoch: generationOf(leader?.epoch ?? core.standing.synced),
+      epoch: generationOf(leader?.epoch ?? core.summary.synced),
       synced: leader !== undefined || core.synced,
-      watermark: leader?.sequence ?? core.standing.watermark,
+      watermark: leader?.sequence ?? core.summary.watermark,
       commitWatermark: leader?.commitWatermark ?? core.commitWatermark,
       writeQuorum: this.#writeQuorum() ?? null,
       minDelayMs: lab.minDelayMs,
@@ -308,14 +308,16 @@ export class NodeService implements KvService {
         outcome: "refused",
       });
     }
-    const hears = follower.leadership !== undefined;
+    const advice =
+      follower.leadership === undefined
+        ? ` and does not hear ${leaderAddress}, its last leader; try again when one is there.`
+        : `; ask the leader at ${leaderAddress}.`;
     return new KvError({
       code: "not_leader",
       message:
         leaderAddress === null
           ? "This node is a follower and has not heard of a leader yet; try again when one leads."
-          : `This node is a follower${hears ? "; ask the leader at" : " and does not hear"} ` +
-            `${leaderAddress}${hears ? "." : ", its last leader; try again when one is there."}`,
+          : `This node is a follower${advice}`,
       outcome: "refused",
       details: leaderAddress === null ? {} : { leader: leaderAddress },
     });

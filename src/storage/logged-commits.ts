@@ -95,7 +95,7 @@ export class LoggedCommits {
   /**
    * If they are others, the disk has failed the old ones: of what was folded the synced is there.
    */
-  goOnWith(tables: Tables): void {
+  resetFollower(tables: Tables): void {
     if (tables === this.#tables) return;
     this.#tables = tables;
     this.#failed = true;

@@ -1,26 +1,26 @@
 /** A group record as the JSON text of a node file, where some fields have other names. */
-import type { GroupIdentity, GroupRecord, Note } from "../api/group-record.ts";
+import type { GroupIdentity, GroupRecord, IncarnationRecord } from "../api/group-record.ts";
 
 type StoredIdentity = Omit<GroupIdentity, "groupId"> & { readonly life: string };
-type StoredNote = Omit<Note, "incarnation"> & { readonly memory: string };
+type StoredIncarnation = Omit<IncarnationRecord, "incarnation"> & { readonly memory: string };
 
 /** These names are part of the file format. */
 interface StoredRecord
-  extends Omit<GroupRecord, "identity" | "incarnation" | "notes" | "forcedEpoch"> {
+  extends Omit<GroupRecord, "identity" | "incarnation" | "incarnationRecords" | "forcedEpoch"> {
   readonly identity: StoredIdentity | undefined;
   readonly memory: string;
-  readonly notes: readonly StoredNote[];
+  readonly notes: readonly StoredIncarnation[];
   readonly severed: number;
 }
 
 /** Encodes a record for the `groups` table and the commit log. */
 export function recordToJson(record: GroupRecord): string {
-  const { identity, incarnation, notes, forcedEpoch, ...same } = record;
+  const { identity, incarnation, incarnationRecords, forcedEpoch, ...same } = record;
   const stored: StoredRecord = {
     identity: identity && toStoredIdentity(identity),
     ...same,
     memory: incarnation,
-    notes: notes.map(({ incarnation: memory, ...note }) => ({ ...note, memory })),
+    notes: incarnationRecords.map(({ incarnation: memory, ...rest }) => ({ ...rest, memory })),
     severed: forcedEpoch,
   };
   return JSON.stringify(stored);
@@ -33,7 +33,7 @@ export function recordFromJson(text: string): GroupRecord {
     identity: identity && fromStoredIdentity(identity),
     ...same,
     incarnation: memory,
-    notes: notes.map(({ memory: incarnation, ...note }) => ({ ...note, incarnation })),
+    incarnationRecords: notes.map(({ memory: incarnation, ...rest }) => ({ ...rest, incarnation })),
     forcedEpoch: severed,
   };
 }

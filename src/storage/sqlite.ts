@@ -138,7 +138,7 @@ class SqliteStorage implements Storage {
    */
   #connected(): NodeTables {
     const connected = this.#connection.get();
-    this.#logged.goOnWith(connected.tables);
+    this.#logged.resetFollower(connected.tables);
     return connected;
   }
 

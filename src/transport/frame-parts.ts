@@ -1,6 +1,6 @@
 /** What several kinds of frame have in common; frames.ts says how a frame is made. */
 
-import type { GroupIdentity, Note } from "../api/group-record.ts";
+import type { GroupIdentity, IncarnationRecord } from "../api/group-record.ts";
 import type { Entry } from "../entries/entry.ts";
 import { NO_VALUE, PackedEntry } from "../entries/packed-entry.ts";
 import { QUORUM_KEY } from "../entries/quorum-entry.ts";
@@ -27,7 +27,7 @@ const KEY_TOO_LONG = "a key that is too long";
 /** The fewest bytes that each takes. */
 const SMALLEST_ENTRY_BYTES = 21;
 const SMALLEST_TEXT_BYTES = 4;
-const SMALLEST_NOTE_BYTES = 24;
+const SMALLEST_INCARNATION_RECORD_BYTES = 24;
 const COUNT_BYTES = 8;
 
 const ENTRY: Codec<Entry> = {
@@ -103,9 +103,9 @@ export const IDENTITY: Codec<GroupIdentity> = {
   },
 };
 
-export const NOTES = list(
-  fields<Note>({ slot: UINT32, incarnation: NAME, epoch: EPOCH, sequence: COUNT }),
-  SMALLEST_NOTE_BYTES,
+export const INCARNATION_RECORDS = list(
+  fields<IncarnationRecord>({ slot: UINT32, incarnation: NAME, epoch: EPOCH, sequence: COUNT }),
+  SMALLEST_INCARNATION_RECORD_BYTES,
 );
 
 /** What a node knows. */
@@ -120,7 +120,7 @@ export const VOTE_STATE = fields<VoteState>({
   sequence: COUNT,
   forcedEpoch: EPOCH,
   quorum: fields({ writes: UINT32, elections: UINT32, target: UINT32 }),
-  notes: NOTES,
+  incarnationRecords: INCARNATION_RECORDS,
 });
 
 export const BUILDING = optional(
@@ -139,19 +139,19 @@ export const PAGE = fields<CatchUpPage>({
 const ABOVE = list(COUNT, COUNT_BYTES);
 
 /** What a follower holds; written out, since every write brings one. */
-export const SAID: Codec<Acknowledgement> = {
-  write(to, { synced, watermark, pagedTo, beat, above }) {
+export const ACK: Codec<Acknowledgement> = {
+  write(to, { synced, watermark, pagedTo, round, above }) {
     to.flag(synced);
     to.count(watermark);
     to.count(pagedTo);
-    to.count(beat);
+    to.count(round);
     ABOVE.write(to, above);
   },
   read: (from) => ({
     synced: from.flag(),
     watermark: from.count(),
     pagedTo: from.count(),
-    beat: from.count(),
+    round: from.count(),
     above: ABOVE.read(from),
   }),
 };

@@ -27,12 +27,12 @@ import {
   UINT32,
 } from "./codec.ts";
 import {
+  ACK,
   BUILDING,
   ENTRIES,
   IDENTITY,
-  NOTES,
+  INCARNATION_RECORDS,
   PAGE,
-  SAID,
   TEXTS,
   VOTE_STATE,
 } from "./frame-parts.ts";
@@ -79,38 +79,38 @@ const ENTRIES_MESSAGE: Codec<EntriesMessage> = {
 };
 
 const ACKNOWLEDGE_MESSAGE: Codec<AcknowledgeMessage> = {
-  write(to, { group, epoch, receivedBytes, said }) {
+  write(to, { group, epoch, receivedBytes, ack }) {
     to.uint32(group);
     to.epoch(epoch);
     to.count(receivedBytes);
-    SAID.write(to, said);
+    ACK.write(to, ack);
   },
   read: (from) => ({
     type: "acknowledge",
     group: from.uint32(),
     epoch: from.epoch(),
     receivedBytes: from.count(),
-    said: SAID.read(from),
+    ack: ACK.read(from),
   }),
 };
 
 const HEARTBEAT_MESSAGE: Codec<HeartbeatMessage> = {
-  write(to, { group, epoch, sequence, commitWatermark, stableWatermark, beat }) {
+  write(to, { group, epoch, sequence, commitWatermark, stableWatermark, round }) {
     to.uint32(group);
     to.epoch(epoch);
     to.count(sequence);
     to.count(commitWatermark);
     to.count(stableWatermark);
-    to.count(beat);
+    to.count(round);
   },
   read: (from) => ({
-    type: "news",
+    type: "heartbeat",
     group: from.uint32(),
     epoch: from.epoch(),
     sequence: from.count(),
     commitWatermark: from.count(),
     stableWatermark: from.count(),
-    beat: from.count(),
+    round: from.count(),
   }),
 };
 
@@ -118,7 +118,7 @@ const HEARTBEAT_MESSAGE: Codec<HeartbeatMessage> = {
 const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   hello: plain("hello", { cluster: NAME, instance: NAME, node: NAME, address: NAME }),
   refuse: plain("refuse", { reason: NAME }),
-  inquire: plain("inquire", { group: UINT32, copy: COUNT, generation: COUNT }),
+  preVote: plain("preVote", { group: UINT32, copy: COUNT, generation: COUNT }),
   lead: inEpoch("lead", {
     identity: IDENTITY,
     slot: UINT32,
@@ -126,7 +126,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     vouched: COUNT,
     forcedEpoch: EPOCH,
   }),
-  here: inEpoch("here", {
+  state: inEpoch("state", {
     copy: COUNT,
     identity: optional(IDENTITY),
     promised: EPOCH,
@@ -134,7 +134,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     building: BUILDING,
     leader: NAME,
   }),
-  ask: inEpoch("ask", {
+  requestVote: inEpoch("requestVote", {
     identity: IDENTITY,
     slot: UINT32,
     copy: COUNT,
@@ -143,7 +143,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     incarnation: NAME,
     blank: FLAG,
   }),
-  promise: inEpoch("promise", { number: COUNT, voteState: VOTE_STATE }),
+  vote: inEpoch("vote", { number: COUNT, voteState: VOTE_STATE }),
   fenced: inEpoch("fenced", { promised: EPOCH }),
   fetch: inEpoch("fetch", { above: COUNT }),
   fetched: inEpoch("fetched", {
@@ -153,13 +153,21 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     last: FLAG,
     entries: ENTRIES,
   }),
-  note: inEpoch("note", { sequence: COUNT, slot: UINT32, incarnation: NAME }),
-  noted: inEpoch("noted", { slot: UINT32, incarnation: NAME, blank: FLAG }),
+  recordIncarnation: inEpoch("recordIncarnation", {
+    sequence: COUNT,
+    slot: UINT32,
+    incarnation: NAME,
+  }),
+  incarnationRecorded: inEpoch("incarnationRecorded", {
+    slot: UINT32,
+    incarnation: NAME,
+    blank: FLAG,
+  }),
   entries: ENTRIES_MESSAGE,
-  page: inEpoch("page", { page: PAGE, notes: NOTES }),
+  page: inEpoch("page", { page: PAGE, incarnationRecords: INCARNATION_RECORDS }),
   compare: inEpoch("compare", { from: COUNT, keys: TEXTS }),
   compared: inEpoch("compared", { from: COUNT, upTo: COUNT, entries: ENTRIES, absent: TEXTS }),
-  news: HEARTBEAT_MESSAGE,
+  heartbeat: HEARTBEAT_MESSAGE,
   acknowledge: ACKNOWLEDGE_MESSAGE,
   ping: plain("ping", {}),
   pong: plain("pong", { receivedBytes: COUNT }),

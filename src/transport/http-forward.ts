@@ -54,7 +54,7 @@ export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): Le
       return exchange;
     }
     try {
-      return judge(exchange, read);
+      return readResponse(exchange, read);
     } catch {
       // No worker answers like that, so nobody knows what became of the call.
       return { kind: "lost" };
@@ -70,7 +70,7 @@ export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): Le
       const { once, lenient } = transaction;
       if (lenient) {
         const call = { method: "POST", path: "/transact", body: JSON.stringify(transaction) };
-        return knowsCall(await send(to, call, JSON.parse), to);
+        return checkSupported(await send(to, call, JSON.parse), to);
       }
       const sent = await send(
         to,
@@ -78,13 +78,13 @@ export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): Le
         readBatchAnswer,
         once && [`idempotency-key: ${once.idempotencyKey}`, ...aliasHeader(once.alias)],
       );
-      return knowsCall(sent, to);
+      return checkSupported(sent, to);
     },
-    settle: async (to, { ageMs, alias, ...doubtful }) => {
+    settle: async (to, { ageMs, alias, ...request }) => {
       const age = ageMs === undefined ? {} : { age: formatDuration(ageMs) };
-      const body = JSON.stringify({ ...doubtful, ...age });
+      const body = JSON.stringify({ ...request, ...age });
       const call = { method: "POST", path: "/settle", body };
-      return knowsCall(await send(to, call, readSettled, aliasHeader(alias)), to);
+      return checkSupported(await send(to, call, readSettled, aliasHeader(alias)), to);
     },
     configure: (to, { writeQuorum, minDelayMs: minDelay, maxDelayMs: maxDelay }, { force }) => {
       const body = JSON.stringify({ writeQuorum, minDelay, maxDelay, ...(force && { force }) });
@@ -98,7 +98,10 @@ export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): Le
       send(to, { method: "GET", path: `/dump?partition=${partition}` }, readDump),
     hold: async (to, call) => {
       const body = JSON.stringify(call);
-      return knowsCall(await send(to, { method: "POST", path: "/hold", body }, JSON.parse), to);
+      return checkSupported(
+        await send(to, { method: "POST", path: "/hold", body }, JSON.parse),
+        to,
+      );
     },
     watch: (to, options) => watchOverHttp(to, options, { mark, timeoutMs }),
     close: () => pool.close(),
@@ -111,7 +114,7 @@ export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): Le
 }
 
 /** What an answer says: that of the call, or the other worker's own words on why not. */
-function judge<T>(
+function readResponse<T>(
   { status, body }: { readonly status: number; readonly body: string },
   read: Reader<T>,
 ): Sent<T> {
@@ -123,7 +126,7 @@ function judge<T>(
 }
 
 /** A worker of the first release knows no such call, and says that there is no such path. */
-function knowsCall<T>(sent: Sent<T>, to: string): Sent<T> {
+function checkSupported<T>(sent: Sent<T>, to: string): Sent<T> {
   if (sent.kind !== "error" || sent.error.code !== "not_found" || "key" in sent.error.details) {
     return sent;
   }
@@ -153,8 +156,8 @@ function pathOf(key: string): string {
 }
 
 function listPath({ prefix, after, limit }: ListOptions): string {
-  const behind = after === null ? "" : `&after=${encodeURIComponent(after)}`;
-  return `/kv?prefix=${encodeURIComponent(prefix)}${behind}&limit=${limit}`;
+  const afterParameter = after === null ? "" : `&after=${encodeURIComponent(after)}`;
+  return `/kv?prefix=${encodeURIComponent(prefix)}${afterParameter}&limit=${limit}`;
 }
 
 function readWriteAnswer(key: string, value: string, body: string): WriteAnswer {

@@ -7,52 +7,52 @@
 import type { LinkRule, WayFault } from "../api/link-rules.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 
-const WHOLE: WayFault = { cut: false, delayMs: 0 };
+const NO_FAULT: WayFault = { cut: false, delayMs: 0 };
 
 /** One direction. */
-class Way {
-  rule = WHOLE;
+class Direction {
+  rule = NO_FAULT;
   /** Sockets in which something waits. */
   readonly waiting = new Set<FaultySocket>();
 
   follow(rule: WayFault): void {
     this.rule = rule;
-    for (const socket of [...this.waiting]) socket.go();
+    for (const socket of [...this.waiting]) socket.flush();
   }
 }
 
 /** Both directions between this node and another one. */
-class Road {
-  readonly there = new Way();
+class Route {
+  readonly outbound = new Direction();
   /** Only of calls over HTTP: on a link the other node holds back what it sends. */
-  readonly back = new Way();
+  readonly back = new Direction();
   /** Wait to open a connection. */
   readonly dialling = new Set<() => void>();
 
   get closed(): boolean {
-    return this.there.rule.cut || this.back.rule.cut;
+    return this.outbound.rule.cut || this.back.rule.cut;
   }
 }
 
 export class LinkFaults {
-  readonly #roads = new Map<number, Road>();
+  readonly #routes = new Map<number, Route>();
 
   /** These rules hold from now on, and no others. */
   set(rules: readonly LinkRule[]): void {
-    for (const { port } of rules) this.#roadTo(port);
-    for (const [port, road] of this.#roads) {
+    for (const { port } of rules) this.#routeTo(port);
+    for (const [port, route] of this.#routes) {
       const rule = rules.find((one) => one.port === port);
-      road.there.follow(rule ?? WHOLE);
-      road.back.follow(rule?.back ?? WHOLE);
-      if (road.closed) continue;
-      for (const dial of road.dialling) dial();
-      road.dialling.clear();
+      route.outbound.follow(rule ?? NO_FAULT);
+      route.back.follow(rule?.back ?? NO_FAULT);
+      if (route.closed) continue;
+      for (const dial of route.dialling) dial();
+      route.dialling.clear();
     }
   }
 
   /** Resolves when a connection to this address can come about; never, once it is given up. */
   canDial(address: string, signal: AbortSignal): Promise<void> {
-    const { closed, dialling } = this.#roadTo(address);
+    const { closed, dialling } = this.#routeTo(address);
     if (!closed) return Promise.resolve();
     return new Promise((resolve) => {
       dialling.add(resolve);
@@ -62,25 +62,25 @@ export class LinkFaults {
 
   /** A socket to the node at this address. */
   around(socket: Socket, address: string): Socket {
-    return new FaultySocket(socket, this.#roadTo(address).there);
+    return new FaultySocket(socket, this.#routeTo(address).outbound);
   }
 
   /** A socket of this node, for what comes from the node at this address. */
   aroundBack(socket: Socket, address: string): Socket {
-    return new FaultySocket(socket, this.#roadTo(address).back);
+    return new FaultySocket(socket, this.#routeTo(address).back);
   }
 
   /** All nodes are on this machine, so the port says who it is. */
-  #roadTo(node: string | number): Road {
+  #routeTo(node: string | number): Route {
     const port = typeof node === "number" ? node : Number(new URL(node).port);
-    const road = this.#roads.get(port) ?? new Road();
-    this.#roads.set(port, road);
-    return road;
+    const route = this.#routes.get(port) ?? new Route();
+    this.#routes.set(port, route);
+    return route;
   }
 }
 
 /** Something on its way: a frame, or the end of the connection. */
-interface Parcel {
+interface Packet {
   readonly bytes: number;
   readonly sentMs: number;
   leave(): void;
@@ -88,14 +88,14 @@ interface Parcel {
 
 class FaultySocket implements Socket {
   readonly #socket: Socket;
-  readonly #way: Way;
-  #parcels: Parcel[] = [];
+  readonly #direction: Direction;
+  #packets: Packet[] = [];
   #bytes = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(socket: Socket, way: Way) {
+  constructor(socket: Socket, direction: Direction) {
     this.#socket = socket;
-    this.#way = way;
+    this.#direction = direction;
   }
 
   get readyState(): number {
@@ -115,45 +115,45 @@ class FaultySocket implements Socket {
 
   terminate(): void {
     // Nobody waits for what a cut holds back; what is only slow still arrives.
-    if (this.#way.rule.cut) this.#forget();
+    if (this.#direction.rule.cut) this.#forget();
     this.#put(0, () => this.#socket.terminate());
   }
 
   /** Lets go what may leave by now. */
-  go(): void {
+  flush(): void {
     clearTimeout(this.#timer);
-    const { cut, delayMs } = this.#way.rule;
+    const { cut, delayMs } = this.#direction.rule;
     const nowMs = performance.now();
-    let next = this.#parcels[0];
+    let next = this.#packets[0];
     while (next !== undefined && !cut && next.sentMs + delayMs <= nowMs) {
-      this.#parcels.shift();
+      this.#packets.shift();
       this.#bytes -= next.bytes;
       next.leave();
-      next = this.#parcels[0];
+      next = this.#packets[0];
     }
     if (next === undefined) {
-      this.#way.waiting.delete(this);
+      this.#direction.waiting.delete(this);
     } else if (!cut) {
-      this.#timer = setTimeout(() => this.go(), next.sentMs + delayMs - nowMs);
+      this.#timer = setTimeout(() => this.flush(), next.sentMs + delayMs - nowMs);
     }
   }
 
   #put(bytes: number, leave: () => void): void {
-    const { cut, delayMs } = this.#way.rule;
-    if (this.#parcels.length === 0 && !cut && delayMs === 0) {
+    const { cut, delayMs } = this.#direction.rule;
+    if (this.#packets.length === 0 && !cut && delayMs === 0) {
       leave();
       return;
     }
-    this.#parcels.push({ bytes, leave, sentMs: performance.now() });
+    this.#packets.push({ bytes, leave, sentMs: performance.now() });
     this.#bytes += bytes;
-    this.#way.waiting.add(this);
-    if (this.#parcels.length === 1) this.go();
+    this.#direction.waiting.add(this);
+    if (this.#packets.length === 1) this.flush();
   }
 
   #forget(): void {
     clearTimeout(this.#timer);
-    this.#parcels = [];
+    this.#packets = [];
     this.#bytes = 0;
-    this.#way.waiting.delete(this);
+    this.#direction.waiting.delete(this);
   }
 }

@@ -9,7 +9,7 @@ export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {
   const value = base64 ?? members.get("value");
   const raw = base64 === undefined ? {} : ({ raw: true } as const);
   const ttl = members.has("ttl") ? readDuration(text("ttl")) : undefined;
-  const ends = ttl?.unit === undefined ? {} : { ttlMs: durationMs(ttl.amount, ttl.unit) };
+  const expiry = ttl?.unit === undefined ? {} : { ttlMs: durationMs(ttl.amount, ttl.unit) };
   const node = members.has("node") ? { node: text("node") } : {};
-  return { key: text("key"), value, ...readVersion(text("version")), ...raw, ...ends, ...node };
+  return { key: text("key"), value, ...readVersion(text("version")), ...raw, ...expiry, ...node };
 }

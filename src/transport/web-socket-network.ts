@@ -28,14 +28,14 @@ const HELD_BYTES_MAX = 64 * 1024;
 let holding: SocketLink[] | undefined;
 
 /** See Network. */
-function together(say: () => void): void {
+function together(send: () => void): void {
   if (holding !== undefined) {
-    say();
+    send();
     return;
   }
   holding = [];
   try {
-    say();
+    send();
   } finally {
     const links = holding;
     holding = undefined;

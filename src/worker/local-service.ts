@@ -111,7 +111,7 @@ export class LocalService implements KvService {
   }
 
   async settle(doubtful: InDoubtRequest): Promise<Settled> {
-    return this.options.gate.pass(() => this.#leader(doubtful.key).settleDoubt(doubtful));
+    return this.options.gate.pass(() => this.#leader(doubtful.key).settle(doubtful));
   }
 
   async remove(key: string): Promise<RemoveAnswer> {
@@ -183,7 +183,7 @@ export class LocalService implements KvService {
     const group = this.#copyOf(partition);
     const digest = yield* group.replica.digesting();
     const { leader } = group;
-    const watermark = leader?.sequence ?? group.follower.core.standing.watermark;
+    const watermark = leader?.sequence ?? group.follower.core.summary.watermark;
     const generation = group.report().synced;
     const { keys } = digest;
     return { partition, generation, watermark, keys, digest: digest.toHex() };

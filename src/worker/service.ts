@@ -103,7 +103,7 @@ export class WorkerService extends LocalService {
     const { router, forward } = this.#options;
     return router.run(this.#partitionForWrite(doubtful.key), {
       writes: true,
-      here: (leader) => this.options.gate.pass(() => leader.settleDoubt(doubtful)),
+      here: (leader) => this.options.gate.pass(() => leader.settle(doubtful)),
       there: (to) => forward.settle(to, doubtful),
     });
   }

@@ -28,7 +28,7 @@ export function workerStatusOf({
       primary: whereaboutsOf(partition, assignment).primary ?? null,
       synced: isSynced(node, partition, assignment?.primary ?? ""),
       blank,
-      watermark: sequence ?? core.standing.watermark,
+      watermark: sequence ?? core.summary.watermark,
       commitWatermark: commitWatermark ?? core.commitWatermark,
       keys: group.replica.keys,
       followers: (leads?.followers ?? []).map(({ worker, connected, synced, lagEntries }) => {

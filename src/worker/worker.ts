@@ -260,7 +260,7 @@ export class Worker {
     }
     // A controller whose directory is an old copy may name an older one: that throws nothing away.
     const held = this.node.groups.get(partition)?.record.copy ?? 0;
-    this.node.open(partition, Math.max(own.copy, held)).appoint(assignment, cluster);
+    this.node.open(partition, Math.max(own.copy, held)).assign(assignment, cluster);
     return true;
   }
 

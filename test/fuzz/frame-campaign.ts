@@ -95,7 +95,7 @@ export function hostileFollowers(arena: Arena, tally: Tally): Campaign {
     arbitrary: arbitrarySession({
       knowing: true,
       greetings: [...Array<"ours">(19).fill("ours"), "none"],
-      opening: [arbitraryMessageOf("here")],
+      opening: [arbitraryMessageOf("state")],
       stepsMax: 200,
       without: NOT_YET.ofFollowers,
     }),
@@ -159,18 +159,18 @@ async function inquire(port: number): Promise<GroupKnowledge> {
   if (link === undefined) throw new Finding("a node takes no more links");
   const hello: Session = { greeting: "ours", steps: [] };
   link.send(greetingOf(hello, NOTHING) as WireFrame);
-  const question = { type: "inquire", group: 0, copy: 0, generation: 0 } as const;
+  const question = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
   link.send(frameOf({ step: "message", message: question, knowing: false }, NOTHING));
   await link.settle();
   link.drop();
-  return { ...NOTHING, ...toldBy(link, "here") };
+  return { ...NOTHING, ...toldBy(link, "state") };
 }
 
 /** The group as the node has described it on this link, as far as it has. */
-function toldBy(link: RawLink, type: "here" | "lead"): Partial<GroupKnowledge> {
+function toldBy(link: RawLink, type: "state" | "lead"): Partial<GroupKnowledge> {
   const told = link.heard.findLast((message) => message.type === type);
   if (told?.type === "lead") return { epoch: told.epoch, identity: told.identity };
-  if (told?.type !== "here") return {};
+  if (told?.type !== "state") return {};
   const { promised, identity, voteState } = told;
   const epoch = Math.max(1, promised);
   const sequence = Math.max(voteState.sequence, voteState.watermark);

@@ -100,7 +100,7 @@ describe("the simulator finds", () => {
             return { ...message, entries: [] };
           }
           return message.type === "acknowledge" && to === 0
-            ? { ...message, said: { ...message.said, watermark: newest } }
+            ? { ...message, said: { ...message.ack, watermark: newest } }
             : message;
         },
       };

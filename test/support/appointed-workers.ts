@@ -127,7 +127,7 @@ export class AppointedWorkers extends VirtualWorld {
     if (own === undefined) {
       node.discard(PARTITION);
     } else {
-      node.open(PARTITION, own.copy).appoint(assignment, this.#cluster);
+      node.open(PARTITION, own.copy).assign(assignment, this.#cluster);
     }
   }
 }

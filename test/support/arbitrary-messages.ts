@@ -56,11 +56,11 @@ const identity = fc
     return { groupId, members, firstQuorum: seed % Math.max(1, members.length) };
   });
 const note = { slot: uint32, incarnation: name, epoch, sequence: count };
-const notes = fc.array(fc.record(note), { maxLength: 4 });
+const incarnationRecords = fc.array(fc.record(note), { maxLength: 4 });
 const quorum = fc.record({ writes: uint32, elections: uint32, target: uint32 });
 const voteState = fc.record({
   ...{ blank: fc.boolean(), incarnation: name, before: epoch, led: epoch, synced: epoch },
-  ...{ watermark: count, commitWatermark: count, sequence: count, quorum, notes },
+  ...{ watermark: count, commitWatermark: count, sequence: count, quorum, incarnationRecords },
   forcedEpoch: epoch,
 });
 /** 0: of a group that nobody appoints, as most that listen are. */
@@ -79,8 +79,8 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   ping: fc.constant({ type: "ping" as const }),
   pong: fc.record({ type: fc.constant("pong"), receivedBytes: count }),
   leave: fc.record({ type: fc.constant("leave"), group: uint32 }),
-  inquire: fc.record({
-    type: fc.constant("inquire"),
+  preVote: fc.record({
+    type: fc.constant("preVote"),
     ...{ group: uint32, copy, generation: copy },
   }),
   lead: fc.record({
@@ -91,8 +91,8 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     copy,
     ...vouching,
   }),
-  here: fc.record({
-    type: fc.constant("here"),
+  state: fc.record({
+    type: fc.constant("state"),
     ...scope,
     copy,
     identity: fc.option(identity, { nil: undefined }),
@@ -101,8 +101,8 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     building: fc.option(fc.record({ epoch, watermark: count, pagedTo: count }), { nil: undefined }),
     leader: name,
   }),
-  ask: fc.record({
-    type: fc.constant("ask"),
+  requestVote: fc.record({
+    type: fc.constant("requestVote"),
     ...scope,
     identity,
     slot: uint32,
@@ -112,7 +112,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     incarnation: name,
     blank: fc.boolean(),
   }),
-  promise: fc.record({ type: fc.constant("promise"), ...scope, number: count, voteState }),
+  vote: fc.record({ type: fc.constant("vote"), ...scope, number: count, voteState }),
   fenced: fc.record({ type: fc.constant("fenced"), ...scope, promised: epoch }),
   fetch: fc.record({ type: fc.constant("fetch"), ...scope, above: count }),
   fetched: fc.record({
@@ -120,9 +120,9 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     ...scope,
     ...{ incarnation: name, above: count, upTo: count, last: fc.boolean(), entries },
   }),
-  note: fc.record({ type: fc.constant("note"), group: uint32, ...note }),
-  noted: fc.record({
-    type: fc.constant("noted"),
+  recordIncarnation: fc.record({ type: fc.constant("recordIncarnation"), group: uint32, ...note }),
+  incarnationRecorded: fc.record({
+    type: fc.constant("incarnationRecorded"),
     ...scope,
     ...{ slot: uint32, incarnation: name, blank: fc.boolean() },
   }),
@@ -135,7 +135,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   page: fc.record({
     type: fc.constant("page"),
     ...scope,
-    notes,
+    incarnationRecords,
     page: fc.record({
       entries,
       from: count,
@@ -151,23 +151,23 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     ...scope,
     ...{ from: count, upTo: count, entries, absent: keys },
   }),
-  news: fc.record({
-    type: fc.constant("news"),
+  heartbeat: fc.record({
+    type: fc.constant("heartbeat"),
     ...scope,
     sequence: count,
     commitWatermark: count,
     stableWatermark: count,
-    beat: count,
+    round: count,
   }),
   acknowledge: fc.record({
     type: fc.constant("acknowledge"),
     ...scope,
     receivedBytes: count,
-    said: fc.record({
+    ack: fc.record({
       synced: fc.boolean(),
       watermark: count,
       pagedTo: count,
-      beat: count,
+      round: count,
       above: fc.array(count, { maxLength: 20 }),
     }),
   }),

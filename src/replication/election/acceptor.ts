@@ -15,12 +15,12 @@ import type {
   DialerMessage,
   FetchMessage,
   LeadMessage,
-  NoteMessage,
   PreVoteMessage,
+  RecordIncarnationMessage,
   RequestVoteMessage,
 } from "../messages.ts";
 import type { Roles } from "./roles.ts";
-import { promise, see, withNotes } from "./votes.ts";
+import { grantVote, see, withIncarnationRecords } from "./votes.ts";
 
 /** About how many UTF-16 units of text one page for a candidate carries. */
 const PAGE_BUDGET = 256 * 1024;
@@ -30,7 +30,7 @@ export class Acceptor {
   readonly #roles: Roles;
   #leaderAddress: string | null = null;
   /** Links about which the log has been told: a peer can't fill it by repeating itself. */
-  readonly #complainedOf = new WeakSet<Link>();
+  readonly #loggedLinks = new WeakSet<Link>();
   /** What the leader has sent in this turn. */
   #inbox: { readonly link: Link; readonly message: FlowMessage }[] = [];
 
@@ -46,11 +46,11 @@ export class Acceptor {
 
   message(link: Link, address: string, message: DialerMessage): void {
     switch (message.type) {
-      case "inquire":
-        this.#onInquire(link, message);
+      case "preVote":
+        this.#onPreVote(link, message);
         return;
-      case "ask":
-        this.#onAsk(link, address, message);
+      case "requestVote":
+        this.#onRequestVote(link, address, message);
         return;
       case "fetch":
         this.#state.afterwards(() => this.#onFetch(link, message));
@@ -58,8 +58,8 @@ export class Acceptor {
       case "lead":
         this.#onLead(link, address, message);
         return;
-      case "note":
-        this.#onNote(link, message);
+      case "recordIncarnation":
+        this.#onRecordIncarnation(link, message);
         return;
       default:
         this.#inbox.push({ link, message });
@@ -71,7 +71,7 @@ export class Acceptor {
    * Takes in what the leader has sent in this turn, right before that is stored: nobody may read
    * here what a crash could still take away.
    */
-  takeIn(): void {
+  applyInbox(): void {
     const inbox = this.#inbox;
     if (inbox.length === 0) {
       return;
@@ -82,41 +82,41 @@ export class Acceptor {
       if (!state.follower.message(link, message)) {
         this.#fences(link, message.epoch);
       }
-      const notes = state.follower.takeNotes();
-      if (notes !== undefined) {
-        state.inheritNotes(notes);
+      const incarnationRecords = state.follower.takeIncarnationRecords();
+      if (incarnationRecords !== undefined) {
+        state.adoptIncarnationRecords(incarnationRecords);
       }
     }
   }
 
-  #onInquire(link: Link, { generation }: PreVoteMessage): void {
+  #onPreVote(link: Link, { generation }: PreVoteMessage): void {
     // Where nobody appoints there are no generations, whatever a stranger says.
-    this.#roles.settle(this.#state.record.copy > 0 ? generation : 0, () => {
-      this.#state.afterwards(() => this.#sayHere(link, 0));
+    this.#roles.handOverBefore(this.#state.record.copy > 0 ? generation : 0, () => {
+      this.#state.afterwards(() => this.#sendState(link, 0));
     });
   }
 
-  #onAsk(link: Link, address: string, message: RequestVoteMessage): void {
+  #onRequestVote(link: Link, address: string, message: RequestVoteMessage): void {
     const { epoch, identity, candidate, incarnation, blank, number } = message;
     const state = this.#state;
     const slot = this.#slotIn(message, address);
     if (this.#isForeign(identity) || isOutside(message)) {
       return;
     }
-    const ask = { epoch, blank: blank ? { slot: candidate, incarnation } : undefined };
-    const promised = promise(state.record, ask);
+    const requestVote = { epoch, blank: blank ? { slot: candidate, incarnation } : undefined };
+    const promised = grantVote(state.record, requestVote);
     if (promised === undefined) {
       this.#fences(link, epoch);
       return;
     }
     state.update(state.follower.core.blank ? { ...promised, identity, slot } : promised);
     if (INJECTED_BUG !== "no-fence") {
-      this.#roles.giveWay(epoch);
+      this.#roles.yieldTo(epoch);
     }
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
         const { group } = state.options;
-        link.send({ type: "promise", group, epoch, number, voteState: state.voteState });
+        link.send({ type: "vote", group, epoch, number, voteState: state.voteState });
       }
     });
   }
@@ -152,7 +152,7 @@ export class Acceptor {
           reason: "this node holds data of another group; start it without that to have it join",
         });
       }
-      state.afterwards(() => this.#sayHere(link, epoch));
+      state.afterwards(() => this.#sendState(link, epoch));
       return;
     }
     const followed = state.follower.leadership?.epoch ?? 0;
@@ -163,7 +163,7 @@ export class Acceptor {
       link.send({ type: "fenced", group, epoch, promised: followed });
       return;
     }
-    this.#roles.giveWay(epoch);
+    this.#roles.yieldTo(epoch);
     if (state.leader !== undefined) {
       return;
     }
@@ -173,13 +173,16 @@ export class Acceptor {
     const known = changed ? { ...record, identity, slot } : record;
     const forcedEpoch = Math.max(known.forcedEpoch, message.forcedEpoch);
     state.update({ ...(blank ? known : see(known, epoch)), forcedEpoch });
-    const keeps = follower.core.standing.synced < forcedEpoch ? 0 : message.vouched;
+    const keeps = follower.core.summary.synced < forcedEpoch ? 0 : message.vouched;
     follower.follow({ link, epoch, address }, keeps);
     this.#leaderAddress = address;
-    state.afterwards(() => this.#sayHere(link, epoch));
+    state.afterwards(() => this.#sendState(link, epoch));
   }
 
-  #onNote(link: Link, { epoch, slot, incarnation, sequence }: NoteMessage): void {
+  #onRecordIncarnation(
+    link: Link,
+    { epoch, slot, incarnation, sequence }: RecordIncarnationMessage,
+  ): void {
     const state = this.#state;
     const { leadership } = state.follower;
     // Only from the leader that it follows: anybody else could depose a leader with a note.
@@ -187,32 +190,41 @@ export class Acceptor {
       return;
     }
     if (!state.follower.core.blank) {
-      state.update(withNotes(see(state.record, epoch), [{ slot, incarnation, epoch, sequence }]));
+      state.update(
+        withIncarnationRecords(see(state.record, epoch), [{ slot, incarnation, epoch, sequence }]),
+      );
     }
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
         const { group } = state.options;
-        link.send({ type: "noted", group, epoch, slot, incarnation, blank: state.blank });
+        link.send({
+          type: "incarnationRecorded",
+          group,
+          epoch,
+          slot,
+          incarnation,
+          blank: state.blank,
+        });
       }
     });
   }
 
   /** `epoch`: of the leader that it answers; 0 where it answers an `inquire`. */
-  #sayHere(link: Link, epoch: number): void {
+  #sendState(link: Link, epoch: number): void {
     const { record, follower, voteState, leader, options } = this.#state;
     const leads = leader !== undefined;
     // One that is about to lead is not to be disturbed either.
     const candidate = this.#roles.candidate;
-    const wins = options.failoverMs !== undefined && candidate?.asking === true;
+    const wins = options.failoverMs !== undefined && candidate?.voting === true;
     link.send({
-      type: "here",
+      type: "state",
       group: options.group,
       epoch,
       copy: record.copy,
       identity: record.identity,
       promised: record.promised,
       voteState,
-      building: leads ? undefined : follower.core.standing.building,
+      building: leads ? undefined : follower.core.summary.building,
       leader: leads || wins ? options.address : (follower.leadership?.address ?? ""),
     });
   }
@@ -241,8 +253,8 @@ export class Acceptor {
 
   /** The first complaint about this link? */
   #isNew(link: Link): boolean {
-    const isNew = !this.#complainedOf.has(link);
-    this.#complainedOf.add(link);
+    const isNew = !this.#loggedLinks.has(link);
+    this.#loggedLinks.add(link);
     return isNew;
   }
 

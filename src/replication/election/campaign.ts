@@ -5,7 +5,7 @@ import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { randomId } from "../../base/random.ts";
 import { epochWithin, firstEpoch, firstSequence } from "../../entries/epoch.ts";
 import type { GroupState } from "../group-state.ts";
-import { inPlace, type Member, membersAsTold } from "../members.ts";
+import { configuredMembers, inPlace, type Member } from "../members.ts";
 import { everybody } from "./vote-count.ts";
 
 export interface Campaign {
@@ -16,9 +16,9 @@ export interface Campaign {
   /** See Takeover. */
   readonly electorates: readonly (readonly number[])[];
   /** Set where a person asked for it (`kvnode promote`), and may have forced it. */
-  readonly told?: { readonly force: boolean } | undefined;
+  readonly manual?: { readonly force: boolean } | undefined;
   /** Set where this node may begin a new group, with this write quorum, if nobody remembers one. */
-  readonly founding?: { readonly writeQuorum: number } | undefined;
+  readonly bootstrap?: { readonly writeQuorum: number } | undefined;
   /** Where the members would be if they have moved; see membersAsTold. */
   readonly moved?: readonly string[] | undefined;
   /**
@@ -26,12 +26,12 @@ export interface Campaign {
    * a write needs then, none of which hears a leader: else a node that was cut off alone could
    * depose a healthy one.
    */
-  readonly heals?: boolean | undefined;
+  readonly automatic?: boolean | undefined;
   /** Set where a controller appoints. */
-  readonly appointed?: Appointed | undefined;
+  readonly assigned?: AssignedElection | undefined;
 }
 
-export interface Appointed {
+export interface AssignedElection {
   readonly generation: number;
   /** See Assignment. */
   readonly begun: boolean;
@@ -42,20 +42,20 @@ export interface Appointed {
 }
 
 /** The copy number of the replica at this slot; 0 where nobody appoints. */
-export function copyOf({ appointed }: Campaign, slot: number): number {
-  return appointed?.copies.get(slot) ?? 0;
+export function copyOf({ assigned }: Campaign, slot: number): number {
+  return assigned?.copies.get(slot) ?? 0;
 }
 
 /** Without a controller, all members of the group vote. */
 export function campaignAmong(
   state: GroupState,
   { members: addresses, slot }: { readonly members: readonly string[]; readonly slot: number },
-  why: Pick<Campaign, "told" | "founding"> = {},
+  why: Pick<Campaign, "manual" | "bootstrap"> = {},
 ): Campaign {
   const members = inPlace(addresses);
   const moved = movedMembers(state);
-  const heals = why.told === undefined && state.options.failoverMs !== undefined;
-  return { members, slot, electorates: everybody(members.length), moved, heals, ...why };
+  const automatic = why.manual === undefined && state.options.failoverMs !== undefined;
+  return { members, slot, electorates: everybody(members.length), moved, automatic, ...why };
 }
 
 /**
@@ -64,28 +64,28 @@ export function campaignAmong(
  * this one has waited long enough for a leader (`isDue`).
  */
 export function automaticCampaign(state: GroupState, isDue: boolean): Campaign | undefined {
-  const { address, founding } = state.options;
+  const { address, bootstrap } = state.options;
   const { identity, slot, led, synced } = state.record;
   if (!state.blank) {
     const stands = identity !== undefined && (led === synced || isDue);
     return stands ? campaignAmong(state, { members: identity.members, slot }) : undefined;
   }
-  if (founding === undefined) {
+  if (bootstrap === undefined) {
     return undefined;
   }
   const known = identity?.members.indexOf(address) ?? -1;
-  const members = identity === undefined || known < 0 ? founding.members : identity.members;
-  return campaignAmong(state, { members, slot: Math.max(0, known) }, { founding });
+  const members = identity === undefined || known < 0 ? bootstrap.members : identity.members;
+  return campaignAmong(state, { members, slot: Math.max(0, known) }, { bootstrap });
 }
 
 /** With what this worker stands if the controller has appointed it; undefined if it has not. */
 export function assignedCampaign(state: GroupState): Campaign | undefined {
-  const { appointment, blank, follower, options } = state;
+  const { assigned, blank, follower, options } = state;
   const { node: worker } = options.hello;
-  if (appointment === undefined || appointment.assignment.primary !== worker) {
+  if (assigned === undefined || assigned.assignment.primary !== worker) {
     return undefined;
   }
-  const { assignment, writeQuorum } = appointment;
+  const { assignment, writeQuorum } = assigned;
   const own = assignment.members.find((member) => member.worker === worker);
   if (own === undefined) {
     return undefined;
@@ -104,15 +104,18 @@ export function assignedCampaign(state: GroupState): Campaign | undefined {
     members: [...everyone.values()].map(({ slot, address, worker }) => ({ slot, address, worker })),
     slot: own.slot,
     electorates: configurations.map(({ members }) => members.map(({ slot }) => slot)),
-    founding: blank ? { writeQuorum } : undefined,
-    appointed: { generation, begun, copies, lastLeader },
+    bootstrap: blank ? { writeQuorum } : undefined,
+    assigned: { generation, begun, copies, lastLeader },
   };
 }
 
 /** Where the members are if they have moved, as far as this node was told; see membersAsTold. */
 export function movedMembers({ options, record }: GroupState): readonly string[] | undefined {
-  const { address, founding } = options;
-  return membersAsTold(record, { address, ...(founding && { told: founding.members }) });
+  const { address, bootstrap } = options;
+  return configuredMembers(record, {
+    address,
+    ...(bootstrap && { configured: bootstrap.members }),
+  });
 }
 
 export interface NewGroup {
@@ -126,12 +129,12 @@ export interface NewGroup {
  * With what a new group begins here, as nobody remembers anything; undefined where this node is not
  * to begin one, or its generation is over.
  */
-export function newGroup({ record, appointment, options }: GroupState): NewGroup | undefined {
-  const { clock, founding, random } = options;
+export function newGroup({ record, assigned, options }: GroupState): NewGroup | undefined {
+  const { clock, bootstrap, random } = options;
   const { promised: seen } = record;
   const timeOfDayMs = clock.timeOfDayMs();
-  if (appointment !== undefined && record.identity !== undefined) {
-    const { begun, generation } = appointment.assignment;
+  if (assigned !== undefined && record.identity !== undefined) {
+    const { begun, generation } = assigned.assignment;
     const epoch = epochWithin({ generation, seen, random: random.next() });
     if (epoch === undefined) {
       return undefined;
@@ -139,10 +142,10 @@ export function newGroup({ record, appointment, options }: GroupState): NewGroup
     const sequence = begun ? firstSequence(timeOfDayMs) : 0;
     return { epoch, sequence, record: { ...record, forcedEpoch: epoch } };
   }
-  if (founding === undefined) {
+  if (bootstrap === undefined) {
     return undefined;
   }
-  const { members, writeQuorum } = founding;
+  const { members, writeQuorum } = bootstrap;
   const identity = { groupId: randomId(random), members, firstQuorum: writeQuorum };
   const epoch = firstEpoch({ timeOfDayMs, seen });
   return { epoch, sequence: 0, record: { ...record, identity, slot: 0 } };

@@ -19,38 +19,38 @@ import type {
   AnswerMessage,
   FencedMessage,
   FetchedMessage,
-  HereMessage,
+  StateMessage,
   VoteMessage,
 } from "../messages.ts";
 import { type Campaign, copyOf } from "./campaign.ts";
 import {
   addressesOf,
-  type Ending,
   LAST_LEADER_MS,
   newVoteCount,
   PreVote,
+  type PreVoteEnd,
   whyUnsafe,
 } from "./pre-vote.ts";
-import { asksAround, overtaken, takingOver, tookTooLong } from "./refusals.ts";
+import { electionInProgress, lookingForLeader, overtaken, tookTooLong } from "./refusals.ts";
 import { type Victory, victoryOf } from "./state-merge.ts";
-import { type Waits, waitsOf } from "./timeouts.ts";
+import { type ElectionTimeouts, electionTimeouts } from "./timeouts.ts";
 import type { ElectionDecision, VoteCount } from "./vote-count.ts";
-import { promise } from "./votes.ts";
+import { grantVote } from "./votes.ts";
 
 /** How long one that a person told to tries before it gives up. */
 const MANUAL_MS_MAX = 10_000;
 /** The longest random pause before it begins again: rivals would else meet again and again. */
-const AGAIN_AFTER_MS_MAX = 300;
+const RETRY_DELAY_MS_MAX = 300;
 
 /** How a candidacy ends: it has won, or the others' answers end it. */
-export type Outcome = ({ readonly step: "lead" } & Victory) | Ending;
+export type Outcome = ({ readonly step: "lead" } & Victory) | PreVoteEnd;
 
 export interface CandidateOptions {
   readonly campaign: Campaign;
   readonly state: GroupState;
   readonly links: PeerLinks;
   /** Called once at most. */
-  ended(outcome: Outcome): void;
+  onOutcome(outcome: Outcome): void;
 }
 
 export class Candidate {
@@ -59,8 +59,8 @@ export class Candidate {
   readonly #state: GroupState;
   readonly #links: PeerLinks;
   readonly #startedMs: number;
-  readonly #waits: Waits;
-  #phase: "hearing" | "asking" | "fetching" | "over" = "hearing";
+  readonly #timeouts: ElectionTimeouts;
+  #phase: "pre-vote" | "voting" | "fetching" | "done" = "pre-vote";
   #phaseStartedMs: number;
   #preVote: PreVote;
   /** The highest epoch that a fenced message told of. */
@@ -68,7 +68,7 @@ export class Candidate {
   /** The epoch that it asks for. */
   #epoch = 0;
   /** Set from its own promise on. */
-  #takeover: VoteCount | undefined;
+  #voteCount: VoteCount | undefined;
   /** Set while it fetches. */
   #victory: Victory | undefined;
   /** Why it does not lead yet; where a person told it to, also what they hear if it fails. */
@@ -83,24 +83,26 @@ export class Candidate {
     this.#links = links;
     this.#startedMs = this.#nowMs;
     this.#phaseStartedMs = this.#startedMs;
-    this.#waits = waitsOf(state.options.failoverMs);
+    this.#timeouts = electionTimeouts(state.options.failoverMs);
     this.#preVote = new PreVote(options);
-    this.#waitsFor = this.told ? tookTooLong() : asksAround(campaign.founding?.writeQuorum ?? 1);
+    this.#waitsFor = this.manual
+      ? tookTooLong()
+      : lookingForLeader(campaign.bootstrap?.writeQuorum ?? 1);
   }
 
   /** It has promised itself an epoch and asks for the others'. */
-  get asking(): boolean {
-    return this.#phase === "asking" || this.#phase === "fetching";
+  get voting(): boolean {
+    return this.#phase === "voting" || this.#phase === "fetching";
   }
 
   /** Why it does not lead yet, for its clients. */
   get reason(): KvError {
-    return this.told || this.asking ? takingOver() : this.#waitsFor;
+    return this.manual || this.voting ? electionInProgress() : this.#waitsFor;
   }
 
   /** A person asked for this takeover. */
-  get told(): boolean {
-    return this.#campaign.told !== undefined;
+  get manual(): boolean {
+    return this.#campaign.manual !== undefined;
   }
 
   start(): void {
@@ -109,44 +111,44 @@ export class Candidate {
         this.peerUp(index);
       }
     });
-    this.#hear();
-    if (this.#campaign.appointed !== undefined && this.#phase === "hearing") {
-      this.#state.options.clock.after(LAST_LEADER_MS, () => this.#hear());
+    this.#evaluatePreVote();
+    if (this.#campaign.assigned !== undefined && this.#phase === "pre-vote") {
+      this.#state.options.clock.after(LAST_LEADER_MS, () => this.#evaluatePreVote());
     }
   }
 
   /** Nothing that comes later changes anything. */
   stop(): void {
-    this.#phase = "over";
+    this.#phase = "done";
   }
 
   peerUp(index: number): void {
-    if (this.#phase === "hearing") {
-      this.#preVote.inquire(index);
-    } else if (this.asking) {
+    if (this.#phase === "pre-vote") {
+      this.#preVote.query(index);
+    } else if (this.voting) {
       // Also while it fetches: a member that comes late may be needed in another one's place.
-      this.#ask(this.#links.slotOf(index));
+      this.#requestVote(this.#links.slotOf(index));
     }
   }
 
   peerDown(index: number): void {
     const slot = this.#links.slotOf(index);
     this.#preVote.forget(slot);
-    if (this.#phase === "asking") {
-      this.#takeover?.disconnected(slot);
+    if (this.#phase === "voting") {
+      this.#voteCount?.disconnected(slot);
     }
     if (this.#phase === "fetching" && this.#victory?.stateMerge.next?.slot === slot) {
-      this.#again();
+      this.#restart();
     }
   }
 
   message(index: number, message: AnswerMessage): void {
     const slot = this.#links.slotOf(index);
-    if (message.type === "here") {
-      this.#onHere(slot, message);
-    } else if (message.epoch === this.#epoch && this.asking) {
+    if (message.type === "state") {
+      this.#onState(slot, message);
+    } else if (message.epoch === this.#epoch && this.voting) {
       switch (message.type) {
-        case "promise":
+        case "vote":
           this.#onVote(slot, message);
           break;
         case "fenced":
@@ -162,55 +164,55 @@ export class Candidate {
   }
 
   /** Called now and then. */
-  beat(): void {
+  tick(): void {
     const phaseMs = this.#nowMs - this.#phaseStartedMs;
-    const { stepMs, sourceMs } = this.#waits;
-    if (this.told && this.#nowMs - this.#startedMs > MANUAL_MS_MAX) {
-      this.#options.ended({ step: "fail", reason: this.#waitsFor });
-    } else if (this.#phase === "hearing") {
+    const { stepMs, sourceMs } = this.#timeouts;
+    if (this.manual && this.#nowMs - this.#startedMs > MANUAL_MS_MAX) {
+      this.#options.onOutcome({ step: "fail", reason: this.#waitsFor });
+    } else if (this.#phase === "pre-vote") {
       this.#links.peers.forEach((_, index) => {
-        this.#preVote.inquire(index);
+        this.#preVote.query(index);
       });
-      this.#hear();
-    } else if (this.#phase === "fetching" && phaseMs >= sourceMs && this.#leavesSource()) {
+      this.#evaluatePreVote();
+    } else if (this.#phase === "fetching" && phaseMs >= sourceMs && this.#skipSource()) {
       return;
     } else if (phaseMs > stepMs) {
-      this.#sayWhy();
-      this.#again();
-    } else if (this.#phase === "asking") {
+      this.#logReason();
+      this.#restart();
+    } else if (this.#phase === "voting") {
       this.#count();
     }
   }
 
   // It hears the others out.
 
-  #onHere(slot: number, here: HereMessage): void {
-    if (this.#phase === "hearing" && this.#preVote.onHere(slot, here)) {
-      this.#hear();
+  #onState(slot: number, reply: StateMessage): void {
+    if (this.#phase === "pre-vote" && this.#preVote.onState(slot, reply)) {
+      this.#evaluatePreVote();
     }
   }
 
-  #hear(): void {
-    const heard = this.#phase === "hearing" ? this.#preVote.decide() : undefined;
-    if (heard === undefined) {
+  #evaluatePreVote(): void {
+    const result = this.#phase === "pre-vote" ? this.#preVote.decide() : undefined;
+    if (result === undefined) {
       return;
     }
-    switch (heard.step) {
+    switch (result.step) {
       case "wait":
-        this.#waitBecause(heard.reason);
+        this.#waitBecause(result.reason);
         return;
-      case "ask":
-        this.#beginAsking();
+      case "vote":
+        this.#beginVoting();
         return;
-      case "found":
-        this.#phase = "over";
-        if (heard.silent.length > 0) {
-          this.#warnOfAbsent(heard.silent);
+      case "bootstrap":
+        this.#phase = "done";
+        if (result.silent.length > 0) {
+          this.#warnOfAbsent(result.silent);
         }
-        this.#options.ended(heard);
+        this.#options.onOutcome(result);
         return;
       default:
-        this.#options.ended(heard);
+        this.#options.onOutcome(result);
     }
   }
 
@@ -218,7 +220,7 @@ export class Candidate {
     const warning =
       `A new group began without ${addressesOf(this.#campaign, slots).join(", ")}: if they ` +
       "hold data of an earlier group, it is left out.";
-    if (this.#campaign.appointed?.begun === true) {
+    if (this.#campaign.assigned?.begun === true) {
       // The controller knows that this partition has taken writes before.
       this.#state.possibleLoss(warning);
       return;
@@ -229,27 +231,27 @@ export class Candidate {
 
   // It promises itself an epoch, and asks for the others' promises.
 
-  #beginAsking(): void {
+  #beginVoting(): void {
     const state = this.#state;
     const epoch = this.#newEpoch();
     if (epoch === undefined) {
       this.#waitBecause(overtaken());
       return;
     }
-    this.#enter("asking");
+    this.#enter("voting");
     this.#epoch = epoch;
-    this.#takeover = undefined;
-    const promised = promise(state.record, { epoch });
+    this.#voteCount = undefined;
+    const promised = grantVote(state.record, { epoch });
     if (promised === undefined) {
       return;
     }
     state.follower.unfollow();
     state.update(promised);
     state.afterwards(() => {
-      if (this.#phase === "asking" && this.#epoch === epoch) {
-        this.#takeover = newVoteCount(this.#options);
+      if (this.#phase === "voting" && this.#epoch === epoch) {
+        this.#voteCount = newVoteCount(this.#options);
         this.#links.peers.forEach((_, index) => {
-          this.#ask(this.#links.slotOf(index));
+          this.#requestVote(this.#links.slotOf(index));
         });
         this.#count();
       }
@@ -258,28 +260,28 @@ export class Candidate {
 
   /** Above all epochs that it has heard of; undefined where its generation is over. */
   #newEpoch(): number | undefined {
-    const { members, slot, appointed } = this.#campaign;
+    const { members, slot, assigned } = this.#campaign;
     const random = this.#state.options.random.next();
     const seen = Math.max(this.#state.record.promised, this.#seen, this.#preVote.promised);
-    return appointed === undefined
+    return assigned === undefined
       ? nextEpoch({ seen, slot, members: members.length, random })
-      : epochWithin({ generation: appointed.generation, seen, random });
+      : epochWithin({ generation: assigned.generation, seen, random });
   }
 
-  #ask(slot: number): void {
+  #requestVote(slot: number): void {
     const { identity, incarnation } = this.#state.record;
     const peer = this.#links.at(slot);
-    if (this.#takeover === undefined || identity === undefined || !peer?.connected) {
+    if (this.#voteCount === undefined || identity === undefined || !peer?.connected) {
       return;
     }
     peer.send({
-      type: "ask",
+      type: "requestVote",
       group: this.#state.options.group,
       epoch: this.#epoch,
       identity,
       slot,
       copy: copyOf(this.#campaign, slot),
-      number: this.#takeover.ask(slot),
+      number: this.#voteCount.requestVote(slot),
       candidate: this.#campaign.slot,
       incarnation,
       blank: this.#state.blank,
@@ -289,34 +291,34 @@ export class Candidate {
   /** Somebody has promised a higher epoch. */
   #onFenced({ promised }: FencedMessage): void {
     this.#seen = Math.max(this.#seen, promised);
-    this.#again();
+    this.#restart();
   }
 
   // It counts the promises.
 
   #onVote(slot: number, { number, voteState }: VoteMessage): void {
-    const inDoubt = this.#takeover?.promised(slot, number, voteState) ?? [];
+    const inDoubt = this.#voteCount?.addVote(slot, number, voteState) ?? [];
     for (const other of inDoubt) {
-      this.#ask(other);
+      this.#requestVote(other);
     }
     this.#count();
   }
 
   #count(): void {
-    const takeover = this.#takeover;
-    if (takeover === undefined || this.#phase !== "asking") {
+    const voteCount = this.#voteCount;
+    if (voteCount === undefined || this.#phase !== "voting") {
       return;
     }
-    const forced = this.#campaign.told?.force === true;
-    const patient = this.#nowMs - this.#phaseStartedMs < this.#waits.patienceMs;
-    let decision = takeover.decide({ force: forced && !patient });
+    const forced = this.#campaign.manual?.force === true;
+    const mayWait = this.#nowMs - this.#phaseStartedMs < this.#timeouts.allRepliesMs;
+    let decision = voteCount.decide({ force: forced && !mayWait });
     if (decision.step === "wait") {
       this.#waitBecause(whyUnsafe(decision, this.#options));
       const canAnswer = (slot: number) => this.#links.at(slot)?.connected ?? false;
       if (!forced || decision.missing.some(canAnswer)) {
         return;
       }
-      decision = takeover.decide({ force: true });
+      decision = voteCount.decide({ force: true });
     }
     this.#beginFetching(decision);
   }
@@ -328,7 +330,7 @@ export class Candidate {
       return;
     }
     const epoch = this.#epoch;
-    if (decision.step === "merge" && decision.beyondPromise) {
+    if (decision.step === "merge" && decision.mayLoseWrites) {
       const missing = addressesOf(this.#campaign, decision.missing).join(", ");
       this.#state.possibleLoss(
         `Took over in epoch ${Math.floor(epoch)} with fewer nodes than it takes to lose ` +
@@ -338,11 +340,11 @@ export class Candidate {
     }
     const { members, slot } = this.#campaign;
     const { holding, voteState } = this.#state;
-    const promises = new Map(
-      members.map((member) => [member.slot, this.#takeover?.answerOf(member.slot)]),
+    const votes = new Map(
+      members.map((member) => [member.slot, this.#voteCount?.answerOf(member.slot)]),
     ).set(slot, voteState);
-    this.#victory = victoryOf(decision, { epoch, slot, holding, promises });
-    if (this.told) {
+    this.#victory = victoryOf(decision, { epoch, slot, holding, votes });
+    if (this.manual) {
       this.#waitsFor = tookTooLong();
     }
     this.#enter("fetching");
@@ -357,8 +359,8 @@ export class Candidate {
   #fetch(victory: Victory): void {
     const { next } = victory.stateMerge;
     if (next === undefined) {
-      this.#phase = "over";
-      this.#options.ended({ step: "lead", ...victory });
+      this.#phase = "done";
+      this.#options.onOutcome({ step: "lead", ...victory });
       return;
     }
     const peer = this.#links.at(next.slot);
@@ -366,7 +368,7 @@ export class Candidate {
       const { group } = this.#state.options;
       peer.send({ type: "fetch", group, epoch: this.#epoch, above: next.above });
     } else {
-      this.#again();
+      this.#restart();
     }
   }
 
@@ -376,9 +378,9 @@ export class Candidate {
     if (this.#phase !== "fetching" || victory === undefined || next?.slot !== slot) {
       return;
     }
-    if (page.incarnation !== this.#takeover?.answerOf(slot)?.incarnation) {
+    if (page.incarnation !== this.#voteCount?.answerOf(slot)?.incarnation) {
       // It has lost what it promised; whatever it says now is no part of this takeover.
-      this.#again();
+      this.#restart();
       return;
     }
     if (page.above !== next.above) {
@@ -397,11 +399,11 @@ export class Candidate {
    * Goes on without the source that it waits for, if the promises of the others are enough: that
    * one's large messages may get lost while its small ones arrive.
    */
-  #leavesSource(): boolean {
+  #skipSource(): boolean {
     const without = this.#victory?.stateMerge.next?.slot;
-    const decision = without === undefined ? undefined : this.#takeover?.decide({ without });
+    const decision = without === undefined ? undefined : this.#voteCount?.decide({ without });
     const isEnough =
-      decision?.step === "again" || (decision?.step === "merge" && !decision.beyondPromise);
+      decision?.step === "again" || (decision?.step === "merge" && !decision.mayLoseWrites);
     if (decision !== undefined && isEnough) {
       this.#beginFetching(decision);
     }
@@ -409,20 +411,20 @@ export class Candidate {
   }
 
   /** Back to hearing everybody out, a little later. */
-  #again(): void {
+  #restart(): void {
     const { clock, random } = this.#state.options;
-    this.#enter("hearing");
+    this.#enter("pre-vote");
     this.#preVote = new PreVote(this.#options);
-    this.#takeover = undefined;
+    this.#voteCount = undefined;
     this.#victory = undefined;
-    clock.after(random.next() * AGAIN_AFTER_MS_MAX, () => {
-      if (this.#phase === "hearing") {
-        this.beat();
+    clock.after(random.next() * RETRY_DELAY_MS_MAX, () => {
+      if (this.#phase === "pre-vote") {
+        this.tick();
       }
     });
   }
 
-  #enter(phase: "hearing" | "asking" | "fetching"): void {
+  #enter(phase: "pre-vote" | "voting" | "fetching"): void {
     this.#phase = phase;
     this.#phaseStartedMs = this.#nowMs;
   }
@@ -434,15 +436,15 @@ export class Candidate {
   #waitBecause(reason: KvError): void {
     this.#waitsFor = reason;
     // While promises come in, the next may be enough: that is no news yet.
-    if (!this.asking) {
-      this.#sayWhy();
+    if (!this.voting) {
+      this.#logReason();
     }
   }
 
   /** In the log, unless somebody waits for the answer. */
-  #sayWhy(): void {
+  #logReason(): void {
     const { message } = this.#waitsFor;
-    if (message !== this.#lastReason && !this.told) {
+    if (message !== this.#lastReason && !this.manual) {
       this.#lastReason = message;
       this.#state.options.logger.warn("takeover.waits", { reason: message });
     }

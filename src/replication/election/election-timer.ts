@@ -16,7 +16,7 @@ export class ElectionTimer {
   readonly #timeoutMs: number;
   readonly #clock: Clock;
   readonly #random: Random;
-  #standsAtMs = 0;
+  #dueAtMs = 0;
   #cancel: Cancel = () => {};
   #stopped = false;
   /** Since when the leader has been short of its quorum; undefined while it is not. */
@@ -26,11 +26,11 @@ export class ElectionTimer {
     this.#timeoutMs = timeoutMs;
     this.#clock = parts.clock;
     this.#random = parts.random;
-    this.hears();
+    this.reset();
   }
 
   /** Somebody leads at this moment, or has just been promised the lead. */
-  hears(): void {
+  reset(): void {
     this.lost(this.#clock.nowMs());
   }
 
@@ -38,18 +38,18 @@ export class ElectionTimer {
   lost(lastHeardMs: number): void {
     const nowMs = this.#clock.nowMs();
     const spreadMs = this.#random.next() * SPREAD * this.#timeoutMs;
-    this.#standsAtMs = Math.max(nowMs, lastHeardMs + this.#timeoutMs) + spreadMs;
+    this.#dueAtMs = Math.max(nowMs, lastHeardMs + this.#timeoutMs) + spreadMs;
   }
 
   /** How long this node still waits before it stands; 0: no longer. */
   get leftMs(): number {
-    return Math.max(0, this.#standsAtMs - this.#clock.nowMs());
+    return Math.max(0, this.#dueAtMs - this.#clock.nowMs());
   }
 
   /** Calls back when that wait is over, in the place of whoever asked before. */
-  whenDue(stand: () => void): void {
+  whenDue(startCampaign: () => void): void {
     this.#cancel();
-    if (!this.#stopped) this.#cancel = this.#clock.after(this.leftMs, stand);
+    if (!this.#stopped) this.#cancel = this.#clock.after(this.leftMs, startCampaign);
   }
 
   /** A timer that is left would keep a stopped node's process alive for FAILOVER_TIMEOUT. */
@@ -59,7 +59,7 @@ export class ElectionTimer {
   }
 
   /** A leader says now and then whether enough followers hear it; true: it should give up. */
-  isOver(hasQuorum: boolean): boolean {
+  shouldStepDown(hasQuorum: boolean): boolean {
     const nowMs = this.#clock.nowMs();
     this.#shortSinceMs = hasQuorum ? undefined : (this.#shortSinceMs ?? nowMs);
     return this.#shortSinceMs !== undefined && nowMs - this.#shortSinceMs >= this.#timeoutMs;

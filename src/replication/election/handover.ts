@@ -28,28 +28,28 @@ export class Handover {
   }
 
   /** Calls back when all accepted writes are committed, or after HANDOVER_MS. */
-  begin(settled: () => void): void {
+  begin(drained: () => void): void {
     this.#resumesAtMs = this.#clock.nowMs() + RESUME_AFTER_MS;
-    this.#waiting.push(settled);
+    this.#waiting.push(drained);
     if (this.#busy()) {
-      this.#clock.after(HANDOVER_MS, () => this.#tell());
+      this.#clock.after(HANDOVER_MS, () => this.#notify());
     } else {
-      this.#tell();
+      this.#notify();
     }
   }
 
   /** To be called whenever accepted writes may have been committed. */
-  settled(): void {
+  check(): void {
     if (this.#waiting.length > 0 && !this.#busy()) {
-      this.#tell();
+      this.#notify();
     }
   }
 
-  #tell(): void {
+  #notify(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const tell of waiting) {
-      tell();
+    for (const notify of waiting) {
+      notify();
     }
   }
 }

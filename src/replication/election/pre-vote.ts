@@ -10,8 +10,8 @@ import type { KvError } from "../../base/errors.ts";
 import type { GroupState } from "../group-state.ts";
 import { notEnoughReplicas } from "../leader/refusals.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
-import type { HereMessage } from "../messages.ts";
-import { type Appointed, type Campaign, copyOf } from "./campaign.ts";
+import type { StateMessage } from "../messages.ts";
+import { type AssignedElection, type Campaign, copyOf } from "./campaign.ts";
 import { HANDOVER_MS } from "./handover.ts";
 import {
   anotherLeads,
@@ -21,29 +21,29 @@ import {
   tooFewNodes,
   unsafeElection,
 } from "./refusals.ts";
-import { waitsOf } from "./timeouts.ts";
+import { electionTimeouts } from "./timeouts.ts";
 import { type ElectionDecision, VoteCount } from "./vote-count.ts";
 
 /** How long an appointed one waits for the leader that it hears to settle what that accepted. */
 export const LAST_LEADER_MS = HANDOVER_MS + 150;
 
 /** What a candidate should do after what it has heard. */
-export type Heard =
+export type PreVoteResult =
   | { readonly step: "wait"; readonly reason: KvError }
   /** Enough members would promise. */
-  | { readonly step: "ask" }
-  | Ending;
+  | { readonly step: "vote" }
+  | PreVoteEnd;
 
 /** What ends a candidacy before anybody promises. */
-export type Ending =
+export type PreVoteEnd =
   /** A person asked for the takeover, and it is not possible now. */
   | { readonly step: "fail"; readonly reason: KvError }
   /** Somebody has led since: this node waits to be led. */
-  | { readonly step: "stand back" }
+  | { readonly step: "withdraw" }
   /** The others remember a group to which this blank node belongs: it begins again as a member. */
   | { readonly step: "join"; readonly identity: GroupIdentity }
   /** Nobody remembers anything: a new group begins here. `silent`: slots of those not heard. */
-  | { readonly step: "found"; readonly silent: readonly number[] };
+  | { readonly step: "bootstrap"; readonly silent: readonly number[] };
 
 export interface PreVoteOptions {
   readonly campaign: Campaign;
@@ -54,7 +54,7 @@ export interface PreVoteOptions {
 export class PreVote {
   readonly #options: PreVoteOptions;
   readonly #startedMs: number;
-  readonly #answers = new Map<number, HereMessage>();
+  readonly #answers = new Map<number, StateMessage>();
 
   constructor(options: PreVoteOptions) {
     this.#options = options;
@@ -70,20 +70,20 @@ export class PreVote {
   }
 
   /** Asks this peer what it knows; it answers with `here`. */
-  inquire(index: number): void {
+  query(index: number): void {
     const { campaign, state, links } = this.#options;
     const { group } = state.options;
     const copy = copyOf(campaign, links.slotOf(index));
-    const generation = campaign.appointed?.generation ?? 0;
-    links.peers[index]?.send({ type: "inquire", group, copy, generation });
+    const generation = campaign.assigned?.generation ?? 0;
+    links.peers[index]?.send({ type: "preVote", group, copy, generation });
   }
 
   /** False where the answer is not about the replica that was meant, but about an older one. */
-  onHere(slot: number, here: HereMessage): boolean {
-    if (here.copy !== copyOf(this.#options.campaign, slot)) {
+  onState(slot: number, reply: StateMessage): boolean {
+    if (reply.copy !== copyOf(this.#options.campaign, slot)) {
       return false;
     }
-    takeAnswer(this.#answers, slot, here);
+    takeAnswer(this.#answers, slot, reply);
     return true;
   }
 
@@ -93,20 +93,20 @@ export class PreVote {
   }
 
   /** Undefined: it is too early to say. */
-  decide(): Heard | undefined {
+  decide(): PreVoteResult | undefined {
     const { campaign, state } = this.#options;
-    const { told, appointed } = campaign;
-    if (appointed !== undefined && !state.blank) {
-      return this.#waitsForLastLeader(appointed) ? undefined : { step: "ask" };
+    const { manual, assigned } = campaign;
+    if (assigned !== undefined && !state.blank) {
+      return this.#waitsForLastLeader(assigned) ? undefined : { step: "vote" };
     }
-    if (campaign.heals === true && !state.blank) {
-      return this.#canvass();
+    if (campaign.automatic === true && !state.blank) {
+      return this.#decideAutomatic();
     }
     if (this.#waitsForMore) {
       return undefined;
     }
     const leader = livingLeader(this.#answers, state.options.address);
-    if (told === undefined && leader !== undefined) {
+    if (manual === undefined && leader !== undefined) {
       return { step: "wait", reason: anotherLeads(leader) };
     }
     if (state.blank) {
@@ -114,23 +114,23 @@ export class PreVote {
     }
     const { led } = state.record;
     const ledSince = [...this.#answers.values()].some(({ voteState }) => voteState.synced > led);
-    return told === undefined && ledSince ? { step: "stand back" } : this.#rehearse();
+    return manual === undefined && ledSince ? { step: "withdraw" } : this.#dryRun();
   }
 
   /**
    * Nobody asked for this takeover: it begins only where so many members hear no leader that none
    * can have its quorum. So a node that was cut off, or comes and goes, deposes nobody.
    */
-  #canvass(): Heard | undefined {
+  #decideAutomatic(): PreVoteResult | undefined {
     if (INJECTED_BUG === "stands-unasked") {
-      return { step: "ask" };
+      return { step: "vote" };
     }
     const { address } = this.#options.state.options;
-    const led = ({ leader }: HereMessage) => leader !== "" && leader !== address;
-    const free = new Map([...this.#answers].filter(([, here]) => !led(here)));
-    const heard = this.#rehearse(free);
-    if (heard.step === "ask") {
-      return heard;
+    const led = ({ leader }: StateMessage) => leader !== "" && leader !== address;
+    const free = new Map([...this.#answers].filter(([, reply]) => !led(reply)));
+    const result = this.#dryRun(free);
+    if (result.step === "vote") {
+      return result;
     }
     if (this.#waitsForMore) {
       return undefined;
@@ -140,13 +140,13 @@ export class PreVote {
       return { step: "wait", reason: anotherLeads(leader) };
     }
     const other = [...this.#answers.values()].find(led)?.leader;
-    return other === undefined ? heard : { step: "wait", reason: ledWithoutThisNode(other) };
+    return other === undefined ? result : { step: "wait", reason: ledWithoutThisNode(other) };
   }
 
   /** Somebody has not answered yet, and may. */
   get #waitsForMore(): boolean {
-    const { patienceMs } = waitsOf(this.#options.state.options.failoverMs);
-    return this.#elapsedMs < patienceMs && this.#silent.length > 0;
+    const { allRepliesMs } = electionTimeouts(this.#options.state.options.failoverMs);
+    return this.#elapsedMs < allRepliesMs && this.#silent.length > 0;
   }
 
   get #elapsedMs(): number {
@@ -161,33 +161,33 @@ export class PreVote {
   }
 
   /** The last leader may still have to settle what it has accepted. */
-  #waitsForLastLeader({ lastLeader }: Appointed): boolean {
+  #waitsForLastLeader({ lastLeader }: AssignedElection): boolean {
     const { members } = this.#options.campaign;
     const slot = members.find(({ address }) => address === lastLeader)?.slot;
     return slot !== undefined && !this.#answers.has(slot) && this.#elapsedMs < LAST_LEADER_MS;
   }
 
   /** This node remembers nothing: what do the others remember? */
-  #begin(): Heard {
+  #begin(): PreVoteResult {
     const { campaign, state } = this.#options;
     const { address } = state.options;
     const required = this.#blankNeeded;
-    const beginning = decideBeginning(this.#answers, required);
-    switch (beginning.step) {
+    const decision = decideBootstrap(this.#answers, required);
+    switch (decision.step) {
       case "conflict": {
-        const groups = beginning.groups.map((slots) => addressesOf(campaign, slots));
+        const groups = decision.groups.map((slots) => addressesOf(campaign, slots));
         return { step: "wait", reason: conflict(groups) };
       }
-      case "found":
-        return { step: "found", silent: this.#silent };
+      case "bootstrap":
+        return { step: "bootstrap", silent: this.#silent };
       case "wait":
-        return { step: "wait", reason: this.#tooFewBlank(beginning.blank, required) };
-      case "take over": {
-        const { identity } = beginning;
+        return { step: "wait", reason: this.#tooFewBlank(decision.blank, required) };
+      case "recover": {
+        const { identity } = decision;
         if (state.record.identity?.groupId === identity.groupId) {
-          return this.#rehearse();
+          return this.#dryRun();
         }
-        return campaign.appointed === undefined && identity.members.includes(address)
+        return campaign.assigned === undefined && identity.members.includes(address)
           ? { step: "join", identity }
           : { step: "wait", reason: notMember(identity, address) };
       }
@@ -201,9 +201,9 @@ export class PreVote {
    */
   get #blankNeeded(): number {
     const { campaign, state } = this.#options;
-    const { appointed, members, founding } = campaign;
-    const all = appointed?.begun === true && state.options.durable;
-    return all ? members.length - 1 : (founding?.writeQuorum ?? 0);
+    const { assigned, members, bootstrap } = campaign;
+    const all = assigned?.begun === true && state.options.durable;
+    return all ? members.length - 1 : (bootstrap?.writeQuorum ?? 0);
   }
 
   #tooFewBlank(connected: number, required: number): KvError {
@@ -212,38 +212,38 @@ export class PreVote {
       const peer = links.at(slot);
       return peer === undefined ? [] : [{ peer, joined: false }];
     });
-    const replaced = campaign.appointed !== undefined;
+    const replaced = campaign.assigned !== undefined;
     return notEnoughReplicas({ connected, required, missing, replaced });
   }
 
   /** Would it be enough if all of these promised? */
-  #rehearse(answers: Answers = this.#answers): Heard {
+  #dryRun(answers: Answers = this.#answers): PreVoteResult {
     const { campaign, state } = this.#options;
-    const { told } = campaign;
-    const rehearsal = newVoteCount(this.#options);
+    const { manual } = campaign;
+    const count = newVoteCount(this.#options);
     // Twice, as an answer that another one puts in doubt is asked for again.
     for (let round = 0; round < 2; round++) {
       answers.forEach(({ identity, voteState }, slot) => {
         if (voteState.blank || identity?.groupId === state.record.identity?.groupId) {
-          rehearsal.promised(slot, rehearsal.ask(slot), voteState);
+          count.addVote(slot, count.requestVote(slot), voteState);
         }
       });
     }
-    const decision = rehearsal.decide({ force: told?.force ?? false });
+    const decision = count.decide({ force: manual?.force ?? false });
     if (decision.step !== "wait") {
-      return { step: "ask" };
+      return { step: "vote" };
     }
     const reason = whyUnsafe(decision, this.#options);
-    return { step: told === undefined ? "wait" : "fail", reason };
+    return { step: manual === undefined ? "wait" : "fail", reason };
   }
 }
 
 /** The counting of promises for this candidacy, which nobody has given yet. */
 export function newVoteCount({ campaign, state }: Omit<PreVoteOptions, "links">): VoteCount {
-  const { slot, electorates, appointed, heals: quorate = false } = campaign;
+  const { slot, electorates, assigned, automatic: quorate = false } = campaign;
   const inMemory = !state.options.durable;
   const own = state.voteState;
-  const kind = { inMemory, appointed: appointed !== undefined, quorate };
+  const kind = { inMemory, assigned: assigned !== undefined, quorate };
   return new VoteCount({ slot, electorates, own, ...kind });
 }
 
@@ -252,7 +252,7 @@ export function whyUnsafe(
   decision: Extract<ElectionDecision, { step: "wait" }>,
   { campaign, state }: Omit<PreVoteOptions, "links">,
 ): KvError {
-  if (decision.lonely) {
+  if (decision.tooFewReachable) {
     const silent = addressesOf(campaign, decision.missing);
     return tooFewNodes(silent, decision.needed - decision.counted.length - decision.blank.length);
   }
@@ -264,7 +264,7 @@ export function whyUnsafe(
     inMemory: !state.options.durable,
     moved: campaign.moved,
   };
-  return unsafeElection(missing, campaign.told?.force === false);
+  return unsafeElection(missing, campaign.manual?.force === false);
 }
 
 export function addressesOf({ members }: Campaign, slots: readonly number[]): string[] {
@@ -272,33 +272,33 @@ export function addressesOf({ members }: Campaign, slots: readonly number[]): st
 }
 
 /** The answers of the members by slot. */
-export type Answers = ReadonlyMap<number, HereMessage>;
+export type Answers = ReadonlyMap<number, StateMessage>;
 
 /** The same memory may have answered at another address before: it is counted once. */
-function takeAnswer(answers: Map<number, HereMessage>, slot: number, here: HereMessage): void {
+function takeAnswer(answers: Map<number, StateMessage>, slot: number, reply: StateMessage): void {
   for (const [other, { voteState }] of answers) {
-    if (voteState.incarnation === here.voteState.incarnation && INJECTED_BUG !== "by-address") {
+    if (voteState.incarnation === reply.voteState.incarnation && INJECTED_BUG !== "by-address") {
       answers.delete(other);
     }
   }
-  answers.set(slot, here);
+  answers.set(slot, reply);
 }
 
 /** URL of another node that one of them hears at this moment as the leader of this node's group. */
 export function livingLeader(answers: Answers, ownAddress: string): string | undefined {
-  const said = [...answers.values()].find(
+  const ack = [...answers.values()].find(
     ({ leader, identity }) =>
       leader !== "" && leader !== ownAddress && identity?.members.includes(ownAddress),
   );
-  return said?.leader;
+  return ack?.leader;
 }
 
-export type Beginning =
+export type BootstrapDecision =
   /** Somebody remembers this group: take it over. */
-  | { readonly step: "take over"; readonly identity: GroupIdentity }
+  | { readonly step: "recover"; readonly identity: GroupIdentity }
   /** Members remember different groups: only a person can decide. */
   | { readonly step: "conflict"; readonly groups: readonly (readonly number[])[] }
-  | { readonly step: "found" }
+  | { readonly step: "bootstrap" }
   | { readonly step: "wait"; readonly blank: number };
 
 /**
@@ -307,15 +307,15 @@ export type Beginning =
  * W + 1 must be there. Then those that did not answer can't hold an acknowledged write of an
  * earlier life, unless more nodes were lost than the promise covers.
  */
-export function decideBeginning(answers: Answers, writeQuorum: number): Beginning {
+export function decideBootstrap(answers: Answers, writeQuorum: number): BootstrapDecision {
   const groups = new Map<string, { identity: GroupIdentity; slots: number[] }>();
   let blank = 0;
-  answers.forEach((here, slot) => {
-    if (here.voteState.blank) {
+  answers.forEach((reply, slot) => {
+    if (reply.voteState.blank) {
       blank += 1;
-    } else if (here.identity !== undefined) {
-      const { groupId } = here.identity;
-      const group = groups.get(groupId) ?? { identity: here.identity, slots: [] };
+    } else if (reply.identity !== undefined) {
+      const { groupId } = reply.identity;
+      const group = groups.get(groupId) ?? { identity: reply.identity, slots: [] };
       group.slots.push(slot);
       groups.set(groupId, group);
     }
@@ -325,7 +325,7 @@ export function decideBeginning(answers: Answers, writeQuorum: number): Beginnin
     return { step: "conflict", groups: [...groups.values()].map(({ slots }) => slots) };
   }
   if (first !== undefined) {
-    return { step: "take over", identity: first.identity };
+    return { step: "recover", identity: first.identity };
   }
-  return blank >= writeQuorum ? { step: "found" } : { step: "wait", blank };
+  return blank >= writeQuorum ? { step: "bootstrap" } : { step: "wait", blank };
 }

@@ -6,7 +6,7 @@ import { anyOf, list } from "../../base/words.ts";
 import { howToMove } from "../members.ts";
 
 /** This node knows nothing yet of the others, of which `required` must confirm a write. */
-export function asksAround(required: number): KvError {
+export function lookingForLeader(required: number): KvError {
   return refused(
     "not_enough_replicas",
     "This node is asking the others who leads; try again in a moment.",
@@ -15,7 +15,7 @@ export function asksAround(required: number): KvError {
 }
 
 /** What clients are told while a takeover is under way. */
-export function takingOver(): KvError {
+export function electionInProgress(): KvError {
   return refused("recovering", "This node is taking over the lead; try again in a moment.");
 }
 

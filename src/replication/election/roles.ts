@@ -39,7 +39,7 @@ export class Roles {
   /** Undefined where a person promotes. */
   readonly #electionTimer: ElectionTimer | undefined;
   /** A person has made it the leader, and it has not had its quorum since: it is given time. */
-  #told = false;
+  #manual = false;
   /** It is to lead no more, since its process ends. */
   #retired = false;
   #elections = 0;
@@ -89,12 +89,12 @@ export class Roles {
   }
 
   /** Called now and then. */
-  beat(): void {
+  tick(): void {
     const { leader } = this.#state;
     this.#links?.checkSilence();
-    leader?.remind();
+    leader?.resend();
     leader?.tick();
-    this.#candidate?.beat();
+    this.#candidate?.tick();
     this.#giveUp();
     this.#compareSettings();
     this.#considerLeading();
@@ -103,7 +103,7 @@ export class Roles {
   // It stands for the lead.
 
   /** Takes the group over because a person said so; see KvService.promote. */
-  promote(told: { readonly force: boolean }): Promise<void> {
+  promote(manual: { readonly force: boolean }): Promise<void> {
     if (this.#state.leader !== undefined) {
       return Promise.resolve();
     }
@@ -115,14 +115,16 @@ export class Roles {
     this.#promotion = Promise.withResolvers<void>();
     const promoted = this.#promotion.promise;
     this.#dropCandidate();
-    this.#stand(campaignAmong(this.#state, { members: identity.members, slot }, { told }));
+    this.#startCampaign(
+      campaignAmong(this.#state, { members: identity.members, slot }, { manual }),
+    );
     return promoted;
   }
 
   /** What the controller has decided: it leads, follows, or brings others up to date. */
-  appoint(assignment: Assignment, cluster: ClusterIdentity): void {
+  assign(assignment: Assignment, cluster: ClusterIdentity): void {
     const state = this.#state;
-    const known = state.appointment?.assignment;
+    const known = state.assigned?.assignment;
     if (this.#stopped || (known !== undefined && !isNewer(assignment, known))) {
       return;
     }
@@ -132,10 +134,10 @@ export class Roles {
       // older one. So it must not acknowledge to an older one, even if that one admits it.
       state.update(see(state.record, generation));
     }
-    state.appoint(assignment, cluster);
+    state.assign(assignment, cluster);
     const { leader } = state;
     if (leader !== undefined && generationOf(leader.epoch) === generation) {
-      tend(leader, assignment);
+      applyAssignment(leader, assignment);
       return;
     }
     if (generation > (known?.generation ?? 0)) {
@@ -145,14 +147,14 @@ export class Roles {
       return;
     }
     if (leader === undefined) {
-      this.#takeOffice();
+      this.#campaignIfAssigned();
       return;
     }
-    leader.settle(() => {
+    leader.handOver(() => {
       // Since then somebody may have deposed it, or it may have been appointed once more.
       if (state.leader === leader && !this.#stopped) {
         this.#stepDown();
-        this.#takeOffice();
+        this.#campaignIfAssigned();
       }
     });
   }
@@ -161,17 +163,17 @@ export class Roles {
   #considerLeading(): void {
     const { clock, copy } = this.#options;
     const { leader, storageFailure } = this.#state;
-    const led = leader ?? this.#leadershipOfNow();
+    const led = leader ?? this.#currentLeadership();
     if (led !== undefined) {
-      this.#electionTimer?.hears();
+      this.#electionTimer?.reset();
     }
     const busy = led ?? this.#candidate;
-    const ends = this.#stopped || this.#retired;
-    if (ends || busy !== undefined || clock.nowMs() < this.#leadAgainAtMs) {
+    const stopping = this.#stopped || this.#retired;
+    if (stopping || busy !== undefined || clock.nowMs() < this.#leadAgainAtMs) {
       return;
     }
     if (copy > 0) {
-      this.#takeOffice();
+      this.#campaignIfAssigned();
       return;
     }
     if (this.#electionTimer !== undefined && storageFailure !== undefined) {
@@ -179,7 +181,7 @@ export class Roles {
     }
     const campaign = automaticCampaign(this.#state, this.#electionTimer?.leftMs === 0);
     if (campaign !== undefined) {
-      this.#stand(campaign);
+      this.#startCampaign(campaign);
     }
   }
 
@@ -191,36 +193,36 @@ export class Roles {
   }
 
   /** The leader that it follows, unless a controller has begun a later generation. */
-  #leadershipOfNow() {
-    const { follower, appointment } = this.#state;
+  #currentLeadership() {
+    const { follower, assigned } = this.#state;
     const { leadership } = follower;
-    const generation = appointment?.assignment.generation ?? 0;
+    const generation = assigned?.assignment.generation ?? 0;
     const current = leadership !== undefined && generationOf(leadership.epoch) >= generation;
     return current ? leadership : undefined;
   }
 
   /** Stands if the controller has appointed this node. */
-  #takeOffice(): void {
+  #campaignIfAssigned(): void {
     const state = this.#state;
-    const { appointment, record } = state;
+    const { assigned, record } = state;
     const campaign = assignedCampaign(state);
-    if (appointment === undefined || campaign === undefined) {
+    if (assigned === undefined || campaign === undefined) {
       return;
     }
-    const { assignment, writeQuorum, groupId } = appointment;
+    const { assignment, writeQuorum, groupId } = assigned;
     const members = assignment.members.map(({ address }) => address);
     const identity = { groupId, members, firstQuorum: writeQuorum };
     state.update({ ...record, identity, slot: campaign.slot });
-    this.#stand(campaign);
+    this.#startCampaign(campaign);
   }
 
-  #stand(campaign: Campaign): void {
+  #startCampaign(campaign: Campaign): void {
     const links = this.#linksTo(campaign.members, campaign.slot);
     const candidate = new Candidate({
       campaign,
       state: this.#state,
       links,
-      ended: (outcome) => this.#ended(outcome),
+      onOutcome: (outcome) => this.#onOutcome(outcome),
     });
     this.#links = links;
     this.#candidate = candidate;
@@ -229,30 +231,30 @@ export class Roles {
   }
 
   #linksTo(members: readonly Member[], slot: number): PeerLinks {
-    const speaker = () => this.#state.leader ?? this.#candidate;
+    const active = () => this.#state.leader ?? this.#candidate;
     return new PeerLinks({
       ...this.#options,
       members,
       slot,
       events: {
-        peerUp: (index) => speaker()?.peerUp(index),
-        peerDown: (index) => speaker()?.peerDown(index),
-        peerMessage: (index, message) => speaker()?.message(index, message),
+        peerUp: (index) => active()?.peerUp(index),
+        peerDown: (index) => active()?.peerDown(index),
+        peerMessage: (index, message) => active()?.message(index, message),
       },
     });
   }
 
   // Its candidacy ends.
 
-  #ended(outcome: Outcome): void {
+  #onOutcome(outcome: Outcome): void {
     const state = this.#state;
     switch (outcome.step) {
       case "lead":
         this.#won = { candidate: this.#candidate, victory: outcome };
         state.schedule();
         return;
-      case "found":
-        this.#found();
+      case "bootstrap":
+        this.#bootstrapGroup();
         return;
       case "join": {
         const { identity } = outcome;
@@ -268,7 +270,7 @@ export class Roles {
         this.#leadAgainLater();
         this.#dropCandidate();
         return;
-      case "stand back":
+      case "withdraw":
         this.#dropCandidate();
     }
   }
@@ -283,7 +285,7 @@ export class Roles {
   }
 
   /** Nobody remembers anything: a new group begins here, and this node leads it with nothing. */
-  #found(): void {
+  #bootstrapGroup(): void {
     const state = this.#state;
     const { record, replica } = state;
     const begun = newGroup(state);
@@ -291,7 +293,7 @@ export class Roles {
       return;
     }
     const { epoch, sequence } = begun;
-    if (state.appointment === undefined) {
+    if (state.assigned === undefined) {
       this.#settingsCompared = true;
       this.#options.logger.info("group.founded", { epoch, life: begun.record.identity?.groupId });
     }
@@ -302,7 +304,7 @@ export class Roles {
   // It leads.
 
   /** The end of a turn, right before it is stored: what a takeover brought becomes the state. */
-  takeOver(): void {
+  applyVictory(): void {
     const won = this.#won;
     this.#won = undefined;
     if (won === undefined) {
@@ -317,19 +319,19 @@ export class Roles {
   }
 
   /** This node's state is that of the new epoch's leader; it leads once that is stored. */
-  #inherit(epoch: number, inherited: Inherited, founder: boolean): void {
+  #inherit(epoch: number, inherited: Inherited, bootstrapped: boolean): void {
     const state = this.#state;
     const { replica, sequence } = inherited;
     const commitWatermark = sequence - inherited.inherited;
     state.stage(state.follower.core.takeChange());
     state.stage(inherited.change);
-    state.goOnWith({ epoch, replica, watermark: sequence, commitWatermark });
+    state.resetFollower({ epoch, replica, watermark: sequence, commitWatermark });
     state.update({ ...state.record, led: epoch });
     const candidate = this.#candidate;
     state.afterwards(() => {
       // Since then it may have been appointed anew, with other members.
       if (this.#candidate === candidate && this.#mayLead(epoch)) {
-        this.#lead(epoch, inherited, founder);
+        this.#lead(epoch, inherited, bootstrapped);
       }
     });
   }
@@ -339,7 +341,7 @@ export class Roles {
     return this.#state.record.promised === epoch || INJECTED_BUG === "no-fence";
   }
 
-  #lead(epoch: number, inherited: Inherited, founder: boolean): void {
+  #lead(epoch: number, inherited: Inherited, bootstrapped: boolean): void {
     const state = this.#state;
     const { identity, slot, incarnation, forcedEpoch } = state.record;
     const candidateLinks = this.#links;
@@ -347,17 +349,17 @@ export class Roles {
       return;
     }
     const { quorum } = state;
-    this.#told = this.#candidate?.told === true;
+    this.#manual = this.#candidate?.manual === true;
     this.#candidate?.stop();
     this.#candidate = undefined;
-    const assignment = state.appointment?.assignment;
+    const assignment = state.assigned?.assignment;
     const members = assignment?.members ?? inPlace(identity.members);
     // Members of earlier generations had to promise, but they are not led.
     const links = assignment === undefined ? candidateLinks : this.#linksTo(members, slot);
     this.#links = links;
     const leader = new GroupLeader(
       {
-        ...{ ...inherited, epoch, identity, slot, incarnation, quorum, forcedEpoch, founder },
+        ...{ ...inherited, epoch, identity, slot, incarnation, quorum, forcedEpoch, bootstrapped },
         members: members.map((member) => member.slot),
         copies: new Map(assignment?.members.map((member) => [member.slot, member.copy])),
       },
@@ -374,7 +376,7 @@ export class Roles {
     this.#elections += 1;
     leader.start();
     if (assignment !== undefined) {
-      tend(leader, assignment);
+      applyAssignment(leader, assignment);
     }
     this.#options.changed();
     this.#promotion?.resolve();
@@ -387,24 +389,24 @@ export class Roles {
    * Another node is to lead this generation: calls back once what this one accepted, if it leads an
    * older one, is settled, or after a while.
    */
-  settle(generation: number, settled: () => void): void {
+  handOverBefore(generation: number, drained: () => void): void {
     const { leader } = this.#state;
     if (leader !== undefined && generationOf(leader.epoch) < generation) {
-      leader.settle(settled);
+      leader.handOver(drained);
     } else {
-      settled();
+      drained();
     }
   }
 
   /** Somebody leads this epoch or was promised it: whatever is older ends here. */
-  giveWay(epoch: number): void {
+  yieldTo(epoch: number): void {
     const { leader } = this.#state;
     if (leader !== undefined && leader.epoch < epoch) {
       this.#stepDown();
     }
-    this.#electionTimer?.hears();
+    this.#electionTimer?.reset();
     const candidate = this.#candidate;
-    if (candidate !== undefined && !(candidate.told && !candidate.asking)) {
+    if (candidate !== undefined && !(candidate.manual && !candidate.voting)) {
       this.#leadAgainLater();
       this.#promotion?.reject(superseded());
       this.#promotion = undefined;
@@ -426,8 +428,8 @@ export class Roles {
       return;
     }
     const works = leader.reachesQuorum && storageFailure === undefined;
-    this.#told &&= !works;
-    if (this.#electionTimer.isOver(works || this.#told)) {
+    this.#manual &&= !works;
+    if (this.#electionTimer.shouldStepDown(works || this.#manual)) {
       this.#options.logger.warn("leader.gave_up", { epoch: generationOf(leader.epoch) });
       this.#stepDown();
     }
@@ -441,7 +443,7 @@ export class Roles {
     this.#retired = true;
     this.#state.follower.leave();
     const { leader } = this.#state;
-    leader?.settle(() => {
+    leader?.handOver(() => {
       if (this.#state.leader === leader && !this.#stopped) {
         this.#stepDown();
       }
@@ -471,7 +473,7 @@ export class Roles {
     this.#options.changed();
     leader.end("deposed");
     state.stage(leader.takeChange());
-    state.goOnWith(leader.holding);
+    state.resetFollower(leader.holding);
     if (this.#retired) {
       state.follower.leave();
     }
@@ -492,24 +494,24 @@ export class Roles {
 
   /** Says once, as soon as it knows its group, that the group has others than it was told. */
   #compareSettings(): void {
-    const { founding, logger } = this.#options;
+    const { bootstrap, logger } = this.#options;
     const { record, blank, quorum } = this.#state;
     const { identity } = record;
-    if (this.#settingsCompared || founding === undefined || identity === undefined || blank) {
+    if (this.#settingsCompared || bootstrap === undefined || identity === undefined || blank) {
       return;
     }
     this.#settingsCompared = true;
     const writeQuorum = quorum.target;
     const moved = movedMembers(this.#state);
-    for (const reason of settingsThatDiffer(founding, { ...identity, writeQuorum }, moved)) {
+    for (const reason of settingsThatDiffer(bootstrap, { ...identity, writeQuorum }, moved)) {
       logger.warn("settings.differ", { reason });
     }
   }
 }
 
 /** Takes in what has changed within the generation that this leader leads. */
-function tend(leader: GroupLeader, { learners, retained, earlier }: Assignment): void {
-  leader.bringUp(learners);
+function applyAssignment(leader: GroupLeader, { learners, retained, earlier }: Assignment): void {
+  leader.setLearners(learners);
   // A former member may be listed as retained only once the earlier generations are done with.
   leader.keepTombstones(retained.length > 0 || earlier.length > 0);
 }

@@ -36,7 +36,7 @@ export interface Victory {
   readonly epoch: number;
   readonly stateMerge: StateMerge;
   /** For the new leader's record, from those who promised. */
-  readonly known: Pick<GroupRecord, "notes" | "forcedEpoch">;
+  readonly known: Pick<GroupRecord, "incarnationRecords" | "forcedEpoch">;
 }
 
 /** The candidate as its victory needs it. */
@@ -45,28 +45,31 @@ export interface Winner {
   readonly slot: number;
   readonly holding: Holding;
   /** What each member said with its promise, by slot, the candidate itself included. */
-  readonly promises: ReadonlyMap<number, VoteState | undefined>;
+  readonly votes: ReadonlyMap<number, VoteState | undefined>;
 }
 
 export function victoryOf(
   decision: Exclude<ElectionDecision, { step: "wait" }>,
-  { epoch, slot: own, holding, promises }: Winner,
+  { epoch, slot: own, holding, votes }: Winner,
 ): Victory {
   const sources = decision.step === "merge" ? decision.sources : [own];
-  const forcedEpoch = sources.map((source) => promises.get(source)?.forcedEpoch ?? 0);
-  const forced = decision.step === "merge" && decision.beyondPromise;
+  const forcedEpoch = sources.map((source) => votes.get(source)?.forcedEpoch ?? 0);
+  const forced = decision.step === "merge" && decision.mayLoseWrites;
   const stateMerge = new StateMerge({
     epoch,
     own: sources.includes(own) ? holding : undefined,
     sources: sources
       .filter((slot) => slot !== own)
-      .map((slot) => ({ slot, watermark: promises.get(slot)?.watermark ?? 0 })),
+      .map((slot) => ({ slot, watermark: votes.get(slot)?.watermark ?? 0 })),
     // What this node knows as committed is in every later leader's state, even if that leader has
     // not heard that it is committed.
     commitWatermark: Math.max(decision.commitWatermark, holding.commitWatermark),
     sequence: decision.sequence,
   });
-  const known = { notes: decision.notes, forcedEpoch: forced ? epoch : maxOf(forcedEpoch) };
+  const known = {
+    incarnationRecords: decision.incarnationRecords,
+    forcedEpoch: forced ? epoch : maxOf(forcedEpoch),
+  };
   return { epoch, stateMerge, known };
 }
 

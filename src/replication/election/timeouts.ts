@@ -4,22 +4,22 @@
  * lost. No wait is shorter than a second, or a busy machine would begin again and again.
  */
 
-export interface Waits {
+export interface ElectionTimeouts {
   /** For promises, or for a page of what it fetches, before it begins again. */
   readonly stepMs: number;
   /** For a source's next page before it is left, if the others are enough without it. */
   readonly sourceMs: number;
   /** For all members before it is content with enough of them. */
-  readonly patienceMs: number;
+  readonly allRepliesMs: number;
 }
 
-const USUAL: Waits = { stepMs: 3_000, sourceMs: 750, patienceMs: 1_000 };
-const LEAST_MS = 1_000;
+const DEFAULTS: ElectionTimeouts = { stepMs: 3_000, sourceMs: 750, allRepliesMs: 1_000 };
+const MIN_MS = 1_000;
 
 /** `failoverMs` is undefined where a person promotes. */
-export function waitsOf(failoverMs: number | undefined): Waits {
-  if (failoverMs === undefined) return USUAL;
-  const stepMs = Math.min(USUAL.stepMs, Math.max(LEAST_MS, failoverMs));
-  const otherMs = Math.max(LEAST_MS, stepMs / 2);
-  return { stepMs, sourceMs: otherMs, patienceMs: otherMs };
+export function electionTimeouts(failoverMs: number | undefined): ElectionTimeouts {
+  if (failoverMs === undefined) return DEFAULTS;
+  const stepMs = Math.min(DEFAULTS.stepMs, Math.max(MIN_MS, failoverMs));
+  const otherMs = Math.max(MIN_MS, stepMs / 2);
+  return { stepMs, sourceMs: otherMs, allRepliesMs: otherMs };
 }

@@ -24,12 +24,12 @@
  *   have been found under another name.
  */
 
-import type { Note } from "../../api/group-record.ts";
+import type { IncarnationRecord } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { maxOf, minOf } from "../../base/arrays.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
-import { newestNotes } from "./votes.ts";
+import { newestIncarnationRecords } from "./votes.ts";
 
 /** What a member says of itself with its promise, and what a candidate knows of itself. */
 export interface VoteState {
@@ -47,7 +47,7 @@ export interface VoteState {
   readonly forcedEpoch: number;
   /** As its quorum entry says. */
   readonly quorum: QuorumState;
-  readonly notes: readonly Note[];
+  readonly incarnationRecords: readonly IncarnationRecord[];
 }
 
 /** What a new leader starts with, beside the entries. */
@@ -61,7 +61,7 @@ export interface StateMerge {
    * their notes from it when it syncs them; without these they would not know what other members
    * had noted and then forgot.
    */
-  readonly notes: readonly Note[];
+  readonly incarnationRecords: readonly IncarnationRecord[];
 }
 
 export type ElectionDecision =
@@ -76,7 +76,7 @@ export type ElectionDecision =
       /** Slots that have not answered, or whose answer is in doubt. */
       readonly missing: readonly number[];
       /** Nothing would be lost, but too few are there to write with; see Candidacy.heals. */
-      readonly lonely?: true;
+      readonly tooFewReachable?: true;
     }
   /** This node led last, and nobody has led since: its own state is the group's. */
   | ({ readonly step: "again" } & StateMerge)
@@ -87,7 +87,7 @@ export type ElectionDecision =
       /** Slots of the members whose entries count; this node's own may be among them. */
       readonly sources: readonly number[];
       /** Too few promises count to be sure that nothing is lost: people must be told. */
-      readonly beyondPromise: boolean;
+      readonly mayLoseWrites: boolean;
       /** Slots that have not answered, or whose answer is in doubt. */
       readonly missing: readonly number[];
     } & StateMerge);
@@ -115,15 +115,15 @@ export class VoteCount {
   readonly #electorates: readonly (readonly number[])[];
   readonly #own: VoteState;
   readonly #inMemory: boolean;
-  readonly #appointed: boolean;
+  readonly #assigned: boolean;
   readonly #quorate: boolean;
-  #asks = 0;
+  #requests = 0;
   /** The number of the last ask to each slot. */
-  readonly #lastAsk = new Map<number, number>();
+  readonly #lastRequest = new Map<number, number>();
   readonly #received = new Map<number, Received>();
   /** For each memory that somebody has noted: how many asks had been sent when it was heard of. */
-  readonly #heard = new Map<string, number>();
-  #notes: readonly Note[];
+  readonly #firstSeen = new Map<string, number>();
+  #incarnationRecords: readonly IncarnationRecord[];
 
   constructor(options: {
     readonly slot: number;
@@ -141,7 +141,7 @@ export class VoteCount {
      */
     readonly inMemory?: boolean;
     /** A controller appoints: all epochs of a generation belong to one node. */
-    readonly appointed?: boolean;
+    readonly assigned?: boolean;
     /** It takes as many nodes as a write needs; see Candidacy.heals. */
     readonly quorate?: boolean;
   }) {
@@ -149,22 +149,22 @@ export class VoteCount {
     this.#electorates = options.electorates;
     this.#own = options.own;
     this.#inMemory = options.inMemory ?? false;
-    this.#appointed = options.appointed ?? false;
+    this.#assigned = options.assigned ?? false;
     this.#quorate = options.quorate ?? false;
-    this.#notes = options.own.notes;
-    this.#hear(options.own.notes);
+    this.#incarnationRecords = options.own.incarnationRecords;
+    this.#trackIncarnations(options.own.incarnationRecords);
   }
 
   /** The number to send with an ask to this slot. Only the answer to the last ask counts. */
-  ask(slot: number): number {
-    this.#asks += 1;
-    this.#lastAsk.set(slot, this.#asks);
-    return this.#asks;
+  requestVote(slot: number): number {
+    this.#requests += 1;
+    this.#lastRequest.set(slot, this.#requests);
+    return this.#requests;
   }
 
   /** Takes a promise; returns the slots to ask again, because their answer is in doubt. */
-  promised(slot: number, number: number, answer: VoteState): readonly number[] {
-    if (slot === this.#slot || number !== this.#lastAsk.get(slot)) {
+  addVote(slot: number, number: number, answer: VoteState): readonly number[] {
+    if (slot === this.#slot || number !== this.#lastRequest.get(slot)) {
       return [];
     }
     if (INJECTED_BUG !== "by-address") {
@@ -174,11 +174,14 @@ export class VoteCount {
       this.#forgetElsewhere(slot, answer.incarnation);
     }
     this.#received.set(slot, { answer, number });
-    this.#notes = newestNotes([...this.#notes, ...answer.notes]);
-    this.#hear(answer.notes);
+    this.#incarnationRecords = newestIncarnationRecords([
+      ...this.#incarnationRecords,
+      ...answer.incarnationRecords,
+    ]);
+    this.#trackIncarnations(answer.incarnationRecords);
     return [...this.#received]
       .filter(([voter, { answer: given }]) => {
-        return (this.#lastAsk.get(voter) ?? 0) <= this.#doubtedUpTo(given);
+        return (this.#lastRequest.get(voter) ?? 0) <= this.#doubtedUpTo(given);
       })
       .map(([voter]) => voter);
   }
@@ -186,7 +189,7 @@ export class VoteCount {
   /** The answer of this slot holds no more; it is to be asked again. */
   forget(slot: number): void {
     this.#received.delete(slot);
-    this.#lastAsk.delete(slot);
+    this.#lastRequest.delete(slot);
   }
 
   /**
@@ -196,7 +199,7 @@ export class VoteCount {
    */
   disconnected(slot: number): void {
     const received = this.#received.get(slot);
-    if (received !== undefined && !remembers(received.answer)) {
+    if (received !== undefined && !hasState(received.answer)) {
       this.forget(slot);
     }
   }
@@ -226,7 +229,7 @@ export class VoteCount {
     const present = 1 + this.#received.size;
     const alone = this.#quorate && tallies.find(({ together }) => present < together);
     if (alone) {
-      return { ...this.#wait({ ...alone, needed: alone.together }), lonely: true };
+      return { ...this.#wait({ ...alone, needed: alone.together }), tooFewReachable: true };
     }
     if (
       this.#ledLast(answers) &&
@@ -237,8 +240,8 @@ export class VoteCount {
     const missing = this.#missing();
     const everybody = missing.length === 0 && options.without === undefined;
     const short = tallies.find((tally) => tally.counted.length < tally.needed);
-    const goesOn = options.force === true || (this.#inMemory && everybody);
-    if (answers.length === 0 || (short !== undefined && !goesOn)) {
+    const proceeds = options.force === true || (this.#inMemory && everybody);
+    if (answers.length === 0 || (short !== undefined && !proceeds)) {
       return this.#wait(short ?? { needed: 1, counted: [] });
     }
     const sources = chooseSources(counted, newest);
@@ -246,7 +249,7 @@ export class VoteCount {
       step: "merge",
       epoch,
       sources: sources.map(([slot]) => slot),
-      beyondPromise: short !== undefined,
+      mayLoseWrites: short !== undefined,
       missing,
       ...this.#stateMerge(sources.map(([, answer]) => answer)),
     };
@@ -272,11 +275,11 @@ export class VoteCount {
   /** The promises that count, by slot. */
   #counted(): Map<number, VoteState> {
     const counted = new Map<number, VoteState>();
-    if (remembers(this.#own)) {
+    if (hasState(this.#own)) {
       counted.set(this.#slot, this.#own);
     }
     for (const [slot, { answer }] of this.#received) {
-      if (remembers(answer) && !this.#inDoubt(slot)) {
+      if (hasState(answer) && !this.#inDoubt(slot)) {
         counted.set(slot, answer);
       }
     }
@@ -295,17 +298,17 @@ export class VoteCount {
     counted: ReadonlyMap<number, VoteState>,
     quorums: readonly QuorumState[],
   ): Tally {
-    const told = quorums.length === 0 ? [this.#own.quorum] : quorums;
-    const least = slots.length - minOf(told.map((quorum) => quorum.elections));
-    const promises = Math.max(1, INJECTED_BUG === "r-minus-1" ? least - 1 : least);
-    const copies = maxOf(told.map((quorum) => quorum.writes)) + 1;
-    const notesNeeded =
+    const manual = quorums.length === 0 ? [this.#own.quorum] : quorums;
+    const least = slots.length - minOf(manual.map((quorum) => quorum.elections));
+    const votes = Math.max(1, INJECTED_BUG === "r-minus-1" ? least - 1 : least);
+    const copies = maxOf(manual.map((quorum) => quorum.writes)) + 1;
+    const recordsNeeded =
       this.#own.blank && this.#missing().length > 0 && INJECTED_BUG !== "blank-votes";
-    const together = Math.max(promises, copies);
+    const together = Math.max(votes, copies);
     return {
       counted: slots.filter((slot) => counted.has(slot)),
-      needed: notesNeeded ? together : promises,
-      forAgain: Math.min(lessForAgain(copies), promises),
+      needed: recordsNeeded ? together : votes,
+      forAgain: Math.min(lessForAgain(copies), votes),
       together,
     };
   }
@@ -320,7 +323,7 @@ export class VoteCount {
    */
   #ledLast(counted: readonly VoteState[]): boolean {
     const { blank, led, synced } = this.#own;
-    const own = (epoch: number) => this.#appointed && generationOf(epoch) <= generationOf(led);
+    const own = (epoch: number) => this.#assigned && generationOf(epoch) <= generationOf(led);
     return (
       !blank &&
       synced > 0 &&
@@ -334,14 +337,14 @@ export class VoteCount {
     return {
       commitWatermark: maxOf(sources.map((source) => source.commitWatermark)),
       sequence: maxOf(received, this.#own.sequence),
-      notes: this.#notes,
+      incarnationRecords: this.#incarnationRecords,
     };
   }
 
-  #hear(notes: readonly Note[]): void {
-    for (const { incarnation } of notes) {
-      if (!this.#heard.has(incarnation)) {
-        this.#heard.set(incarnation, this.#asks);
+  #trackIncarnations(incarnationRecords: readonly IncarnationRecord[]): void {
+    for (const { incarnation } of incarnationRecords) {
+      if (!this.#firstSeen.has(incarnation)) {
+        this.#firstSeen.set(incarnation, this.#requests);
       }
     }
   }
@@ -352,14 +355,17 @@ export class VoteCount {
   }
 
   /** The number of the last ask whose answer would be in doubt if it said this; 0: none. */
-  #doubtedUpTo({ incarnation, notes }: VoteState): number {
+  #doubtedUpTo({ incarnation, incarnationRecords }: VoteState): number {
     if (INJECTED_BUG === "notes-ignored") {
       return 0;
     }
-    const known = new Set([incarnation, ...notes.map((note) => note.incarnation)]);
-    const unknown = [...this.#heard].filter(([heard]) => !known.has(heard));
+    const known = new Set([
+      incarnation,
+      ...incarnationRecords.map((incarnationRecord) => incarnationRecord.incarnation),
+    ]);
+    const unknown = [...this.#firstSeen].filter(([firstSeen]) => !known.has(firstSeen));
     return maxOf(
-      unknown.map(([, asks]) => asks),
+      unknown.map(([, requests]) => requests),
       0,
     );
   }
@@ -370,7 +376,7 @@ export function everybody(members: number): readonly (readonly number[])[] {
   return [Array.from({ length: members }, (_, slot) => slot)];
 }
 
-function remembers(answer: VoteState): boolean {
+function hasState(answer: VoteState): boolean {
   return !answer.blank || INJECTED_BUG === "blank-votes";
 }
 

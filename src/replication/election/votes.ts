@@ -10,11 +10,11 @@
  * puts a promise in doubt. And only completed admissions matter: whoever led when the newer one
  * began had R promises, and one of these came from a member that had noted each earlier one.
  */
-import type { GroupRecord, Note } from "../../api/group-record.ts";
+import type { GroupRecord, IncarnationRecord } from "../../api/group-record.ts";
 import { compareVersions } from "../../entries/version.ts";
 
 /** What a candidate asks a member to promise. */
-export interface Ask {
+export interface VoteRequest {
   readonly epoch: number;
   /** Set if the candidate has lost its memory: its slot, and the id of its new memory. */
   readonly blank?: { readonly slot: number; readonly incarnation: string } | undefined;
@@ -24,14 +24,16 @@ export interface Ask {
  * The record with this promise in it; undefined where the member has promised a higher epoch, so
  * that the candidate is fenced. The same epoch may be promised again.
  */
-export function promise(record: GroupRecord, ask: Ask): GroupRecord | undefined {
-  if (ask.epoch < record.promised) {
+export function grantVote(record: GroupRecord, requestVote: VoteRequest): GroupRecord | undefined {
+  if (requestVote.epoch < record.promised) {
     return undefined;
   }
-  const promised = see(record, ask.epoch);
-  return ask.blank === undefined
+  const promised = see(record, requestVote.epoch);
+  return requestVote.blank === undefined
     ? promised
-    : withNotes(promised, [{ ...ask.blank, epoch: ask.epoch, sequence: 0 }]);
+    : withIncarnationRecords(promised, [
+        { ...requestVote.blank, epoch: requestVote.epoch, sequence: 0 },
+      ]);
 }
 
 /**
@@ -48,23 +50,29 @@ export function see(record: GroupRecord, epoch: number): GroupRecord {
  * The record with those of these notes that are newer than its own. A blank member notes nothing: a
  * note says "whoever counts my promise must know this", and its promises don't count.
  */
-export function withNotes(record: GroupRecord, notes: readonly Note[]): GroupRecord {
+export function withIncarnationRecords(
+  record: GroupRecord,
+  incarnationRecords: readonly IncarnationRecord[],
+): GroupRecord {
   if (record.synced === 0) {
     return record;
   }
-  const merged = newestNotes([...record.notes, ...notes]);
+  const merged = newestIncarnationRecords([...record.incarnationRecords, ...incarnationRecords]);
   const same =
-    merged.length === record.notes.length && merged.every((note) => record.notes.includes(note));
-  return same ? record : { ...record, notes: merged };
+    merged.length === record.incarnationRecords.length &&
+    merged.every((incarnationRecord) => record.incarnationRecords.includes(incarnationRecord));
+  return same ? record : { ...record, incarnationRecords: merged };
 }
 
 /** The newest note of each slot, by slot. */
-export function newestNotes(notes: Iterable<Note>): Note[] {
-  const newest = new Map<number, Note>();
-  for (const note of notes) {
-    const known = newest.get(note.slot);
-    if (known === undefined || compareVersions(known, note) < 0) {
-      newest.set(note.slot, note);
+export function newestIncarnationRecords(
+  incarnationRecords: Iterable<IncarnationRecord>,
+): IncarnationRecord[] {
+  const newest = new Map<number, IncarnationRecord>();
+  for (const incarnationRecord of incarnationRecords) {
+    const known = newest.get(incarnationRecord.slot);
+    if (known === undefined || compareVersions(known, incarnationRecord) < 0) {
+      newest.set(incarnationRecord.slot, incarnationRecord);
     }
   }
   return [...newest.values()].sort((one, other) => one.slot - other.slot);

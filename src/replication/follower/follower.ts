@@ -22,7 +22,7 @@ import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Acknowledgement, CatchUpPage } from "../leader/progress.ts";
 import { Before, type Shown } from "./before.ts";
-import type { Compared, Comparison, FollowerStanding, Holding, Target } from "./holding.ts";
+import type { Compared, Comparison, FollowerSummary, Holding, Target } from "./holding.ts";
 import { FreshState, OverlayState } from "./incoming.ts";
 import { Watermark } from "./watermark.ts";
 
@@ -47,9 +47,9 @@ export class Follower {
   #half: boolean;
   #leaderSequence = 0;
   #compactedTo = 0;
-  #beat = 0;
+  #round = 0;
   #above: number[] = [];
-  #somethingToSay = false;
+  #ackDue = false;
   #change = noChange();
 
   /** `createReplica` makes an empty replica; `holding` is what was stored in an earlier life. */
@@ -115,7 +115,7 @@ export class Follower {
     return { epoch, replica, watermark: watermark.value, commitWatermark, half };
   }
 
-  get standing(): FollowerStanding {
+  get summary(): FollowerSummary {
     const { epoch, watermark, commitWatermark } = this.holding;
     const incoming = this.#incoming;
     const building = incoming && {
@@ -156,8 +156,8 @@ export class Follower {
       this.#keepShown();
     }
     this.#above = (this.#incoming ?? this.#base).watermark.above();
-    this.#beat = 0;
-    this.#somethingToSay = false;
+    this.#round = 0;
+    this.#ackDue = false;
   }
 
   /** A page of catch-up from the leader of this epoch. */
@@ -189,7 +189,7 @@ export class Follower {
       target.jump = { to: page.upTo, needs: page.needs };
     }
     this.#advance(target);
-    this.#somethingToSay = true;
+    this.#ackDue = true;
   }
 
   /** New entries from the leader of this epoch, in whatever order the network delivers them. */
@@ -215,7 +215,7 @@ export class Follower {
       }
     }
     this.#advance(target);
-    this.#somethingToSay = true;
+    this.#ackDue = true;
   }
 
   /** The leader of this epoch says that everything up to here is committed. */
@@ -227,29 +227,29 @@ export class Follower {
   }
 
   /** The watermarks of the leader of this epoch, and a beat to answer (0: none). */
-  takeNews(news: {
+  takeHeartbeat(heartbeat: {
     epoch: number;
     sequence: number;
     commitWatermark: number;
     stableWatermark: number;
-    beat: number;
+    round: number;
   }): void {
-    const target = this.#targetOf(news.epoch);
+    const target = this.#targetOf(heartbeat.epoch);
     if (target === undefined) {
       return;
     }
-    this.#leaderSequence = Math.max(this.#leaderSequence, news.sequence);
-    target.commitWatermark = Math.max(target.commitWatermark, news.commitWatermark);
+    this.#leaderSequence = Math.max(this.#leaderSequence, heartbeat.sequence);
+    target.commitWatermark = Math.max(target.commitWatermark, heartbeat.commitWatermark);
     if (target === this.#base) {
       // Never above its own watermark: an older entry could still come for what is not held yet.
-      const upTo = Math.min(news.stableWatermark, target.watermark.value);
+      const upTo = Math.min(heartbeat.stableWatermark, target.watermark.value);
       for (const key of target.replica.dropTombstones(upTo)) {
         this.#change.forgotten.add(key);
       }
     }
-    if (news.beat > 0) {
-      this.#beat = Math.max(this.#beat, news.beat);
-      this.#somethingToSay = true;
+    if (heartbeat.round > 0) {
+      this.#round = Math.max(this.#round, heartbeat.round);
+      this.#ackDue = true;
     }
   }
 
@@ -264,7 +264,7 @@ export class Follower {
     if (target !== undefined && target === this.#incoming) {
       this.#incoming.takeCompared(compared);
       this.#advance(target);
-      this.#somethingToSay = true;
+      this.#ackDue = true;
     }
   }
 
@@ -283,13 +283,13 @@ export class Follower {
     }
     this.#change = noChange();
     // A tombstone that was dropped in the same turn in which it came must not get to the disk.
-    const stands = (entry: Entry) => this.replica.get(entry.key) !== undefined;
+    const isPresent = (entry: Entry) => this.replica.get(entry.key) !== undefined;
     return {
       clearIncoming,
       incoming,
       adopt,
       forgotten: [...forgotten],
-      entries: forgotten.size === 0 ? entries : entries.filter(stands),
+      entries: forgotten.size === 0 ? entries : entries.filter(isPresent),
     };
   }
 
@@ -306,21 +306,21 @@ export class Follower {
 
   /** What to tell the leader once this turn's messages are stored; undefined: nothing. */
   takeAcknowledgement(): Acknowledgement | undefined {
-    if (!this.#somethingToSay) {
+    if (!this.#ackDue) {
       return undefined;
     }
-    this.#somethingToSay = false;
+    this.#ackDue = false;
     const target = this.#incoming ?? this.#base;
     const { pagedTo } = target;
     const watermark = target.watermark.value;
     const synced = this.synced || INJECTED_BUG === "ack-unsynced";
     if (!synced) {
-      return { synced, watermark, pagedTo, above: [], beat: this.#beat };
+      return { synced, watermark, pagedTo, above: [], round: this.#round };
     }
     const named = this.#above;
     this.#above = [];
     const above = named.length === 0 ? named : named.filter((sequence) => sequence > watermark);
-    return { synced, watermark, pagedTo, above, beat: this.#beat };
+    return { synced, watermark, pagedTo, above, round: this.#round };
   }
 
   /** One page that brings all there is need not be hidden; it is taken in between two reads. */

@@ -3,7 +3,7 @@
  * stored, with one acknowledgement for all that a turn of the event loop brought.
  */
 
-import type { Note } from "../../api/group-record.ts";
+import type { IncarnationRecord } from "../../api/group-record.ts";
 import { Replica } from "../../entries/replica.ts";
 import type { Link } from "../links/network.ts";
 import type {
@@ -31,7 +31,7 @@ export class GroupFollower {
   readonly #follower: Follower;
   #leadership: Leadership | undefined;
   /** The notes of the leader whose state is being taken over. */
-  #notes: readonly Note[] = [];
+  #incarnationRecords: readonly IncarnationRecord[] = [];
   #leaves = false;
   /** It confirms nothing to the leader of now. */
   #silent = false;
@@ -61,7 +61,7 @@ export class GroupFollower {
   follow(leadership: Leadership, keeps: number): void {
     this.#leadership = leadership;
     this.#silent = this.#leaves;
-    this.#notes = [];
+    this.#incarnationRecords = [];
     this.#follower.ledBy(leadership.epoch, keeps);
   }
 
@@ -84,30 +84,32 @@ export class GroupFollower {
         break;
       case "page":
         this.#follower.takePage(epoch, message.page);
-        this.#notes = message.page.last ? message.notes : this.#notes;
+        this.#incarnationRecords = message.page.last
+          ? message.incarnationRecords
+          : this.#incarnationRecords;
         break;
       case "compared":
         this.#follower.takeCompared(epoch, message);
         break;
-      case "news":
-        this.#follower.takeNews(message);
+      case "heartbeat":
+        this.#follower.takeHeartbeat(message);
         break;
     }
     return true;
   }
 
   /** The notes of a leader, once, as soon as this follower has taken over its state. */
-  takeNotes(): readonly Note[] | undefined {
-    if (this.#notes.length === 0 || !this.#follower.synced) {
+  takeIncarnationRecords(): readonly IncarnationRecord[] | undefined {
+    if (this.#incarnationRecords.length === 0 || !this.#follower.synced) {
       return undefined;
     }
-    const notes = this.#notes;
-    this.#notes = [];
-    return notes;
+    const incarnationRecords = this.#incarnationRecords;
+    this.#incarnationRecords = [];
+    return incarnationRecords;
   }
 
   /** Tells the leader what is on disk by now, and asks about keys in doubt. */
-  speak(): void {
+  sendReplies(): void {
     const leadership = this.#leadership;
     if (leadership === undefined || this.#silent) {
       return;
@@ -118,9 +120,9 @@ export class GroupFollower {
     if (comparison !== undefined) {
       link.send({ type: "compare", group, epoch, ...comparison });
     }
-    const said = this.#follower.takeAcknowledgement();
-    if (said !== undefined) {
-      link.send({ type: "acknowledge", group, epoch, receivedBytes: link.receivedBytes, said });
+    const ack = this.#follower.takeAcknowledgement();
+    if (ack !== undefined) {
+      link.send({ type: "acknowledge", group, epoch, receivedBytes: link.receivedBytes, ack });
     }
   }
 }

@@ -17,7 +17,7 @@ export interface Holding {
 }
 
 /** What a follower says of itself when a leader connects. */
-export interface FollowerStanding {
+export interface FollowerSummary {
   /** The epoch of the leader that its state comes from; 0: blank. */
   readonly synced: number;
   readonly watermark: number;

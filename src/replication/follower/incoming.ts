@@ -59,7 +59,7 @@ export class OverlayState implements Target {
   jump: Jump | undefined;
   jumped = false;
   /** The follower's own keys above its commit watermark. */
-  readonly #doubtful: readonly string[];
+  readonly #divergent: readonly string[];
   readonly #absent = new Set<string>();
   #answered = 0;
   #asked = 0;
@@ -73,12 +73,12 @@ export class OverlayState implements Target {
     this.pagedTo = commitWatermark;
     this.commitWatermark = commitWatermark;
     const above = base.replica.above(commitWatermark, Number.POSITIVE_INFINITY, UNBOUNDED);
-    this.#doubtful = above.map(({ key }) => key);
+    this.#divergent = above.map(({ key }) => key);
   }
 
   /** The pages have ended, their gaps are filled, and every doubtful key has its answer. */
   get complete(): boolean {
-    return this.jumped && this.#answered === this.#doubtful.length;
+    return this.jumped && this.#answered === this.#divergent.length;
   }
 
   reconnected(): void {
@@ -87,10 +87,10 @@ export class OverlayState implements Target {
 
   takeComparison(): Comparison | undefined {
     const from = this.#answered;
-    if (this.#asked > from || from === this.#doubtful.length) {
+    if (this.#asked > from || from === this.#divergent.length) {
       return undefined;
     }
-    const keys = this.#doubtful.slice(from, from + KEYS_AT_ONCE);
+    const keys = this.#divergent.slice(from, from + KEYS_AT_ONCE);
     this.#asked = from + keys.length;
     return { from, keys };
   }

@@ -6,10 +6,10 @@
  * since a group keeps the addresses of its members. Only the follower can notice that.
  */
 import type { GroupRecord } from "../../api/group-record.ts";
-import { howToMove, membersAsTold } from "../members.ts";
+import { configuredMembers, howToMove } from "../members.ts";
 
 /** How long it waits before it says so; a leader that starts again needs less. */
-const PATIENCE_MS = 3_000;
+const WARN_AFTER_MS = 3_000;
 
 /** What has to be known of the follower. */
 export interface Follower {
@@ -26,7 +26,7 @@ export interface Follower {
 
 export class Leaderless {
   #sinceMs: number | undefined;
-  #told = false;
+  #logged = false;
   #warning: string | undefined;
 
   /** A sentence for people, undefined while there is a leader. */
@@ -35,30 +35,30 @@ export class Leaderless {
   }
 
   /** The log has just said that the leader is gone. */
-  told(): void {
-    this.#told = true;
+  logged(): void {
+    this.#logged = true;
   }
 
   /** Called now and then. True when the log should say so: once, and not after `told`. */
-  look(follower: Follower, nowMs: number): boolean {
+  check(follower: Follower, nowMs: number): boolean {
     if (follower.led || follower.blank) {
       this.#sinceMs = undefined;
       this.#warning = undefined;
       return false;
     }
     this.#sinceMs ??= nowMs;
-    if (this.#warning !== undefined || nowMs - this.#sinceMs < PATIENCE_MS) {
+    if (this.#warning !== undefined || nowMs - this.#sinceMs < WARN_AFTER_MS) {
       return false;
     }
     const why = whyLeaderless(follower);
     this.#warning = `No leader reaches this node, so what it holds may be old. ${why}`;
-    return !this.#told;
+    return !this.#logged;
   }
 }
 
 /** Why no leader reaches it and what to do, in a sentence for people. */
 export function whyLeaderless({ address, leaderAddress, record }: Follower): string {
-  const moved = membersAsTold(record, { address });
+  const moved = configuredMembers(record, { address });
   if (moved !== undefined) {
     return (
       `Its group looks for it at ${record.identity?.members[record.slot]}, and its ADDRESS is ` +

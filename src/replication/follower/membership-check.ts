@@ -8,14 +8,14 @@ import type { Cancel, Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { isSamePlace } from "../../base/loopback.ts";
 import type { Link, Network } from "../links/network.ts";
-import type { HereMessage } from "../messages.ts";
+import type { StateMessage } from "../messages.ts";
 import type { Node } from "../node.ts";
 
 /** Often enough that the other side does not close the link as silent. */
 const ASK_EVERY_MS = 500;
 /** Before the first connection and between attempts. A leader dials its members well within it. */
 const DIAL_AFTER_MS = 2_000;
-const INQUIRE = { type: "inquire", group: 0, copy: 0, generation: 0 } as const;
+const PRE_VOTE = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
 
 export interface MembershipCheckParts {
   readonly node: Node;
@@ -60,7 +60,7 @@ export class MembershipCheck {
       this.#hangUp();
       return;
     }
-    for (const { link, greeted } of this.#peers.values()) if (greeted) link.send(INQUIRE);
+    for (const { link, greeted } of this.#peers.values()) if (greeted) link.send(PRE_VOTE);
     if (clock.nowMs() < this.#dialAtMs) return;
     this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
     for (const address of namedNodes(node)) if (!this.#peers.has(address)) this.#dial(address);
@@ -74,9 +74,9 @@ export class MembershipCheck {
         if (message.type === "refuse") link.close(message.reason);
         if (message.type === "hello") {
           peer.greeted = true;
-          link.send(INQUIRE);
+          link.send(PRE_VOTE);
         }
-        if (message.type === "here") {
+        if (message.type === "state") {
           peer.verdict = whyNotMember(message, node.group.record, node.settings.address);
           this.#report();
         }
@@ -121,7 +121,7 @@ function ownAddresses({ identity, slot }: GroupRecord, address: string): string[
 
 /** Undefined if it is a member, or if the peer has no leader and may therefore be out of date. */
 function whyNotMember(
-  { identity, leader }: HereMessage,
+  { identity, leader }: StateMessage,
   record: GroupRecord,
   address: string,
 ): string | undefined {

@@ -23,7 +23,7 @@
  *
  * Admissions end with their leader. Until then only the number of memories and of notes grows.
  */
-import type { Note } from "../../api/group-record.ts";
+import type { IncarnationRecord } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 
 /** A node that may be brought up to date and then acknowledge. */
@@ -33,11 +33,11 @@ export interface Admitted {
   /** `loss`: more nodes are blank than the promise covers, and the log is to say so. */
   readonly because: "noted" | "first" | "loss";
   /** The slots of the nodes that have not answered. */
-  readonly unheard: readonly number[];
+  readonly unanswered: readonly number[];
 }
 
 /** What a node answers when it is asked to note a memory. */
-export interface Noted {
+export interface RecordReply {
   /** The slot of the node that answers. */
   readonly by: number;
   /** The slot of the node whose memory it was asked to note. */
@@ -49,9 +49,9 @@ export interface Noted {
 
 interface Newcomer {
   readonly incarnation: string;
-  readonly note: Note;
+  readonly incarnationRecord: IncarnationRecord;
   /** The slots of the nodes that have noted it, the leader's first. */
-  readonly noters: Set<number>;
+  readonly recordedBy: Set<number>;
   /** The slots of the nodes that have answered that they are blank. */
   readonly blank: Set<number>;
   connected: boolean;
@@ -59,14 +59,14 @@ interface Newcomer {
   synced: boolean;
   because: Admitted["because"] | undefined;
   /** `take` has returned it since it came. */
-  told: boolean;
+  reported: boolean;
 }
 
 export class Admissions {
   readonly #slot: number;
   readonly #members: readonly number[];
   readonly #epoch: number;
-  readonly #founded: boolean;
+  readonly #bootstrapped: boolean;
   /** By slot, and only the newest memory of each. */
   readonly #newcomers = new Map<number, Newcomer>();
   #begun = 0;
@@ -78,12 +78,12 @@ export class Admissions {
     readonly members: readonly number[];
     readonly epoch: number;
     /** The leader founded the group with this epoch, in this life of its process. */
-    readonly founded: boolean;
+    readonly bootstrapped: boolean;
   }) {
     this.#slot = options.slot;
     this.#members = options.members;
     this.#epoch = options.epoch;
-    this.#founded = options.founded;
+    this.#bootstrapped = options.bootstrapped;
   }
 
   /**
@@ -91,39 +91,39 @@ export class Admissions {
    * record and asks the others for (`wanted` says whom). `mayBeKnown`: perhaps that node has been
    * here before, for another slot.
    */
-  begin(slot: number, incarnation: string, mayBeKnown = false): Note {
+  begin(slot: number, incarnation: string, mayBeKnown = false): IncarnationRecord {
     const known = this.#newcomers.get(slot);
     if (known?.incarnation === incarnation) {
       known.connected = true;
-      known.told = false;
+      known.reported = false;
       known.blank.add(slot);
-      return known.note;
+      return known.incarnationRecord;
     }
     this.#begun += 1;
-    const note = { slot, incarnation, epoch: this.#epoch, sequence: this.#begun };
+    const incarnationRecord = { slot, incarnation, epoch: this.#epoch, sequence: this.#begun };
     this.#newcomers.set(slot, {
       incarnation,
-      note,
-      noters: new Set([this.#slot]),
+      incarnationRecord,
+      recordedBy: new Set([this.#slot]),
       blank: new Set([slot]),
       connected: true,
       synced: false,
-      because: this.#founded && known === undefined && !mayBeKnown ? "first" : undefined,
-      told: false,
+      because: this.#bootstrapped && known === undefined && !mayBeKnown ? "first" : undefined,
+      reported: false,
     });
-    return note;
+    return incarnationRecord;
   }
 
   /** A node has answered. One that was blank when it was asked before may have noted it now. */
-  noted({ by, slot, incarnation, blank }: Noted): void {
+  onReply({ by, slot, incarnation, blank }: RecordReply): void {
     const newcomer = this.#newcomers.get(slot);
     if (newcomer?.incarnation !== incarnation || by === slot) {
       return;
     }
     if (!blank) {
-      newcomer.noters.add(by);
+      newcomer.recordedBy.add(by);
       newcomer.blank.delete(by);
-    } else if (!newcomer.noters.has(by)) {
+    } else if (!newcomer.recordedBy.has(by)) {
       newcomer.blank.add(by);
     }
   }
@@ -146,22 +146,22 @@ export class Admissions {
 
   /** Another memory answers for this slot than before, and has to be asked itself. */
   forget(slot: number): void {
-    for (const { noters, blank } of this.#newcomers.values()) {
-      noters.delete(slot);
+    for (const { recordedBy, blank } of this.#newcomers.values()) {
+      recordedBy.delete(slot);
       blank.delete(slot);
     }
   }
 
   /** The notes that this node should be asked to keep, now or again. */
-  wanted(by: number): Note[] {
+  wanted(by: number): IncarnationRecord[] {
     if (INJECTED_BUG === "no-notes") {
       return [];
     }
     return [...this.#newcomers]
-      .filter(([slot, { because, noters }]) => {
-        return slot !== by && because === undefined && !noters.has(by);
+      .filter(([slot, { because, recordedBy }]) => {
+        return slot !== by && because === undefined && !recordedBy.has(by);
       })
-      .map(([, { note }]) => note);
+      .map(([, { incarnationRecord }]) => incarnationRecord);
   }
 
   /** The node with this memory has been admitted. */
@@ -178,22 +178,22 @@ export class Admissions {
     const admitted: Admitted[] = [];
     this.#countLost(writes);
     for (const [slot, newcomer] of this.#newcomers) {
-      if (newcomer.told || !newcomer.connected) {
+      if (newcomer.reported || !newcomer.connected) {
         continue;
       }
-      newcomer.because ??= this.#isNoted(newcomer, writes + 1) ? "noted" : undefined;
+      newcomer.because ??= this.#isRecorded(newcomer, writes + 1) ? "noted" : undefined;
       const { because, incarnation } = newcomer;
       if (because !== undefined) {
-        newcomer.told = true;
-        admitted.push({ slot, incarnation, because, unheard: this.#unheard(newcomer) });
+        newcomer.reported = true;
+        admitted.push({ slot, incarnation, because, unanswered: this.#unanswered(newcomer) });
       }
     }
     return admitted;
   }
 
-  #isNoted({ noters, blank }: Newcomer, copies: number): boolean {
-    const all = noters.size + blank.size === this.#members.length;
-    return noters.size >= copies || all || INJECTED_BUG === "no-notes";
+  #isRecorded({ recordedBy, blank }: Newcomer, copies: number): boolean {
+    const all = recordedBy.size + blank.size === this.#members.length;
+    return recordedBy.size >= copies || all || INJECTED_BUG === "no-notes";
   }
 
   /** Admits nodes without notes where more were blank at once than the promise covers. */
@@ -203,8 +203,10 @@ export class Admissions {
     );
     for (const last of waiting) {
       const blank = [...last.blank].flatMap((slot) => this.#newcomers.get(slot) ?? []);
-      const atOnce = blank.filter(({ connected, synced, note }) => {
-        return connected && !synced && note.sequence <= last.note.sequence;
+      const atOnce = blank.filter(({ connected, synced, incarnationRecord }) => {
+        return (
+          connected && !synced && incarnationRecord.sequence <= last.incarnationRecord.sequence
+        );
       });
       if (atOnce.length > writes) {
         for (const newcomer of atOnce) {
@@ -214,7 +216,7 @@ export class Admissions {
     }
   }
 
-  #unheard({ noters, blank }: Newcomer): number[] {
-    return this.#members.filter((slot) => !noters.has(slot) && !blank.has(slot));
+  #unanswered({ recordedBy, blank }: Newcomer): number[] {
+    return this.#members.filter((slot) => !recordedBy.has(slot) && !blank.has(slot));
   }
 }

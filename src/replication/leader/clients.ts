@@ -21,7 +21,7 @@ import { Expiry } from "./expiry.ts";
 import type { PendingWrite, ReleasedWrite } from "./pending-writes.ts";
 import { type PlanParts, planSettling, planTransaction, planWrite } from "./plans.ts";
 import { QuorumChange } from "./quorum-change.ts";
-import { type Acknowledged, type Doubt, QuorumRace } from "./quorum-race.ts";
+import { type Acknowledged, type IndeterminateReason, QuorumRace } from "./quorum-race.ts";
 import { Reads } from "./reads.ts";
 import {
   handingOver,
@@ -107,27 +107,27 @@ export class Clients {
     const entry = leader.accept({ key, value, nowMs, waiter: race });
     race.entry = entry;
     this.#writes += 1;
-    sender.look(entry, nowMs);
+    sender.trace(entry, nowMs);
     sender.send(entry, nowMs);
     this.#scheduleSweep();
-    return race.settled;
+    return race.result;
   }
 
   /** See GroupLeader. */
   async remove(key: string): Promise<RemoveAnswer> {
     const { replica, clockMs } = this.#planParts;
     let existed = false;
-    const noteExistence = () => {
+    const checkExistence = () => {
       existed = readAt(replica.get(key), clockMs)?.value !== undefined;
     };
     const { refusal } = this;
     if (refusal !== undefined) {
       throw refusal;
     }
-    noteExistence();
+    checkExistence();
     // A transaction that is queued before this removal may still create or remove the key.
     const written = await (this.#transactions.holds(key)
-      ? this.#writeInTurn(key, undefined, noteExistence)
+      ? this.#writeInTurn(key, undefined, checkExistence)
       : this.write(key, undefined));
     return { existed, ...written };
   }
@@ -149,9 +149,9 @@ export class Clients {
   }
 
   /** See GroupLeader. */
-  async settle(doubtful: InDoubtRequest): Promise<Settled> {
+  async settle(request: InDoubtRequest): Promise<Settled> {
     this.#scheduleSweep();
-    const plan = planSettling(doubtful, this.#planParts);
+    const plan = planSettling(request, this.#planParts);
     await this.#transactions.run(plan, this.#deadlineMs());
     return plan.outcome();
   }
@@ -197,8 +197,8 @@ export class Clients {
    * Accepts no more writes for a while and calls back when the accepted ones are settled, or when
    * that takes too long.
    */
-  handOver(settled: () => void): void {
-    this.#handover.begin(settled);
+  handOver(drained: () => void): void {
+    this.#handover.begin(drained);
   }
 
   /** An acknowledgement, or this node's own disk, has committed these writes. */
@@ -216,19 +216,19 @@ export class Clients {
     this.#parts.host.committed();
     this.#parts.sender.committed();
     if (!isStable(this.#parts.leader.quorum) || this.#quorumChange.busy) {
-      this.#quorumChange.settle();
+      this.#quorumChange.advance();
     }
-    this.#handover.settled();
+    this.#handover.check();
   }
 
   /** A follower is lost, and these writes can't reach their quorum any more. */
   unreachable(released: readonly ReleasedWrite<QuorumRace>[]): void {
-    this.#leaveOpen(released, "followers lost");
+    this.#markIndeterminate(released, "followers lost");
   }
 
   /** This node's disk has failed: nobody can know now what becomes of the writes that wait. */
   storageFailed(): void {
-    this.#leaveOpen(this.#parts.leader.expired(Number.POSITIVE_INFINITY), "storage failed");
+    this.#markIndeterminate(this.#parts.leader.expired(Number.POSITIVE_INFINITY), "storage failed");
   }
 
   /** Tells everybody who still waits that this node stops, or leads no more. */
@@ -237,7 +237,7 @@ export class Clients {
     this.reads.fail(why === "stops" ? stopping : leaderChanged);
     this.#transactions.fail(handingOver);
     this.#quorumChange.end();
-    this.#leaveOpen(this.#parts.leader.expired(Number.POSITIVE_INFINITY), why);
+    this.#markIndeterminate(this.#parts.leader.expired(Number.POSITIVE_INFINITY), why);
   }
 
   /** A transaction that came before reads or writes this key. */
@@ -271,10 +271,13 @@ export class Clients {
   }
 
   /** Tells the clients of these writes that, and why, their outcome is not known. */
-  #leaveOpen(released: readonly ReleasedWrite<QuorumRace>[], why: Doubt): void {
+  #markIndeterminate(
+    released: readonly ReleasedWrite<QuorumRace>[],
+    why: IndeterminateReason,
+  ): void {
     this.#writes -= released.length;
     for (const { write, waiter } of released) {
-      waiter.leaveOpen(why, write, this.#parts.replicationTimeoutMs);
+      waiter.markIndeterminate(why, write, this.#parts.replicationTimeoutMs);
     }
   }
 
@@ -289,7 +292,7 @@ export class Clients {
     this.#sweeping = false;
     const { clock, leader, replicationTimeoutMs } = this.#parts;
     const nowMs = clock.nowMs();
-    this.#leaveOpen(leader.expired(nowMs - replicationTimeoutMs), "timed out");
+    this.#markIndeterminate(leader.expired(nowMs - replicationTimeoutMs), "timed out");
     this.reads.expire(nowMs);
     this.#transactions.expire(nowMs);
     this.#quorumChange.expire(nowMs);

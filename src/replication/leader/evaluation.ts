@@ -23,7 +23,7 @@ import { toBytes } from "../../base/value-bytes.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { seal, unseal } from "../../entries/sealed-value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
-import { ABSENT, apply, type Draft, ends } from "./operations.ts";
+import { ABSENT, apply, type Draft, expiryField } from "./operations.ts";
 import type { Acknowledged } from "./quorum-race.ts";
 
 /** Of all decimals that one transaction adds: `1e4000` is a short word and a long sum. */
@@ -55,7 +55,7 @@ export interface Evaluation {
  */
 export function evaluate(
   { conditions, operations, lenient }: Transaction,
-  standing: (key: string) => Entry | undefined,
+  current: (key: string) => Entry | undefined,
   clockMs: number,
 ): Evaluation {
   const drafts = new Map<string, Draft>();
@@ -63,7 +63,7 @@ export function evaluate(
   const read = (key: string): Draft => {
     let draft = drafts.get(key);
     if (draft === undefined) {
-      draft = draftOf(standing(key), clockMs);
+      draft = draftOf(current(key), clockMs);
       drafts.set(key, draft);
     }
     return draft;
@@ -133,7 +133,7 @@ function draftOf(entry: Entry | undefined, clockMs: number): Draft {
   if (expiresAtMs !== undefined && expiresAtMs <= clockMs) {
     return ABSENT;
   }
-  return { value, version: { epoch, sequence }, ...ends(expiresAtMs), ...(raw && { raw }) };
+  return { value, version: { epoch, sequence }, ...expiryField(expiresAtMs), ...(raw && { raw }) };
 }
 
 function textOf({ value, version, ...head }: Draft): string | undefined {
@@ -150,15 +150,15 @@ function shownOf({ value, version, expiresAtMs, raw }: Draft, clockMs: number) {
 
 function holds(condition: Condition, draft: Draft): boolean {
   const { version, versionIn, versionNotIn, exists, value } = condition;
-  const stands = draft.value !== undefined;
+  const isPresent = draft.value !== undefined;
   const isAmong = (versions: readonly string[]) =>
-    stands && versions.includes(versionText(draft) ?? "");
+    isPresent && versions.includes(versionText(draft) ?? "");
   return (
-    (exists === undefined || exists === stands) &&
-    (version === undefined || (stands && versionText(draft) === version)) &&
+    (exists === undefined || exists === isPresent) &&
+    (version === undefined || (isPresent && versionText(draft) === version)) &&
     (versionIn === undefined || isAmong(versionIn)) &&
     (versionNotIn === undefined || !isAmong(versionNotIn)) &&
-    (value === undefined || (stands && !draft.raw && isSameJson(draft.value ?? "", value)))
+    (value === undefined || (isPresent && !draft.raw && isSameJson(draft.value ?? "", value)))
   );
 }
 
@@ -188,14 +188,14 @@ function notAdded(key: string, failure: Failure): KvError {
 
 function conditionFailed(key: string, draft: Draft): KvError {
   const { value, raw } = draft;
-  const stands = value === undefined ? {} : { [raw ? "base64" : "value"]: JSON.parse(value) };
+  const isPresent = value === undefined ? {} : { [raw ? "base64" : "value"]: JSON.parse(value) };
   const what =
     value === undefined ? "there is no such key" : `version ${versionText(draft)} stands`;
   return refusal(
     "condition_failed",
     `The condition on the key does not hold: ${what}. Nothing was changed; read it and decide ` +
       "anew.",
-    { key, version: versionText(draft), ...stands },
+    { key, version: versionText(draft), ...isPresent },
   );
 }
 

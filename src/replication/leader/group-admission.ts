@@ -5,7 +5,7 @@
  */
 
 import type { VoteState } from "../election/vote-count.ts";
-import type { NotedMessage } from "../messages.ts";
+import type { IncarnationRecordedMessage } from "../messages.ts";
 import { Admissions } from "./admission.ts";
 import type { PagingParts } from "./page-sender.ts";
 import { NOTHING } from "./progress.ts";
@@ -18,8 +18,8 @@ export class GroupAdmission {
 
   constructor(parts: PagingParts) {
     this.#parts = parts;
-    const { slot, members, epoch, founder } = parts.leadership;
-    this.#admissions = new Admissions({ slot, members, epoch, founded: founder });
+    const { slot, members, epoch, bootstrapped } = parts.leadership;
+    this.#admissions = new Admissions({ slot, members, epoch, bootstrapped: bootstrapped });
   }
 
   /** This node has been admitted with the memory that it has now. */
@@ -30,12 +30,16 @@ export class GroupAdmission {
   /** A blank node is connected. */
   begin(index: number, { incarnation }: VoteState): void {
     const { links, host } = this.#parts;
-    const note = this.#admissions.begin(links.slotOf(index), incarnation, this.#mayBeKnown(index));
+    const incarnationRecord = this.#admissions.begin(
+      links.slotOf(index),
+      incarnation,
+      this.#mayBeKnown(index),
+    );
     this.#incarnations.set(index, incarnation);
-    host.note(note, () => this.#admit());
-    const { slot, epoch, sequence } = note;
+    host.recordIncarnation(incarnationRecord, () => this.#admit());
+    const { slot, epoch, sequence } = incarnationRecord;
     const message = {
-      type: "note",
+      type: "recordIncarnation",
       group: this.#parts.group,
       slot,
       incarnation,
@@ -49,12 +53,15 @@ export class GroupAdmission {
     });
   }
 
-  onNoted(index: number, { slot, incarnation, blank }: NotedMessage): void {
+  onIncarnationRecorded(
+    index: number,
+    { slot, incarnation, blank }: IncarnationRecordedMessage,
+  ): void {
     const by = this.#parts.links.slotOf(index);
     if (!this.#isMember(index)) {
       return;
     }
-    this.#admissions.noted({ by, slot, incarnation, blank });
+    this.#admissions.onReply({ by, slot, incarnation, blank });
     this.#admit();
   }
 
@@ -71,8 +78,8 @@ export class GroupAdmission {
     if (!this.#isMember(index)) {
       return;
     }
-    for (const note of this.#admissions.wanted(links.slotOf(index))) {
-      links.peers[index]?.send({ type: "note", group, ...note });
+    for (const incarnationRecord of this.#admissions.wanted(links.slotOf(index))) {
+      links.peers[index]?.send({ type: "recordIncarnation", group, ...incarnationRecord });
     }
   }
 
@@ -87,7 +94,7 @@ export class GroupAdmission {
   }
 
   /** Asks again for the notes that are missing. */
-  remind(): void {
+  resend(): void {
     if (this.#incarnations.size > 0) {
       this.#parts.links.peers.forEach((peer, index) => {
         if (peer.connected) {
@@ -115,11 +122,11 @@ export class GroupAdmission {
   #admit(): void {
     const { links, host, logger, leader, pages } = this.#parts;
     const addressOf = (slot: number) => links.at(slot)?.address ?? "this node";
-    for (const { slot, because, unheard } of this.#admissions.take(leader.writeQuorum)) {
+    for (const { slot, because, unanswered } of this.#admissions.take(leader.writeQuorum)) {
       const node = addressOf(slot);
       logger.info("follower.admitted", { address: node, because });
       if (because === "loss") {
-        const silent = unheard.map(addressOf).join(", ");
+        const silent = unanswered.map(addressOf).join(", ");
         host.possibleLoss(
           `More nodes than the write quorum lost what they held at once; ${node}, one of them, ` +
             "was let in again, and acknowledged writes that only they held are lost." +

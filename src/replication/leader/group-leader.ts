@@ -64,7 +64,7 @@ export class GroupLeader {
     const leader = new Leader<QuorumRace>({
       ...leadership,
       followerCount: options.links.peers.length,
-      appointed: leadership.copies.size > 0,
+      assigned: leadership.copies.size > 0,
       pageBudget: PAGE_BUDGET,
     });
     const parts = { ...options, leadership, leader };
@@ -178,8 +178,8 @@ export class GroupLeader {
   }
 
   /** Finds out what became of a request with an idempotency key, for good. */
-  settleDoubt(doubtful: InDoubtRequest): Promise<Settled> {
-    return this.#clients.settle(doubtful);
+  settle(request: InDoubtRequest): Promise<Settled> {
+    return this.#clients.settle(request);
   }
 
   /**
@@ -200,12 +200,12 @@ export class GroupLeader {
 
   /** What was seen of the last write under the microscope; the next one is put there. */
   lookAtWrite(nodeId: string): WriteTrace | undefined {
-    const { microscope } = this.#sender;
-    microscope.arm();
-    const lenses = this.#options.links.peers.map(({ peer, address, roundTripMs }) => {
+    const { tracer } = this.#sender;
+    tracer.arm();
+    const followers = this.#options.links.peers.map(({ peer, address, roundTripMs }) => {
       return { node: peer?.node ?? address, roundTripMs };
     });
-    return microscope.look(nodeId, lenses);
+    return tracer.look(nodeId, followers);
   }
 
   /** Undefined if writes would be accepted now, else why not. */
@@ -222,18 +222,18 @@ export class GroupLeader {
 
   /** Presents itself to the members that are connected already. */
   start(): void {
-    this.#options.host.hearClock(1);
+    this.#options.host.syncClock(1);
     this.#options.links.peers.forEach((peer, index) => {
       if (peer.connected) {
         this.peerUp(index);
       }
     });
-    this.#sender.beat();
+    this.#sender.requestHeartbeat();
   }
 
   /** Brings these learners up to date from now on, and no others. */
-  bringUp(learners: readonly Copy[]): void {
-    this.#joining.bringUp(learners);
+  setLearners(learners: readonly Copy[]): void {
+    this.#joining.setLearners(learners);
   }
 
   /** Keeps tombstones as long as somebody who is away may come back. */
@@ -245,21 +245,21 @@ export class GroupLeader {
   tick(): void {
     this.#clients.tick();
     if (!this.#sender.quiet) {
-      this.#sender.beat();
+      this.#sender.requestHeartbeat();
     }
   }
 
   /** Called now and then: asks again for what others have not answered. */
-  remind(): void {
-    this.#joining.remind();
+  resend(): void {
+    this.#joining.resend();
   }
 
   /**
    * Accepts no more writes for a while and calls back when the accepted ones are settled, or when
    * that takes too long.
    */
-  settle(settled: () => void): void {
-    this.#clients.handOver(settled);
+  handOver(drained: () => void): void {
+    this.#clients.handOver(drained);
   }
 
   /** It accepts no writes, since another node is to lead. */
@@ -295,11 +295,11 @@ export class GroupLeader {
       case "acknowledge":
         this.#onAcknowledge(index, message);
         break;
-      case "here":
-        this.#joining.onHere(index, message);
+      case "state":
+        this.#joining.onState(index, message);
         break;
-      case "noted":
-        this.#joining.onNoted(index, message);
+      case "incarnationRecorded":
+        this.#joining.onIncarnationRecorded(index, message);
         break;
       case "compare":
         this.#onCompare(index, message);
@@ -312,26 +312,26 @@ export class GroupLeader {
     }
   }
 
-  #onAcknowledge(index: number, { said, receivedBytes }: AcknowledgeMessage): void {
-    if (said.beat > this.#sender.lastBeat) {
+  #onAcknowledge(index: number, { ack, receivedBytes }: AcknowledgeMessage): void {
+    if (ack.round > this.#sender.lastRound) {
       return;
     }
     this.#options.links.peers[index]?.confirmed(receivedBytes);
     const follower = this.#leader.followers[index];
     const wasSynced = follower?.synced;
-    const committed = this.#leader.acknowledged(index, said);
-    const { microscope, thrift } = this.#sender;
+    const committed = this.#leader.acknowledged(index, ack);
+    const { tracer, thrift } = this.#sender;
     thrift.answered(index);
-    if (microscope.sequence !== 0) {
-      microscope.confirmed(index, said, committed, this.#options.clock.nowMs());
+    if (tracer.sequence !== 0) {
+      tracer.confirmed(index, ack, committed, this.#options.clock.nowMs());
     }
     this.#clients.committed(committed);
-    if (said.synced && wasSynced === false) {
+    if (ack.synced && wasSynced === false) {
       this.#joining.synced(index);
       this.#options.host.changed();
     }
     if (follower?.streaming === false) {
-      this.#pages.goOn(index);
+      this.#pages.advance(index);
     }
     this.#clients.reads.confirm();
   }
@@ -361,10 +361,10 @@ export class GroupLeader {
 
   /** Everything that was given out is on disk. */
   persisted(): void {
-    const { givenOut, microscope } = this.#sender;
+    const { givenOut, tracer } = this.#sender;
     const committed = this.#leader.persisted(givenOut);
-    if (microscope.sequence !== 0) {
-      microscope.stored(givenOut, committed, this.#options.clock.nowMs());
+    if (tracer.sequence !== 0) {
+      tracer.stored(givenOut, committed, this.#options.clock.nowMs());
     }
     this.#clients.committed(committed);
   }

@@ -8,7 +8,7 @@ import type { Copy } from "../../api/assignment.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { HereMessage, NotedMessage } from "../messages.ts";
+import type { IncarnationRecordedMessage, StateMessage } from "../messages.ts";
 import { GroupAdmission } from "./group-admission.ts";
 import type { PagingParts } from "./page-sender.ts";
 import { NOTHING } from "./progress.ts";
@@ -25,7 +25,7 @@ export class Joining {
   }
 
   /** Brings these learners up to date from now on, and no others. */
-  bringUp(learners: readonly Copy[]): void {
+  setLearners(learners: readonly Copy[]): void {
     for (const [index, known] of this.#learners) {
       if (!learners.some((learner) => isSameCopy(learner, known))) {
         this.#removeLearner(index);
@@ -53,9 +53,9 @@ export class Joining {
   }
 
   /** Asks again for what others have not answered; called now and then. */
-  remind(): void {
+  resend(): void {
     const { leadership, links, leader } = this.#parts;
-    this.#admission.remind();
+    this.#admission.resend();
     if (leadership.copies.size > 0) {
       // A worker may have learned of its replica since the leader presented itself.
       links.peers.forEach((peer, index) => {
@@ -66,11 +66,11 @@ export class Joining {
     }
   }
 
-  onNoted(index: number, message: NotedMessage): void {
-    this.#admission.onNoted(index, message);
+  onIncarnationRecorded(index: number, message: IncarnationRecordedMessage): void {
+    this.#admission.onIncarnationRecorded(index, message);
   }
 
-  onHere(index: number, message: HereMessage): void {
+  onState(index: number, message: StateMessage): void {
     const { voteState, building } = message;
     if (message.copy !== this.#copyOf(index) || !this.#accepts(index, message)) {
       return;
@@ -118,7 +118,7 @@ export class Joining {
   }
 
   /** False, and the follower is sent away, if what it says can't be true or can't count here. */
-  #accepts(index: number, { voteState, building, identity }: HereMessage): boolean {
+  #accepts(index: number, { voteState, building, identity }: StateMessage): boolean {
     const { links, leadership, leader, host } = this.#parts;
     const peer = links.peers[index];
     if (!voteState.blank && identity?.groupId !== leadership.identity.groupId) {

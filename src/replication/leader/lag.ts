@@ -26,7 +26,7 @@ export class LagClock {
   }
 
   /** A write with this sequence is accepted now. */
-  note(sequence: number, nowMs: number): void {
+  record(sequence: number, nowMs: number): void {
     const last = this.#samples[this.#samples.length - 1];
     if (last !== undefined && nowMs - last.atMs < SAMPLE_EVERY_MS) {
       return;

@@ -43,7 +43,7 @@ export interface LeaderOptions {
    * The members may be others in a later epoch. A linearizable read is then confirmed by C nodes
    * of this one: what a later leader needs of these members always includes one of them.
    */
-  readonly appointed?: boolean;
+  readonly assigned?: boolean;
   readonly quorum: QuorumState;
   /** About how many UTF-16 units of text one page of catch-up holds. */
   readonly pageBudget: number;
@@ -53,7 +53,7 @@ export interface LeaderOptions {
 export class Leader<Waiter> {
   readonly epoch: number;
   /** See LeaderOptions. */
-  readonly appointed: boolean;
+  readonly assigned: boolean;
   readonly #followers: Progress[];
   readonly #replica: Replica;
   readonly #pending: PendingWrites<Waiter>;
@@ -77,7 +77,7 @@ export class Leader<Waiter> {
     this.#quorum = options.quorum;
     this.#quorumSequence = options.replica.get(QUORUM_KEY)?.sequence ?? 0;
     this.#assumed = options.quorum.writes;
-    this.appointed = options.appointed ?? false;
+    this.assigned = options.assigned ?? false;
     const { followerCount: length } = options;
     this.#followers = Array.from({ length }, () => new Progress({ learner: false }));
     this.#inherit(committed, options.sequence);
@@ -239,7 +239,7 @@ export class Leader<Waiter> {
     const members = this.#followers.filter(({ learner }) => !learner).length;
     invariant(target >= 0 && target <= members, "quorum within the group");
     if (force || INJECTED_BUG === "quorum-early") {
-      return this.#settleAt(target, nowMs);
+      return this.#completeChangeTo(target, nowMs);
     }
     return this.#acceptQuorum(this.quorumTowards(target), nowMs);
   }
@@ -250,7 +250,7 @@ export class Leader<Waiter> {
   }
 
   /** Accepts the entry that ends a change of the quorum, if it is time; else undefined. */
-  settleQuorum(nowMs: number): Entry | undefined {
+  completeQuorumChange(nowMs: number): Entry | undefined {
     const { writes, target } = this.#quorum;
     if (isStable(this.#quorum) || this.commitWatermark < this.#quorumSequence) {
       return undefined;
@@ -258,7 +258,7 @@ export class Leader<Waiter> {
     const holders = this.#followers.filter(
       ({ learner, synced, watermark }) => !learner && synced && watermark >= this.#quorumSequence,
     ).length;
-    return holders < writes ? undefined : this.#settleAt(target, nowMs);
+    return holders < writes ? undefined : this.#completeChangeTo(target, nowMs);
   }
 
   /** The leader's own storage has everything up to `sequence`. Returns the writes now committed. */
@@ -267,16 +267,16 @@ export class Leader<Waiter> {
   }
 
   /** A follower says what it holds. Returns the writes now committed. */
-  acknowledged(follower: number, said: Acknowledgement): PendingWrite<Waiter>[] {
+  acknowledged(follower: number, ack: Acknowledgement): PendingWrite<Waiter>[] {
     const progress = this.#progress(follower);
-    const claimed = Math.max(said.watermark, said.pagedTo);
+    const claimed = Math.max(ack.watermark, ack.pagedTo);
     if (!progress.connected || claimed > this.#sequence) {
       return [];
     }
-    const counted = progress.acknowledge(said);
+    const counted = progress.acknowledge(ack);
     return counted === undefined
       ? []
-      : this.#pending.acknowledged(follower, counted, said.watermark, said.above);
+      : this.#pending.acknowledged(follower, counted, ack.watermark, ack.above);
   }
 
   /** The index of the follower as which this memory answered last; -1 none. */
@@ -331,7 +331,7 @@ export class Leader<Waiter> {
   }
 
   /** What was under way has arrived: new entries flow again, and catch-up fills in. */
-  caughtBreath(follower: number): void {
+  resume(follower: number): void {
     this.#progress(follower).catchUp(this.#sequence);
   }
 
@@ -381,8 +381,8 @@ export class Leader<Waiter> {
    * How many nodes, this one included, have answered this beat or a later one, and remember what
    * they promised.
    */
-  confirmations(beat: number): number {
-    return 1 + this.#followers.filter((each) => isPresent(each) && each.beat >= beat).length;
+  confirmations(round: number): number {
+    return 1 + this.#followers.filter((each) => isPresent(each) && each.round >= round).length;
   }
 
   /**
@@ -392,14 +392,14 @@ export class Leader<Waiter> {
    */
   get confirmationsNeeded(): number {
     const { writes, elections } = this.#quorum;
-    if (this.appointed && INJECTED_BUG !== "read-by-min") {
+    if (this.assigned && INJECTED_BUG !== "read-by-min") {
       return writes + 1;
     }
     const members = this.#followers.filter(({ learner }) => !learner).length;
     return Math.min(writes + 1, members + 1 - elections);
   }
 
-  #settleAt(target: number, nowMs: number): Entry {
+  #completeChangeTo(target: number, nowMs: number): Entry {
     this.#assumed = target;
     return this.#acceptQuorum(stableQuorum(target), nowMs);
   }

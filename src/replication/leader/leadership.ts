@@ -1,5 +1,5 @@
 /** What a leader is given: what it takes over, the replica that it belongs to, and its settings. */
-import type { GroupIdentity, Note } from "../../api/group-record.ts";
+import type { GroupIdentity, IncarnationRecord } from "../../api/group-record.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import type { Random } from "../../base/random.ts";
@@ -30,7 +30,7 @@ export interface Leadership {
   /** See GroupRecord. */
   readonly forcedEpoch: number;
   /** This node has founded the group in this epoch. */
-  readonly founder: boolean;
+  readonly bootstrapped: boolean;
 }
 
 /** What a leader needs of the replica that it belongs to. */
@@ -41,13 +41,13 @@ export interface LeaderHost {
   gather(): void;
   /** Resolves when all that this turn has brought is stored. */
   stored(): Promise<void>;
-  readonly notes: readonly Note[];
+  readonly incarnationRecords: readonly IncarnationRecord[];
   /** Keeps a note with the next transaction and calls back when that is done. */
-  note(note: Note, kept: () => void): void;
+  recordIncarnation(incarnationRecord: IncarnationRecord, kept: () => void): void;
   /** The group's time in ms, as far as this node knows. */
   clockMs(): number;
   /** Hears it from the group's facts; where they do not know it, this is the time. */
-  hearClock(first: number): void;
+  syncClock(first: number): void;
   /** Tells people that acknowledged writes may be lost. */
   possibleLoss(sentence: string): void;
   /** The member in this slot holds the data of another group. */

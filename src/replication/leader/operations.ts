@@ -20,7 +20,7 @@ export const ABSENT: Draft = { value: undefined, version: null };
 
 /** The same draft where nothing changes; a failure changes nothing either. */
 export function apply(operation: Operation, before: Draft, clockMs: number): Draft | Failure {
-  const endOf = (ttlMs: TimeToLive | undefined) =>
+  const expiryOf = (ttlMs: TimeToLive | undefined) =>
     typeof ttlMs === "number" ? Math.ceil(clockMs + ttlMs) : undefined;
   switch (operation.do) {
     case "get":
@@ -30,10 +30,13 @@ export function apply(operation: Operation, before: Draft, clockMs: number): Dra
     case "delete":
       return before.value === undefined ? before : ABSENT;
     case "put":
-      return written(operation, operation.keepsTtl ? before.expiresAtMs : endOf(operation.ttlMs));
+      return written(
+        operation,
+        operation.keepsTtl ? before.expiresAtMs : expiryOf(operation.ttlMs),
+      );
     case "add": {
       const { by, ttlMs } = operation;
-      return written(sum(before, by), ttlMs === undefined ? before.expiresAtMs : endOf(ttlMs));
+      return written(sum(before, by), ttlMs === undefined ? before.expiresAtMs : expiryOf(ttlMs));
     }
     case "addDecimal":
       return written(decimalSum(before, operation.by), before.expiresAtMs);
@@ -46,20 +49,20 @@ export function apply(operation: Operation, before: Draft, clockMs: number): Dra
         });
       }
       const { expiresAtMs: _, ...kept } = before;
-      return { ...kept, ...ends(endOf(operation.ttlMs)) };
+      return { ...kept, ...expiryField(expiryOf(operation.ttlMs)) };
     }
   }
 }
 
 /** The field of a draft, where there is an end. */
-export function ends(expiresAtMs: number | undefined): Pick<Draft, "expiresAtMs"> {
+export function expiryField(expiresAtMs: number | undefined): Pick<Draft, "expiresAtMs"> {
   return expiresAtMs === undefined ? {} : { expiresAtMs };
 }
 
 function written(stored: StoredValue | Failure, expiresAtMs: number | undefined): Draft | Failure {
   if (typeof stored === "string") return stored;
   const { value, raw } = stored;
-  return { value, version: "own", ...(raw && { raw }), ...ends(expiresAtMs) };
+  return { value, version: "own", ...(raw && { raw }), ...expiryField(expiresAtMs) };
 }
 
 function passes(test: Operation & { do: "test" }, draft: Draft, clockMs: number): boolean {

@@ -31,11 +31,11 @@ export class PageSender {
   }
 
   /** A follower that still lacks something has acknowledged: its next page may be due. */
-  goOn(follower: number): void {
+  advance(follower: number): void {
     const { leader, sender, linkQueueBytes } = this.#parts;
     const behind = leader.followers[follower]?.behind === true;
     if (behind && sender.queueBytes(follower) <= linkQueueBytes / 4) {
-      leader.caughtBreath(follower);
+      leader.resume(follower);
     }
     this.#send(follower);
   }
@@ -72,8 +72,14 @@ export class PageSender {
     if (page === undefined) {
       return 0;
     }
-    const notes = page.last ? host.notes : [];
-    links.peers[follower]?.send({ type: "page", group, epoch: leader.epoch, page, notes });
+    const incarnationRecords = page.last ? host.incarnationRecords : [];
+    links.peers[follower]?.send({
+      type: "page",
+      group,
+      epoch: leader.epoch,
+      page,
+      incarnationRecords,
+    });
     return sizeOf(page);
   }
 }

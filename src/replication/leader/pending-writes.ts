@@ -103,20 +103,20 @@ export class PendingWrites<Waiter> {
     for (const write of this.#writes.values()) {
       if (write.required > required) {
         write.required = required;
-        this.#settle(write, this.#lowered);
+        this.#commitIfComplete(write, this.#lowered);
       }
     }
   }
 
   /** The leader's own storage has everything up to `sequence`. Returns the writes now committed. */
   persisted(sequence: number): PendingWrite<Waiter>[] {
-    const settled = this.#lowered;
+    const committed = this.#lowered;
     this.#lowered = [];
     while (this.#persistedUpTo < sequence) {
       this.#persistedUpTo += 1;
-      this.#hold(this.#persistedUpTo, OWN_STORAGE, settled);
+      this.#hold(this.#persistedUpTo, OWN_STORAGE, committed);
     }
-    return settled;
+    return committed;
   }
 
   /**
@@ -129,20 +129,20 @@ export class PendingWrites<Waiter> {
     upTo: number,
     above: readonly number[],
   ): PendingWrite<Waiter>[] {
-    const settled: PendingWrite<Waiter>[] = [];
+    const committed: PendingWrite<Waiter>[] = [];
     if (this.#writes.size === 0) {
-      return settled;
+      return committed;
     }
     const bit = 2 << follower;
     // A catch-up may raise a watermark by millions that were committed long ago.
     const first = Math.max(after + 1, this.#writes.first);
     for (let sequence = first; sequence <= upTo; sequence++) {
-      this.#hold(sequence, bit, settled);
+      this.#hold(sequence, bit, committed);
     }
     for (const sequence of above) {
-      this.#hold(sequence, bit, settled);
+      this.#hold(sequence, bit, committed);
     }
-    return settled;
+    return committed;
   }
 
   /** This follower has lost its memory: what it acknowledged before counts no more. */
@@ -158,7 +158,7 @@ export class PendingWrites<Waiter> {
 
   /** Takes the waiters of the writes accepted at or before this time, which is over for them. */
   expired(acceptedAtMs: number): ReleasedWrite<Waiter>[] {
-    const over: ReleasedWrite<Waiter>[] = [];
+    const released: ReleasedWrite<Waiter>[] = [];
     let sequence = Math.max(this.#releasedUpTo, this.commitWatermark);
     for (; sequence < this.#writes.newest; sequence++) {
       const write = this.#writes.get(sequence + 1);
@@ -166,11 +166,11 @@ export class PendingWrites<Waiter> {
         break;
       }
       if (write !== undefined) {
-        this.#release(write, over);
+        this.#release(write, released);
       }
     }
     this.#releasedUpTo = sequence;
-    return over;
+    return released;
   }
 
   /**
@@ -178,23 +178,23 @@ export class PendingWrites<Waiter> {
    * `reachable` (bits as in `holders`) acknowledges them.
    */
   unreachable(reachable: number): ReleasedWrite<Waiter>[] {
-    const over: ReleasedWrite<Waiter>[] = [];
+    const released: ReleasedWrite<Waiter>[] = [];
     for (const write of this.#writes.values()) {
       if (countBits((write.holders | reachable) & ~OWN_STORAGE) < write.required) {
-        this.#release(write, over);
+        this.#release(write, released);
       }
     }
-    return over;
+    return released;
   }
 
-  #release(write: PendingWrite<Waiter>, over: ReleasedWrite<Waiter>[]): void {
+  #release(write: PendingWrite<Waiter>, released: ReleasedWrite<Waiter>[]): void {
     if (write.waiter !== undefined) {
-      over.push({ write, waiter: write.waiter });
+      released.push({ write, waiter: write.waiter });
       write.waiter = undefined;
     }
   }
 
-  #hold(sequence: number, bit: number, settled: PendingWrite<Waiter>[]): void {
+  #hold(sequence: number, bit: number, committed: PendingWrite<Waiter>[]): void {
     const write = this.#writes.get(sequence);
     if (write === undefined || (write.holders & bit) !== 0) {
       return;
@@ -203,14 +203,14 @@ export class PendingWrites<Waiter> {
     if (bit !== OWN_STORAGE) {
       write.acks += 1;
     }
-    this.#settle(write, settled);
+    this.#commitIfComplete(write, committed);
   }
 
-  #settle(write: PendingWrite<Waiter>, settled: PendingWrite<Waiter>[]): void {
+  #commitIfComplete(write: PendingWrite<Waiter>, committed: PendingWrite<Waiter>[]): void {
     if (write.acks >= write.required && (write.holders & OWN_STORAGE) !== 0) {
       this.#writes.delete(write.sequence);
       this.#bytes -= write.bytes;
-      settled.push(write);
+      committed.push(write);
     }
   }
 }

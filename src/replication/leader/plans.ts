@@ -91,11 +91,11 @@ export function planTransaction(transaction: Transaction, parts: PlanParts): Pla
  * from now on that it is void.
  */
 export function planSettling(
-  doubtful: InDoubtRequest,
+  request: InDoubtRequest,
   parts: PlanParts,
 ): Plan & { outcome(): Settled } {
-  const key = recordKeyOf(doubtful.idempotencyKey);
-  const keys = recordKeysOf(doubtful);
+  const key = recordKeyOf(request.idempotencyKey);
+  const keys = recordKeysOf(request);
   let outcome: Settled = { outcome: "unknown" };
   return {
     keys,
@@ -114,7 +114,7 @@ export function planSettling(
         return nothing;
       }
       const clockMs = parts.clockMs();
-      if (mayBeForgotten(doubtful, metadataOf(replica.get(METADATA_KEY)).forgottenMs, clockMs)) {
+      if (mayBeForgotten(request, metadataOf(replica.get(METADATA_KEY)).forgottenMs, clockMs)) {
         return nothing;
       }
       checkRoom(replica);

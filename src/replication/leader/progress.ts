@@ -26,7 +26,7 @@ export interface Acknowledgement {
   /** Sequences above the watermark that it holds and has not named on this connection before. */
   readonly above: readonly number[];
   /** The highest beat that it has heard. */
-  readonly beat: number;
+  readonly round: number;
 }
 
 /** One page of catch-up: every key whose version lies in (from, upTo]. */
@@ -110,7 +110,7 @@ export class Progress {
   /** It holds everything up to here, as it last said; 0 when it came back blank. */
   watermark = 0;
   /** The highest beat that it has answered on this connection. */
-  beat = 0;
+  round = 0;
   #state: State = AWAY;
   /** Its replica of this epoch, as it last said: known also while it is away. */
   #replica: "blank" | "building" | "synced" = "blank";
@@ -156,7 +156,7 @@ export class Progress {
     this.#replica = usable ? (synced ? "synced" : "building") : "blank";
     this.watermark = usable ? watermark : 0;
     this.#pagedTo = usable ? pagedTo : 0;
-    this.beat = 0;
+    this.round = 0;
     // An acknowledgement may have been lost with the last connection: count from the beginning.
     this.#counted = 0;
     this.#falls = 0;
@@ -195,14 +195,14 @@ export class Progress {
    * It says what it holds. Returns up to where that was counted before, or undefined where nothing
    * that it holds counts.
    */
-  acknowledge(said: Acknowledgement): number | undefined {
-    this.beat = Math.max(this.beat, said.beat);
-    this.watermark = Math.max(this.watermark, said.watermark);
-    this.#pagedTo = Math.max(this.#pagedTo, said.pagedTo);
+  acknowledge(ack: Acknowledgement): number | undefined {
+    this.round = Math.max(this.round, ack.round);
+    this.watermark = Math.max(this.watermark, ack.watermark);
+    this.#pagedTo = Math.max(this.#pagedTo, ack.pagedTo);
     if (this.#state.name === "catching up") {
-      this.#takePaged(this.#state, said.pagedTo);
+      this.#takePaged(this.#state, ack.pagedTo);
     }
-    if (!said.synced) {
+    if (!ack.synced) {
       return undefined;
     }
     this.#replica = "synced";
@@ -210,7 +210,7 @@ export class Progress {
       return undefined;
     }
     const counted = this.#counted;
-    this.#counted = Math.max(counted, said.watermark);
+    this.#counted = Math.max(counted, ack.watermark);
     return counted;
   }
 

@@ -70,10 +70,10 @@ export class QuorumChange {
    * count by the old quorum. To be called while it lasts or somebody waits, whenever a follower has
    * spoken.
    */
-  settle(): void {
+  advance(): void {
     const { leader, clock, sender } = this.#parts;
     const nowMs = clock.nowMs();
-    const entry = leader.settleQuorum(nowMs);
+    const entry = leader.completeQuorumChange(nowMs);
     if (entry !== undefined) {
       sender.send(entry, nowMs);
       this.#waits = this.#waits.map((wait) =>
@@ -81,8 +81,8 @@ export class QuorumChange {
       );
     }
     const { commitWatermark } = leader;
-    const isOver = ({ endedBy = Number.POSITIVE_INFINITY }: Wait) => endedBy <= commitWatermark;
-    for (const { resolve } of this.#takeWaits(isOver)) {
+    const matches = ({ endedBy = Number.POSITIVE_INFINITY }: Wait) => endedBy <= commitWatermark;
+    for (const { resolve } of this.#takeWaits(matches)) {
       resolve();
     }
   }
@@ -101,8 +101,8 @@ export class QuorumChange {
     }
   }
 
-  #takeWaits(isOver: (wait: Wait) => boolean): readonly Wait[] {
-    const over = this.#waits.filter(isOver);
+  #takeWaits(matches: (wait: Wait) => boolean): readonly Wait[] {
+    const over = this.#waits.filter(matches);
     this.#waits = this.#waits.filter((wait) => !over.includes(wait));
     return over;
   }

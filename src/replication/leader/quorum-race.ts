@@ -15,7 +15,12 @@ export interface Acknowledged {
 }
 
 /** Why nobody can tell a client what becomes of its write. */
-export type Doubt = "timed out" | "followers lost" | "stops" | "deposed" | "storage failed";
+export type IndeterminateReason =
+  | "timed out"
+  | "followers lost"
+  | "stops"
+  | "deposed"
+  | "storage failed";
 
 /** How many followers have acknowledged a write, and how many must. */
 interface Counts {
@@ -28,7 +33,7 @@ export class QuorumRace {
   /** The write itself; set as soon as the leader has accepted it. */
   entry: Entry | undefined;
 
-  get settled(): Promise<Acknowledged> {
+  get result(): Promise<Acknowledged> {
     return this.#wait.promise;
   }
 
@@ -37,7 +42,7 @@ export class QuorumRace {
   }
 
   /** Ends the wait with an error that says why; the write may survive or not. */
-  leaveOpen(why: Doubt, { acks, required }: Counts, timeoutMs: number): void {
+  markIndeterminate(why: IndeterminateReason, { acks, required }: Counts, timeoutMs: number): void {
     const [code, message] = explain(why, { acks, required }, timeoutMs);
     const details = { acks, required, version: formatVersion(this.entry as Entry) };
     this.#wait.reject(new KvError({ code, message, outcome: "indeterminate", details }));
@@ -47,7 +52,7 @@ export class QuorumRace {
 const READ_FIRST = "the write may survive, so read the key before you write it again.";
 
 function explain(
-  why: Doubt,
+  why: IndeterminateReason,
   { acks, required }: Counts,
   timeoutMs: number,
 ): readonly [ErrorCode, string] {

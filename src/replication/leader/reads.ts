@@ -16,8 +16,8 @@ interface Wait {
 }
 
 /** The reads that wait for one beat. */
-interface BeatWaits {
-  readonly beat: number;
+interface RoundWaits {
+  readonly round: number;
   waits: Wait[];
 }
 
@@ -29,7 +29,7 @@ export class Reads {
    * Reads that wait for an answer, in the order of beats. Not a `Map`, which leaves garbage that
    * lives long where it is filled and emptied all the time (see sequence-window.ts).
    */
-  #beats: BeatWaits[] = [];
+  #rounds: RoundWaits[] = [];
 
   constructor(parts: SendingParts) {
     this.#parts = parts;
@@ -37,7 +37,7 @@ export class Reads {
 
   /** Some read waits. */
   get busy(): boolean {
-    return this.#commits.size > 0 || this.#beats.length > 0;
+    return this.#commits.size > 0 || this.#rounds.length > 0;
   }
 
   /**
@@ -68,16 +68,16 @@ export class Reads {
   confirm(): void {
     const { leader, sender } = this.#parts;
     let over = 0;
-    for (const { beat, waits } of this.#beats) {
-      const sent = beat <= sender.lastBeat;
-      if (!sent || leader.confirmations(beat) < leader.confirmationsNeeded) {
+    for (const { round, waits } of this.#rounds) {
+      const sent = round <= sender.lastRound;
+      if (!sent || leader.confirmations(round) < leader.confirmationsNeeded) {
         break;
       }
       over += 1;
       resolveAll(waits);
     }
     if (over > 0) {
-      this.#beats = this.#beats.slice(over);
+      this.#rounds = this.#rounds.slice(over);
     }
   }
 
@@ -101,11 +101,11 @@ export class Reads {
     if (leader.presentCount < required) {
       throw tooFewCanConfirm({ leader, links }, required);
     }
-    const beat = sender.beat();
-    let last = this.#beats[this.#beats.length - 1];
-    if (last?.beat !== beat) {
-      last = { beat, waits: [] };
-      this.#beats.push(last);
+    const round = sender.requestHeartbeat();
+    let last = this.#rounds[this.#rounds.length - 1];
+    if (last?.round !== round) {
+      last = { round, waits: [] };
+      this.#rounds.push(last);
     }
     return enlist(last.waits, deadlineMs);
   }
@@ -119,10 +119,10 @@ export class Reads {
         this.#commits.set(sequence, left);
       }
     }
-    for (const at of this.#beats) {
+    for (const at of this.#rounds) {
       at.waits = stillWaiting(at.waits, nowMs, error);
     }
-    this.#beats = this.#beats.filter(({ waits }) => waits.length > 0);
+    this.#rounds = this.#rounds.filter(({ waits }) => waits.length > 0);
   }
 }
 

@@ -29,7 +29,7 @@ export const FORCED_QUORUM_RISK =
 /** The refusal of a write. While a lower quorum is on its way, writes still need the one before. */
 export function tooFewForWrites(parts: Parameters<typeof tooFewCanConfirm>[0]): KvError {
   const { target, writes } = parts.leader.quorum;
-  if (target >= writes || parts.leader.appointed) return tooFewCanConfirm(parts, writes);
+  if (target >= writes || parts.leader.assigned) return tooFewCanConfirm(parts, writes);
   const why = ` (a quorum of ${target} holds when ${writes} have confirmed it)`;
   return tooFewCanConfirm(parts, writes, FORCED_QUORUM_RISK + why);
 }
@@ -43,7 +43,7 @@ export function tooFewCanConfirm(
   required: number,
   risk = "",
 ): KvError {
-  const { presentCount: connected, followers, appointed: replaced } = leader;
+  const { presentCount: connected, followers, assigned: replaced } = leader;
   if (connected >= required) {
     return overloaded("Too much is under way to the followers", "LINK_QUEUE_BYTES");
   }
@@ -83,8 +83,8 @@ function whatToDo({ connected, required, missing, replaced }: Shortage): string 
   const again = replaced ? ["try again, as others may take their place"] : [];
   const advice = [...again, ...start].join(", or ");
   // Rejected nodes are there: to start them would change nothing.
-  const mend = rejected.map(({ peer }) => `${peer.address} does not count: ${peer.rejection}`);
-  return [advice, ...(absent.length < toStart ? mend : [])]
+  const fixes = rejected.map(({ peer }) => `${peer.address} does not count: ${peer.rejection}`);
+  return [advice, ...(absent.length < toStart ? fixes : [])]
     .filter((text) => text !== "")
     .join("; ");
 }
@@ -120,16 +120,16 @@ export function handingOver(): KvError {
 
 /** The refusal of what is new while some members can't keep it. */
 export function upgradeFirst(peers: readonly Pick<PeerLink, "address">[], builds: Builds): KvError {
-  const [old, unheard] = [true, false].map((is) =>
+  const [old, unanswered] = [true, false].map((is) =>
     urlsOf(peers.map((peer) => ({ peer })).filter(({ peer }) => builds.isOld(peer.address) === is)),
   ) as [string[], string[]];
   const those = old.length > 1 ? "them" : "it";
   const upgrade = `${list(old)} can't keep this yet: upgrade ${those} first`;
-  const start = `${list(unheard)} may be too old to keep this: start ${
-    unheard.length > 1 ? "them" : "it"
+  const start = `${list(unanswered)} may be too old to keep this: start ${
+    unanswered.length > 1 ? "them" : "it"
   } once, so that this leader knows`;
-  const message = [...(old.length > 0 ? [upgrade] : []), ...(unheard.length > 0 ? [start] : [])];
-  return refusal("upgrade_first", `${message.join("; ")}.`, { nodes: [...old, ...unheard] });
+  const message = [...(old.length > 0 ? [upgrade] : []), ...(unanswered.length > 0 ? [start] : [])];
+  return refusal("upgrade_first", `${message.join("; ")}.`, { nodes: [...old, ...unanswered] });
 }
 
 /** To those who wait for a read. */

@@ -29,7 +29,7 @@ import { WriteTracer } from "./write-tracer.ts";
  * After this time without a write the followers are told that the last ones are committed, so that
  * those who watch there hear of them; else the next entries say it.
  */
-const TELL_COMMITTED_MS = 10;
+const ANNOUNCE_COMMIT_MS = 10;
 
 /** What the parts of a leader work with that send something. */
 export interface SendingParts extends LeaderParts {
@@ -37,7 +37,7 @@ export interface SendingParts extends LeaderParts {
 }
 
 export class Sender {
-  readonly microscope = new WriteTracer();
+  readonly tracer = new WriteTracer();
   readonly thrift: Thrift;
   readonly #parts: LeaderParts;
   readonly #peers: PeerLink[];
@@ -51,8 +51,8 @@ export class Sender {
   #commitWatermark = 0;
   #heartbeatWanted = false;
   /** What the last news said. */
-  #said: HeartbeatMessage | undefined;
-  #cancelTelling: Cancel | undefined;
+  #ack: HeartbeatMessage | undefined;
+  #cancelAnnounce: Cancel | undefined;
   #cancelSparing: Cancel | undefined;
 
   constructor(parts: LeaderParts) {
@@ -61,7 +61,7 @@ export class Sender {
     this.#peers = [...parts.links.peers];
     this.#delay = new SimulatedDelay({
       ...parts,
-      microscope: this.microscope,
+      tracer: this.tracer,
       deliver: (entries, follower) => this.#sendNow(entries, [follower]),
     });
     this.#lag = new LagClock(parts.clock.nowMs());
@@ -74,8 +74,8 @@ export class Sender {
   }
 
   /** The number of the last beat that was sent. */
-  get lastBeat(): number {
-    return this.#said?.beat ?? 0;
+  get lastRound(): number {
+    return this.#ack?.round ?? 0;
   }
 
   /** The news that was asked for is still to be sent. */
@@ -106,29 +106,29 @@ export class Sender {
 
   stop(): void {
     this.#sendHeld();
-    this.#cancelTelling?.();
+    this.#cancelAnnounce?.();
     this.#delay.stop();
   }
 
   /** A client's write, which is sent next, is looked at, where somebody asked for that. */
-  look(entry: Entry, takenAtMs: number): void {
-    if (this.microscope.armed) {
+  trace(entry: Entry, takenAtMs: number): void {
+    if (this.tracer.armed) {
       const { leader, lab } = this.#parts;
       const traced = { entry, takenAtMs, required: leader.writeQuorum, ...lab };
-      this.microscope.begin(traced, leader.followers.length);
+      this.tracer.begin(traced, leader.followers.length);
     }
   }
 
   /** Sends this new entry at the end of the turn, and has it stored. */
   send(entry: Entry, nowMs: number): void {
-    this.#lag.note(entry.sequence, nowMs);
+    this.#lag.record(entry.sequence, nowMs);
     this.#entries.push(entry);
     this.#endTurnLater();
   }
 
   /** As `send`, with the entries of a batch, which travel together. */
   sendBatch(entries: readonly Entry[], nowMs: number): void {
-    this.#lag.note(entries[0]?.sequence ?? 0, nowMs);
+    this.#lag.record(entries[0]?.sequence ?? 0, nowMs);
     pushAll(this.#entries, entries);
     this.#endTurnLater();
   }
@@ -146,43 +146,43 @@ export class Sender {
   /** More writes are committed. */
   committed(): void {
     const givenOut = this.#givenOut;
-    this.#cancelTelling ??= this.#parts.clock.after(TELL_COMMITTED_MS, () => {
-      this.#cancelTelling = undefined;
+    this.#cancelAnnounce ??= this.#parts.clock.after(ANNOUNCE_COMMIT_MS, () => {
+      this.#cancelAnnounce = undefined;
       if (this.#givenOut > givenOut) {
         this.committed();
       } else {
-        this.#tellCommitted();
+        this.#announceCommit();
       }
     });
   }
 
-  #tellCommitted(): void {
+  #announceCommit(): void {
     const { leader } = this.#parts;
-    const told = Math.max(this.#commitWatermark, this.#said?.commitWatermark ?? 0);
-    if (leader.commitWatermark > told) {
+    const announced = Math.max(this.#commitWatermark, this.#ack?.commitWatermark ?? 0);
+    if (leader.commitWatermark > announced) {
       this.#commitWatermark = leader.commitWatermark;
-      this.#sendToAll(this.#news(0));
+      this.#sendToAll(this.#heartbeat(0));
     }
   }
 
   /** Sends news at the end of the turn; returns the number of its beat. */
-  beat(): number {
+  requestHeartbeat(): number {
     this.#heartbeatWanted = true;
     this.#parts.host.schedule();
-    return this.lastBeat + 1;
+    return this.lastRound + 1;
   }
 
   /** Every connected follower has answered the last news, and nothing has changed since. */
   get quiet(): boolean {
-    const said = this.#said;
+    const ack = this.#ack;
     const { sequence, commitWatermark, stableWatermark, followers } = this.#parts.leader;
     return (
-      said?.sequence === sequence &&
-      said.commitWatermark === commitWatermark &&
-      said.stableWatermark === stableWatermark &&
+      ack?.sequence === sequence &&
+      ack.commitWatermark === commitWatermark &&
+      ack.stableWatermark === stableWatermark &&
       followers.every(
-        ({ connected, synced, behind, beat }) =>
-          !connected || (synced && !behind && beat >= said.beat),
+        ({ connected, synced, behind, round }) =>
+          !connected || (synced && !behind && round >= ack.round),
       )
     );
   }
@@ -190,26 +190,26 @@ export class Sender {
   /** Tells the followers the watermarks, and forgets the tombstones that nobody needs any more. */
   sendHeartbeat(): void {
     this.#heartbeatWanted = false;
-    const news = this.#news(this.lastBeat + 1);
-    this.#said = news;
-    this.#sendToAll(news);
+    const heartbeat = this.#heartbeat(this.lastRound + 1);
+    this.#ack = heartbeat;
+    this.#sendToAll(heartbeat);
     const { replica } = this.#parts.leadership;
-    pushAll(this.#forgotten, replica.dropTombstones(news.stableWatermark));
+    pushAll(this.#forgotten, replica.dropTombstones(heartbeat.stableWatermark));
   }
 
-  #news(beat: number): HeartbeatMessage {
+  #heartbeat(round: number): HeartbeatMessage {
     const { group, leader } = this.#parts;
     const { epoch, sequence, commitWatermark, stableWatermark } = leader;
-    return { type: "news", group, epoch, sequence, commitWatermark, stableWatermark, beat };
+    return { type: "heartbeat", group, epoch, sequence, commitWatermark, stableWatermark, round };
   }
 
-  #sendToAll(news: HeartbeatMessage): void {
+  #sendToAll(heartbeat: HeartbeatMessage): void {
     const { links, linkQueueBytes } = this.#parts;
     this.#sendHeld();
     links.peers.forEach((peer, index) => {
       // The bound holds for beats too; a follower that keeps silent is dropped.
       if (this.queueBytes(index) <= linkQueueBytes) {
-        peer.send(news);
+        peer.send(heartbeat);
       }
     });
   }
@@ -249,13 +249,13 @@ export class Sender {
 
   #maySpare(entries: readonly Entry[]): boolean {
     const { lab, leader } = this.#parts;
-    const isLookedAt = lab.maxDelayMs > 0 || this.microscope.isAmong(entries);
+    const isObserved = lab.maxDelayMs > 0 || this.tracer.isAmong(entries);
     return (
-      !isLookedAt &&
+      !isObserved &&
       // At a quorum of 0 a write would be acknowledged before any copy has left.
       leader.writeQuorum > 0 &&
       // Partitions share their links, so each worker gets a message in each turn anyway.
-      !leader.appointed &&
+      !leader.assigned &&
       // A follower that missed a lowered quorum makes the next takeover count by the old one.
       entries.every(({ key }) => key !== QUORUM_KEY)
     );
@@ -273,14 +273,14 @@ export class Sender {
 
   #sendTo(entries: readonly Entry[], isMeant: (follower: number) => boolean): void {
     const { leader, linkQueueBytes } = this.#parts;
-    const takers: number[] = [];
+    const recipients: number[] = [];
     const direct: number[] = [];
     this.#peers.forEach((_, follower) => {
       const progress = leader.followers[follower];
       if (!progress?.connected || progress.behind || !isMeant(follower)) {
         return;
       }
-      takers.push(follower);
+      recipients.push(follower);
       if (this.#delay.applies(follower)) {
         this.#delay.hold(entries, follower);
       } else {
@@ -288,7 +288,7 @@ export class Sender {
       }
     });
     this.#sendNow(entries, direct);
-    for (const follower of takers) {
+    for (const follower of recipients) {
       const queueBytes = this.queueBytes(follower);
       if (queueBytes > linkQueueBytes) {
         leader.fellBehind(follower);
@@ -306,9 +306,9 @@ export class Sender {
         this.#peers[follower]?.send(message);
       }
     }
-    if (this.microscope.isAmong(entries)) {
+    if (this.tracer.isAmong(entries)) {
       for (const follower of followers) {
-        this.microscope.left(follower, this.#parts.clock.nowMs());
+        this.tracer.left(follower, this.#parts.clock.nowMs());
       }
     }
   }

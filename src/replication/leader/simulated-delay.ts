@@ -32,7 +32,7 @@ interface Held {
 }
 
 interface DelayParts extends Pick<LeaderParts, "clock" | "random" | "lab"> {
-  readonly microscope: WriteTracer;
+  readonly tracer: WriteTracer;
   /** These entries are due. */
   deliver(entries: readonly Entry[], follower: number): void;
 }
@@ -67,7 +67,7 @@ export class SimulatedDelay {
 
   hold(entries: readonly Entry[], follower: number): void {
     const lane = this.#laneTo(follower);
-    const { clock, random, lab, microscope } = this.#parts;
+    const { clock, random, lab, tracer } = this.#parts;
     const nowMs = clock.nowMs();
     const spreadMs = lab.maxDelayMs - lab.minDelayMs;
     for (const write of writesOf(entries)) {
@@ -82,8 +82,8 @@ export class SimulatedDelay {
         }
       }
       lane.heldBytes += sizeOfAll(write);
-      if (write[0]?.sequence === microscope.sequence) {
-        microscope.delayed(follower, dueMs - nowMs);
+      if (write[0]?.sequence === tracer.sequence) {
+        tracer.delayed(follower, dueMs - nowMs);
       }
       this.#line.hold(dueMs, { lane, connection: lane.connection, entries: write, dueMs });
     }

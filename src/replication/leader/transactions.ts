@@ -27,7 +27,7 @@ interface Ticket {
   readonly keys: ReadonlySet<string>;
   readonly reads: ReadonlySet<string>;
   readonly deadlineMs: number;
-  readonly settled: PromiseWithResolvers<Decided>;
+  readonly result: PromiseWithResolvers<Decided>;
 }
 
 export interface TransactionsParts extends SendingParts {
@@ -66,7 +66,7 @@ export class Transactions {
       keys: new Set(plan.keys),
       reads: new Set(plan.reads),
       deadlineMs,
-      settled: Promise.withResolvers<Decided>(),
+      result: Promise.withResolvers<Decided>(),
     };
     // Only the new ticket is examined: a pass over all of them would make a burst quadratic.
     if (!plan.keys.some((key) => this.holds(key)) && this.#isReadable(ticket)) {
@@ -75,7 +75,7 @@ export class Transactions {
       this.#tickets.push(ticket);
       this.#hold(ticket, 1);
     }
-    return ticket.settled.promise;
+    return ticket.result.promise;
   }
 
   /** Something was committed: who waited for it goes on. */
@@ -110,13 +110,13 @@ export class Transactions {
     this.#reject(() => true, error);
   }
 
-  #reject(isOver: (ticket: Ticket) => boolean, error: () => KvError): void {
-    const over = this.#tickets.filter(isOver);
+  #reject(matches: (ticket: Ticket) => boolean, error: () => KvError): void {
+    const over = this.#tickets.filter(matches);
     if (over.length > 0) {
-      this.#tickets = this.#tickets.filter((ticket) => !isOver(ticket));
+      this.#tickets = this.#tickets.filter((ticket) => !matches(ticket));
       for (const ticket of over) {
         this.#hold(ticket, -1);
-        ticket.settled.reject(error());
+        ticket.result.reject(error());
       }
       this.advance();
     }
@@ -144,14 +144,14 @@ export class Transactions {
     return true;
   }
 
-  #decide({ plan, settled, deadlineMs }: Ticket): void {
+  #decide({ plan, result, deadlineMs }: Ticket): void {
     try {
       const evaluation = plan.decide();
       const { writes } = evaluation;
       if (writes.size === 0) {
         this.#confirm(deadlineMs).then(
-          () => settled.resolve({ written: undefined, evaluation }),
-          settled.reject,
+          () => result.resolve({ written: undefined, evaluation }),
+          result.reject,
         );
         return;
       }
@@ -159,17 +159,14 @@ export class Transactions {
       if (refused !== undefined) {
         throw refused;
       }
-      this.#write(writes).then(
-        (written) => settled.resolve({ written, evaluation }),
-        settled.reject,
-      );
+      this.#write(writes).then((written) => result.resolve({ written, evaluation }), result.reject);
     } catch (error) {
       if (!(error instanceof KvError) || error.status >= 500) {
-        settled.reject(error);
+        result.reject(error);
         return;
       }
       // What a client is told of the present state must be true: somebody else may lead by now.
-      this.#confirm(deadlineMs).then(() => settled.reject(error), settled.reject);
+      this.#confirm(deadlineMs).then(() => result.reject(error), result.reject);
     }
   }
 
@@ -181,11 +178,11 @@ export class Transactions {
     const [first] = entries;
     if (first !== undefined) {
       race.entry = first;
-      sender.look(first, nowMs);
+      sender.trace(first, nowMs);
     }
     this.#parts.accepted();
     sender.sendBatch(entries, nowMs);
-    return race.settled;
+    return race.result;
   }
 
   /** Resolves when this node is known to have led at this moment; nothing was applied. */

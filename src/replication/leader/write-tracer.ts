@@ -37,7 +37,7 @@ interface TracedWrite {
 }
 
 /** What is known of a follower when somebody looks. */
-export interface Lens {
+export interface TracedFollower {
   readonly node: string;
   /** The quickest round trip of its link lately; undefined where none was measured. */
   readonly roundTripMs: number | undefined;
@@ -92,12 +92,12 @@ export class WriteTracer {
   /** A follower says what it holds, which has committed these writes. */
   confirmed(
     follower: number,
-    said: Acknowledgement,
+    ack: Acknowledgement,
     committed: readonly PendingWrite<unknown>[],
     nowMs: number,
   ): void {
-    const holds = said.watermark >= this.#sequence || said.above.includes(this.#sequence);
-    if (said.synced && holds && this.#traced?.copies[follower]?.confirmedAtMs === undefined) {
+    const holds = ack.watermark >= this.#sequence || ack.above.includes(this.#sequence);
+    if (ack.synced && holds && this.#traced?.copies[follower]?.confirmedAtMs === undefined) {
       this.#see(follower, { confirmedAtMs: nowMs });
     }
     this.#released(follower, committed, nowMs);
@@ -113,7 +113,7 @@ export class WriteTracer {
   }
 
   /** What was seen so far; `lenses` has each follower by its index. */
-  look(leader: string, lenses: readonly Lens[]): WriteTrace | undefined {
+  look(leader: string, followers: readonly TracedFollower[]): WriteTrace | undefined {
     const traced = this.#traced;
     if (traced === undefined) {
       return undefined;
@@ -121,16 +121,16 @@ export class WriteTracer {
     const { entry, required, minDelayMs, maxDelayMs, takenAtMs, releasedBy } = traced;
     const since = (atMs: number | undefined) => (atMs === undefined ? undefined : atMs - takenAtMs);
     const releaser =
-      releasedBy === OWN_STORAGE ? leader : lenses[releasedBy ?? lenses.length]?.node;
+      releasedBy === OWN_STORAGE ? leader : followers[releasedBy ?? followers.length]?.node;
     return {
       ...{ entry, required, minDelayMs, maxDelayMs },
       storedMs: since(traced.storedAtMs),
       answeredMs: since(traced.answeredAtMs),
       releasedBy: releaser,
-      copies: lenses.map((lens, index) => {
+      copies: followers.map((follower, index) => {
         const { delayMs, leftAtMs, confirmedAtMs } = traced.copies[index] ?? {};
         const seen = { leftMs: since(leftAtMs), confirmedMs: since(confirmedAtMs) };
-        return { node: lens.node, delayMs, ...seen, ...estimate(seen, lens.roundTripMs) };
+        return { node: follower.node, delayMs, ...seen, ...estimate(seen, follower.roundTripMs) };
       }),
     };
   }

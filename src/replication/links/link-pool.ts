@@ -168,7 +168,7 @@ export class LinkPool {
       events: {
         up() {
           if (connection.connected && connection.peer?.instance !== found.peer?.instance) {
-            connection.dialAnew();
+            connection.redial();
           }
           found.stop("it was only asked who is there");
         },
@@ -185,9 +185,9 @@ export class LinkPool {
   }
 
   /** Called every 500 ms: closes connections that were silent too long, and pings the others. */
-  beat(): void {
+  tick(): void {
     for (const { pooled } of [...this.#kept.values()]) {
-      pooled.connection.beat();
+      pooled.connection.tick();
     }
   }
 

@@ -33,5 +33,5 @@ export interface Network {
    * Calls `say` at once and sends together what it says on any link of this process; all of it has
    * left when this returns. A network that gains nothing by that goes without.
    */
-  together?(say: () => void): void;
+  together?(send: () => void): void;
 }

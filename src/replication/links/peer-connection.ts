@@ -128,7 +128,7 @@ export class PeerConnection {
   }
 
   /** Tells the log why the peer is sent away; each reason once. */
-  complain(reason: string): void {
+  logRejection(reason: string): void {
     if (reason !== this.#rejection) {
       this.#rejection = reason;
       const fields = { follower: this.#peer?.node, address: this.address, reason };
@@ -137,13 +137,13 @@ export class PeerConnection {
   }
 
   /** Closes it and dials again after the longest back-off: a person may mend what is wrong. */
-  sendAway(reason: string): void {
+  disconnect(reason: string): void {
     this.#failures = FAILURES_UNTIL_MAX;
     this.#link?.close(reason);
   }
 
   /** Closes it and dials again, since another node is at this address by now. */
-  dialAnew(): void {
+  redial(): void {
     this.#link?.close("its address leads to another node by now");
   }
 
@@ -151,7 +151,7 @@ export class PeerConnection {
    * Called every 500 ms. Closes the connection and dials again if the peer was silent for too long;
    * otherwise asks it whether it is there.
    */
-  beat(): void {
+  tick(): void {
     const { silenceMs } = this.#options;
     if (this.#link !== undefined && this.#nowMs() - this.#lastHeardMs > silenceMs) {
       const isNarrow = this.#greeted && !this.#connected;

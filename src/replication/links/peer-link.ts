@@ -24,7 +24,7 @@ export interface PeerLinkOptions {
   readonly pool: LinkPool;
   readonly events: PeerLinksEvents;
   /** True, and the peer is sent away, if another node answers than was meant. */
-  rejectsStranger(index: number): boolean;
+  rejectsWrongNode(index: number): boolean;
 }
 
 /** The first message that the peer has not answered. */
@@ -45,8 +45,8 @@ export class PeerLink implements Subscriber {
   #pooled: PooledConnection | undefined;
   #unanswered: Unanswered | undefined;
   /** This group has taken the link down for a while, though the connection may be up. */
-  #away = false;
-  #cancelReturn: Cancel = () => {};
+  #suspended = false;
+  #cancelResume: Cancel = () => {};
   #rejection = "";
   #stopped = false;
 
@@ -66,7 +66,7 @@ export class PeerLink implements Subscriber {
 
   /** The greeting is over and the connection is up; `peerUp` was called, or will be this turn. */
   get connected(): boolean {
-    return this.#pooled?.connection.connected === true && !this.#away;
+    return this.#pooled?.connection.connected === true && !this.#suspended;
   }
 
   /** Why the peer was sent away last, until it is of use again; "" if it was not. */
@@ -95,8 +95,8 @@ export class PeerLink implements Subscriber {
 
   /** The connection is up. */
   up(): void {
-    if (!this.#away) {
-      this.#tellUp();
+    if (!this.#suspended) {
+      this.#notifyUp();
     }
   }
 
@@ -110,7 +110,7 @@ export class PeerLink implements Subscriber {
   /** The connection is lost. */
   down(): void {
     this.#unanswered = undefined;
-    if (!this.#away) {
+    if (!this.#suspended) {
       this.#options.events.peerDown(this.#options.index);
     }
   }
@@ -119,7 +119,7 @@ export class PeerLink implements Subscriber {
   stop(): void {
     this.#stopped = true;
     this.#leave();
-    this.#cancelReturn();
+    this.#cancelResume();
     this.#pooled?.remove(this);
     this.#pooled = undefined;
   }
@@ -131,7 +131,7 @@ export class PeerLink implements Subscriber {
     }
     const { connection } = this.#pooled;
     connection.send(message);
-    if (message.type !== "news" || message.beat > 0) {
+    if (message.type !== "heartbeat" || message.round > 0) {
       this.#unanswered ??= { sentBytes: connection.sentBytes, receivedMs: undefined };
     }
   }
@@ -153,12 +153,12 @@ export class PeerLink implements Subscriber {
     }
     if (reason !== this.#rejection) {
       this.#rejection = reason;
-      pooled.connection.complain(reason);
+      pooled.connection.logRejection(reason);
     }
     if (!pooled.shared) {
-      pooled.connection.sendAway(reason);
+      pooled.connection.disconnect(reason);
     } else if (this.connected) {
-      this.#goAway(BACKOFF_MAX_MS);
+      this.#suspend(BACKOFF_MAX_MS);
     }
   }
 
@@ -177,30 +177,30 @@ export class PeerLink implements Subscriber {
       unanswered.receivedMs ??= nowMs;
       if (nowMs - unanswered.receivedMs > SILENCE_MAX_MS) {
         this.#options.pool.check(this.address);
-        this.#goAway(BACKOFF_FIRST_MS);
+        this.#suspend(BACKOFF_FIRST_MS);
       }
     }
   }
 
   /** Takes the link down, and up again after about this time. */
-  #goAway(durationMs: number): void {
+  #suspend(durationMs: number): void {
     const { pool, events, index } = this.#options;
     this.#leave();
     this.#unanswered = undefined;
-    this.#away = true;
+    this.#suspended = true;
     const jitter = 0.5 + pool.random.next() / 2;
-    this.#cancelReturn = pool.clock.after(durationMs * jitter, () => {
-      this.#away = false;
+    this.#cancelResume = pool.clock.after(durationMs * jitter, () => {
+      this.#suspended = false;
       if (this.connected) {
-        this.#tellUp();
+        this.#notifyUp();
       }
     });
     events.peerDown(index);
   }
 
-  #tellUp(): void {
+  #notifyUp(): void {
     const { events, index } = this.#options;
-    if (!this.#options.rejectsStranger(index)) {
+    if (!this.#options.rejectsWrongNode(index)) {
       events.peerUp(index);
     }
   }

@@ -70,8 +70,8 @@ export class PeerLinks {
   add(member: Member): number {
     const index = this.#peers.length;
     const { group, pool, events } = this.#options;
-    const rejectsStranger = this.#rejectsStranger;
-    const peer = new PeerLink({ member, group, index, pool, events, rejectsStranger });
+    const rejectsWrongNode = this.#rejectsWrongNode;
+    const peer = new PeerLink({ member, group, index, pool, events, rejectsWrongNode });
     this.#peers.push(peer);
     this.#indexes.set(member.slot, index);
     if (this.#started) {
@@ -108,17 +108,17 @@ export class PeerLinks {
     const peer = this.#peers[index];
     peer?.start();
     if (peer?.connected) {
-      this.#rejectsStranger(index);
+      this.#rejectsWrongNode(index);
     }
   }
 
   /** True, and the peer is sent away, if it is not the worker that was meant, or a twin. */
-  readonly #rejectsStranger = (index: number): boolean => {
+  readonly #rejectsWrongNode = (index: number): boolean => {
     const peer = this.#peers[index];
     const worker = peer?.worker;
     const found = peer?.peer?.node;
     if (worker === undefined || found === worker || INJECTED_BUG === "by-address") {
-      return this.#rejectsTwin(index);
+      return this.#rejectsDuplicate(index);
     }
     peer?.reject(`${peer.address} leads to ${found}, not to ${worker}; correct where it leads`);
     this.#options.pool.check(peer?.address ?? "");
@@ -126,14 +126,14 @@ export class PeerLinks {
   };
 
   /** True, and the peer is sent away, if another address leads to the same node: it counts once. */
-  #rejectsTwin(index: number): boolean {
+  #rejectsDuplicate(index: number): boolean {
     const own = this.#options.pool.hello;
     const peer = this.#peers[index];
     const instance = peer?.peer?.instance;
-    const twin = this.#peers.find(
+    const duplicate = this.#peers.find(
       (other) => other !== peer && other.connected && other.peer?.instance === instance,
     );
-    const address = instance === own.instance ? own.address : twin?.address;
+    const address = instance === own.instance ? own.address : duplicate?.address;
     if (peer === undefined || address === undefined) {
       return false;
     }

@@ -137,7 +137,7 @@ export class Feed implements WatchedFeed {
       this.#moveTo(committed);
       this.#watches.wake();
     } else if (this.#started && committed > this.#position) {
-      this.#tellUpTo(committed);
+      this.#notifyUpTo(committed);
     }
     if (this.#awaited) {
       this.#awaited = false;
@@ -218,7 +218,7 @@ export class Feed implements WatchedFeed {
   }
 
   /** Tells live watchers of each write up to here. */
-  #tellUpTo(committed: number): void {
+  #notifyUpTo(committed: number): void {
     for (let sequence = this.#position + 1; sequence <= committed; sequence++) {
       const write = this.#recent.write(sequence);
       if (write === undefined) {
@@ -227,7 +227,7 @@ export class Feed implements WatchedFeed {
         this.turn();
         return;
       }
-      this.#watches.tell(this.#shown(write), (entries) => {
+      this.#watches.notify(this.#shown(write), (entries) => {
         return { type: "changes", token: this.token(sequence), entries: this.read(entries) };
       });
     }

@@ -72,7 +72,7 @@ export class GroupWatch implements Watch {
   readonly prefix: string;
   readonly requireLeader: boolean;
   /** Called when there may be more to take, or when it has ended. */
-  woken: () => void = () => {};
+  onWake: () => void = () => {};
   readonly #feed: Feed;
   /** All that was committed up to here has been read. */
   #position: number;
@@ -125,7 +125,7 @@ export class GroupWatch implements Watch {
         return events;
       }
       await new Promise<void>((resolve) => {
-        this.woken = resolve;
+        this.onWake = resolve;
       });
     }
   }
@@ -147,8 +147,8 @@ export class GroupWatch implements Watch {
       const from = this.#position;
       const events = this.#waiting.length > 0 || this.#live ? this.#takeWaiting() : this.#scan();
       // A page without a key that it wants: nobody would wake it for the next one.
-      const goesOn = !this.#live && this.#position > from;
-      if (events.length > 0 || !goesOn) {
+      const continues = !this.#live && this.#position > from;
+      if (events.length > 0 || !continues) {
         return events;
       }
     }
@@ -158,17 +158,17 @@ export class GroupWatch implements Watch {
     if (!this.#closed) {
       this.#closed = true;
       this.#feed.leave(this);
-      this.woken();
+      this.onWake();
     }
   }
 
   /** The feed has something new: a scan may go on. */
   wake(): void {
-    this.woken();
+    this.onWake();
   }
 
   /** A write was committed that concerns it. */
-  tell(event: WatchEvent): void {
+  notify(event: WatchEvent): void {
     const isOther = ({ key }: Entry) => this.#exact && key !== this.prefix;
     if (!this.#live || (event.type === "changes" && event.entries.every(isOther))) {
       return;
@@ -178,7 +178,7 @@ export class GroupWatch implements Watch {
     if (isAbove(this.#waitingSize, this.#waitingMax) && this.#waiting.length > 1) {
       this.scanAgain();
     }
-    this.woken();
+    this.onWake();
   }
 
   /** What has changed since it last read is to be found anew. */
@@ -196,7 +196,7 @@ export class GroupWatch implements Watch {
       // Who has been told nothing yet has nothing to forget.
       this.#waiting = this.#position > 0 ? [this.#reset()] : this.#waiting;
     }
-    this.woken();
+    this.onWake();
   }
 
   /** Where nothing waits, it has heard all that the feed has told. */
@@ -270,8 +270,8 @@ export class GroupWatch implements Watch {
     const feed = this.#feed;
     this.#fromNow = false;
     this.#position = feed.position;
-    const standing = this.#exact ? feed.committedAt(this.prefix) : undefined;
-    return this.#caughtUp(feed.token(feed.position), standing === undefined ? [] : [[standing]]);
+    const current = this.#exact ? feed.committedAt(this.prefix) : undefined;
+    return this.#caughtUp(feed.token(feed.position), current === undefined ? [] : [[current]]);
   }
 
   #caughtUp(token: string, changes: readonly (readonly Entry[])[]): readonly WatchEvent[] {

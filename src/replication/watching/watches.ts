@@ -37,7 +37,7 @@ export class Watches {
   }
 
   /** Tells each of a write's entries to those who watch their keys; `make` makes the event. */
-  tell(write: readonly Entry[], make: (entries: readonly Entry[]) => WatchEvent): void {
+  notify(write: readonly Entry[], make: (entries: readonly Entry[]) => WatchEvent): void {
     // Most writes concern nobody, and cost no object here.
     let wanted: Map<string, Entry[]> | undefined;
     for (const entry of write) {
@@ -60,7 +60,7 @@ export class Watches {
     for (const [prefix, entries] of wanted ?? []) {
       const event = make(entries);
       for (const watch of this.#byPrefix.get(prefix) ?? []) {
-        watch.tell(event);
+        watch.notify(event);
       }
     }
   }

@@ -72,7 +72,7 @@ export class OwnReplicas implements ReplicasWatch {
     const token = typeof start === "number" ? formatToken({ historyId, sequence: start }) : start;
     const after = token === ALL ? undefined : token;
     const watch = group.watch({ prefix, exact, requireLeader, after, watches: all.size });
-    watch.woken = () => {
+    watch.onWake = () => {
       this.#woken.add(partition);
       this.#coming.wake();
     };

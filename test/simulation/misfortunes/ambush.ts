@@ -19,13 +19,13 @@ export interface AmbushWeapons {
 
 /** What is said in a takeover or an admission, and how much of `ambush` it draws. */
 const TEMPTING: Readonly<Record<string, number>> = {
-  promise: 0.5,
-  ask: 0.1,
+  vote: 0.5,
+  requestVote: 0.1,
   fetched: 0.2,
-  noted: 0.2,
-  note: 0.1,
+  incarnationRecorded: 0.2,
+  recordIncarnation: 0.1,
   compared: 0.1,
-  here: 0.05,
+  state: 0.05,
   lead: 0.05,
   page: 0.05,
 };
@@ -47,7 +47,7 @@ export class Ambush {
     if (temptation === undefined) {
       return;
     }
-    if (type === "promise") {
+    if (type === "vote") {
       this.#weapons.victims.gavePromise(from);
     }
     if (chance(this.#random, temptation * this.#world.parameters.ambush)) {

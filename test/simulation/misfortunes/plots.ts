@@ -152,10 +152,10 @@ export class Plots {
     }
     if (this.#parts.world.clock.nowMs() > betrayal.untilMs) {
       this.#betrayal = undefined;
-    } else if (type === "ask" && from === betrayal.candidate && !betrayal.asked) {
+    } else if (type === "requestVote" && from === betrayal.candidate && !betrayal.asked) {
       betrayal.asked = true;
       this.#holdAsks(betrayal, to);
-    } else if (type === "promise" && to === betrayal.candidate) {
+    } else if (type === "vote" && to === betrayal.candidate) {
       this.#parts.world.clock.endOfTurn(() => this.#promised(betrayal, from));
     }
   }

@@ -137,7 +137,7 @@ export function promiseUnderWay(stage: Stage): void {
   const deaf = stage.cut([1], [2]);
   alone();
   let arrive: (() => void) | undefined;
-  stage.onceSent("promise", 1, 0, () => {
+  stage.onceSent("vote", 1, 0, () => {
     arrive = stage.cutOneWay(1, 0);
   });
   stage.promote(0);
@@ -183,10 +183,10 @@ function betray(stage: Stage, meet: (admit: () => void) => void): void {
   const aside = stage.cut([2], [0, 3, 4, 5]);
   let ask = () => {};
   let promised = false;
-  stage.onceSent("ask", 1, 2, () => {
+  stage.onceSent("requestVote", 1, 2, () => {
     ask = stage.cutOneWay(1, 5);
   });
-  stage.onceSent("promise", 2, 1, () => {
+  stage.onceSent("vote", 2, 1, () => {
     promised = true;
   });
   stage.promote(1);

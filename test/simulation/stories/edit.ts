@@ -223,7 +223,7 @@ class Editor {
   /** Who leads already needs no more promises, and who leads no more is not refused again. */
   #isVain({ to, message }: Sent): boolean {
     const role = this.#nodes[to]?.role;
-    return message.type === "promise"
+    return message.type === "vote"
       ? role === "leader"
       : message.type === "fenced" && role === "follower";
   }

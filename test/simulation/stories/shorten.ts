@@ -118,7 +118,7 @@ function lateArrivals({ beats, cast }: Draft, at: number): Scene {
   const next = beats.slice(at).find((beat) => !isBeat(beat, "late"));
   const types = run.map((beat) => beat.tells.arrow.type);
   const shows = (beat: Beat | undefined) => JSON.stringify(beat?.nodes[to]?.shows);
-  const brings = types.some((type) => type !== "acknowledge" && type !== "promise");
+  const brings = types.some((type) => type !== "acknowledge" && type !== "vote");
   const changes = brings && shows(run.at(-1)) !== shows(beats[at - 1]);
   if (!changes && !types.some((type) => isFollowedUp(type, to, next))) {
     return { beats: run, text: "", sign: "" };
@@ -136,7 +136,7 @@ function lateArrivals({ beats, cast }: Draft, at: number): Scene {
 function isFollowedUp(type: string, receiver: number, next: Beat | undefined): boolean {
   if (isBeat(next, "sends")) {
     const isBack = next.tells.from === receiver;
-    return isBack && type !== "acknowledge" && type !== "promise" && !isCarrier(next.tells.words);
+    return isBack && type !== "acknowledge" && type !== "vote" && !isCarrier(next.tells.words);
   }
   if (isBeat(next, "leads")) {
     return next.tells.node === receiver;

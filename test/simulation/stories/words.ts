@@ -66,7 +66,7 @@ export function wordsOf(message: PeerMessage | DecisionMessage, cast: Cast): Wor
     }
     case "acknowledge":
       // Before it is up to date, nothing that a node holds counts.
-      if (!message.said.synced) {
+      if (!message.ack.synced) {
         return undefined;
       }
       return say(
@@ -106,14 +106,14 @@ function wordsOfDecision(assignment: Assignment, cast: Cast): Words {
 /** Who asks whom to follow, and what is answered. */
 function wordsOfTakeover(message: PeerMessage, cast: Cast): Words | undefined {
   switch (message.type) {
-    case "ask": {
+    case "requestVote": {
       const epoch = generationOf(message.epoch);
       return say(`epoch ${epoch}?`, ({ from, to, s }) => {
         const wish = `${from} ${s("want")} to lead in epoch ${epoch}`;
         return `${wish}, and ${s("ask")} ${to} to obey no older leader.`;
       });
     }
-    case "promise":
+    case "vote":
       return say("I promise", ({ from, to, s }) => `${from} ${s("promise")} that to ${to}.`);
     case "fenced": {
       const epoch = generationOf(message.promised);
@@ -126,13 +126,13 @@ function wordsOfTakeover(message: PeerMessage, cast: Cast): Words | undefined {
         "good",
       );
     }
-    case "note": {
+    case "recordIncarnation": {
       const who = namesOf(cast, [message.slot]);
       return say(`${who} forgot`, ({ from, to, s }) => {
         return `${from} ${s("have")} ${to} note that ${who} lost its memory.`;
       });
     }
-    case "noted":
+    case "incarnationRecorded":
       return say(
         "noted",
         ({ from, to, s }) => `${from} ${s("tell")} ${to} that it is noted.`,

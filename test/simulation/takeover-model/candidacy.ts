@@ -1,5 +1,5 @@
 /** A member of the model as candidate: asks, counts with `Takeover`, fetches from the sources. */
-import type { Note } from "../../../src/api/group-record.ts";
+import type { IncarnationRecord } from "../../../src/api/group-record.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
 import {
   type ElectionDecision,
@@ -15,7 +15,7 @@ export interface Inherited {
   readonly basedOn: number;
   readonly sequence: number;
   readonly commitWatermark: number;
-  readonly notes: readonly Note[];
+  readonly incarnationRecords: readonly IncarnationRecord[];
 }
 
 export class Campaign {
@@ -67,7 +67,7 @@ export class Campaign {
     if (this.#decision !== undefined) {
       return undefined;
     }
-    for (const slot of this.takeover.promised(from, number, answer)) {
+    for (const slot of this.takeover.addVote(from, number, answer)) {
       this.#ask(slot);
     }
     return this.#consider();
@@ -91,7 +91,7 @@ export class Campaign {
 
   #ask(slot: number): void {
     const { incarnation, blank } = this.#own;
-    const number = this.takeover.ask(slot);
+    const number = this.takeover.requestVote(slot);
     this.#send(slot, { type: "ask", epoch: this.epoch, number, incarnation, blank });
   }
 

@@ -3,7 +3,7 @@ import { blankRecord, type GroupRecord } from "../../../src/api/group-record.ts"
 import { QUORUM_KEY, type QuorumState, quorumOf } from "../../../src/entries/quorum-entry.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
 import type { VoteState } from "../../../src/replication/election/vote-count.ts";
-import { withNotes } from "../../../src/replication/election/votes.ts";
+import { withIncarnationRecords } from "../../../src/replication/election/votes.ts";
 import { Watermark } from "../../../src/replication/follower/watermark.ts";
 import type { Inherited } from "./candidacy.ts";
 import type { Item, SyncMessage } from "./messages.ts";
@@ -35,11 +35,27 @@ export class Holding {
 
   /** What it says of itself with a promise. */
   get answer(): VoteState {
-    const { incarnation, before, led, synced, watermark, commitWatermark, notes, forcedEpoch } =
-      this.record;
+    const {
+      incarnation,
+      before,
+      led,
+      synced,
+      watermark,
+      commitWatermark,
+      incarnationRecords,
+      forcedEpoch,
+    } = this.record;
     const { blank, quorum } = this;
     const sequence = this.#sequence;
-    const told = { incarnation, before, led, synced, watermark, commitWatermark, notes };
+    const told = {
+      incarnation,
+      before,
+      led,
+      synced,
+      watermark,
+      commitWatermark,
+      incarnationRecords,
+    };
     return { ...told, blank, quorum, sequence, forcedEpoch };
   }
 
@@ -56,7 +72,7 @@ export class Holding {
   }
 
   /** Takes a leader's whole state. */
-  sync({ epoch, state, sequence, commitWatermark, notes }: SyncMessage): void {
+  sync({ epoch, state, sequence, commitWatermark, incarnationRecords }: SyncMessage): void {
     const same = this.record.synced === epoch;
     const above = same ? this.#watermark.above() : [];
     if (same) {
@@ -72,13 +88,16 @@ export class Holding {
     }
     this.#sequence = Math.max(this.#sequence, sequence);
     // Only one that remembers takes notes.
-    this.record = withNotes({ ...this.record, synced: epoch, commitWatermark: 0 }, notes);
+    this.record = withIncarnationRecords(
+      { ...this.record, synced: epoch, commitWatermark: 0 },
+      incarnationRecords,
+    );
     this.#keepWatermarks(commitWatermark);
   }
 
   /** Leads in this epoch with what was inherited; returns the last sequence. */
   inherit(epoch: number, inherited: Inherited): number {
-    const { items, commitWatermark, notes } = inherited;
+    const { items, commitWatermark, incarnationRecords } = inherited;
     let { sequence } = inherited;
     const uncommitted = [...items.values()]
       .filter((item) => item.sequence > commitWatermark)
@@ -91,7 +110,10 @@ export class Holding {
     this.#sequence = sequence;
     this.#watermark = new Watermark(sequence);
     const led = { ...this.record, synced: epoch, led: epoch };
-    this.record = withNotes({ ...led, watermark: sequence, commitWatermark }, notes);
+    this.record = withIncarnationRecords(
+      { ...led, watermark: sequence, commitWatermark },
+      incarnationRecords,
+    );
     return sequence;
   }
 

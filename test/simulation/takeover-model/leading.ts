@@ -44,7 +44,7 @@ export class Leading {
     sequence: number;
     commitWatermark: number;
     quorum: QuorumState;
-    founded: boolean;
+    bootstrapped: boolean;
     acknowledged: (key: string, origin: Version) => void;
   }) {
     this.epoch = options.epoch;
@@ -83,7 +83,7 @@ export class Leading {
   }
 
   /** The second step, when it is time. */
-  settleQuorum(): Item | undefined {
+  completeQuorumChange(): Item | undefined {
     const { writes, target } = this.quorum;
     const holders = [...this.followers.values()].filter((held) => held >= this.#quorumSequence);
     if (isStable(this.quorum) || holders.length < writes) {

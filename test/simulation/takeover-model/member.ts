@@ -1,7 +1,7 @@
 /** One member of the model: what it does and what it answers to each message. */
 
 import { INJECTED_BUG } from "../../../src/api/injected-bug.ts";
-import { promise, see, withNotes } from "../../../src/replication/election/votes.ts";
+import { grantVote, see, withIncarnationRecords } from "../../../src/replication/election/votes.ts";
 import { Campaign, type Inherited } from "./candidacy.ts";
 import { Holding } from "./holding.ts";
 import { Leading } from "./leading.ts";
@@ -47,7 +47,7 @@ export class Member {
       this.holding.record = { ...this.holding.record, ...first };
     }
     if (this.slot === 0) {
-      this.#leadFrom({ epoch: 1, sequence: 0, commitWatermark: 0, founded: true });
+      this.#leadFrom({ epoch: 1, sequence: 0, commitWatermark: 0, bootstrapped: true });
     }
   }
 
@@ -80,7 +80,7 @@ export class Member {
   }
 
   campaign(epoch: number): void {
-    const promised = promise(this.holding.record, { epoch });
+    const promised = grantVote(this.holding.record, { epoch });
     if (promised === undefined) {
       return;
     }
@@ -165,7 +165,7 @@ export class Member {
         const subject = message.blank
           ? { slot: from, incarnation: message.incarnation }
           : undefined;
-        this.#see(epoch, promise(holding.record, { epoch, blank: subject }));
+        this.#see(epoch, grantVote(holding.record, { epoch, blank: subject }));
         return { type: "promise", epoch, number: message.number, answer: holding.answer };
       }
       case "fetch":
@@ -178,7 +178,7 @@ export class Member {
       case "note":
         if (!blank) {
           this.#see(epoch);
-          holding.record = withNotes(holding.record, [message.note]);
+          holding.record = withIncarnationRecords(holding.record, [message.note]);
         }
         return { type: "noted", epoch, note: message.note, blank, byMemory: incarnation };
       case "sync":
@@ -224,7 +224,7 @@ export class Member {
         break;
       case "noted": {
         const { note, blank } = message;
-        admissions.noted({ by: from, slot: note.slot, incarnation: note.incarnation, blank });
+        admissions.onReply({ by: from, slot: note.slot, incarnation: note.incarnation, blank });
         break;
       }
       case "synced":
@@ -244,13 +244,13 @@ export class Member {
     for (const { slot } of admissions.take(leading.quorum.writes)) {
       this.#sendSync(leading, slot, true);
     }
-    this.#spread(leading.settleQuorum());
+    this.#spread(leading.completeQuorumChange());
   }
 
   #admit(leading: Leading, slot: number, incarnation: string): void {
     const note = leading.admissions.begin(slot, incarnation);
     if (note !== undefined) {
-      this.holding.record = withNotes(this.holding.record, [note]);
+      this.holding.record = withIncarnationRecords(this.holding.record, [note]);
       for (let other = 0; other < this.#options.members; other++) {
         this.#askForNotes(leading, other);
       }
@@ -265,9 +265,9 @@ export class Member {
 
   #sendSync(leading: Leading, to: number, admitted: boolean): void {
     const { epoch, sequence, commitWatermark } = leading;
-    const { notes } = this.holding.record;
+    const { incarnationRecords } = this.holding.record;
     const state = new Map(this.holding.items);
-    const message = { epoch, state, sequence, commitWatermark, admitted, notes };
+    const message = { epoch, state, sequence, commitWatermark, admitted, incarnationRecords };
     this.#options.send(to, { type: "sync", ...message });
   }
 
@@ -298,14 +298,14 @@ export class Member {
     this.candidacy = undefined;
     const sequence = holding.inherit(epoch, inherited);
     this.#options.truth.tookOver(epoch, basedOn, holding.items);
-    this.#leadFrom({ epoch, sequence, commitWatermark, founded: false });
+    this.#leadFrom({ epoch, sequence, commitWatermark, bootstrapped: false });
   }
 
   #leadFrom(from: {
     epoch: number;
     sequence: number;
     commitWatermark: number;
-    founded: boolean;
+    bootstrapped: boolean;
   }): void {
     const { members, truth } = this.#options;
     const { epoch } = from;

@@ -1,5 +1,5 @@
 /** What the members of the model say to each other. */
-import type { Note } from "../../../src/api/group-record.ts";
+import type { IncarnationRecord } from "../../../src/api/group-record.ts";
 import type { Version } from "../../../src/entries/version.ts";
 import type { VoteState } from "../../../src/replication/election/vote-count.ts";
 
@@ -17,7 +17,7 @@ export type State = ReadonlyMap<string, Item>;
 /** To a follower, from a leader or a candidate. */
 export type FollowerMessage =
   | { type: "hello"; epoch: number }
-  | { type: "note"; epoch: number; note: Note }
+  | { type: "note"; epoch: number; note: IncarnationRecord }
   | SyncMessage
   | AppendMessage
   | { type: "ask"; epoch: number; number: number; incarnation: string; blank: boolean }
@@ -26,7 +26,7 @@ export type FollowerMessage =
 /** To a leader. */
 export type LeaderMessage =
   | { type: "here"; epoch: number; blank: boolean; incarnation: string }
-  | { type: "noted"; epoch: number; note: Note; blank: boolean; byMemory: string }
+  | { type: "noted"; epoch: number; note: IncarnationRecord; blank: boolean; byMemory: string }
   | { type: "synced"; epoch: number; watermark: number; incarnation: string }
   | { type: "ack"; epoch: number; sequence: number; watermark: number };
 
@@ -48,7 +48,7 @@ export interface SyncMessage {
   sequence: number;
   commitWatermark: number;
   admitted: boolean;
-  notes: readonly Note[];
+  incarnationRecords: readonly IncarnationRecord[];
 }
 
 export interface AppendMessage {

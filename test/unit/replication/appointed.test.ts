@@ -184,7 +184,7 @@ describe("a planned handover", () => {
 
   test("a primary that is asked to settle refuses writes as safe to retry", async () => {
     const workers = await founded();
-    workers.leader("a").settle(() => {});
+    workers.leader("a").handOver(() => {});
     const error = await kvErrorOf(() => workers.leader("a").write("k", "1"));
     expect(error).toMatchObject({ code: "recovering", outcome: "refused" });
     await workers.clock.advance(2_100);

@@ -34,18 +34,18 @@ interface News {
   readonly sequence: number;
   readonly commitWatermark: number;
   readonly stableWatermark: number;
-  readonly beat: number;
+  readonly round: number;
 }
 
 type Down =
   | { readonly type: "entries"; readonly entries: readonly Entry[] }
   | { readonly type: "page"; readonly page: CatchUpPage }
-  | { readonly type: "news"; readonly news: News };
+  | { readonly type: "heartbeat"; readonly news: News };
 
 /** Faults built in on purpose, to see that the checks find them. */
 export interface Sabotage {
   page?(page: CatchUpPage): CatchUpPage;
-  said?(said: Acknowledgement): Acknowledgement;
+  ack?(ack: Acknowledgement): Acknowledgement;
   news?(news: News, leader: Leader<string>): News;
   /** Copies of a connection that was lost still arrive on the next one. */
   readonly keepsOldCopies?: boolean;
@@ -56,7 +56,7 @@ class Seat {
   follower = new Follower(() => new Replica());
   state: "away" | "greeting" | "connected" = "away";
   /** What it said as it was greeted. */
-  standing = this.follower.standing;
+  summary = this.follower.summary;
   /** Copies that the network delays. */
   held: Entry[] = [];
   down: Down[] = [];
@@ -78,7 +78,7 @@ export class GroupWorld {
   /** Tombstones up to here may have been dropped. */
   #stable = 0;
   #turn: Entry[] = [];
-  #beat = 0;
+  #round = 0;
 
   constructor(options: { followers: number; writeQuorum: number; sabotage?: Sabotage }) {
     this.#sabotage = options.sabotage ?? {};
@@ -134,8 +134,8 @@ export class GroupWorld {
       follower.takeEntries(EPOCH, next.entries);
     } else if (next?.type === "page") {
       follower.takePage(EPOCH, next.page);
-    } else if (next?.type === "news") {
-      follower.takeNews(next.news);
+    } else if (next?.type === "heartbeat") {
+      follower.takeHeartbeat(next.news);
     }
     this.#checkFollower(index);
   }
@@ -143,11 +143,11 @@ export class GroupWorld {
   /** The follower's turn ends. */
   say(index: number): void {
     const seat = this.#seat(index);
-    const said = seat.follower.takeAcknowledgement();
-    if (said === undefined || seat.state === "away") {
+    const ack = seat.follower.takeAcknowledgement();
+    if (ack === undefined || seat.state === "away") {
       return;
     }
-    const spoken = this.#sabotage.said?.(said) ?? said;
+    const spoken = this.#sabotage.ack?.(ack) ?? ack;
     if (spoken.synced) {
       for (const { sequence } of this.#history) {
         if (this.#holds(seat, sequence)) {
@@ -164,32 +164,32 @@ export class GroupWorld {
   /** The leader hears the follower's next word; one that was behind may have caught breath. */
   hear(index: number, breathes: boolean): void {
     const seat = this.#seat(index);
-    const said = seat.up.shift();
-    if (said === undefined || seat.state !== "connected") {
+    const ack = seat.up.shift();
+    if (ack === undefined || seat.state !== "connected") {
       return;
     }
-    this.#settled(this.leader.acknowledged(index, said));
+    this.#settled(this.leader.acknowledged(index, ack));
     if (this.leader.followers[index]?.behind === true && breathes) {
-      this.leader.caughtBreath(index);
+      this.leader.resume(index);
     }
     this.#sendPage(index);
   }
 
   /** Beats go out, and with them what may be forgotten. */
-  beat(): void {
-    this.#beat += 1;
+  round(): void {
+    this.#round += 1;
     const news: News = {
       epoch: EPOCH,
       sequence: this.leader.sequence,
       commitWatermark: this.leader.commitWatermark,
       stableWatermark: this.leader.stableWatermark,
-      beat: this.#beat,
+      round: this.#round,
     };
     const spoken = this.#sabotage.news?.(news, this.leader) ?? news;
     this.#stable = Math.max(this.#stable, spoken.stableWatermark);
     for (const seat of this.seats) {
       if (seat.state !== "away") {
-        seat.down.push({ type: "news", news: spoken });
+        seat.down.push({ type: "heartbeat", news: spoken });
       }
     }
     this.#replica.dropTombstones(spoken.stableWatermark);
@@ -219,7 +219,7 @@ export class GroupWorld {
     const seat = this.#seat(index);
     if (seat.state === "away") {
       seat.state = "greeting";
-      seat.standing = seat.follower.standing;
+      seat.summary = seat.follower.summary;
       seat.follower.ledBy(EPOCH);
     }
   }
@@ -230,8 +230,8 @@ export class GroupWorld {
     if (seat.state !== "greeting") {
       return;
     }
-    const { standing } = seat;
-    const { synced, watermark, building } = standing;
+    const { summary } = seat;
+    const { synced, watermark, building } = summary;
     seat.state = "connected";
     if (synced === EPOCH) {
       const held = { usable: true, synced: true, watermark, pagedTo: watermark };
@@ -274,7 +274,7 @@ export class GroupWorld {
   heal(): void {
     for (let round = 0; round < 10_000 && !this.#settledDown(); round++) {
       this.endTurn();
-      this.beat();
+      this.round();
       for (let index = 0; index < this.seats.length; index++) {
         this.connect(index);
         this.settle(index);
@@ -296,7 +296,7 @@ export class GroupWorld {
       this.#replica.tombstones === 0 &&
       this.seats.every(({ follower, state }, index) => {
         const progress = this.leader.followers[index];
-        const level = follower.standing.watermark === sequence && progress?.watermark === sequence;
+        const level = follower.summary.watermark === sequence && progress?.watermark === sequence;
         const told = follower.replica.tombstones === 0 && !progress?.behind;
         return state === "connected" && follower.synced && level && told;
       })
@@ -332,7 +332,7 @@ export class GroupWorld {
     const seat = this.#seat(index);
     const { follower, seen } = seat;
     if (follower.synced) {
-      for (let sequence = 1; sequence <= follower.standing.watermark; sequence++) {
+      for (let sequence = 1; sequence <= follower.summary.watermark; sequence++) {
         check(this.#holds(seat, sequence), `covers: follower ${index} holds ${sequence}`);
       }
     }
@@ -352,9 +352,9 @@ export class GroupWorld {
   /** This entry or a newer one of its key; or nothing, where that newer one was a tombstone. */
   #holds({ follower }: Seat, sequence: number): boolean {
     const { key } = this.#history[sequence - 1] as Entry;
-    const standing = follower.replica.get(key);
-    if (standing !== undefined) {
-      return standing.sequence >= sequence;
+    const summary = follower.replica.get(key);
+    if (summary !== undefined) {
+      return summary.sequence >= sequence;
     }
     return this.#history
       .slice(sequence - 1, this.#stable)

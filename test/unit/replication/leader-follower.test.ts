@@ -24,7 +24,7 @@ const WEIGHTS = {
   say: 12,
   hear: 12,
   hearAndBreathe: 5,
-  beat: 4,
+  round: 4,
   cut: 2,
   restartBlank: 1,
   greet: 3,
@@ -61,7 +61,7 @@ const STEPS: Record<keyof typeof WEIGHTS, (world: GroupWorld, step: Step) => voi
   say: (world, { follower }) => world.say(follower),
   hear: (world, { follower }) => world.hear(follower, false),
   hearAndBreathe: (world, { follower }) => world.hear(follower, true),
-  beat: (world) => world.beat(),
+  round: (world) => world.round(),
   cut: (world, { follower }) => world.cut(follower),
   restartBlank: (world, { follower }) => world.restartBlank(follower),
   greet: (world, { follower }) => world.greet(follower),
@@ -106,12 +106,12 @@ describe("the checks find", () => {
     [
       "the highest sequence seen that passes for a watermark",
       /^acknowledges/,
-      { said: (said) => ({ ...said, watermark: Math.max(said.watermark, ...said.above) }) },
+      { ack: (ack) => ({ ...ack, watermark: Math.max(ack.watermark, ...ack.above) }) },
     ],
     [
       "an acknowledgement of a follower that is not synced",
       /^(acknowledges|ends)/,
-      { said: (said) => ({ ...said, synced: true, watermark: said.pagedTo }) },
+      { ack: (ack) => ({ ...ack, synced: true, watermark: ack.pagedTo }) },
     ],
     [
       "a tombstone that goes once the quorum has it",
@@ -167,7 +167,7 @@ function lateCopy(world: GroupWorld): GroupWorld {
   for (let frame = 0; frame < 8; frame++) {
     exchange();
   }
-  world.beat();
+  world.round();
   world.restartBlank(0);
   world.connect(0);
   world.letGo(0, 0, false);

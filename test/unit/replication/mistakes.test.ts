@@ -57,7 +57,7 @@ describe("a stranger who names a generation where nobody appoints", () => {
     const link = group.network.connect(group.leader.settings.address, {
       opened: () => {
         link.send({ type: "hello", ...hello });
-        link.send({ type: "inquire", group: 0, copy: 0, generation: 9 });
+        link.send({ type: "preVote", group: 0, copy: 0, generation: 9 });
       },
       message: () => {},
       closed: () => {},

@@ -96,7 +96,7 @@ const lead = (epoch: number, groupId = "A"): PeerMessage => ({
   identity: { groupId, members: MEMBERS, firstQuorum: 1 },
 });
 const firstPage = (epoch: number): PeerMessage => ({
-  ...{ type: "page", ...scope(epoch), notes: [] },
+  ...{ type: "page", ...scope(epoch), incarnationRecords: [] },
   page: { entries: [], from: 0, upTo: 0, needs: 0, reset: true, last: true },
 });
 const entries = (epoch: number, ...sequences: number[]): PeerMessage => ({
@@ -111,7 +111,7 @@ describe("a follower", () => {
     const link = new RecordingLink();
     link.onSend = (message) => {
       if (message.type === "acknowledge") {
-        const { watermark, above } = message.said;
+        const { watermark, above } = message.ack;
         expect(storage.kept.length).toBeGreaterThanOrEqual(watermark + above.length);
         expect(storage.kept).toEqual(expect.arrayContaining([...above]));
       }
@@ -121,11 +121,11 @@ describe("a follower", () => {
     for (const message of [entries(1, 1, 2), entries(1, 5), entries(1, 3)]) {
       events.message(message);
     }
-    expect(link.sent.at(-1)).toMatchObject({ said: { watermark: 0 } });
+    expect(link.sent.at(-1)).toMatchObject({ ack: { watermark: 0 } });
     await clock.runUntilIdle();
     expect(storage.transactions).toEqual([[1, 2, 5, 3]]);
-    expect(link.sent.at(-1)).toMatchObject({ said: { watermark: 3, above: [5] } });
-    expect(typesOf(link)).toEqual(["hello", "here", "acknowledge", "acknowledge"]);
+    expect(link.sent.at(-1)).toMatchObject({ ack: { watermark: 3, above: [5] } });
+    expect(typesOf(link)).toEqual(["hello", "state", "acknowledge", "acknowledge"]);
   });
 
   test("acknowledges nothing while its storage fails, and is back when it is mended", async () => {
@@ -139,7 +139,7 @@ describe("a follower", () => {
     };
     events.message(entries(1, 1));
     await clock.advance(5_000);
-    expect(typesOf(link)).toEqual(["hello", "here", "acknowledge"]);
+    expect(typesOf(link)).toEqual(["hello", "state", "acknowledge"]);
     expect(node.journal.failure?.message).toBe("the disk is full");
     expect(link.closedBecause).toContain("disk");
     const refused = new RecordingLink();
@@ -153,7 +153,7 @@ describe("a follower", () => {
     const again = new RecordingLink();
     open(again, lead(1));
     await clock.advance(1);
-    expect(again.sent.at(-1)).toMatchObject({ type: "here", voteState: { watermark: 1 } });
+    expect(again.sent.at(-1)).toMatchObject({ type: "state", voteState: { watermark: 1 } });
   });
 
   test("fences a leader of an older epoch than it has heard of, and keeps the newer", async () => {
@@ -184,11 +184,11 @@ describe("a follower", () => {
     firstEvents.closed("gone");
     await clock.advance(1);
     expect(new NodeService(node).readiness()).toEqual({ ready: true });
-    expect(node.group.follower.core.standing.watermark).toBe(0);
+    expect(node.group.follower.core.summary.watermark).toBe(0);
     secondEvents.message(entries(1, 1));
     await clock.advance(1);
-    expect(typesOf(first)).toEqual(["hello", "here", "acknowledge"]);
-    expect(second.sent.at(-1)).toMatchObject({ type: "acknowledge", said: { watermark: 1 } });
+    expect(typesOf(first)).toEqual(["hello", "state", "acknowledge"]);
+    expect(second.sent.at(-1)).toMatchObject({ type: "acknowledge", ack: { watermark: 1 } });
     secondEvents.closed("gone");
     expect(node.group.follower.leadership).toBeUndefined();
   });
@@ -200,7 +200,7 @@ describe("a follower", () => {
     await clock.advance(1);
     open(foreign, lead(1, "B"), firstPage(1), entries(1, 1));
     await clock.advance(1);
-    expect(foreign.sent.at(-1)).toMatchObject({ type: "here", identity: { groupId: "A" } });
+    expect(foreign.sent.at(-1)).toMatchObject({ type: "state", identity: { groupId: "A" } });
     expect(node.group.replica.keys).toBe(0);
     ownEvents.message(entries(1, 1));
     await clock.advance(1);

@@ -59,7 +59,9 @@ describe("the warning about members absent at the founding", () => {
   test("stays when another member answers under the absent one's name", () => {
     const losses = new PossibleLosses();
     losses.raise("founded", [2]);
-    losses.onNotes([1, 2].map((slot) => ({ slot, incarnation: "same", epoch: 1, sequence: slot })));
+    losses.onIncarnationRecords(
+      [1, 2].map((slot) => ({ slot, incarnation: "same", epoch: 1, sequence: slot })),
+    );
     expect(losses.warnings).toEqual(["founded"]);
   });
 
@@ -67,7 +69,7 @@ describe("the warning about members absent at the founding", () => {
     const losses = new PossibleLosses();
     losses.raise("founded", [2]);
     losses.raise("forced");
-    losses.onNotes([{ slot: 2, incarnation: "new", epoch: 1, sequence: 1 }]);
+    losses.onIncarnationRecords([{ slot: 2, incarnation: "new", epoch: 1, sequence: 1 }]);
     expect(losses.warnings).toEqual(["forced"]);
   });
 });

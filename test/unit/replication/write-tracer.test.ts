@@ -98,10 +98,10 @@ test("a copy arrives half a round trip after it left, and is held as long before
   microscope.arm();
   const delays = { minDelayMs: 0, maxDelayMs: 0 };
   microscope.begin({ entry, required: 1, takenAtMs: 1_000, ...delays }, 3);
-  const said = { synced: true, watermark: 7, pagedTo: 0, above: [], beat: 0 };
+  const ack = { synced: true, watermark: 7, pagedTo: 0, above: [], round: 0 };
   for (const follower of [0, 1, 2]) {
     microscope.left(follower, 1_001);
-    microscope.confirmed(follower, said, [], 1_010);
+    microscope.confirmed(follower, ack, [], 1_010);
   }
   const trace = microscope.look("leader", [
     { node: "near", roundTripMs: 4 },

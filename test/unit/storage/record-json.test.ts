@@ -20,7 +20,7 @@ const RECORD: GroupRecord = {
   ...COUNTERS,
   identity: { groupId: "group", members: ["http://a:1", "http://b:1"], firstQuorum: 1 },
   incarnation: "own",
-  notes: [{ slot: 0, incarnation: "other", epoch: 7, sequence: 1 }],
+  incarnationRecords: [{ slot: 0, incarnation: "other", epoch: 7, sequence: 1 }],
   forcedEpoch: 4,
 };
 

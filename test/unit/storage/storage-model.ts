@@ -121,7 +121,7 @@ export const arbitraryRecord: fc.Arbitrary<GroupRecord> = fc.record({
   synced: arbitraryEpoch,
   watermark: arbitrarySequence,
   commitWatermark: arbitrarySequence,
-  notes: fc.array(
+  incarnationRecords: fc.array(
     fc.record({
       slot: fc.nat(6),
       incarnation: fc.string(),

@@ -21,8 +21,15 @@ export interface AmbushWeapons {
 
 /** What is said in a takeover or an admission, and how much of `ambush` it draws. */
 const TEMPTING: Readonly<Record<string, number>> = {
-  ...{ promise: 0.4, ask: 0.1, fetched: 0.2, noted: 0.2, note: 0.1, compared: 0.1 },
-  ...{ here: 0.03, lead: 0.05, page: 0.1 },
+  ...{
+    vote: 0.4,
+    requestVote: 0.1,
+    fetched: 0.2,
+    incarnationRecorded: 0.2,
+    recordIncarnation: 0.1,
+    compared: 0.1,
+  },
+  ...{ state: 0.03, lead: 0.05, page: 0.1 },
 };
 /** How much of `ambush` an answer of the controller draws that tells of something new. */
 const DECIDED = 0.2;
@@ -44,7 +51,7 @@ export class Ambush {
     if (temptation === undefined) {
       return;
     }
-    if (type === "promise" || type === "lead") {
+    if (type === "vote" || type === "lead") {
       this.#weapons.victims.note(from);
     }
     // Not within the step that sends it: the message itself is under way by then.

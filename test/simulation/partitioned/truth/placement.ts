@@ -63,7 +63,7 @@ function differenceIn(world: ClusterWorld, assignment: Assignment): string | und
       return { id, is: "has no such copy" };
     }
     const digest = group.replica.digest();
-    const watermark = group.leader?.sequence ?? group.follower.core.standing.watermark;
+    const watermark = group.leader?.sequence ?? group.follower.core.summary.watermark;
     return { id, is: `${digest.keys} keys up to ${watermark} ${digest.toHex()}` };
   });
   if (new Set(shown.map(({ is }) => is)).size > 1) {

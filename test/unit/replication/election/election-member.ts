@@ -10,7 +10,7 @@ import { QUORUM_KEY, quorumOf } from "../../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import type { Inherited } from "../../../../src/replication/election/state-merge.ts";
 import type { VoteState } from "../../../../src/replication/election/vote-count.ts";
-import { promise } from "../../../../src/replication/election/votes.ts";
+import { grantVote } from "../../../../src/replication/election/votes.ts";
 import { Follower } from "../../../../src/replication/follower/follower.ts";
 import type {
   Compared,
@@ -32,18 +32,18 @@ export interface News {
   readonly sequence: number;
   readonly commitWatermark: number;
   readonly stableWatermark: number;
-  readonly beat: number;
+  readonly round: number;
 }
 
 export type Down =
   | { readonly type: "entries"; readonly entries: readonly Entry[] }
   | { readonly type: "page"; readonly page: CatchUpPage }
   | { readonly type: "compared"; readonly compared: Compared }
-  | { readonly type: "news"; readonly news: News };
+  | { readonly type: "heartbeat"; readonly news: News };
 
 export type Up =
   | { readonly type: "compare"; readonly comparison: Comparison }
-  | { readonly type: "said"; readonly said: Acknowledgement };
+  | { readonly type: "said"; readonly ack: Acknowledgement };
 
 /** One connection from one leader to one member. */
 export interface Link {
@@ -65,7 +65,7 @@ interface Leading {
   turn: Entry[];
   forgotten: string[];
   handed: number;
-  beat: number;
+  round: number;
 }
 
 export class Member {
@@ -120,15 +120,23 @@ export class Member {
 
   voteState(): VoteState {
     const { epoch, replica, watermark, commitWatermark } = this.holding;
-    const { incarnation, before, led, notes, forcedEpoch } = this.keeper.record;
+    const { incarnation, before, led, incarnationRecords, forcedEpoch } = this.keeper.record;
     const sequence = Math.max(replica.newest, watermark);
     const place = { synced: epoch, watermark, commitWatermark, sequence, forcedEpoch };
-    return { blank: epoch === 0, incarnation, before, led, notes, quorum: this.quorum, ...place };
+    return {
+      blank: epoch === 0,
+      incarnation,
+      before,
+      led,
+      incarnationRecords,
+      quorum: this.quorum,
+      ...place,
+    };
   }
 
   /** Promises this epoch and gives way; undefined: it has promised a higher one. */
-  promise(epoch: number): VoteState | undefined {
-    const record = promise(this.keeper.record, { epoch });
+  grantVote(epoch: number): VoteState | undefined {
+    const record = grantVote(this.keeper.record, { epoch });
     if (record === undefined) {
       return undefined;
     }
@@ -173,7 +181,7 @@ export class Member {
       quorum: this.quorum,
       pageBudget: PAGE_BUDGET,
     });
-    const fresh = { turn: [], forgotten: [], handed: sequence, beat: 0 };
+    const fresh = { turn: [], forgotten: [], handed: sequence, round: 0 };
     this.leading = { leader, replica, links: new Map(), ...fresh };
   }
 

@@ -24,7 +24,7 @@ const WEIGHTS = {
   takeIn: 24,
   hear: 16,
   hearAndBreathe: 4,
-  beat: 5,
+  round: 5,
   cut: 3,
   greet: 5,
   join: 5,
@@ -75,7 +75,7 @@ function take(world: TakeoverWorld, { kind, one, other, pick }: Step): void {
     },
     hear: () => world.hear(from, to, false),
     hearAndBreathe: () => world.hear(from, to, true),
-    beat: () => world.beat(from),
+    round: () => world.round(from),
     cut: () => world.cut(from, to),
     greet: () => world.greet(from, to),
     join: () => world.join(from, to),
@@ -154,7 +154,7 @@ describe("the checks find", () => {
     [
       "an acknowledgement of a follower that is not synced",
       /^acknowledges/,
-      { said: (said) => ({ ...said, synced: true }) },
+      { ack: (ack) => ({ ...ack, synced: true }) },
     ],
     [
       "a state that takes itself for committed as a whole",
@@ -260,7 +260,7 @@ describe("a takeover", () => {
     };
     write("a", "1");
     [1, 2, 3, 4].map((to) => copy(to));
-    world.beat(0);
+    world.round(0);
     [1, 2, 3, 4].map((to) => world.takeIn(to));
     write("b", "1");
     copy(1);

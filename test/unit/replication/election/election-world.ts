@@ -39,7 +39,7 @@ type Merge = Extract<ElectionDecision, { step: "merge" }>;
 export interface Sabotage {
   page?(page: CatchUpPage): CatchUpPage;
   compared?(compared: Compared): Compared;
-  said?(said: Acknowledgement, holding: Holding): Acknowledgement;
+  ack?(ack: Acknowledgement, holding: Holding): Acknowledgement;
   change?(change: GroupChange): GroupChange;
   merge?(merge: Merge, sequenceOf: (slot: number) => number): Merge;
   /** A takeover goes on with whoever there is. */
@@ -79,7 +79,7 @@ export class TakeoverWorld {
     );
     this.#seen = this.members.map(() => new Map());
     const founder = this.#member(0);
-    founder.promise(1);
+    founder.grantVote(1);
     this.#lead(founder, 1, { replica: founder.replica, sequence: 0, inherited: 0, change: {} });
     this.members.forEach(({ slot }) => {
       this.greet(0, slot);
@@ -110,17 +110,17 @@ export class TakeoverWorld {
     }
   }
 
-  beat(slot: number): void {
+  round(slot: number): void {
     const leading = this.#member(slot).leading;
     if (leading === undefined) {
       return;
     }
-    leading.beat += 1;
-    const { leader, replica, beat } = leading;
+    leading.round += 1;
+    const { leader, replica, round } = leading;
     const { epoch, sequence, commitWatermark, stableWatermark } = leader;
-    const news = { epoch, sequence, commitWatermark, stableWatermark, beat };
+    const news = { epoch, sequence, commitWatermark, stableWatermark, round };
     for (const link of leading.links.values()) {
-      link.down.push({ type: "news", news });
+      link.down.push({ type: "heartbeat", news });
     }
     this.truth.dropping(epoch, stableWatermark);
     leading.forgotten.push(...replica.dropTombstones(stableWatermark));
@@ -167,10 +167,10 @@ export class TakeoverWorld {
     if (member.hears === undefined || next === undefined) {
       return;
     }
-    const building = member.follower.standing.building !== undefined;
+    const building = member.follower.summary.building !== undefined;
     const before = member.follower.synced ? "" : snapshot(member.holding);
     this.#take(member, member.hears.epoch, next);
-    if (member.follower.standing.building !== undefined) {
+    if (member.follower.summary.building !== undefined) {
       const after = snapshot(member.holding);
       check(after === before, `untouched: member ${slot} held ${before}, now ${after}`);
     } else if (building) {
@@ -195,9 +195,9 @@ export class TakeoverWorld {
       return;
     }
     const index = this.#member(to).indexAt(from);
-    this.#settled(from, leader.acknowledged(index, next.said));
+    this.#settled(from, leader.acknowledged(index, next.ack));
     if (leader.followers[index]?.behind === true && breathes) {
-      leader.caughtBreath(index);
+      leader.resume(index);
     }
     this.#sendPage(from, to);
   }
@@ -230,7 +230,7 @@ export class TakeoverWorld {
       return;
     }
     const { leader } = leading;
-    const { synced, watermark, building } = member.follower.standing;
+    const { synced, watermark, building } = member.follower.summary;
     const index = member.indexAt(from);
     link.state = "connected";
     if (synced === leader.epoch) {
@@ -297,17 +297,17 @@ export class TakeoverWorld {
     const seen = Math.max(...[slot, ...asked].map((each) => this.#member(each).promised));
     const { length } = this.members;
     const epoch = generationOf(nextEpoch({ seen, slot, members: length, random: 0 }));
-    const own = candidate.promise(epoch);
+    const own = candidate.grantVote(epoch);
     this.endTurn(slot);
     if (own === undefined) {
       return;
     }
     const takeover = new VoteCount({ slot, electorates: everybody(this.members.length), own });
     for (const each of asked) {
-      const answer = each === slot ? undefined : this.#member(each).promise(epoch);
+      const answer = each === slot ? undefined : this.#member(each).grantVote(epoch);
       if (answer !== undefined) {
         this.endTurn(each);
-        takeover.promised(each, takeover.ask(each), this.#member(each).voteState());
+        takeover.addVote(each, takeover.requestVote(each), this.#member(each).voteState());
       }
     }
     const { forced: force = false, merge } = this.#sabotage;
@@ -355,7 +355,7 @@ export class TakeoverWorld {
     check(this.#member(slot).leading !== undefined, "ends: somebody can lead");
     for (let round = 0; round < 100 && !this.#settledDown(slot); round++) {
       this.endTurn(slot);
-      this.beat(slot);
+      this.round(slot);
       for (const to of all) {
         this.greet(slot, to);
         this.join(slot, to);
@@ -392,7 +392,7 @@ export class TakeoverWorld {
     return this.members.every(({ slot: to, follower, replica, holding }) => {
       const settled =
         leading?.leader.commitWatermark === leading?.leader.sequence && replica.tombstones === 0;
-      const { watermark } = follower.standing;
+      const { watermark } = follower.summary;
       const synced = follower.synced && holding.epoch === leading?.leader.epoch;
       return settled && (to === slot || (synced && watermark === leading?.leader.sequence));
     });
@@ -410,8 +410,8 @@ export class TakeoverWorld {
       case "compared":
         follower.takeCompared(epoch, next.compared);
         break;
-      case "news":
-        follower.takeNews(next.news);
+      case "heartbeat":
+        follower.takeHeartbeat(next.news);
         break;
     }
   }
@@ -427,12 +427,12 @@ export class TakeoverWorld {
     }
     const taken = follower.takeAcknowledgement();
     if (taken !== undefined) {
-      const said = this.#sabotage.said?.(taken, member.holding) ?? taken;
-      if (said.synced) {
+      const ack = this.#sabotage.ack?.(taken, member.holding) ?? taken;
+      if (ack.synced) {
         const held = follower.holding;
         check(held.epoch === hears.epoch, `acknowledges: member ${slot} is not synced`);
         for (const sequence of this.truth.sequences(hears.epoch)) {
-          const says = sequence <= said.watermark || said.above.includes(sequence);
+          const says = sequence <= ack.watermark || ack.above.includes(sequence);
           const { replica } = held;
           const holds = (what: { get(key: string): Entry | undefined }) =>
             this.truth.holds(hears.epoch, what, sequence);
@@ -440,7 +440,7 @@ export class TakeoverWorld {
           check(!says || true_, `acknowledges: member ${slot} says that it holds ${sequence}`);
         }
       }
-      hears.up.push({ type: "said", said });
+      hears.up.push({ type: "said", ack });
     }
   }
 
@@ -458,7 +458,7 @@ export class TakeoverWorld {
     for (const { sequence } of writes) {
       this.truth.committed(leading.leader.epoch, sequence);
     }
-    const entry = leading.leader.settleQuorum(0);
+    const entry = leading.leader.completeQuorumChange(0);
     if (entry !== undefined) {
       this.#accepted(slot, entry);
     }
@@ -513,14 +513,14 @@ export class TakeoverWorld {
   ): void {
     for (const original of due.all()) {
       const { key, value, sequence } = original;
-      const standing = replica.get(key);
+      const summary = replica.get(key);
       const dropped = value === undefined && this.truth.wasDropped(key, this.truth.root(original));
-      if (standing !== undefined && sequence > commitWatermark) {
-        this.truth.renamed(standing, original);
-        check(standing.epoch === epoch, `inherits: "${key}" has a new version`);
+      if (summary !== undefined && sequence > commitWatermark) {
+        this.truth.renamed(summary, original);
+        check(summary.epoch === epoch, `inherits: "${key}" has a new version`);
       }
-      const same = standing !== undefined && standing.value === value;
-      check(same || (dropped && standing === undefined), `inherits: "${key}"`);
+      const same = summary !== undefined && summary.value === value;
+      check(same || (dropped && summary === undefined), `inherits: "${key}"`);
     }
     check([...replica.all()].length <= [...due.all()].length, "inherits: nothing else");
   }
@@ -561,8 +561,8 @@ export class TakeoverWorld {
     }
     const seen = this.#seen[slot] as Map<string, Version[]>;
     for (const key of this.truth.keys) {
-      const standing = replica.get(key);
-      const now = standing && this.truth.root(standing);
+      const summary = replica.get(key);
+      const now = summary && this.truth.root(summary);
       const left = (seen.get(key) ?? []).filter((root) => {
         const gone = now ? compareVersions(now, root) < 0 : !this.truth.wasDropped(key, root);
         const text = `"${key}" of ${root.epoch}.${root.sequence} went at member ${slot}`;

@@ -1,12 +1,12 @@
 /** How long a candidate waits for the others, by FAILOVER_TIMEOUT. */
 import { expect, test } from "bun:test";
-import { waitsOf } from "../../../../src/replication/election/timeouts.ts";
+import { electionTimeouts } from "../../../../src/replication/election/timeouts.ts";
 
 test("the waits of a candidate follow FAILOVER_TIMEOUT, from one second up", () => {
-  const waits = [1_000, 2_000, 60_000].map((failoverMs) => waitsOf(failoverMs));
+  const waits = [1_000, 2_000, 60_000].map((failoverMs) => electionTimeouts(failoverMs));
   expect(waits).toEqual([
-    { stepMs: 1_000, sourceMs: 1_000, patienceMs: 1_000 },
-    { stepMs: 2_000, sourceMs: 1_000, patienceMs: 1_000 },
-    { stepMs: 3_000, sourceMs: 1_500, patienceMs: 1_500 },
+    { stepMs: 1_000, sourceMs: 1_000, allRepliesMs: 1_000 },
+    { stepMs: 2_000, sourceMs: 1_000, allRepliesMs: 1_000 },
+    { stepMs: 3_000, sourceMs: 1_500, allRepliesMs: 1_500 },
   ]);
 });

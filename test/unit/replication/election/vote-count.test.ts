@@ -18,13 +18,13 @@ const PLAIN: VoteState = {
   commitWatermark: 8,
   sequence: 10,
   quorum: stableQuorum(2),
-  notes: [],
+  incarnationRecords: [],
 };
 const BLANK: Partial<VoteState> = { blank: true, synced: 0, sequence: 0 };
 
 interface Scenario {
   members?: number;
-  appointed?: boolean;
+  assigned?: boolean;
   own?: Partial<VoteState>;
   inMemory?: boolean;
   /** By slot, what each has answered, in this order. */
@@ -33,9 +33,9 @@ interface Scenario {
 
 /** Slot 1 wants to lead. */
 function takeoverOf(scenario: Scenario): VoteCount {
-  const { members = 5, appointed = false, own = {}, inMemory = false, answers } = scenario;
+  const { members = 5, assigned = false, own = {}, inMemory = false, answers } = scenario;
   const takeover = new VoteCount({
-    appointed,
+    assigned,
     slot: 1,
     electorates: everybody(members),
     own: { ...PLAIN, ...own },
@@ -49,8 +49,8 @@ function takeoverOf(scenario: Scenario): VoteCount {
 
 /** This slot is asked and promises; gives who must be asked again. */
 function promises(takeover: VoteCount, slot: number, answer: Partial<VoteState> = {}) {
-  const number = takeover.ask(slot);
-  return takeover.promised(slot, number, { ...PLAIN, incarnation: `m${slot}`, ...answer });
+  const number = takeover.requestVote(slot);
+  return takeover.addVote(slot, number, { ...PLAIN, incarnation: `m${slot}`, ...answer });
 }
 
 describe("takeover: how many promises it needs", () => {
@@ -100,9 +100,9 @@ describe("takeover: whose state it takes", () => {
       commitWatermark: 12,
       // Somebody has used it, whatever became of it.
       sequence: 30,
-      beyondPromise: false,
+      mayLoseWrites: false,
       missing: [4],
-      notes: [],
+      incarnationRecords: [],
     });
   });
 
@@ -119,10 +119,12 @@ describe("takeover: whose state it takes", () => {
       epoch,
       sequence: 1,
     });
-    const newer = { notes: [note(5, "newer")] };
-    const takeover = takeoverOf({ answers: { 0: newer, 2: { notes: [note(3, "older")] } } });
+    const newer = { incarnationRecords: [note(5, "newer")] };
+    const takeover = takeoverOf({
+      answers: { 0: newer, 2: { incarnationRecords: [note(3, "older")] } },
+    });
     promises(takeover, 0, newer);
-    expect(takeover.decide()).toMatchObject({ notes: newer.notes });
+    expect(takeover.decide()).toMatchObject({ incarnationRecords: newer.incarnationRecords });
   });
 });
 
@@ -132,7 +134,12 @@ describe("takeover: the one that led last leads again", () => {
   test("with C promises where that is less than R (N=5, W=1)", () => {
     expect(takeoverOf({ own, answers: {} }).decide()).toMatchObject({ step: "wait" });
     const decision = takeoverOf({ own, answers: { 0: { quorum: stableQuorum(1) } } }).decide();
-    expect(decision).toEqual({ step: "again", commitWatermark: 8, sequence: 10, notes: [] });
+    expect(decision).toEqual({
+      step: "again",
+      commitWatermark: 8,
+      sequence: 10,
+      incarnationRecords: [],
+    });
   });
 
   test("with R promises where that is less than C (N=5, W=4)", () => {
@@ -155,9 +162,9 @@ describe("takeover: the one that led last leads again", () => {
     const quorum = stableQuorum(1);
     const tried = { ...own, led: 1.25, synced: 1.25, before: 1.5, quorum };
     const answers = { 0: { quorum, synced: 1.25, before: 1.5 } };
-    const decide = (appointed: boolean, before: number) => {
+    const decide = (assigned: boolean, before: number) => {
       const given = { 0: { ...answers[0], before } };
-      return takeoverOf({ appointed, own: tried, answers: given }).decide().step;
+      return takeoverOf({ assigned, own: tried, answers: given }).decide().step;
     };
     expect(decide(false, 1.5)).toBe("wait");
     expect(decide(true, 1.5)).toBe("again");
@@ -191,7 +198,7 @@ describe("takeover: a candidate that lost its memory", () => {
     const answers = { 0: { quorum }, 2: { quorum }, 3: BLANK, 4: BLANK };
     expect(takeoverOf({ own: BLANK, answers }).decide()).toMatchObject({
       step: "merge",
-      beyondPromise: false,
+      mayLoseWrites: false,
     });
   });
 
@@ -210,13 +217,13 @@ describe("takeover: with fewer promises than it needs", () => {
 
   test("it goes on when it is forced, and says so", () => {
     const decision = takeoverOf({ answers }).decide({ force: true });
-    expect(decision).toMatchObject({ step: "merge", beyondPromise: true, missing: [4] });
+    expect(decision).toMatchObject({ step: "merge", mayLoseWrites: true, missing: [4] });
   });
 
   test("without disks it goes on by itself once everybody has answered", () => {
     expect(takeoverOf({ answers, inMemory: true }).decide().step).toBe("wait");
     const all = takeoverOf({ answers: { ...answers, 4: BLANK }, inMemory: true });
-    expect(all.decide()).toMatchObject({ step: "merge", sources: [1], beyondPromise: true });
+    expect(all.decide()).toMatchObject({ step: "merge", sources: [1], mayLoseWrites: true });
   });
 
   test("with disks it waits for them", () => {
@@ -244,7 +251,7 @@ describe("takeover: a memory that answers for two slots, one after the other", (
 
 describe("takeover: answers in doubt", () => {
   const noted = (slot: number, incarnation: string) => ({
-    notes: [{ slot, incarnation, epoch: 1, sequence: 1 }],
+    incarnationRecords: [{ slot, incarnation, epoch: 1, sequence: 1 }],
   });
 
   test("who does not know a new memory is asked again, and does not count till then", () => {
@@ -269,9 +276,9 @@ describe("takeover: answers in doubt", () => {
 
   test("so is one whose answer was under way when the note was heard", () => {
     const takeover = takeoverOf({ answers: {} });
-    const early = takeover.ask(2);
+    const early = takeover.requestVote(2);
     promises(takeover, 0, noted(2, "other"));
-    expect(takeover.promised(2, early, { ...PLAIN, incarnation: "m2" })).toEqual([2]);
+    expect(takeover.addVote(2, early, { ...PLAIN, incarnation: "m2" })).toEqual([2]);
   });
 
   test("a note of the memory that has answered casts no doubt", () => {
@@ -287,17 +294,17 @@ describe("takeover: answers in doubt", () => {
 
   test("an answer to an earlier ask changes nothing", () => {
     const takeover = takeoverOf({ answers: {} });
-    const first = takeover.ask(0);
-    takeover.ask(0);
-    takeover.promised(0, first, PLAIN);
+    const first = takeover.requestVote(0);
+    takeover.requestVote(0);
+    takeover.addVote(0, first, PLAIN);
     expect(takeover.decide()).toMatchObject({ counted: [1] });
   });
 
   test("what is forgotten counts no more, and its late answers neither", () => {
     const takeover = takeoverOf({ answers: { 2: {} } });
-    const number = takeover.ask(2);
+    const number = takeover.requestVote(2);
     takeover.forget(2);
-    takeover.promised(2, number, PLAIN);
+    takeover.addVote(2, number, PLAIN);
     expect(takeover.answerOf(2)).toBeUndefined();
     expect(takeover.decide()).toMatchObject({ counted: [1], missing: [0, 2, 3, 4] });
   });

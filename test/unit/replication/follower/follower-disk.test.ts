@@ -52,7 +52,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
       .map(
         (news): Step =>
           (follower) =>
-            follower.takeNews({ ...news, beat: 0 }),
+            follower.takeHeartbeat({ ...news, round: 0 }),
       ),
   },
   {
@@ -72,7 +72,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
           if (asked !== undefined) {
             const found = known.filter((each) => asked.keys.includes(each.key));
             const absent = asked.keys.filter((each) => !found.some((one) => one.key === each));
-            const { building } = follower.standing;
+            const { building } = follower.summary;
             follower.takeCompared(building?.epoch ?? of, {
               from: asked.from,
               upTo: asked.from + asked.keys.length,
@@ -128,12 +128,12 @@ describe("a follower's disk", () => {
   test("need not be written to by a turn that changed nothing", () => {
     const follower = new Follower(() => new Replica());
     follower.ledBy(1);
-    follower.takeNews({
+    follower.takeHeartbeat({
       epoch: 1,
       sequence: 1,
       commitWatermark: 1,
       stableWatermark: 1,
-      beat: 1,
+      round: 1,
     });
     expect(follower.takeChange()).toBeUndefined();
   });

@@ -35,7 +35,7 @@ const news = (rest: object = {}) => ({
   sequence: 0,
   commitWatermark: 0,
   stableWatermark: 0,
-  beat: 0,
+  round: 0,
   ...rest,
 });
 
@@ -60,7 +60,7 @@ describe("a blank follower", () => {
   test("takes no live entries and says nothing before a leader's first page", () => {
     const follower = new Follower(() => new Replica());
     follower.takeEntries(1, [entry("a", 1)]);
-    follower.takeNews(news({ beat: 1 }));
+    follower.takeHeartbeat(news({ round: 1 }));
     expect(follower.blank).toBe(true);
     expect(follower.replica.keys).toBe(0);
     expect(follower.takeAcknowledgement()).toBeUndefined();
@@ -98,7 +98,7 @@ describe("a blank follower", () => {
     follower.takePage(1, page([entry("a", 1)], 1, { reset: true, last: false }));
     follower.ledBy(1);
     const building = { epoch: 1, watermark: 0, pagedTo: 1 };
-    expect(follower.standing).toEqual({ synced: 0, watermark: 0, commitWatermark: 0, building });
+    expect(follower.summary).toEqual({ synced: 0, watermark: 0, commitWatermark: 0, building });
     follower.takePage(1, page([entry("b", 2)], 2));
     expect(follower.replica.keys).toBe(2);
   });
@@ -119,7 +119,7 @@ describe("a blank follower", () => {
     expect(follower.synced).toBe(false);
     follower.takePage(2, page([], 1));
     expect(follower.synced).toBe(true);
-    expect(follower.standing).toMatchObject({ synced: 2, watermark: 4, building: undefined });
+    expect(follower.summary).toMatchObject({ synced: 2, watermark: 4, building: undefined });
     expect(follower.replica.get("a")).toBeUndefined();
     expect(follower.replica.get("e")).toBeUndefined();
   });
@@ -128,7 +128,7 @@ describe("a blank follower", () => {
     const follower = new Follower(() => new Replica());
     follower.takePage(1, page([entry("a", 1)], 1, { reset: true, last: false }));
     follower.takePage(1, page([entry("c", 3)], 3, { from: 2 }));
-    expect(follower.standing.building).toEqual({ epoch: 1, watermark: 0, pagedTo: 1 });
+    expect(follower.summary.building).toEqual({ epoch: 1, watermark: 0, pagedTo: 1 });
     expect(follower.synced).toBe(false);
     follower.takePage(1, page([entry("b", 2), entry("c", 3)], 3, { from: 1 }));
     expect(follower.replica.keys).toBe(3);
@@ -150,8 +150,8 @@ describe("a synced follower", () => {
     expect(follower.takeAcknowledgement()).toMatchObject({ above: [3] });
     follower.ledBy(1);
     expect(follower.takeAcknowledgement()).toBeUndefined();
-    follower.takeNews(news({ beat: 1 }));
-    expect(follower.takeAcknowledgement()).toMatchObject({ above: [3], beat: 1 });
+    follower.takeHeartbeat(news({ round: 1 }));
+    expect(follower.takeAcknowledgement()).toMatchObject({ above: [3], round: 1 });
   });
 
   test("names no sequence of an earlier state once a new one has replaced it", () => {
@@ -204,16 +204,16 @@ describe("a synced follower", () => {
     follower.takePage(epoch, page([entry("b", 1)], 1));
     follower.takePage(epoch, page([entry("c", 1)], 1, { reset: true }));
     follower.takeCommitted(epoch, 9);
-    follower.takeNews(news({ epoch, commitWatermark: 9, beat: 3 }));
+    follower.takeHeartbeat(news({ epoch, commitWatermark: 9, round: 3 }));
     expect(follower.replica.keys).toBe(0);
-    expect(follower.standing.watermark).toBe(0);
+    expect(follower.summary.watermark).toBe(0);
     expect(follower.takeAcknowledgement()).toBeUndefined();
   });
 
   test("claims no commit that it does not hold", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [entry("a", 1)]);
-    follower.takeNews(news({ sequence: 5, commitWatermark: 5 }));
+    follower.takeHeartbeat(news({ sequence: 5, commitWatermark: 5 }));
     expect(follower.commitWatermark).toBe(1);
     expect(follower.leaderSequence).toBe(5);
   });
@@ -221,28 +221,28 @@ describe("a synced follower", () => {
   test("does not forget a tombstone above its watermark, whatever it is told", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [tombstone("a", 2)]);
-    follower.takeNews(news({ stableWatermark: 2 }));
+    follower.takeHeartbeat(news({ stableWatermark: 2 }));
     expect(follower.replica.tombstones).toBe(1);
     follower.takeEntries(1, [entry("a", 1)]);
     expect(follower.replica.get("a")?.value).toBeUndefined();
-    follower.takeNews(news({ stableWatermark: 2 }));
+    follower.takeHeartbeat(news({ stableWatermark: 2 }));
     expect(follower.replica.tombstones).toBe(0);
   });
 
   test("is not brought a removed key by a copy that comes after its tombstone is forgotten", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [entry("a", 1), tombstone("a", 2)]);
-    follower.takeNews(news({ stableWatermark: 2 }));
+    follower.takeHeartbeat(news({ stableWatermark: 2 }));
     follower.takeEntries(1, [entry("a", 1)]);
     expect(follower.replica.keys).toBe(0);
   });
 
   test("answers a beat, once", () => {
     const follower = syncedFollower();
-    follower.takeNews(news({ beat: 7 }));
-    expect(follower.takeAcknowledgement()).toMatchObject({ beat: 7 });
+    follower.takeHeartbeat(news({ round: 7 }));
+    expect(follower.takeAcknowledgement()).toMatchObject({ round: 7 });
     expect(follower.takeAcknowledgement()).toBeUndefined();
-    follower.takeNews(news());
+    follower.takeHeartbeat(news());
     expect(follower.takeAcknowledgement()).toBeUndefined();
   });
 });

@@ -2,12 +2,12 @@ import { describe, expect, test } from "bun:test";
 import { Admissions } from "../../../../src/replication/leader/admission.ts";
 
 /** Slot 0 leads six members with a quorum of 3: C = 4. */
-function admissions(options: { founded?: boolean } = {}): Admissions {
+function admissions(options: { bootstrapped?: boolean } = {}): Admissions {
   return new Admissions({
     slot: 0,
     members: [0, 1, 2, 3, 4, 5],
     epoch: 5,
-    founded: options.founded ?? false,
+    bootstrapped: options.bootstrapped ?? false,
   });
 }
 
@@ -19,10 +19,10 @@ function note(
   by: { noted?: number[]; blank?: number[] },
 ): void {
   for (const other of by.noted ?? []) {
-    leader.noted({ ...subject, by: other, blank: false });
+    leader.onReply({ ...subject, by: other, blank: false });
   }
   for (const other of by.blank ?? []) {
-    leader.noted({ ...subject, by: other, blank: true });
+    leader.onReply({ ...subject, by: other, blank: true });
   }
 }
 
@@ -35,7 +35,7 @@ describe("admission: a blank node", () => {
     note(leader, subject, { noted: [3, 4] });
     expect(leader.take(WRITES)).toEqual([]);
     note(leader, subject, { noted: [5] });
-    const admitted = { ...subject, because: "noted", unheard: [1] } as const;
+    const admitted = { ...subject, because: "noted", unanswered: [1] } as const;
     expect(leader.take(WRITES)).toEqual([admitted]);
     expect(leader.has(2, "new")).toBeTrue();
   });
@@ -46,7 +46,7 @@ describe("admission: a blank node", () => {
     note(leader, subject, { noted: [3], blank: [4, 5] });
     expect(leader.take(WRITES)).toEqual([]);
     note(leader, subject, { blank: [1] });
-    expect(leader.take(WRITES)).toMatchObject([{ because: "noted", unheard: [] }]);
+    expect(leader.take(WRITES)).toMatchObject([{ because: "noted", unanswered: [] }]);
   });
 
   test("who answers twice counts once", () => {
@@ -127,7 +127,7 @@ describe("admission: a blank node", () => {
 
 describe("admission: the founder of a group", () => {
   test("admits the first memory of each slot, and no second one without notes", () => {
-    const leader = admissions({ founded: true });
+    const leader = admissions({ bootstrapped: true });
     leader.begin(2, "first");
     expect(leader.take(WRITES)).toMatchObject([{ incarnation: "first", because: "first" }]);
     leader.begin(2, "second");
@@ -135,7 +135,7 @@ describe("admission: the founder of a group", () => {
   });
 
   test("admits none without notes that may have been here for another slot", () => {
-    const leader = admissions({ founded: true });
+    const leader = admissions({ bootstrapped: true });
     leader.begin(2, "first", true);
     expect(leader.take(WRITES)).toEqual([]);
   });

@@ -11,7 +11,7 @@ function writeAt(distancesMs: readonly number[]): { clock: LagClock; timesMs: nu
   for (const distanceMs of distancesMs) {
     nowMs += distanceMs;
     timesMs.push(nowMs);
-    clock.note(timesMs.length, nowMs);
+    clock.record(timesMs.length, nowMs);
   }
   return { clock, timesMs };
 }

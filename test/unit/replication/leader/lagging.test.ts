@@ -22,8 +22,8 @@ test("a follower that falls behind again and again shows newer and newer states"
   const turnPage = () => {
     const page = leader.nextPage(0);
     if (page !== undefined) follower.takePage(1, page);
-    const said = follower.takeAcknowledgement();
-    if (said !== undefined) leader.acknowledged(0, said);
+    const ack = follower.takeAcknowledgement();
+    if (ack !== undefined) leader.acknowledged(0, ack);
   };
   const write = () => {
     const sequence = leader.sequence + 1;
@@ -34,7 +34,7 @@ test("a follower that falls behind again and again shows newer and newer states"
       follower.takeEntries(1, [entry]);
       leader.fellBehind(0);
       for (let more = 0; more < BREATH; more++) write();
-      leader.caughtBreath(0);
+      leader.resume(0);
       turnPage();
     }
   };

@@ -66,8 +66,8 @@ class Changing {
       watermark += 1;
     }
     const above = [...held].filter((each) => each > watermark);
-    const said = { synced: true, watermark, pagedTo: 0, above, beat: 0 };
-    this.#settled(this.leader.acknowledged(follower, said));
+    const ack = { synced: true, watermark, pagedTo: 0, above, round: 0 };
+    this.#settled(this.leader.acknowledged(follower, ack));
   }
 
   /** These followers hold all there is. */
@@ -116,7 +116,7 @@ class Changing {
     for (const { sequence } of writes) {
       this.#committed.add(sequence);
     }
-    const entry = this.leader.settleQuorum(0);
+    const entry = this.leader.completeQuorumChange(0);
     if (entry !== undefined) {
       this.#accepted(entry);
     }
@@ -211,9 +211,9 @@ describe("a change of the quorum", () => {
     group.leader.left(0);
     group.leader.joined(0, { usable: false, synced: false, watermark: 0, pagedTo: 0 });
     group.change(0);
-    const said = { synced: false, watermark: 1, pagedTo: 1, above: [], beat: 0 };
-    group.leader.acknowledged(0, said);
-    expect(group.leader.settleQuorum(0)).toBeUndefined();
+    const ack = { synced: false, watermark: 1, pagedTo: 1, above: [], round: 0 };
+    group.leader.acknowledged(0, ack);
+    expect(group.leader.completeQuorumChange(0)).toBeUndefined();
   });
 });
 

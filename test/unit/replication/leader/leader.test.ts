@@ -28,8 +28,8 @@ function accept(leader: Leader<string>, key: string, value: string | undefined =
 }
 
 function acknowledge(leader: Leader<string>, follower: number, watermark: number, above = []) {
-  const said = { synced: true, watermark, pagedTo: watermark, above, beat: 0 };
-  return leader.acknowledged(follower, said).map(({ sequence }) => sequence);
+  const ack = { synced: true, watermark, pagedTo: watermark, above, round: 0 };
+  return leader.acknowledged(follower, ack).map(({ sequence }) => sequence);
 }
 
 describe("a leader", () => {
@@ -122,8 +122,8 @@ describe("a leader", () => {
     const leader = createLeader({ followerCount: 1, writeQuorum: 1 });
     leader.joined(0, NOTHING);
     accept(leader, "key");
-    const said = { synced: false, watermark: 1, pagedTo: 1, above: [1], beat: 7 };
-    expect(leader.acknowledged(0, said)).toEqual([]);
+    const ack = { synced: false, watermark: 1, pagedTo: 1, above: [1], round: 7 };
+    expect(leader.acknowledged(0, ack)).toEqual([]);
     expect(leader.availableCount).toBe(0);
     expect(acknowledge(leader, 0, 1)).toEqual([1]);
   });
@@ -160,10 +160,10 @@ describe("a leader", () => {
     leader.joined(0, NOTHING);
     expect(leader.nextPage(0)).toMatchObject({ upTo: 2, reset: true, last: false });
     expect(leader.nextPage(0)).toBeUndefined();
-    const said = { synced: false, watermark: 0, above: [], beat: 0 };
-    leader.acknowledged(0, { ...said, pagedTo: 0 });
+    const ack = { synced: false, watermark: 0, above: [], round: 0 };
+    leader.acknowledged(0, { ...ack, pagedTo: 0 });
     expect(leader.nextPage(0)).toBeUndefined();
-    leader.acknowledged(0, { ...said, pagedTo: 2 });
+    leader.acknowledged(0, { ...ack, pagedTo: 2 });
     expect(leader.nextPage(0)).toMatchObject({ upTo: 3, reset: false, last: true, needs: 3 });
   });
 
@@ -186,7 +186,7 @@ describe("a leader", () => {
   test("does not take another connection's beat for an answer", () => {
     const leader = createLeader({ followerCount: 1, writeQuorum: 1 });
     leader.joined(0, SYNCED);
-    leader.acknowledged(0, { synced: true, watermark: 0, pagedTo: 0, above: [], beat: 4 });
+    leader.acknowledged(0, { synced: true, watermark: 0, pagedTo: 0, above: [], round: 4 });
     expect(leader.confirmations(4)).toBe(2);
     expect(leader.confirmations(5)).toBe(1);
     leader.left(0);
@@ -237,7 +237,7 @@ describe("a leader", () => {
     leader.fellBehind(0);
     expect(leader.availableCount).toBe(0);
     expect(leader.nextPage(0)).toBeUndefined();
-    leader.caughtBreath(0);
+    leader.resume(0);
     expect(leader.availableCount).toBe(1);
     expect(leader.nextPage(0)).toMatchObject({ reset: false, last: true });
   });

@@ -161,8 +161,8 @@ describe("pending writes", () => {
       const pending = new PendingWrites<string>(0);
       const slow = new Counting();
       taken.forEach((each, nowMs) => {
-        const [said, should] = take(pending, slow, each, nowMs);
-        expect(said).toEqual(should as number[]);
+        const [ack, should] = take(pending, slow, each, nowMs);
+        expect(ack).toEqual(should as number[]);
         expect(pending.count).toBe(slow.open.length);
         expect(pending.bytes).toBe(slow.open.reduce((sum, { sequence }) => sum + sequence, 0));
         expect(pending.commitWatermark).toBe(slow.commitWatermark);

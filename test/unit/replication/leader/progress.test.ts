@@ -5,7 +5,7 @@ import { NOTHING, Progress } from "../../../../src/replication/leader/progress.t
 const SYNCED = { usable: true, synced: true, watermark: 5, pagedTo: 5 };
 
 function says(pagedTo: number) {
-  return { synced: true, watermark: pagedTo, pagedTo, above: [], beat: 0 };
+  return { synced: true, watermark: pagedTo, pagedTo, above: [], round: 0 };
 }
 
 /** What is true of it, by name. */

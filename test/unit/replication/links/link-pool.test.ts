@@ -108,11 +108,11 @@ beforeEach(() => {
   clock = new VirtualClock();
   network = new StallableNetwork(createMemoryNetwork(clock), clock);
   complaints = [];
-  const logger: Logger = { ...silentLogger, error: (...said) => complaints.push(said) };
+  const logger: Logger = { ...silentLogger, error: (...ack) => complaints.push(ack) };
   const random = createSeededRandom(1);
   const greeting = { hello: HELLO, builds: new Builds(), silenceMs: 3_000 };
   pool = new LinkPool({ ...greeting, network, clock, random, logger });
-  clock.every(BEAT_EVERY_MS, () => pool.beat());
+  clock.every(BEAT_EVERY_MS, () => pool.tick());
   other = new OtherNode(network, "w2");
 });
 
@@ -423,7 +423,7 @@ describe("a worker that is found at another one's address", () => {
         slot: 0,
         incarnation: "memory",
       },
-      ...{ members: [], copies: new Map<number, number>(), forcedEpoch: 0, founder: false },
+      ...{ members: [], copies: new Map<number, number>(), forcedEpoch: 0, bootstrapped: false },
     };
     const leader = new Leader<QuorumRace>({ ...leadership, followerCount: 0, pageBudget: 1_000 });
     const links = new PeerLinks({
@@ -436,14 +436,14 @@ describe("a worker that is found at another one's address", () => {
       ...{ linkQueueBytes: 1_000, pendingBytes: 1_000, replicationTimeoutMs: 1_000, fenced() {} },
       ...{ random: createSeededRandom(1), logger: silentLogger, pace: new Pace(clock, 1_000) },
       host: {
-        ...{ notes: [], storageFailure: undefined, stored: () => Promise.resolve() },
-        ...{ schedule() {}, gather() {}, note() {}, possibleLoss() {}, changed() {} },
-        ...{ clockMs: () => 0, hearClock() {}, committed() {}, foundForeignData() {} },
+        ...{ incarnationRecords: [], storageFailure: undefined, stored: () => Promise.resolve() },
+        ...{ schedule() {}, gather() {}, recordIncarnation() {}, possibleLoss() {}, changed() {} },
+        ...{ clockMs: () => 0, syncClock() {}, committed() {}, foundForeignData() {} },
       },
     };
     const sender = new Sender(parts);
     const pages = new PageSender({ ...parts, sender });
-    new Joining({ ...parts, sender, pages }).bringUp([meant]);
+    new Joining({ ...parts, sender, pages }).setLearners([meant]);
     expect(links.peers.map(({ connected }) => connected)).toEqual([false]);
     expect(leader.followers).toMatchObject([{ learner: true, connected: false }]);
   });
@@ -534,7 +534,7 @@ describe("a real node", () => {
       5,
       members.map((address, slot) => ({ address, slot })),
     );
-    const stopPinging = time.every(BEAT_EVERY_MS, () => dialler.beat());
+    const stopPinging = time.every(BEAT_EVERY_MS, () => dialler.tick());
     idle.links.start();
     await time.advance(60_000);
     expect(idle.told).toEqual(["up 0"]);

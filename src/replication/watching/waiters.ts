@@ -6,7 +6,7 @@ interface Wait {
   end(holds: boolean): void;
 }
 
-export class Patience {
+export class Waiters {
   readonly #clock: Pick<Clock, "after">;
   #waits: Wait[] = [];
 
@@ -15,12 +15,12 @@ export class Patience {
   }
 
   /** Resolves with true as soon as it holds, or with false after this time. */
-  until(holds: () => boolean, patienceMs: number): Promise<boolean> {
+  until(holds: () => boolean, timeoutMs: number): Promise<boolean> {
     if (holds()) {
       return Promise.resolve(true);
     }
     return new Promise((resolve) => {
-      const cancel = this.#clock.after(patienceMs, () => wait.end(false));
+      const cancel = this.#clock.after(timeoutMs, () => wait.end(false));
       const wait: Wait = {
         isOver: holds,
         end: (held) => {
