@@ -8,30 +8,30 @@ import { promote } from "./admin/promote.ts";
 import { root } from "./admin/root.ts";
 import { status } from "./admin/status.ts";
 import { workerStatus } from "./admin/worker-status.ts";
-import { report000, report000Status } from "./compat/report-000.ts";
-import { report001 } from "./compat/report-001.ts";
-import { report002 } from "./compat/report-002.ts";
-import { report003 } from "./compat/report-003.ts";
-import { report004 } from "./compat/report-004.ts";
-import { viaLeader } from "./forwarding/via-leader.ts";
+import { keysPull } from "./compat/keys-pull.ts";
+import { pingReplicate } from "./compat/ping-replicate.ts";
+import { putAdmin } from "./compat/put-admin.ts";
+import { setGet, statusData } from "./compat/set-get.ts";
+import { writeRead } from "./compat/write-read.ts";
+import { leaderProxy } from "./forwarding/leader-proxy.ts";
 import { backup } from "./kv/backup.ts";
 import { contents } from "./kv/contents.ts";
-import { keyCalls, keysFirst, kv } from "./kv/kv.ts";
+import { keyHandlers, keysFirst, kv } from "./kv/kv.ts";
 import { list } from "./kv/list.ts";
 import { transact } from "./kv/transact.ts";
 import { transactions } from "./kv/transactions.ts";
 import { countWrites } from "./kv/writes.ts";
 import { createMetrics, type Metrics } from "./metrics/metrics.ts";
 import { metricsRoute } from "./metrics/metrics-route.ts";
-import { sayStale } from "./metrics/requests.ts";
-import { labWrite } from "./pages/lab-write.ts";
+import { addStaleWarning } from "./metrics/requests.ts";
 import { stories } from "./pages/stories.ts";
 import { ui } from "./pages/ui.ts";
-import { type AppOptions, withSentHere } from "./parts.ts";
+import { writeTrace } from "./pages/write-trace.ts";
+import { type AppOptions, withForwarded } from "./parts.ts";
 import { BodyBudget } from "./request/body-budget.ts";
 import { composeApp } from "./server/compose-app.ts";
 import { watch } from "./watch/watch.ts";
-import { watchReplicas } from "./watch/watch-copies.ts";
+import { watchReplicas } from "./watch/watch-replicas.ts";
 
 export interface NodeAppOptions extends AppOptions<KvService, Metrics> {
   /** Where others reach this node. */
@@ -42,14 +42,14 @@ export interface NodeAppOptions extends AppOptions<KvService, Metrics> {
 export function createApp(options: NodeAppOptions) {
   const { service, logger, pendingBytes } = options;
   const metrics = options.metrics ?? createMetrics({ pendingBytes });
-  const parts = withSentHere({
+  const parts = withForwarded({
     ...options,
     metrics,
     writes: countWrites(service, metrics),
     bodies: new BodyBudget(pendingBytes),
   });
   const { partitioned } = service;
-  const calls = keyCalls(parts);
+  const calls = keyHandlers(parts);
   const features = [
     list(parts),
     kv(calls),
@@ -57,10 +57,10 @@ export function createApp(options: NodeAppOptions) {
     transact(parts),
     watch(parts),
     partitioned === undefined
-      ? status(parts, report000Status(service))
+      ? status(parts, statusData(service))
       : workerStatus(parts, partitioned),
     config(parts),
-    labWrite(parts),
+    writeTrace(parts),
     promote(parts),
     contents(parts),
     backup(parts),
@@ -69,16 +69,16 @@ export function createApp(options: NodeAppOptions) {
     root(parts),
     ui(),
     stories(),
-    report000(parts),
-    report001(parts),
-    report002(parts),
-    report003(parts),
+    setGet(parts),
+    writeRead(parts),
+    putAdmin(parts),
+    pingReplicate(parts),
     ...(partitioned === undefined
-      ? [viaLeader(parts), ...(service.copies ? [report004(parts, service.copies)] : [])]
+      ? [leaderProxy(parts), ...(service.copies ? [keysPull(parts, service.copies)] : [])]
       : [
           watchReplicas(parts, partitioned),
           hold(parts, partitioned),
-          report004(parts, partitioned),
+          keysPull(parts, partitioned),
         ]),
   ];
   const app = composeApp({
@@ -92,7 +92,7 @@ export function createApp(options: NodeAppOptions) {
       tags: TAGS,
     },
   });
-  return { ...app, fetch: sayStale(service, app.fetch) };
+  return { ...app, fetch: addStaleWarning(service, app.fetch) };
 }
 
 const TAGS = [

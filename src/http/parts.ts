@@ -46,7 +46,7 @@ export interface HttpParts extends Parts<KvService, Metrics> {
   /** Where others reach this node; undefined where nobody can. */
   readonly address?: string;
   /** Where calls are sent on: for the requests that another one has sent on. */
-  readonly sentHere?: HttpParts;
+  readonly forwarded?: HttpParts;
 }
 
 /**
@@ -54,8 +54,8 @@ export interface HttpParts extends Parts<KvService, Metrics> {
  * itself: a request takes one step and never runs in a circle.
  */
 export function partsFor(request: Request, parts: HttpParts): HttpParts {
-  const { sentHere } = parts;
-  return sentHere !== undefined && request.headers.has(FORWARDED_HEADER) ? sentHere : parts;
+  const { forwarded } = parts;
+  return forwarded !== undefined && request.headers.has(FORWARDED_HEADER) ? forwarded : parts;
 }
 
 /** What calls on keys need. */
@@ -83,8 +83,8 @@ export function keysFor(request: Request, parts: HttpParts): KeyParts {
 }
 
 /** The same parts, with `sentHere` where calls are sent on. Who was asked first counts writes. */
-export function withSentHere(parts: HttpParts): HttpParts {
+export function withForwarded(parts: HttpParts): HttpParts {
   const here = parts.service.here ?? parts.service.partitioned?.here;
   if (here === undefined) return parts;
-  return { ...parts, sentHere: { ...parts, service: here, writes: here } };
+  return { ...parts, forwarded: { ...parts, service: here, writes: here } };
 }

@@ -5,7 +5,7 @@ import { scopeService } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
 import type { Cursors } from "./cursors.ts";
 import { type Found, Keyspace } from "./keyspace.ts";
-import type { Words } from "./parser.ts";
+import type { Args } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
 import { type Protocol, type Reply, ReplyError } from "./reply.ts";
 import type { Rewind } from "./rewind.ts";
@@ -54,11 +54,11 @@ export interface Command {
   /** It goes through all keys, and needs a Rewind in a MULTI. */
   readonly lists?: true;
   /** MULTI does not queue it. */
-  readonly atOnce?: true;
-  readonly plan?: (words: Words, client: Client) => Plan;
+  readonly immediate?: true;
+  readonly plan?: (args: Args, client: Client) => Plan;
   /** The reply that its plan would give, where there is a quicker way to it. */
-  readonly fastPath?: (words: Words, client: Client) => Reply | undefined;
-  readonly run?: (words: Words, client: Client, rewind?: Rewind) => Reply | Promise<Reply>;
+  readonly fastPath?: (args: Args, client: Client) => Reply | undefined;
+  readonly run?: (args: Args, client: Client, rewind?: Rewind) => Reply | Promise<Reply>;
   /** In its place behind EXEC, where nothing may block. */
   readonly runInMulti?: Command["run"];
 }
@@ -68,7 +68,7 @@ export type Commands = Readonly<Record<string, Command>>;
 
 /** Since MULTI. */
 export interface Queue {
-  readonly commands: { readonly command: Command; readonly words: Words }[];
+  readonly commands: { readonly command: Command; readonly args: Args }[];
   /** One was refused, so EXEC does nothing. */
   aborted: boolean;
 }

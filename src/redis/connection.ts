@@ -31,8 +31,8 @@ export class Connection {
   static #readAll(): void {
     const readers = Connection.#readers;
     Connection.#readers = [];
-    for (const connection of readers) connection.#takeIn();
-    for (const connection of readers) connection.#carryOut();
+    for (const connection of readers) connection.#feedParser();
+    for (const connection of readers) connection.#execute();
     Connection.#send(readers);
   }
 
@@ -53,7 +53,7 @@ export class Connection {
   readonly #outbox: Outbox;
   readonly #done: () => void;
   /** What has come last, until the parser gets it. */
-  #come: TextBytes | undefined;
+  #chunk: TextBytes | undefined;
   #busy = false;
   #paused = false;
   #closed = false;
@@ -77,27 +77,27 @@ export class Connection {
 
   received(bytes: Buffer): void {
     if (this.client.quits) return;
-    if (this.#come !== undefined) this.#takeIn();
+    if (this.#chunk !== undefined) this.#feedParser();
     else if (Connection.#readers.push(this) === 1) setImmediate(Connection.#readAll);
-    this.#come = bytes as TextBytes;
+    this.#chunk = bytes as TextBytes;
   }
 
-  #takeIn(): void {
-    const bytes = this.#come;
-    this.#come = undefined;
+  #feedParser(): void {
+    const bytes = this.#chunk;
+    this.#chunk = undefined;
     if (bytes !== undefined) this.#parser.push(bytes.latin1Slice(0, bytes.length));
   }
 
   /** The socket takes more. */
   drained(): void {
     this.#outbox.drain();
-    this.#goOn();
+    this.#resume();
   }
 
   /** The client sends nothing more; what it has sent is carried out, as Redis would have by now. */
   ended(): void {
     this.client.ended = true;
-    this.#goOn();
+    this.#resume();
   }
 
   closed(): void {
@@ -112,13 +112,13 @@ export class Connection {
     this.ended();
   }
 
-  #goOn(): void {
-    this.#takeIn();
-    this.#carryOut();
+  #resume(): void {
+    this.#feedParser();
+    this.#execute();
     Connection.#send([this]);
   }
 
-  #carryOut(): void {
+  #execute(): void {
     if (this.#finished) return;
     const { client } = this;
     let units = 0;
@@ -152,8 +152,8 @@ export class Connection {
 
   #next(): ReturnType<typeof dispatch> | undefined {
     try {
-      const words = this.#parser.take();
-      return words && dispatch(words, this.client, this.#parser, this.#waiter);
+      const args = this.#parser.take();
+      return args && dispatch(args, this.client, this.#parser, this.#waiter);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -162,7 +162,7 @@ export class Connection {
   readonly #answered = (reply: Reply): void => {
     this.#busy = false;
     this.#outbox.add(reply);
-    this.#carryOut();
+    this.#execute();
     // Behind the other writes that the same acknowledgement has settled.
     if (Connection.#writers.push(this) === 1) queueMicrotask(Connection.#writeAll);
   };

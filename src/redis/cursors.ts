@@ -13,7 +13,7 @@ export class Cursors {
   readonly #keys = new Map<number, string>();
 
   /** Random, so that one of another node or an earlier process is not taken for one of these. */
-  behind(key: string): number {
+  after(key: string): number {
     const cursor = randomInt(1, 2 ** 48);
     this.#keys.set(cursor, key);
     const [oldest = 0] = this.#keys.keys();

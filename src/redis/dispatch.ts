@@ -7,15 +7,15 @@
 import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
 import { KvError } from "../base/errors.ts";
 import { checkRole, checkScope } from "../security/scope.ts";
+import { toKey } from "./arguments.ts";
 import { type Client, type Command, notAdmitted, type Plan } from "./client.ts";
 import { enqueue } from "./commands/multi.ts";
 import { commandOf, keysOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
 import { plainWriteOf, type Waiter } from "./keyspace.ts";
-import { type Parser, ProtocolError, type Words } from "./parser.ts";
+import { type Args, type Parser, ProtocolError } from "./parser.ts";
 import { bytesOf, repliesTo } from "./plans.ts";
 import { joined, OK, type Reply, ReplyError } from "./reply.ts";
-import { toKey } from "./words.ts";
 
 /** Of what goes as one transaction. */
 const MERGED_MAX = { commands: 1_000, bytes: 256 * 1024 };
@@ -28,7 +28,7 @@ export const WRITING = Symbol("writing");
 
 /** The reply to this command, and to those that it has taken along from `following`. */
 export function dispatch(
-  words: Words | Error,
+  args: Args | Error,
   client: Client,
   following: Parser,
   waiter: Waiter,
@@ -36,24 +36,24 @@ export function dispatch(
   client.server.counts.commands += 1;
   let command: Command;
   try {
-    if (words instanceof Error) throw words;
-    command = admit(words, client);
-    if (client.queue !== undefined && !command.atOnce) return enqueue(client, command, words);
+    if (args instanceof Error) throw args;
+    command = admit(args, client);
+    if (client.queue !== undefined && !command.immediate) return enqueue(client, command, args);
   } catch (error) {
-    return refuse(words, client, error);
+    return refuse(args, client, error);
   }
   try {
     if (command.plan === undefined) {
-      const reply = command.run?.(words, client) ?? "";
+      const reply = command.run?.(args, client) ?? "";
       return reply instanceof Promise ? reply.catch(errorReply) : reply;
     }
-    const quick = command.fastPath?.(words, client);
+    const quick = command.fastPath?.(args, client);
     if (quick !== undefined) return quick;
-    const plan = command.plan(words, client);
+    const plan = command.plan(args, client);
     const found = command.local ? client.keyspace.readHere(plan.operations) : undefined;
     if (found !== undefined) return plan.reply(found, client);
     const next = planOfNext(client, following);
-    const plans = next && merge({ plan, words }, next, client, following);
+    const plans = next && merge({ plan, args }, next, client, following);
     if (plans !== undefined) return runMany(plans, client);
     const plain = plainWriteOf(plan.operations);
     if (plain === undefined) return runOne(plan, client, command.divisible);
@@ -65,20 +65,20 @@ export function dispatch(
 }
 
 /** Throws where there is no such command, or not for this client. */
-function admit(words: Words, client: Client): Command {
-  const command = commandOf(words);
+function admit(args: Args, client: Client): Command {
+  const command = commandOf(args);
   if (command.needs === "nothing") return command;
   if (!client.admitted) throw notAdmitted();
   const { token } = client;
   if (token === undefined) return command;
   checkRole(token, command.needs);
   // The store checks them again; here it fails this command alone, and before any part is done.
-  if (token.prefix !== "") for (const key of keysOf(command, words)) checkScope(token, toKey(key));
+  if (token.prefix !== "") for (const key of keysOf(command, args)) checkScope(token, toKey(key));
   return command;
 }
 
-function refuse(words: Words | Error, client: Client, error: unknown): Reply {
-  const name = words instanceof Error ? "" : (words[0] ?? "");
+function refuse(args: Args | Error, client: Client, error: unknown): Reply {
+  const name = args instanceof Error ? "" : (args[0] ?? "");
   client.quits ||= error instanceof ProtocolError || OF_HTTP.test(name);
   if (OF_HTTP.test(name)) return "";
   if (client.queue !== undefined) client.queue.aborted = true;
@@ -90,12 +90,12 @@ function refuse(words: Words | Error, client: Client, error: unknown): Reply {
 
 interface Planned {
   readonly plan: Plan;
-  readonly words: Words;
+  readonly args: Args;
 }
 
 /** This plan and those of the commands that can go with it; undefined where none can. */
 function merge(
-  { plan: first, words }: Planned,
+  { plan: first, args }: Planned,
   second: Planned,
   client: Client,
   following: Parser,
@@ -104,16 +104,16 @@ function merge(
   const { keyspace, server } = client;
   const partition = keyspace.partitionOf(first.operations[0]?.key ?? "");
   let [bytes, resultsBytes] = [0, 0];
-  const fits = ({ operations }: Plan, own: Words) => {
+  const fits = ({ operations }: Plan, own: Args) => {
     const reads = operations.filter(({ do: does }) => BRING_VALUES.has(does));
     resultsBytes += reads.length * server.maxValueBytes;
     bytes += bytesOf(own);
     const isSmall = bytes <= MERGED_MAX.bytes && resultsBytes <= TOUCHED_BYTES_MAX / 2;
     return isSmall && operations.every(({ key }) => keyspace.partitionOf(key) === partition);
   };
-  if (!fits(first, words)) return undefined;
+  if (!fits(first, args)) return undefined;
   const plans = [first];
-  while (next && plans.length < MERGED_MAX.commands && fits(next.plan, next.words)) {
+  while (next && plans.length < MERGED_MAX.commands && fits(next.plan, next.args)) {
     plans.push(next.plan);
     following.take();
     next = planOfNext(client, following);
@@ -126,11 +126,11 @@ function merge(
 const BRING_VALUES: ReadonlySet<string> = new Set(["get", "append", "renew"]);
 
 function planOfNext(client: Client, following: Parser) {
-  const words = following.peek();
-  if (words === undefined || words instanceof Error) return undefined;
+  const args = following.peek();
+  if (args === undefined || args instanceof Error) return undefined;
   try {
-    const plan = admit(words, client).plan?.(words, client);
-    return plan && { plan, words };
+    const plan = admit(args, client).plan?.(args, client);
+    return plan && { plan, args };
   } catch {
     // It fails again when its turn has come, and is answered then.
     return undefined;
@@ -145,7 +145,10 @@ async function runOne({ operations, reply }: Plan, client: Client, apart = false
       await new Promise<void>((resolve, reject) => keyspace.put(plain, { resolve, reject }));
       return OK;
     }
-    return reply(await (apart ? keyspace.runApart(operations) : keyspace.run(operations)), client);
+    return reply(
+      await (apart ? keyspace.runPerPartition(operations) : keyspace.run(operations)),
+      client,
+    );
   } catch (error) {
     return errorReply(error);
   }

@@ -7,14 +7,14 @@ const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b
 
 /** Undefined where a quote is not closed, or a word goes on behind one. */
 export function splitInline(line: string): string[] | undefined {
-  const words: string[] = [];
+  const args: string[] = [];
   WORD.lastIndex = line.search(/[^ \t\r\n]|$/);
   while (WORD.lastIndex < line.length) {
     const [, bare, double = "", single = ""] = WORD.exec(line) ?? [];
     if (bare === undefined) return undefined;
-    words.push(bare + withoutEscapes(double) + single.replaceAll("\\'", "'"));
+    args.push(bare + withoutEscapes(double) + single.replaceAll("\\'", "'"));
   }
-  return words;
+  return args;
 }
 
 function withoutEscapes(text: string): string {

@@ -111,11 +111,13 @@ export class Keyspace {
   ): Promise<readonly Found[]> {
     const changes = operations.some(({ do: does }) => does !== "get" && does !== "test");
     if (changes) return this.#change(operations, conditions);
-    return this.#look({ operations, conditions: conditions ?? [] }).then(({ results }) => results);
+    return this.#readAtLeader({ operations, conditions: conditions ?? [] }).then(
+      ({ results }) => results,
+    );
   }
 
   /** As `run`, in each partition by itself. */
-  async runApart(operations: readonly Operation[]): Promise<readonly Found[]> {
+  async runPerPartition(operations: readonly Operation[]): Promise<readonly Found[]> {
     const results: Found[] = [];
     const shares = Map.groupBy(operations.entries(), ([, { key }]) => this.partitionOf(key));
     const ends = await Promise.allSettled(
@@ -142,7 +144,7 @@ export class Keyspace {
 
   async #watchTogether(keys: readonly string[]): Promise<Condition[]> {
     const operations = keys.map((key) => ({ do: "get", key }) as const);
-    const { results, span, node } = await this.#look({ conditions: [], operations });
+    const { results, span, node } = await this.#readAtLeader({ conditions: [], operations });
     if (span && node !== undefined) this.#awaited = { key: keys[0] ?? "", ...span.to };
     const absent = { exists: false, ...(span && { unchangedSince: span.from }) };
     return results.map(({ key, version }) =>
@@ -168,8 +170,9 @@ export class Keyspace {
     const counts = written.map(async ({ key, sequence: holdersOf }) => {
       const operations = [{ do: "test", key, is: "present", guards: 0 } as const];
       // Not as the token: it may have another one by now, and nothing of the key is told.
-      return (await this.#look({ conditions: [], operations, holdersOf }, this.#parts.service))
-        .acks;
+      return (
+        await this.#readAtLeader({ conditions: [], operations, holdersOf }, this.#parts.service)
+      ).acks;
     });
     return minOf(await Promise.all(counts));
   }
@@ -211,7 +214,10 @@ export class Keyspace {
     }
   }
 
-  async #look(transaction: Transaction, service = this.service): Promise<TransactionAnswer> {
+  async #readAtLeader(
+    transaction: Transaction,
+    service = this.service,
+  ): Promise<TransactionAnswer> {
     try {
       const answer = await service.transact({ ...transaction, lenient: true });
       if (answer.node === undefined) this.#awaited = undefined;

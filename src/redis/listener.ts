@@ -13,7 +13,7 @@ import type { RedisParts } from "./parts.ts";
 const DRAIN_MS = 10_000;
 /** Idle connections stay, as in Redis; after so long the system asks whether the client lives. */
 const KEEP_ALIVE_MS = 60_000;
-const LOOK_EVERY_MS = 5;
+const POLL_INTERVAL_MS = 5;
 
 type Data = Connection | undefined;
 
@@ -56,7 +56,7 @@ export class RedisListener {
   async drain(): Promise<void> {
     await this.#listeners.stop();
     for (const connection of this.#connections) connection.quit();
-    while (this.#connections.values().some(({ busy }) => busy)) await Bun.sleep(LOOK_EVERY_MS);
+    while (this.#connections.values().some(({ busy }) => busy)) await Bun.sleep(POLL_INTERVAL_MS);
   }
 
   close(): void {

@@ -8,7 +8,7 @@
 import { splitInline } from "./inline.ts";
 import { ReplyError } from "./reply.ts";
 
-export type Words = readonly string[];
+export type Args = readonly string[];
 
 /** Nothing behind it can be read: the connection ends. */
 export class ProtocolError extends ReplyError {
@@ -21,10 +21,10 @@ export class ProtocolError extends ReplyError {
 export type RefuseSize = (bytes: number) => Error | undefined;
 
 const LINE_BYTES_MAX = 64 * 1024;
-const WORDS_MAX = 2 ** 31 - 1;
-const WORD_BYTES_MAX = 512 * 1024 * 1024;
+const ARGS_MAX = 2 ** 31 - 1;
+const ARG_BYTES_MAX = 512 * 1024 * 1024;
 /** What a word takes of memory beside its bytes, about. */
-export const WORD_OVERHEAD_BYTES = 64;
+export const ARG_OVERHEAD_BYTES = 64;
 /** Nobody is asked about a command up to this size. */
 const SMALL_BYTES = 16 * 1024;
 const STAR = 0x2a;
@@ -39,13 +39,13 @@ export class Parser {
   #at = 0;
   /** What has come behind the text. */
   #later = "";
-  #words: string[] = [];
-  #wordsLeft = 0;
+  #args: string[] = [];
+  #argsLeft = 0;
   /** Of the word whose length has been read, with the end of its line. */
-  #wordBytes = NONE;
+  #argBytes = NONE;
   #commandBytes = 0;
   #refusal: Error | undefined;
-  #next: Words | Error | undefined;
+  #next: Args | Error | undefined;
 
   constructor(refuseSize: RefuseSize) {
     this.#refuseSize = refuseSize;
@@ -54,7 +54,7 @@ export class Parser {
   /** About how many bytes it holds. */
   get heldBytes(): number {
     const isKept = this.#refusal === undefined;
-    const read = isKept ? this.#commandBytes - Math.max(0, this.#wordBytes) : 0;
+    const read = isKept ? this.#commandBytes - Math.max(0, this.#argBytes) : 0;
     return read + this.#text.length - this.#at + this.#later.length;
   }
 
@@ -68,7 +68,7 @@ export class Parser {
   }
 
   /** The next command, or the error in its place; undefined while it is not whole. */
-  peek(): Words | Error | undefined {
+  peek(): Args | Error | undefined {
     try {
       this.#next ??= this.#read();
     } catch (error) {
@@ -79,43 +79,43 @@ export class Parser {
   }
 
   /** As `peek`, and goes on to the one behind it. */
-  take(): Words | Error | undefined {
+  take(): Args | Error | undefined {
     const next = this.peek();
     this.#next = undefined;
     return next;
   }
 
-  #read(): Words | Error | undefined {
-    while (this.#wordsLeft === 0) {
+  #read(): Args | Error | undefined {
+    while (this.#argsLeft === 0) {
       if (!this.#has(1)) return undefined;
       if (this.#text.charCodeAt(this.#at) !== STAR) {
-        const words = this.#readInline();
-        if (words?.length === 0) continue;
-        return words;
+        const args = this.#readInline();
+        if (args?.length === 0) continue;
+        return args;
       }
       const count = this.#readNumber("mbulk count string");
       if (count === undefined) return undefined;
-      if (!(count <= WORDS_MAX)) throw new ProtocolError("invalid multibulk length");
-      this.#wordsLeft = Math.max(0, count);
+      if (!(count <= ARGS_MAX)) throw new ProtocolError("invalid multibulk length");
+      this.#argsLeft = Math.max(0, count);
     }
-    for (; this.#wordsLeft > 0; this.#wordsLeft--) {
-      if (this.#wordBytes === NONE && !this.#readLength()) return undefined;
-      if (!this.#readWord()) return undefined;
+    for (; this.#argsLeft > 0; this.#argsLeft--) {
+      if (this.#argBytes === NONE && !this.#readLength()) return undefined;
+      if (!this.#readArg()) return undefined;
     }
-    const command = this.#refusal ?? this.#words;
-    this.#words = [];
+    const command = this.#refusal ?? this.#args;
+    this.#args = [];
     this.#commandBytes = 0;
     this.#refusal = undefined;
     return command;
   }
 
-  #readInline(): Words | undefined {
+  #readInline(): Args | undefined {
     const end = this.#lineEnd("inline request");
     if (end === NONE) return undefined;
-    const words = splitInline(this.#text.slice(this.#at, end));
-    if (words === undefined) throw new ProtocolError("unbalanced quotes in request");
+    const args = splitInline(this.#text.slice(this.#at, end));
+    if (args === undefined) throw new ProtocolError("unbalanced quotes in request");
     this.#at = end + 1;
-    return words;
+    return args;
   }
 
   #readLength(): boolean {
@@ -125,29 +125,29 @@ export class Parser {
     }
     const length = this.#readNumber("bulk count string");
     if (length === undefined) return false;
-    if (!(length >= 0 && length <= WORD_BYTES_MAX)) throw new ProtocolError("invalid bulk length");
-    this.#wordBytes = length + 2;
-    this.#commandBytes += length + WORD_OVERHEAD_BYTES;
+    if (!(length >= 0 && length <= ARG_BYTES_MAX)) throw new ProtocolError("invalid bulk length");
+    this.#argBytes = length + 2;
+    this.#commandBytes += length + ARG_OVERHEAD_BYTES;
     return true;
   }
 
-  #readWord(): boolean {
+  #readArg(): boolean {
     if (this.#commandBytes > SMALL_BYTES) this.#refusal ??= this.#refuseSize(this.#commandBytes);
-    if (!this.#has(this.#wordBytes)) {
-      if (this.#refusal !== undefined) this.#passOver();
+    if (!this.#has(this.#argBytes)) {
+      if (this.#refusal !== undefined) this.#skip();
       return false;
     }
-    const end = this.#at + this.#wordBytes;
-    if (this.#refusal === undefined) this.#words.push(wordAt(this.#text, this.#at, end - 2));
-    else this.#words = [];
+    const end = this.#at + this.#argBytes;
+    if (this.#refusal === undefined) this.#args.push(argAt(this.#text, this.#at, end - 2));
+    else this.#args = [];
     this.#at = end;
-    this.#wordBytes = NONE;
+    this.#argBytes = NONE;
     return true;
   }
 
-  #passOver(): void {
-    this.#wordBytes -= this.#text.length - this.#at + this.#later.length;
-    [this.#text, this.#at, this.#later, this.#words] = ["", 0, "", []];
+  #skip(): void {
+    this.#argBytes -= this.#text.length - this.#at + this.#later.length;
+    [this.#text, this.#at, this.#later, this.#args] = ["", 0, "", []];
   }
 
   /** The number behind the sign that begins this line; NaN where it is none. */
@@ -204,25 +204,25 @@ export class Parser {
 
 const SHORT_BYTES = 6;
 /** Short words that came before, by a hash of 8 bits. */
-const recentWords = new Array<string>(256).fill("");
+const recentArgs = new Array<string>(256).fill("");
 
 /**
  * Names, options and small numbers come again and again. As the same string they are found in a
  * table at once, where a new one has to be copied and hashed first.
  */
-function wordAt(text: string, start: number, end: number): string {
+function argAt(text: string, start: number, end: number): string {
   if (end - start > SHORT_BYTES) return text.slice(start, end);
   let slot = 0;
   for (let at = start; at < end; at++) slot = (slot * 31 + text.charCodeAt(at)) & 0xff;
-  const recent = recentWords[slot] as string;
+  const recent = recentArgs[slot] as string;
   let isSame = recent.length === end - start;
   for (let at = start; isSame && at < end; at++) {
     isSame = recent.charCodeAt(at - start) === text.charCodeAt(at);
   }
   if (isSame) return recent;
   // Not a slice, which would keep all of the text alive.
-  let word = "";
-  for (let at = start; at < end; at++) word += text[at];
-  recentWords[slot] = word;
-  return word;
+  let arg = "";
+  for (let at = start; at < end; at++) arg += text[at];
+  recentArgs[slot] = arg;
+  return arg;
 }

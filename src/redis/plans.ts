@@ -2,7 +2,7 @@
 import type { Client, Plan } from "./client.ts";
 import { errorReply } from "./errors.ts";
 import type { Found } from "./keyspace.ts";
-import { WORD_OVERHEAD_BYTES, type Words } from "./parser.ts";
+import { ARG_OVERHEAD_BYTES, type Args } from "./parser.ts";
 import type { Reply } from "./reply.ts";
 
 /** A reply for each plan, from the results of all their operations. */
@@ -24,6 +24,6 @@ export function repliesTo(
 }
 
 /** About what a command takes of memory. */
-export function bytesOf(words: Words): number {
-  return words.reduce((sum, { length }) => sum + length + WORD_OVERHEAD_BYTES, 0);
+export function bytesOf(args: Args): number {
+  return args.reduce((sum, { length }) => sum + length + ARG_OVERHEAD_BYTES, 0);
 }

@@ -23,8 +23,8 @@ export function bulk(bytes: string | Buffer): Reply {
 }
 
 /** A word of a command, sent back. */
-export function echoed(word: string): Reply {
-  return bulk(Buffer.from(word, "latin1"));
+export function echoed(arg: string): Reply {
+  return bulk(Buffer.from(arg, "latin1"));
 }
 
 /** In the place of a string, or of an array. */

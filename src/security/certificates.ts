@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import type { Logger } from "../base/log.ts";
 import { TRUST_INTERMEDIATES } from "../base/tls-failure.ts";
-import { type FileText, followFiles } from "./followed-files.ts";
+import { type FileText, pollFiles } from "./poll-files.ts";
 
 const HOUR_MS = 3_600_000;
 /** The log warns during the last tenth of a certificate's life, and for two weeks at most. */
@@ -47,8 +47,8 @@ export class Certificates implements Disposable {
   constructor(paths: TlsPaths, logger: Logger) {
     this.#logger = logger;
     if (Object.keys(paths).length === 0) return;
-    this.#stack.use(followFiles(Object.values(paths), (texts) => this.#take(paths, texts)));
-    this.#stack.use(setInterval(() => this.#warnOfEnd(), HOUR_MS).unref());
+    this.#stack.use(pollFiles(Object.values(paths), (texts) => this.#load(paths, texts)));
+    this.#stack.use(setInterval(() => this.#warnIfExpiring(), HOUR_MS).unref());
   }
 
   get material(): TlsMaterial {
@@ -73,7 +73,7 @@ export class Certificates implements Disposable {
     this.#stack.dispose();
   }
 
-  #take(paths: TlsPaths, texts: readonly FileText[], level: keyof Logger = "error"): void {
+  #load(paths: TlsPaths, texts: readonly FileText[], level: keyof Logger = "error"): void {
     clearTimeout(this.#retry);
     const before = this.#material;
     try {
@@ -85,12 +85,12 @@ export class Certificates implements Disposable {
       this.#material = before;
       this.#logger[level]("certificate.unusable", { reason: (error as Error).message });
       // The same files may do later: a certificate becomes valid, or a listener finds room.
-      this.#retry = setTimeout(() => this.#take(paths, texts, "debug"), RETRY_MS).unref();
+      this.#retry = setTimeout(() => this.#load(paths, texts, "debug"), RETRY_MS).unref();
       return;
     }
     const validUntil = this.#own()?.validToDate.toISOString();
     if (before !== undefined) this.#logger.info("certificate.renewed", { validUntil });
-    this.#warnOfEnd();
+    this.#warnIfExpiring();
   }
 
   #own(): X509Certificate | undefined {
@@ -98,7 +98,7 @@ export class Certificates implements Disposable {
     return own && new X509Certificate(own.cert);
   }
 
-  #warnOfEnd(): void {
+  #warnIfExpiring(): void {
     const own = this.#own();
     if (own === undefined) return;
     const [fromMs, toMs] = [own.validFromDate.getTime(), own.validToDate.getTime()];

@@ -20,14 +20,14 @@ export async function shakeHands(
 ): Promise<void> {
   const connection = new HttpConnection(socket);
   const { host } = new URL(target);
-  async function say(words: string) {
-    const call = { method: "GET", path: PEER_PATH, headers: [`${HANDSHAKE_HEADER}: ${words}`] };
+  async function send(message: string) {
+    const call = { method: "GET", path: PEER_PATH, headers: [`${HANDSHAKE_HEADER}: ${message}`] };
     const exchange = await connection.exchange(requestTo(target, call), STEP_MS_MAX);
     if (exchange.kind !== "answer") throw await whyClosed(target, socket);
-    return { words: headerIn(exchange.head, HANDSHAKE_HEADER), body: exchange.body };
+    return { message: headerIn(exchange.head, HANDSHAKE_HEADER), body: exchange.body };
   }
 
-  const { words: challenge } = await say("hello");
+  const { message: challenge } = await send("hello");
   if (challenge === undefined) {
     if (secrets.includes("")) return connection.release();
     throw new DialError(
@@ -36,10 +36,10 @@ export async function shakeHands(
   }
   const transcript = { challenge, nonce: randomUUID(), target, overTls: overTls(socket) };
   const proofs = secrets.map((secret) => derive(secret, "dialler", transcript));
-  const { words = "", body } = await say(
+  const { message = "", body } = await send(
     [challenge, transcript.nonce, target, ...proofs].join(" "),
   );
-  const secret = secrets.find((each) => isSameProof(words, derive(each, "listener", transcript)));
+  const secret = secrets.find((each) => isSameProof(message, derive(each, "listener", transcript)));
   if (secret === undefined) {
     throw new DialError(
       body.includes("ADDRESS")

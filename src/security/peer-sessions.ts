@@ -49,9 +49,9 @@ export class PeerSessions {
   }
 
   /** The second step: checks the dialler's words, and gives this node's proof. Throws KvError. */
-  async admit(connection: string, words: string): Promise<string> {
+  async admit(connection: string, message: string): Promise<string> {
     const { secrets, overTls, clock, isOwnAddress } = this.#options;
-    const [challenge = "", nonce = "", target = "", ...proofs] = words.split(" ", 5);
+    const [challenge = "", nonce = "", target = "", ...proofs] = message.split(" ", 5);
     const transcript = { challenge, nonce, target, overTls };
     const challengedMs = Number.parseFloat(challenge);
     const isFresh =
@@ -75,9 +75,9 @@ export class PeerSessions {
   }
 
   /** Whether a request with these words comes from a node; they are used up by it. */
-  proves(connection: string, words: string): boolean {
+  proves(connection: string, message: string): boolean {
     const session = this.#sessions.get(connection);
-    const [number = "", proof = ""] = words.split(" ", 2);
+    const [number = "", proof = ""] = message.split(" ", 2);
     if (session === undefined || !(Number(number) > session.number)) return false;
     if (!isSameProof(proof, mac(session.key, number))) return false;
     session.number = Number(number);

@@ -42,15 +42,15 @@ export class SecureDialler implements Dialler {
   async open(address: string, connect: Connect, signal: AbortSignal): Promise<Socket> {
     const { secrets, logger } = this.#options;
     let socket: Socket | undefined;
-    const giveUp = () => socket?.destroy();
-    signal.addEventListener("abort", giveUp);
+    const destroy = () => socket?.destroy();
+    signal.addEventListener("abort", destroy);
     try {
       socket = await this.#connect(address, connect);
       if (secrets !== undefined) await shakeHands(socket, address, secrets);
       this.#refused.delete(address);
       return socket;
     } catch (error) {
-      giveUp();
+      destroy();
       signal.throwIfAborted();
       if (error instanceof DialError && this.#refused.get(address) !== error.message) {
         this.#refused.set(address, error.message);
@@ -58,7 +58,7 @@ export class SecureDialler implements Dialler {
       }
       throw error;
     } finally {
-      signal.removeEventListener("abort", giveUp);
+      signal.removeEventListener("abort", destroy);
     }
   }
 

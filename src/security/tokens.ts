@@ -1,6 +1,6 @@
 /** The tokens that a node admits, as the last good state of TOKENS_FILE has them. */
 import type { Logger } from "../base/log.ts";
-import { type FileText, followFiles } from "./followed-files.ts";
+import { type FileText, pollFiles } from "./poll-files.ts";
 import {
   formatTokenLine,
   hashOfToken,
@@ -26,7 +26,7 @@ interface Admitted {
 export class Tokens implements Disposable {
   readonly #path: string;
   readonly #logger: Logger;
-  readonly #following: Disposable;
+  readonly #polling: Disposable;
   #reminder: NodeJS.Timeout | undefined;
   /** By hash; undefined until the file has been good once. */
   #admitted: ReadonlyMap<string, Admitted> | undefined;
@@ -34,7 +34,7 @@ export class Tokens implements Disposable {
   constructor(path: string, logger: Logger) {
     this.#path = path;
     this.#logger = logger;
-    this.#following = followFiles([path], ([text = ""]) => this.#take(text));
+    this.#polling = pollFiles([path], ([text = ""]) => this.#load(text));
   }
 
   /** Hashes are compared, so the time that it takes tells nothing of any token. */
@@ -44,10 +44,10 @@ export class Tokens implements Disposable {
 
   [Symbol.dispose](): void {
     clearTimeout(this.#reminder);
-    this.#following[Symbol.dispose]();
+    this.#polling[Symbol.dispose]();
   }
 
-  #take(text: FileText): void {
+  #load(text: FileText): void {
     clearTimeout(this.#reminder);
     try {
       this.#admit(linesOf(text));
@@ -56,7 +56,7 @@ export class Tokens implements Disposable {
       const holds = this.#admitted === undefined ? "nobody gets in" : "its last good state holds";
       const reason = `${this.#path}: ${error.message}; until then ${holds}.`;
       this.#logger.error("tokens.unusable", { reason });
-      this.#reminder = setTimeout(() => this.#take(text), REMIND_MS).unref();
+      this.#reminder = setTimeout(() => this.#load(text), REMIND_MS).unref();
     }
   }
 

@@ -6,12 +6,12 @@ import { withListeningPort } from "../config/read-settings.ts";
 import { whatIsOpen } from "../config/security.ts";
 import type { CommonSettings } from "../config/settings.ts";
 import type { Access } from "../security/access.ts";
+import { AuthFailures } from "../security/auth-failures.ts";
 import { Certificates } from "../security/certificates.ts";
 import { isOwnAddress } from "../security/own-address.ts";
 import { PeerSessions } from "../security/peer-sessions.ts";
 import { SecureDialler } from "../security/secure-dialler.ts";
 import { Tokens } from "../security/tokens.ts";
-import { WrongTries } from "../security/wrong-tries.ts";
 
 /** Of MAX_CONNECTIONS, how many refusals may hold one while they wait. */
 const WAITING_SHARE = 0.25;
@@ -37,7 +37,7 @@ export function startSecurity(asked: CommonSettings, logger: Logger, port: () =>
   const waitingMax = Math.floor(WAITING_SHARE * asked.maxConnections);
   const access = secrets && {
     tokens,
-    wrongTries: new WrongTries({ clock, logger, waitingMax }),
+    authFailures: new AuthFailures({ clock, logger, waitingMax }),
     peers: new PeerSessions({
       ...{ secrets, clock, overTls: certificates.server !== undefined },
       isOwnAddress: (target) => isOwnAddress(withListeningPort(asked, port()), target),

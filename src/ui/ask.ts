@@ -14,7 +14,7 @@ export const ask: Ask = async ({ method = "GET", path, body }) => {
       cache: "no-store",
       signal: AbortSignal.timeout(PATIENCE_MS),
       headers: {
-        // Only a page of this node can send it, see src/http/server/foreign-pages.ts.
+        // Only a page of this node can send it, see src/http/server/cross-site.ts.
         "x-kvnode-page": "1",
         ...(body === undefined ? {} : { "content-type": "application/json" }),
       },

@@ -1,7 +1,7 @@
 /** `GET /backup` while clients write: what it holds stood together at one moment. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { createHash } from "node:crypto";
-import { PASSED_ON_HEADER } from "../../src/http/forwarding/pass-on.ts";
+import { PROXIED_HEADER } from "../../src/http/forwarding/proxy.ts";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
@@ -135,6 +135,6 @@ test("a follower forwards a backup to its leader, but only once", async () => {
   await call("PUT", `${group.leader.url}/kv/forwarded`, { value: 1 });
   const { url } = group.followers[0]!;
   expect((await backUp(url)).get("forwarded")).toBe(1);
-  const again = await call("GET", `${url}/backup`, undefined, { [PASSED_ON_HEADER]: "1" });
+  const again = await call("GET", `${url}/backup`, undefined, { [PROXIED_HEADER]: "1" });
   expect(again.body).toMatchObject({ error: "not_leader", leader: group.leader.url });
 });

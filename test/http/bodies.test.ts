@@ -19,7 +19,7 @@ describe("the budget of bodies", () => {
     budget.take(40, 0);
     const error = await kvErrorOf(() => budget.take(1, 0));
     expect(error).toMatchObject({ code: "overloaded", status: 503, outcome: "refused" });
-    budget.give(60);
+    budget.release(60);
     budget.take(1, 0);
     expect(budget.bytes).toBe(41);
   });

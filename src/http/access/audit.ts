@@ -8,11 +8,11 @@ import { ruleOf } from "./rules.ts";
 
 const TEXT_MAX = 128;
 
-const ASKED = new WeakMap<Request, LogFields>();
+const AUDITED_FIELDS = new WeakMap<Request, LogFields>();
 
 /** Notes for the line what a request asks for, as its handler has understood it. */
-export function noteAsked<T extends LogFields>(request: Request, asked: T): T {
-  ASKED.set(request, asked);
+export function noteAudited<T extends LogFields>(request: Request, asked: T): T {
+  AUDITED_FIELDS.set(request, asked);
   return asked;
 }
 
@@ -28,7 +28,7 @@ export class Audit {
   /** `outcome` is `done`, or the code of an error. */
   write(request: Request, { from, outcome }: { from: string | undefined; outcome: string }): void {
     const what = `${request.method} ${pathOf(request.url).slice(0, TEXT_MAX)}`;
-    const asked = ASKED.get(request);
+    const asked = AUDITED_FIELDS.get(request);
     this.#logger.info("audit", { who: nameOfCaller(request), from, what, asked, outcome });
   }
 
@@ -40,7 +40,7 @@ export class Audit {
       // Asked first: a client may be gone before its answer is there.
       const from = this.#connections?.addressOf(request);
       return Promise.resolve(handle(request)).then(async (answer) => {
-        if (rule.audited || ASKED.has(request)) {
+        if (rule.audited || AUDITED_FIELDS.has(request)) {
           this.write(request, { from, outcome: await outcomeOf(answer) });
         }
         return answer;

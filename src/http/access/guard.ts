@@ -9,14 +9,14 @@ import type { Token } from "../../security/tokens.ts";
 import { type Fetch, pathOf } from "../metrics/requests.ts";
 import { errorAnswer } from "../response/answers.ts";
 import type { Connections } from "../server/connections.ts";
-import { refuseForeignRead } from "../server/foreign-pages.ts";
+import { refuseCrossSiteRead } from "../server/cross-site.ts";
 import type { Audit } from "./audit.ts";
 import { setCaller } from "./caller.ts";
 import { createTokenFinder } from "./credentials.ts";
 import { type Rule, ruleOf } from "./rules.ts";
 
 /** That there is no such call is told to those who may make any. */
-const NO_CALL: Rule = { needs: "read", withPrefix: true };
+const UNKNOWN_ROUTE: Rule = { needs: "read", withPrefix: true };
 
 export interface GuardOptions {
   readonly access: Access;
@@ -28,7 +28,7 @@ export interface GuardOptions {
 /** Stands before everything else that looks at a request. */
 export function guard(options: GuardOptions, handle: Fetch): Fetch {
   const { access, connections, audit, noRoute } = options;
-  const { tokens, peers, wrongTries } = access;
+  const { tokens, peers, authFailures } = access;
   const findToken = tokens && createTokenFinder(tokens);
   const trustsMarks = tokens === undefined && !peers.required;
 
@@ -49,7 +49,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
     if (tokens === undefined) return;
     if (token === undefined) throw header === null ? noToken() : wrongToken();
     // Browsers add Basic by themselves, also for a page of another site; Bearer they never do.
-    if (!header?.startsWith("Bearer")) refuseForeignRead(request);
+    if (!header?.startsWith("Bearer")) refuseCrossSiteRead(request);
     checkRule(token, rule);
   }
 
@@ -60,7 +60,8 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
     // A browser first asks without a token: that is no wrong try.
     const hasTried =
       rule.needs === "node" || headers.has("authorization") || headers.has(PROOF_HEADER);
-    if (error.code === "unauthenticated" && hasTried) await wrongTries.refuse(from, error.message);
+    if (error.code === "unauthenticated" && hasTried)
+      await authFailures.refuse(from, error.message);
     return errorAnswer(error);
   }
 
@@ -71,10 +72,10 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
     if (method === "OPTIONS") return noRoute(path, method);
     const rule = ruleOf(method, path);
     try {
-      if (rule?.needs !== "nothing") admit(request, rule ?? NO_CALL);
+      if (rule?.needs !== "nothing") admit(request, rule ?? UNKNOWN_ROUTE);
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
-      return refuse(request, rule ?? NO_CALL, error);
+      return refuse(request, rule ?? UNKNOWN_ROUTE, error);
     }
     return rule === undefined ? noRoute(path, method) : handle(request);
   };

@@ -3,29 +3,29 @@ import { KvError } from "../../base/errors.ts";
 import type { Access } from "../../security/access.ts";
 import { HANDSHAKE_HEADER, PROOF_HEADER } from "../../security/peer-proof.ts";
 import { notProved } from "../../security/peer-sessions.ts";
-import { errorAnswer, NOT_STORED } from "../response/answers.ts";
+import { errorAnswer, NO_STORE } from "../response/answers.ts";
 import type { Connections } from "../server/connections.ts";
 
 /** Answers a step of the handshake, or refuses a stranger; undefined: the request may go on. */
 export function gatePeer(
   request: Request,
-  { peers, wrongTries }: Access,
+  { peers, authFailures }: Access,
   connections: Connections,
 ): Response | Promise<Response> | undefined {
   const [connection, from] = [connections.nameOf(request), connections.addressOf(request)];
   const refuse = async (error: unknown) => {
     if (!(error instanceof KvError)) throw error;
-    await wrongTries.refuse(from, error.message);
+    await authFailures.refuse(from, error.message);
     return errorAnswer(error);
   };
-  const words = request.headers.get(HANDSHAKE_HEADER);
-  if (words === "hello") return say(peers.challenge(connection));
-  if (words !== null) return peers.admit(connection, words).then(say, refuse);
+  const message = request.headers.get(HANDSHAKE_HEADER);
+  if (message === "hello") return reply(peers.challenge(connection));
+  if (message !== null) return peers.admit(connection, message).then(reply, refuse);
   const proof = request.headers.get(PROOF_HEADER) ?? "";
   return !peers.required || peers.proves(connection, proof) ? undefined : refuse(notProved());
 }
 
-function say(words: string): Response {
-  const headers = { [HANDSHAKE_HEADER]: words, "cache-control": NOT_STORED };
+function reply(message: string): Response {
+  const headers = { [HANDSHAKE_HEADER]: message, "cache-control": NO_STORE };
   return new Response(null, { status: 204, headers });
 }

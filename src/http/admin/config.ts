@@ -4,7 +4,7 @@ import { Elysia } from "elysia";
 import type { LabConfig } from "../../api/service.ts";
 import { durationMs, formatDuration, readDuration } from "../../base/duration.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
-import { noteAsked } from "../access/audit.ts";
+import { noteAudited } from "../access/audit.ts";
 import { describeRoute } from "../openapi/openapi.ts";
 import { type HttpParts, partsFor } from "../parts.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
@@ -59,7 +59,7 @@ export function config(parts: HttpParts) {
         strictQuery(request.url, []);
         const fields = parseFields(await readBody(request, parts));
         const { change, force } = readChange(fields);
-        noteAsked(request, { ...change, force });
+        noteAudited(request, { ...change, force });
         const { service: asked } = partsFor(request, parts);
         return answer(await asked.configure(change, { force }));
       },

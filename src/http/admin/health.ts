@@ -33,9 +33,9 @@ export function controllerHealth({ service }: ControllerParts) {
   const up = { status: "controller up", role: "controller" };
   return checks(service, {
     health() {
-      const living = service.workers().filter(({ status }) => status !== "down").length;
+      const alive = service.workers().filter(({ status }) => status !== "down").length;
       const { status, role } = up;
-      return { status, workers_count: living, node, role, problem: service.problem() };
+      return { status, workers_count: alive, node, role, problem: service.problem() };
     },
     description: "`workers_count` counts the living; `problem` says why nothing can be decided.",
     example: { ...up, workers_count: 4, node: "controller" },
@@ -94,8 +94,8 @@ function checks(
         const readiness = service.readiness();
         if (readiness.ready) return jsonOf({ ready: true, node: service.nodeId });
         const { reason, error } = readiness;
-        const said = { ready: false, node: service.nodeId, reason, error, message: reason };
-        return jsonOf(said, 503);
+        const body = { ready: false, node: service.nodeId, reason, error, message: reason };
+        return jsonOf(body, 503);
       },
       { detail: readyDoc },
     );

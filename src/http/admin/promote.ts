@@ -2,7 +2,7 @@
 
 import { Elysia } from "elysia";
 import { generationOf } from "../../entries/epoch.ts";
-import { noteAsked } from "../access/audit.ts";
+import { noteAudited } from "../access/audit.ts";
 import { describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { onlyFields, parseFields, readBody } from "../request/body.ts";
@@ -18,7 +18,7 @@ export function promote(parts: HttpParts) {
     async ({ request }) => {
       strictQuery(request.url, []);
       const force = readForced(await readBody(request, parts));
-      await service.promote(noteAsked(request, { force }));
+      await service.promote(noteAudited(request, { force }));
       const { node, role, epoch, leader } = service.status();
       return jsonOf({ node, role, epoch: generationOf(epoch), leader });
     },

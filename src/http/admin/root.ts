@@ -7,7 +7,7 @@ import { tokenOf } from "../access/caller.ts";
 import { describeRoute } from "../openapi/openapi.ts";
 import { type PageKind, pageFor } from "../pages/ui.ts";
 import type { ControllerParts, HttpParts } from "../parts.ts";
-import { NOT_STORED } from "../response/answers.ts";
+import { NO_STORE } from "../response/answers.ts";
 
 /** At a node of a group, and at a worker. */
 export function root({ service }: HttpParts) {
@@ -27,8 +27,8 @@ function front(kind: PageKind, shows: string, lines: () => readonly string[]) {
   return new Elysia({ name: "root" }).get(
     "/",
     ({ request }) => {
-      const said = tokenOf(request)?.prefix ? WITHOUT_FIGURES : lines().join("\n");
-      return pageFor(request, kind) ?? new Response(`${said}\n`, { headers: TEXT_HEADERS });
+      const body = tokenOf(request)?.prefix ? WITHOUT_STATS : lines().join("\n");
+      return pageFor(request, kind) ?? new Response(`${body}\n`, { headers: TEXT_HEADERS });
     },
     {
       detail: describeRoute({
@@ -50,11 +50,11 @@ function front(kind: PageKind, shows: string, lines: () => readonly string[]) {
 }
 
 /** A token with a prefix is told nothing about the whole store. */
-const WITHOUT_FIGURES = "kvnode: a replicated key-value store. GET /swagger shows every call.";
+const WITHOUT_STATS = "kvnode: a replicated key-value store. GET /swagger shows every call.";
 
 const TEXT_HEADERS = {
   "content-type": "text/plain; charset=utf-8",
-  "cache-control": NOT_STORED,
+  "cache-control": NO_STORE,
   vary: "accept",
 };
 

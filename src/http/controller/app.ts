@@ -14,7 +14,7 @@ import { heartbeat } from "./heartbeat.ts";
 import { map } from "./map.ts";
 import { type ControllerMetrics, createControllerMetrics } from "./metrics.ts";
 import { status } from "./status.ts";
-import { VIA_TEMPLATE, via } from "./via.ts";
+import { VIA_TEMPLATE, via } from "./worker-proxy.ts";
 import { workers } from "./workers.ts";
 
 /** Composes the app; it does not listen. */

@@ -1,7 +1,7 @@
 /** `POST /admin/drain`: what `kvnode drain` calls. */
 
 import { Elysia } from "elysia";
-import { noteAsked } from "../access/audit.ts";
+import { noteAudited } from "../access/audit.ts";
 import { describeRoute } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
@@ -19,7 +19,7 @@ export function drain(parts: ControllerParts) {
       onlyFields(fields, ["worker", "undo"]);
       const undo = fields.has("undo") && readBoolean(fields, "undo");
       const worker = readText(fields, "worker");
-      noteAsked(request, { worker: worker.slice(0, 64), undo });
+      noteAudited(request, { worker: worker.slice(0, 64), undo });
       return jsonOf(await parts.service.drain(worker, !undo));
     },
     { parse: "none", detail: DOC },

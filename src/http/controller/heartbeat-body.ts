@@ -39,14 +39,14 @@ export function readHeartbeat(text: string): Heartbeat {
   }
   return {
     protocol: HEARTBEAT_PROTOCOL,
-    build: wholeIn(fields, "build", { most: Number.MAX_SAFE_INTEGER, none: 1 }),
+    build: wholeIn(fields, "build", { max: Number.MAX_SAFE_INTEGER, fallback: 1 }),
     id: nameIn(fields, "id"),
     address: addressIn(fields),
     cluster: fields.cluster == null ? "" : nameIn(fields, "cluster"),
     instance: textIn(fields, "instance", ""),
     clusterId: fields.clusterId == null ? undefined : textIn(fields, "clusterId", ""),
     settings: settingsIn(fields),
-    mapVersion: wholeIn(fields, "mapVersion", { most: Number.MAX_SAFE_INTEGER, none: 0 }),
+    mapVersion: wholeIn(fields, "mapVersion", { max: Number.MAX_SAFE_INTEGER, fallback: 0 }),
     stopping: booleanIn(fields, "stopping", false),
     copies: listIn(fields, "copies", PARTITIONS_MAX).map(copyOf),
     complete: booleanIn(fields, "complete", false),
@@ -67,7 +67,7 @@ function parse(text: string): unknown {
 function nameIn(fields: Fields, name: string): string {
   const value = fields[name];
   if (typeof value === "string" && NAME.test(value)) return value;
-  throw wrong(name, "1 to 64 letters, digits, dots, hyphens and underscores", value);
+  throw invalidField(name, "1 to 64 letters, digits, dots, hyphens and underscores", value);
 }
 
 /** `http://host:port` as workers write it of themselves. */
@@ -82,14 +82,14 @@ function addressIn(fields: Fields): string {
     url.port !== "0" &&
     text.length <= ADDRESS_CHARACTERS_MAX;
   if (bare) return text;
-  throw wrong("address", "the worker's own URL, such as http://worker1:8001", value);
+  throw invalidField("address", "the worker's own URL, such as http://worker1:8001", value);
 }
 
 function settingsIn(fields: Fields): Heartbeat["settings"] {
   if (fields.settings == null) return DEFAULT_SETTINGS;
   const given = asFields(fields.settings, 'The field "settings"');
-  const read = (name: keyof typeof DEFAULT_SETTINGS, most: number) =>
-    wholeIn(given, name, { least: 1, most, none: DEFAULT_SETTINGS[name] });
+  const read = (name: keyof typeof DEFAULT_SETTINGS, max: number) =>
+    wholeIn(given, name, { min: 1, max, fallback: DEFAULT_SETTINGS[name] });
   return {
     partitions: read("partitions", PARTITIONS_MAX),
     replicas: read("replicas", REPLICAS_MAX),
@@ -100,10 +100,10 @@ function settingsIn(fields: Fields): Heartbeat["settings"] {
 function copyOf(value: unknown): ReplicaReport {
   const fields = asFields(value, "A report in copies");
   return {
-    partition: wholeIn(fields, "partition", { most: PARTITIONS_MAX - 1 }),
-    copy: wholeIn(fields, "copy", { most: Number.MAX_SAFE_INTEGER }),
+    partition: wholeIn(fields, "partition", { max: PARTITIONS_MAX - 1 }),
+    copy: wholeIn(fields, "copy", { max: Number.MAX_SAFE_INTEGER }),
     blank: booleanIn(fields, "blank"),
-    synced: wholeIn(fields, "synced", { most: Number.MAX_SAFE_INTEGER }),
+    synced: wholeIn(fields, "synced", { max: Number.MAX_SAFE_INTEGER }),
     leads: fields.leads == null ? undefined : leadOf(fields.leads),
   };
 }
@@ -111,11 +111,11 @@ function copyOf(value: unknown): ReplicaReport {
 function leadOf(value: unknown): LeadReport {
   const fields = asFields(value, "leads");
   return {
-    generation: wholeIn(fields, "generation", { most: Number.MAX_SAFE_INTEGER }),
+    generation: wholeIn(fields, "generation", { max: Number.MAX_SAFE_INTEGER }),
     epoch: numberIn(fields, "epoch"),
     open: booleanIn(fields, "open"),
     founded: booleanIn(fields, "founded"),
-    possibleLosses: wholeIn(fields, "possibleLosses", { most: Number.MAX_SAFE_INTEGER }),
+    possibleLosses: wholeIn(fields, "possibleLosses", { max: Number.MAX_SAFE_INTEGER }),
     followers: listIn(fields, "followers", FOLLOWERS_MAX).map(followerOf),
   };
 }
@@ -124,7 +124,7 @@ function followerOf(value: unknown): FollowerReport {
   const fields = asFields(value, "A report in followers");
   return {
     worker: nameIn(fields, "worker"),
-    copy: wholeIn(fields, "copy", { most: Number.MAX_SAFE_INTEGER }),
+    copy: wholeIn(fields, "copy", { max: Number.MAX_SAFE_INTEGER }),
     connected: booleanIn(fields, "connected"),
     synced: booleanIn(fields, "synced"),
     lagEntries: numberIn(fields, "lagEntries"),
@@ -136,46 +136,46 @@ function asFields(value: unknown, what: string): Fields {
   throw invalidRequest(`${what} must be a JSON object, and is ${show(value)}.`);
 }
 
-function listIn(fields: Fields, name: string, most: number): readonly unknown[] {
+function listIn(fields: Fields, name: string, max: number): readonly unknown[] {
   const value = fields[name] ?? [];
-  if (Array.isArray(value) && value.length <= most) return value;
-  throw wrong(name, `a list of at most ${most}`, value);
+  if (Array.isArray(value) && value.length <= max) return value;
+  throw invalidField(name, `a list of at most ${max}`, value);
 }
 
-function textIn(fields: Fields, name: string, none: string): string {
-  const value = fields[name] ?? none;
+function textIn(fields: Fields, name: string, fallback: string): string {
+  const value = fields[name] ?? fallback;
   if (typeof value === "string" && value.length <= 64) return value;
-  throw wrong(name, "a text of at most 64 characters", value);
+  throw invalidField(name, "a text of at most 64 characters", value);
 }
 
-function booleanIn(fields: Fields, name: string, none?: boolean): boolean {
-  const value = fields[name] ?? none;
+function booleanIn(fields: Fields, name: string, fallback?: boolean): boolean {
+  const value = fields[name] ?? fallback;
   if (typeof value === "boolean") return value;
-  throw wrong(name, "true or false", value);
+  throw invalidField(name, "true or false", value);
 }
 
 function numberIn(fields: Fields, name: string): number {
   const value = fields[name];
   if (typeof value === "number" && Number.isFinite(value) && value >= 0) return value;
-  throw wrong(name, "a number from 0 up", value);
+  throw invalidField(name, "a number from 0 up", value);
 }
 
-interface Bounds {
-  readonly least?: number;
-  readonly most: number;
+interface Limits {
+  readonly min?: number;
+  readonly max: number;
   /** What a missing field means; undefined: it may not be missing. */
-  readonly none?: number;
+  readonly fallback?: number;
 }
 
-function wholeIn(fields: Fields, name: string, { least = 0, most, none }: Bounds): number {
-  const value = fields[name] ?? none;
-  if (Number.isInteger(value) && Number(value) >= least && Number(value) <= most) {
+function wholeIn(fields: Fields, name: string, { min = 0, max, fallback }: Limits): number {
+  const value = fields[name] ?? fallback;
+  if (Number.isInteger(value) && Number(value) >= min && Number(value) <= max) {
     return Number(value);
   }
-  throw wrong(name, `a whole number from ${least} to ${most}`, value);
+  throw invalidField(name, `a whole number from ${min} to ${max}`, value);
 }
 
-function wrong(field: string, allowed: string, value: unknown) {
+function invalidField(field: string, allowed: string, value: unknown) {
   return invalidRequest(`The field "${field}" must be ${allowed}, and is ${show(value)}.`, {
     field,
   });

@@ -2,7 +2,7 @@
 
 import { Elysia } from "elysia";
 import { KvError } from "../../base/errors.ts";
-import { noteAsked } from "../access/audit.ts";
+import { noteAudited } from "../access/audit.ts";
 import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
 import { type BodyLimits, invalidRequest, readBody } from "../request/body.ts";
@@ -19,12 +19,12 @@ export function heartbeat(parts: ControllerParts) {
     "/heartbeat",
     async ({ request }) => {
       const text = await readLarge(request, { maxValueBytes: HEARTBEAT_BYTES_MAX, bodies });
-      const heard = readHeartbeat(text);
-      const { id: worker, address } = heard;
+      const received = readHeartbeat(text);
+      const { id: worker, address } = received;
       const joinsOrMoves = service.addressOf(worker) !== address;
-      const answer = await service.heartbeat(heard);
+      const answer = await service.heartbeat(received);
       // One that is refused comes again each second: `heartbeat.refused` tells of it once.
-      if (joinsOrMoves) noteAsked(request, { worker, address });
+      if (joinsOrMoves) noteAudited(request, { worker, address });
       return jsonOf({ status: "ok", ...answer });
     },
     { parse: "none", detail: DOC },

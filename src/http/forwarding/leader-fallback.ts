@@ -2,7 +2,7 @@
 import type { KvService } from "../../api/service.ts";
 import { KvError } from "../../base/errors.ts";
 import { pathOf } from "../metrics/requests.ts";
-import { PASSED_ON_HEADER, type PassOn } from "./pass-on.ts";
+import { PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
 
 /** Responds with `here`, or with the leader's response if `here` fails with `not_leader`. */
 export type LeaderFallback = (request: Request, here: () => Promise<Response>) => Promise<Response>;
@@ -11,7 +11,7 @@ export type LeaderFallback = (request: Request, here: () => Promise<Response>) =
  * For requests that change nothing and have no query. If the leader can't be reached, the client
  * gets the original `not_leader` with its address, and may have a route to it.
  */
-export function createLeaderFallback(service: KvService, passOn: PassOn): LeaderFallback {
+export function createLeaderFallback(service: KvService, proxy: ProxyRequest): LeaderFallback {
   /** With automatic failover, a linearizable read waits for an election to finish. */
   async function hasLeader(): Promise<boolean> {
     if (service.here === undefined) return service.warning === undefined;
@@ -26,13 +26,13 @@ export function createLeaderFallback(service: KvService, passOn: PassOn): Leader
       return await here();
     } catch (error) {
       const isFollower = error instanceof KvError && error.code === "not_leader";
-      if (!isFollower || request.headers.has(PASSED_ON_HEADER) || !(await hasLeader())) throw error;
+      if (!isFollower || request.headers.has(PROXIED_HEADER) || !(await hasLeader())) throw error;
       const { role, leader: address } = service.status();
       if (role === "leader") return here();
       if (address === null) throw error;
       const unreachable = "leader_unreachable";
       const target = { address, name: "The leader", details: {}, unreachable } as const;
-      return passOn(request, target, pathOf(request.url).slice(1)).catch(() => {
+      return proxy(request, target, pathOf(request.url).slice(1)).catch(() => {
         throw error;
       });
     }

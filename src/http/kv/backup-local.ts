@@ -7,7 +7,7 @@ import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { memberTexts } from "../../base/json-text.ts";
 import type { ReadEntry } from "../../entries/sealed-value.ts";
-import type { PassOn } from "../forwarding/pass-on.ts";
+import type { ProxyRequest } from "../forwarding/proxy.ts";
 
 /** Approximate size of one page, in UTF-16 units. */
 const PAGE_UNITS = 64 * 1024;
@@ -18,7 +18,7 @@ export interface LocalBackupOptions {
   readonly service: KvService;
   /** Its token is passed on to other workers. */
   readonly request: Request;
-  readonly passOn: PassOn;
+  readonly proxy: ProxyRequest;
   /** At a worker: only its own copy of this partition. */
   readonly partition: number | undefined;
 }
@@ -28,21 +28,21 @@ export async function localBackup(options: LocalBackupOptions): Promise<Watch> {
   const { service, partition } = options;
   const { partitioned } = service;
   if (partitioned === undefined) return watchOf([pagesOf(service.entries())]);
-  if (partition === undefined) return watchOf(await findCopies(partitioned, options));
-  if (!partitioned.hasReadableCopy(partition)) throw noCopy(partition);
+  if (partition === undefined) return watchOf(await findReplicas(partitioned, options));
+  if (!partitioned.hasReadableCopy(partition)) throw noReplica(partition);
   return watchOf([pagesOf(partitioned.entries(partition))]);
 }
 
 /** Finds a copy of every partition before the response starts, so that an error can name one. */
-async function findCopies(
+async function findReplicas(
   partitioned: PartitionedService,
-  { request, passOn }: LocalBackupOptions,
+  { request, proxy }: LocalBackupOptions,
 ): Promise<readonly Pages[]> {
   // Throws while the worker has not joined a cluster, which must not look like an empty one.
   partitioned.partitionOf("");
   const { url, headers, signal } = request;
   const ask = (method: string, address: string, partition: number) =>
-    passOn(
+    proxy(
       new Request(url, { method, headers, signal }),
       { address, name: "The worker", details: {}, unreachable: "worker_unreachable" },
       `backup?level=local&partition=${partition}`,
@@ -55,7 +55,7 @@ async function findCopies(
       if (answer?.ok) return remotePages(() => ask("GET", address, partition));
       if (answer === undefined) unreachable.add(address);
     }
-    throw noCopy(partition);
+    throw noReplica(partition);
   }
   const copies: Pages[] = [];
   const { partitions = 0 } = partitioned.status().cluster ?? {};
@@ -66,7 +66,7 @@ async function findCopies(
   return copies;
 }
 
-function noCopy(partition: number): KvError {
+function noReplica(partition: number): KvError {
   return refusal(
     "recovering",
     `No reachable worker has a readable copy of partition ${partition}, so the result would be ` +

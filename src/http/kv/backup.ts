@@ -7,23 +7,23 @@ import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { refusal } from "../../base/errors.ts";
 import type { ReadEntry } from "../../entries/sealed-value.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
-import { createPassOn } from "../forwarding/pass-on.ts";
+import { createProxy } from "../forwarding/proxy.ts";
 import { answerLike, describeRoute } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
 import { strictQuery } from "../request/query.ts";
-import { jsonOf, NOT_STORED, quote } from "../response/answers.ts";
-import { othersFirst } from "../response/stream.ts";
+import { jsonOf, NO_STORE, quote } from "../response/answers.ts";
+import { yieldToEventLoop } from "../response/stream.ts";
 import { valueField } from "../response/transaction-text.ts";
 import { localBackup } from "./backup-local.ts";
 import { partitionOfQuery } from "./contents.ts";
 
-const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NOT_STORED };
+const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 
 /** While others ask for something, a page is followed by a pause so many times as long. */
-const REST = { times: 20, msMax: 250 };
+const PAUSE = { times: 20, msMax: 250 };
 /** Most of the work for a cluster's page is done before it is asked for, and by other workers. */
-const CLUSTER_REST = { times: 80, msMax: 1_000 };
+const CLUSTER_PAUSE = { times: 80, msMax: 1_000 };
 
 const FIRST_KEY = { prefix: "", after: null, limit: 1 };
 
@@ -31,8 +31,8 @@ const encoder = new TextEncoder();
 
 /** The routes for backup and restore, at any node of a group or any worker. */
 export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
-  const passOn = createPassOn(forwardTimeoutMs, { bodyMsMax: null });
-  const orAtLeader = createLeaderFallback(service, passOn);
+  const proxy = createProxy(forwardTimeoutMs, { bodyMsMax: null });
+  const orAtLeader = createLeaderFallback(service, proxy);
 
   function respond(request: Request, moment: Watch, stale: boolean): Response {
     if (request.method === "HEAD") {
@@ -40,16 +40,16 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
       return new Response(null, { headers: HEADERS });
     }
     request.signal.addEventListener("abort", () => moment.close());
-    const rest = service.partitioned === undefined ? REST : CLUSTER_REST;
-    const text = new BackupText(moment, () => (connections?.busy ? rest : undefined));
+    const pause = service.partitioned === undefined ? PAUSE : CLUSTER_PAUSE;
+    const text = new BackupText(moment, () => (connections?.busy ? pause : undefined));
     return new Response(text.stream(stale), { headers: HEADERS });
   }
 
   async function save(request: Request): Promise<Response> {
     const { isLocal, partition } = readQuery(request.url, service);
-    connections?.spare(request);
+    connections?.disableTimeout(request);
     if (isLocal) {
-      return respond(request, await localBackup({ service, request, passOn, partition }), true);
+      return respond(request, await localBackup({ service, request, proxy, partition }), true);
     }
     // Fails if a partition has no primary; once the response has started, it could only stall.
     if (service.partitioned !== undefined) await service.list(FIRST_KEY);
@@ -95,18 +95,18 @@ function readQuery(url: string, { partitioned }: KvService) {
 /** Writes the lines that src/api/backup.ts describes. */
 class BackupText {
   readonly #moment: Watch;
-  readonly #sum = createHash("sha256");
+  readonly #checksum = createHash("sha256");
   readonly #beganAtMs = performance.now();
   /** Undefined while nobody else asks for anything. */
-  readonly #restNow: () => typeof REST | undefined;
+  readonly #currentPause: () => typeof PAUSE | undefined;
   #entries = 0;
   #resets = 0;
   /** What the last page took of the node's time. */
   #pageMs = 0;
 
-  constructor(moment: Watch, restNow: () => typeof REST | undefined) {
+  constructor(moment: Watch, currentPause: () => typeof PAUSE | undefined) {
     this.#moment = moment;
-    this.#restNow = restNow;
+    this.#currentPause = currentPause;
   }
 
   /** Breaks off without a last line where the node can't go on. */
@@ -121,7 +121,7 @@ class BackupText {
     return new ReadableStream<Uint8Array>({
       start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
       pull: async (controller) => {
-        await this.#rest();
+        await this.#pause();
         const beganAtMs = performance.now();
         const events = await this.#moment.next();
         if (events.length === 0) {
@@ -142,16 +142,16 @@ class BackupText {
   }
 
   /** Leaves most of the node's time to those who write and read. */
-  async #rest(): Promise<void> {
-    const rest = this.#restNow();
-    if (rest === undefined) return othersFirst();
-    const restMs = Math.min(rest.msMax, rest.times * this.#pageMs);
-    await new Promise((resolve) => setTimeout(resolve, restMs));
+  async #pause(): Promise<void> {
+    const pause = this.#currentPause();
+    if (pause === undefined) return yieldToEventLoop();
+    const pauseMs = Math.min(pause.msMax, pause.times * this.#pageMs);
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
 
   #bytes(text: string): Uint8Array {
     const bytes = encoder.encode(text);
-    this.#sum.update(bytes);
+    this.#checksum.update(bytes);
     return bytes;
   }
 
@@ -175,13 +175,13 @@ class BackupText {
     if (value === undefined) return `{"key":${quote(key)}}\n`;
     const ends = ttlMs === undefined ? "" : `,"ends":${Math.ceil(this.#sinceMs() + ttlMs)}`;
     // JSON text may have line feeds between its values.
-    const stands = valueField(entry).replace(/[\r\n]+/g, " ");
-    return `{"key":${quote(key)},${stands}${ends}}\n`;
+    const valueText = valueField(entry).replace(/[\r\n]+/g, " ");
+    return `{"key":${quote(key)},${valueText}${ends}}\n`;
   }
 
   #end(): BackupEnd {
     const moment = Math.floor(this.#sinceMs());
-    const sha256 = this.#sum.digest("hex");
+    const sha256 = this.#checksum.digest("hex");
     return { moment, entries: this.#entries, resets: this.#resets, sha256 };
   }
 

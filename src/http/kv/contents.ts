@@ -9,7 +9,7 @@ import type { HttpParts } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
 import { queryOf, strictQuery } from "../request/query.ts";
 import { jsonOf, quote } from "../response/answers.ts";
-import { othersFirst, streamMembers } from "../response/stream.ts";
+import { streamMembers, yieldToEventLoop } from "../response/stream.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 
 /** A worker answers with all its replicas, or with that of one partition. */
@@ -25,7 +25,7 @@ export function contents({ service }: HttpParts) {
         const query = strictQuery(request.url, partitioned === undefined ? [] : ["partition"]);
         const partition = partitionOfQuery(query);
         const own = partition === undefined ? undefined : partitioned?.digest(partition);
-        return jsonOf(await inTurns<object>(own ?? service.digest()));
+        return jsonOf(await runInSteps<object>(own ?? service.digest()));
       },
       {
         detail: describeRoute({
@@ -99,18 +99,18 @@ export function partitionOfQuery(query: ReadonlyMap<string, string>): number | u
 }
 
 /** Carries the steps out, and lets other calls be served between two of them. */
-async function inTurns<T>(steps: Generator<undefined, T>): Promise<T> {
+async function runInSteps<T>(steps: Generator<undefined, T>): Promise<T> {
   for (;;) {
     const step = steps.next();
     if (step.done) return step.value;
-    await othersFirst();
+    await yieldToEventLoop();
   }
 }
 
 function* members(entries: Iterable<ReadEntry>): Iterable<string> {
   for (const entry of entries) {
     const { key, sequence, epoch } = entry;
-    const stands = `${valueField(entry)},"version":${sequence},"epoch":${generationOf(epoch)}`;
-    yield `${quote(key)}:{${stands}${ttlField(entry)}}`;
+    const valueText = `${valueField(entry)},"version":${sequence},"epoch":${generationOf(epoch)}`;
+    yield `${quote(key)}:{${valueText}${ttlField(entry)}}`;
   }
 }

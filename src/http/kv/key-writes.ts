@@ -5,13 +5,13 @@
 import { formatVersion } from "../../entries/version.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { readBody, valueOfBody } from "../request/body.ts";
-import { hasTerms } from "../request/preconditions.ts";
+import { hasPreconditions } from "../request/preconditions.ts";
 import { strictQuery } from "../request/query.ts";
 import { ttlOfJson } from "../request/ttl.ts";
 import { quote, writtenText } from "../response/answers.ts";
 import { keyOfPath } from "./keys.ts";
 import { isRaw, putRaw } from "./raw.ts";
-import { writeOnTerms } from "./transactions.ts";
+import { writeConditionally } from "./transactions.ts";
 
 const PREFIX = "/kv/";
 const PARAMETERS = ["key"];
@@ -34,9 +34,9 @@ export function createKeyWrites(parts: HttpParts) {
     const value = valueOfBody(text, maxValueBytes, (found) => {
       ttl = found;
     });
-    if (ttl !== undefined || hasTerms(request)) {
-      const ends = ttl === undefined ? {} : { ttlMs: ttlOfJson(ttl) };
-      return writeOnTerms(request, parts, { do: "put", key, value, ...ends });
+    if (ttl !== undefined || hasPreconditions(request)) {
+      const expiry = ttl === undefined ? {} : { ttlMs: ttlOfJson(ttl) };
+      return writeConditionally(request, parts, { do: "put", key, value, ...expiry });
     }
     const { writes } = keysFor(request, parts);
     const { entry, acks, required, node } = await writes.write(key, value);
@@ -50,7 +50,7 @@ export function createKeyWrites(parts: HttpParts) {
     const { url } = request;
     if (url.includes("?")) strictQuery(url, PARAMETERS);
     const key = keyOfPath(url, PREFIX);
-    if (hasTerms(request)) return writeOnTerms(request, parts, { do: "delete", key });
+    if (hasPreconditions(request)) return writeConditionally(request, parts, { do: "delete", key });
     const { writes } = keysFor(request, parts);
     const { entry, existed, acks, required, node } = await writes.remove(key);
     const version = entry === undefined ? "null" : `"${formatVersion(entry)}"`;

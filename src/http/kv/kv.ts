@@ -4,7 +4,7 @@ import type { FoundEntry, ReadLevel } from "../../api/service.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { formatVersion } from "../../entries/version.ts";
-import { createLeaderRead } from "../forwarding/forward.ts";
+import { createLeaderRead } from "../forwarding/leader-read.ts";
 import type { Fetch } from "../metrics/requests.ts";
 import { DELETE_DOC, GET_DOC, PUT_DOC } from "../openapi/kv-docs.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
@@ -12,15 +12,15 @@ import { invalidRequest } from "../request/body.ts";
 import { acceptsVersion, namesTag } from "../request/entity-tags.ts";
 import { strictQuery } from "../request/query.ts";
 import {
-  ASKED_AGAIN,
   errorAnswer,
-  NOT_STORED,
+  NO_STORE,
   quote,
+  REVALIDATE,
   taggedText,
   toKvError,
 } from "../response/answers.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
-import { isLater, readLater } from "../watch/waiting-read.ts";
+import { blockingRead, isBlocking } from "../watch/blocking-read.ts";
 import { createKeyWrites } from "./key-writes.ts";
 import { keyOfPath } from "./keys.ts";
 import { isRaw, rawAnswer } from "./raw.ts";
@@ -32,10 +32,10 @@ const READ_PARAMETERS = ["key", "level", "raw", "atleast", "wait"];
 const ORIGIN_MIN = "https://".length;
 
 /** The calls on one key, by their method. */
-export type KeyCalls = Readonly<Record<"GET" | "PUT" | "DELETE", Fetch>>;
+export type KeyHandlers = Readonly<Record<"GET" | "PUT" | "DELETE", Fetch>>;
 
 /** Makes them for a node. */
-export function keyCalls(parts: HttpParts): KeyCalls {
+export function keyHandlers(parts: HttpParts): KeyHandlers {
   const { service } = parts;
   const { put, remove } = createKeyWrites(parts);
   const ownNode = quote(service.nodeId);
@@ -47,7 +47,7 @@ export function keyCalls(parts: HttpParts): KeyCalls {
     const { url } = request;
     const key = keyOfPath(url, PREFIX);
     const query = url.includes("?") ? strictQuery(url, READ_PARAMETERS) : undefined;
-    if (query !== undefined && isLater(query)) return getLater(request, key, query);
+    if (query !== undefined && isBlocking(query)) return getBlocking(request, key, query);
     const level = query === undefined ? levelByDefault : levelOf(query, levelByDefault);
     if (level === "linearizable") return getLinearizable(request, key);
     const found = keysFor(request, parts).service.readLocal(key);
@@ -69,12 +69,12 @@ export function keyCalls(parts: HttpParts): KeyCalls {
   }
 
   /** A local read that waits for something first. */
-  async function getLater(
+  async function getBlocking(
     request: Request,
     key: string,
     query: ReadonlyMap<string, string>,
   ): Promise<Response> {
-    const entry = await readLater(request, keysFor(request, parts), { key, query });
+    const entry = await blockingRead(request, keysFor(request, parts), { key, query });
     return answerRead(
       request,
       key,
@@ -98,7 +98,7 @@ export function keyCalls(parts: HttpParts): KeyCalls {
 }
 
 /** The same calls as a feature of an app. */
-export function kv(calls: KeyCalls) {
+export function kv(calls: KeyHandlers) {
   const put = ({ request }: Called) => calls.PUT(request);
   const get = ({ request }: Called) => calls.GET(request);
   const remove = ({ request }: Called) => calls.DELETE(request);
@@ -126,7 +126,7 @@ interface Called {
  * Answers calls on one key at once, and leaves all others to the app: its router and what it makes
  * for each call take a tenth of a read.
  */
-export function keysFirst(calls: KeyCalls, logger: Logger, app: Fetch): Fetch {
+export function keysFirst(calls: KeyHandlers, logger: Logger, app: Fetch): Fetch {
   const byMethod = new Map<string, Fetch>(Object.entries(calls));
   const fail = (error: unknown, request: Request) => errorAnswer(toKvError(error, logger, request));
   return (request) => {
@@ -165,7 +165,7 @@ function answerRead(
   const known = request.headers.get("if-none-match");
   const tag = `"${version}"`;
   // The time to live changes while the tag stays, so a cached copy would show an old one.
-  const caching = entry.ttlMs === undefined ? ASKED_AGAIN : NOT_STORED;
+  const caching = entry.ttlMs === undefined ? REVALIDATE : NO_STORE;
   if (known !== null && namesTag(known, tag)) {
     return new Response(null, { status: 304, headers: { etag: tag, "cache-control": caching } });
   }
@@ -175,7 +175,7 @@ function answerRead(
       `"node":${node}}`,
     tag,
   );
-  if (caching !== ASKED_AGAIN) answer.headers.set("cache-control", caching);
+  if (caching !== REVALIDATE) answer.headers.set("cache-control", caching);
   return answer;
 }
 

@@ -53,8 +53,8 @@ function answerPage(page: ListPage): Response {
     }
   }
   const whose = page.partitions && `,"partitions":${JSON.stringify(page.partitions)}`;
-  const goesOn = next === null ? "null" : quote(next);
-  return jsonText(`{"items":[${items.join(",")}],"next":${goesOn}${whose ?? ""}}`);
+  const nextText = next === null ? "null" : quote(next);
+  return jsonText(`{"items":[${items.join(",")}],"next":${nextText}${whose ?? ""}}`);
 }
 
 function readLimit(text: string | undefined): number {

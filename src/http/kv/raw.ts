@@ -6,9 +6,9 @@ import type { HttpParts } from "../parts.ts";
 import { invalidRequest, readRawBody } from "../request/body.ts";
 import { queryOf, strictQuery } from "../request/query.ts";
 import { ttlOf } from "../request/ttl.ts";
-import { ASKED_AGAIN } from "../response/answers.ts";
+import { REVALIDATE } from "../response/answers.ts";
 import { keyOfPath } from "./keys.ts";
-import { writeOnTerms } from "./transactions.ts";
+import { writeConditionally } from "./transactions.ts";
 
 /** Whether the query asks for the value as it is. */
 export function isRaw(url: string): boolean {
@@ -27,8 +27,8 @@ export async function putRaw(request: Request, parts: HttpParts): Promise<Respon
   const key = keyOfPath(request.url, "/kv/");
   const ttl = query.get("ttl");
   const value = `"${(await readRawBody(request, parts)).toString("base64")}"`;
-  const ends = ttl === undefined ? {} : { ttlMs: ttlOf(ttl) };
-  return writeOnTerms(request, parts, { do: "put", key, value, raw: true, ...ends });
+  const expiry = ttl === undefined ? {} : { ttlMs: ttlOf(ttl) };
+  return writeConditionally(request, parts, { do: "put", key, value, raw: true, ...expiry });
 }
 
 /** The bytes of a raw value, a text without its quotes, any other value as its JSON text. */
@@ -40,6 +40,6 @@ export function rawAnswer(
   const body = toBytes(value, raw);
   const type = raw ? "application/octet-stream" : isText ? "text/plain" : "application/json";
   // A browser must not take what somebody has stored here for a page.
-  const headers = { etag, "cache-control": ASKED_AGAIN, "x-content-type-options": "nosniff" };
+  const headers = { etag, "cache-control": REVALIDATE, "x-content-type-options": "nosniff" };
   return new Response(body, { headers: { ...headers, "content-type": type } });
 }

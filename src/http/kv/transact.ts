@@ -28,7 +28,7 @@ export function transact(parts: HttpParts) {
       strictQuery(request.url, []);
       const body = parse(await readBody(request, limits));
       validator ??= createValidator();
-      if (!validator.Check(body)) throw notOfNode();
+      if (!validator.Check(body)) throw invalidTransaction();
       const transaction = checked(body as Transaction, maxValueBytes);
       const answer = await keysFor(request, parts).service.transact(transaction);
       return jsonOf({ node: service.nodeId, ...answer });
@@ -78,14 +78,16 @@ function createValidator() {
 
 /** Where no secret is set anybody may call, so keys and values are checked as a client's are. */
 function checked(transaction: Transaction, maxValueBytes: number): Transaction {
-  if (transaction.conditions.length + transaction.operations.length === 0) throw notOfNode();
+  if (transaction.conditions.length + transaction.operations.length === 0)
+    throw invalidTransaction();
   for (const { key } of transaction.conditions) checkKey(key);
   const operations = transaction.operations.map((operation) => {
     checkKey(operation.key);
     if (operation.do !== "put" && operation.do !== "append") return operation;
     const text = parse(operation.value);
-    if (typeof text !== "string") throw notOfNode();
-    if (operation.raw && Buffer.from(text, "base64").toString("base64") !== text) throw notOfNode();
+    if (typeof text !== "string") throw invalidTransaction();
+    if (operation.raw && Buffer.from(text, "base64").toString("base64") !== text)
+      throw invalidTransaction();
     const value = checkValue(JSON.stringify(text), maxValueBytes);
     return { ...operation, value, bytesMax: maxValueBytes };
   });
@@ -96,11 +98,11 @@ function parse(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw notOfNode();
+    throw invalidTransaction();
   }
 }
 
-function notOfNode() {
+function invalidTransaction() {
   return invalidRequest("That is no transaction as nodes send them on; clients use POST /batch.");
 }
 

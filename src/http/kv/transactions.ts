@@ -10,7 +10,7 @@ import { BATCH_DOC, PATCH_DOC, SETTLE_DOC } from "../openapi/transaction-docs.ts
 import { type HttpParts, keysFor } from "../parts.ts";
 import { readBatch, wholeNumber } from "../request/batch-body.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
-import { conditionsOf, hasTerms, onceOf, requestIdOf } from "../request/preconditions.ts";
+import { conditionsOf, hasPreconditions, onceOf, requestIdOf } from "../request/preconditions.ts";
 import { strictQuery } from "../request/query.ts";
 import { ttlOf, ttlOfJson } from "../request/ttl.ts";
 import { quote, writtenText } from "../response/answers.ts";
@@ -40,7 +40,7 @@ export async function writeItem(
   parts: HttpParts,
   { key, value }: { readonly key: string; readonly value: string },
 ): Promise<{ readonly version: Version; readonly acks: number }> {
-  if (!hasTerms(request)) {
+  if (!hasPreconditions(request)) {
     const { entry, acks } = await keysFor(request, parts).writes.write(key, value);
     return { version: entry, acks };
   }
@@ -50,7 +50,7 @@ export async function writeItem(
 }
 
 /** A `PUT` or `DELETE` that a plain write is not enough for, answered as one. */
-export async function writeOnTerms(
+export async function writeConditionally(
   request: Request,
   parts: HttpParts,
   operation: Operation,
@@ -122,12 +122,12 @@ function patchOf(key: string, fields: ReadonlyMap<string, string>): Operation {
   onlyFields(fields, ["add", "ttl"]);
   const by = fields.get("add");
   const ttl = fields.get("ttl");
-  const ends = ttl === undefined ? {} : { ttlMs: ttlOfJson(ttl) };
-  if (by !== undefined) return { do: "add", key, by: wholeNumber(by, "add"), ...ends };
-  if (ends.ttlMs === undefined) {
+  const expiry = ttl === undefined ? {} : { ttlMs: ttlOfJson(ttl) };
+  if (by !== undefined) return { do: "add", key, by: wholeNumber(by, "add"), ...expiry };
+  if (expiry.ttlMs === undefined) {
     throw invalidRequest('The body is empty; send {"add": 1}, {"ttl": "30s"} or both.');
   }
-  return { do: "renew", key, ttlMs: ends.ttlMs };
+  return { do: "renew", key, ttlMs: expiry.ttlMs };
 }
 
 function textOf(fields: ReadonlyMap<string, string>, name: string): string {

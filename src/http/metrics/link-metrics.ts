@@ -27,22 +27,22 @@ export function defineLinks(registry: Registry): LinkMeter & { set(): void } {
     "kvnode_link_received_messages_total",
     "Messages from other nodes of the cluster.",
   );
-  const out = { bytes: 0, messages: 0 };
-  const come = { bytes: 0, messages: 0 };
+  const outgoing = { bytes: 0, messages: 0 };
+  const incoming = { bytes: 0, messages: 0 };
   return {
     sent(bytes) {
-      out.bytes += bytes;
-      out.messages += 1;
+      outgoing.bytes += bytes;
+      outgoing.messages += 1;
     },
     received(bytes) {
-      come.bytes += bytes;
-      come.messages += 1;
+      incoming.bytes += bytes;
+      incoming.messages += 1;
     },
     set() {
-      sent(out.bytes);
-      messagesSent(out.messages);
-      received(come.bytes);
-      messagesReceived(come.messages);
+      sent(outgoing.bytes);
+      messagesSent(outgoing.messages);
+      received(incoming.bytes);
+      messagesReceived(incoming.messages);
     },
   };
 }

@@ -2,7 +2,7 @@
 import { Elysia } from "elysia";
 import { describeRoute } from "../openapi/openapi.ts";
 import type { ControllerParts, HttpParts } from "../parts.ts";
-import { NOT_STORED } from "../response/answers.ts";
+import { NO_STORE } from "../response/answers.ts";
 
 /** At a node of a group, and at a worker. */
 export function metricsRoute({ service, metrics, connections }: HttpParts) {
@@ -21,7 +21,7 @@ export function controllerMetricsRoute({ service, metrics }: ControllerParts) {
 }
 
 function exposition(contentType: string, example: string, render: () => Promise<string>) {
-  const headers = { "content-type": contentType, "cache-control": NOT_STORED };
+  const headers = { "content-type": contentType, "cache-control": NO_STORE };
   return new Elysia({ name: "metrics" }).get(
     "/metrics",
     async () => new Response(await render(), { headers }),

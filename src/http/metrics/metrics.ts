@@ -17,7 +17,7 @@ import {
   type RequestCounter,
 } from "./process-metrics.ts";
 import { defineRedis } from "./redis-metrics.ts";
-import { type Bounds, defineState, type NodeState } from "./state-metrics.ts";
+import { defineState, type Limits, type NodeState } from "./state-metrics.ts";
 import { defineStorage, type StorageMeter } from "./storage-metrics.ts";
 
 /** From a write on an idle local group (0.2 ms) to the default time-out (2 s) and beyond. */
@@ -38,7 +38,7 @@ export interface Metrics extends RequestCounter, WriteMeter {
   readonly contentType: string;
 }
 
-export interface MetricsOptions extends Bounds {
+export interface MetricsOptions extends Limits {
   readonly role?: "leader" | "follower" | "worker";
   /** Of this process's log; where nobody counts them there is no such metric. */
   readonly events?: EventCounts;

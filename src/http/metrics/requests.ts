@@ -66,7 +66,7 @@ function routeClass(url: string): string {
  * What a follower answers that no leader reaches may be old. So each of its answers has the header
  * `Warning: 110` (stale, RFC 7234, section 5.5.1) as long as there is reason.
  */
-export function sayStale(service: KvService, fetch: Fetch): Fetch {
+export function addStaleWarning(service: KvService, fetch: Fetch): Fetch {
   return (request) => {
     const answer = fetch(request);
     const { warning } = service;

@@ -17,7 +17,7 @@ export interface NodeState {
 }
 
 /** Settings that bound something whose size is a metric too. */
-export interface Bounds {
+export interface Limits {
   /** Under way to one follower. */
   readonly linkQueueBytes?: number | undefined;
   /** Of writes that wait for their quorum. */
@@ -25,7 +25,7 @@ export interface Bounds {
 }
 
 /** States of the node; `set` takes what they are now. */
-export function defineState(registry: Registry, bounds: Bounds) {
+export function defineState(registry: Registry, limits: Limits) {
   const { gauge } = metricsIn(registry);
   const isLeader = gauge("kvnode_leader", "1 if this node leads its group, else 0.");
   const synced = gauge(
@@ -45,14 +45,14 @@ export function defineState(registry: Registry, bounds: Bounds) {
   const followers = defineFollowers(registry);
   const setCounters = defineCounters(registry);
   const setConnections = defineConnections(registry);
-  if (bounds.linkQueueBytes !== undefined) {
+  if (limits.linkQueueBytes !== undefined) {
     gauge("kvnode_follower_queue_bytes_max", "Above this a follower is served by catch-up.").set(
-      bounds.linkQueueBytes,
+      limits.linkQueueBytes,
     );
   }
-  if (bounds.pendingBytes !== undefined) {
+  if (limits.pendingBytes !== undefined) {
     gauge("kvnode_pending_bytes_max", "Above this writes are refused as overloaded.").set(
-      bounds.pendingBytes,
+      limits.pendingBytes,
     );
   }
   return {

@@ -10,7 +10,7 @@ import { swagger } from "@elysiajs/swagger";
 import { type DocumentDecoration, Elysia } from "elysia";
 import { SECURITY_SCHEMES, withAccess } from "../access/describe.ts";
 import { tagOf, unchanged } from "../request/entity-tags.ts";
-import { ASKED_AGAIN } from "../response/answers.ts";
+import { REVALIDATE } from "../response/answers.ts";
 import { ERROR_SCHEMA } from "./error-docs.ts";
 import scalarPath from "./scalar/standalone.js.br" with { type: "file" };
 
@@ -30,7 +30,7 @@ const OFFLINE_PAGE = {
 };
 
 /** The browser's own lock on the page: whatever the script tries, nothing leaves this node. */
-const ONLY_THIS_NODE = [
+const CONTENT_SECURITY_POLICY = [
   "default-src 'self'",
   "script-src 'self' 'unsafe-inline' 'unsafe-eval'",
   "style-src 'self' 'unsafe-inline'",
@@ -69,9 +69,9 @@ export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
   const used = new Set(routes.flatMap(({ hooks }) => hooks.detail?.tags ?? []));
   return new Elysia({ name: "docs" })
     .onBeforeHandle(({ set }) => {
-      set.headers["content-security-policy"] = ONLY_THIS_NODE;
+      set.headers["content-security-policy"] = CONTENT_SECURITY_POLICY;
       // The next executable at this address describes other calls.
-      set.headers["cache-control"] = ASKED_AGAIN;
+      set.headers["cache-control"] = REVALIDATE;
     })
     .get(SCRIPT_ROUTE, ({ request }) => script(request), { detail: { hide: true } })
     .use(
@@ -95,7 +95,7 @@ export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
 
 async function script(request: Request): Promise<Response> {
   scalar ??= unpack(scalarPath);
-  const headers = { etag: tagOf(await scalar), "cache-control": ASKED_AGAIN };
+  const headers = { etag: tagOf(await scalar), "cache-control": REVALIDATE };
   return (
     unchanged(request, headers) ??
     new Response(await scalar, { headers: { ...headers, "content-type": SCRIPT_TYPE } })

@@ -1,7 +1,7 @@
 /** How the calls on one key and the list are described in OpenAPI. */
 import type { Deleted, Entry, Written } from "../../api/answers.ts";
 import { ANY_VALUE, closedObject, describeRoute, KEY_IN_PATH, schemaOf } from "./openapi.ts";
-import { IF_MATCH, REFUSED_TERMS, TERMS, TTL } from "./precondition-docs.ts";
+import { IF_MATCH, PRECONDITION_ERRORS, PRECONDITION_HEADERS, TTL } from "./precondition-docs.ts";
 
 const ETAG = { etag: "The version as entity tag." };
 export const VERSION = { type: "string", description: "epoch.sequence", example: "1.42" };
@@ -24,11 +24,11 @@ const WRITTEN_FIELDS = {
 };
 
 /** No write and no confirmed read is possible now. */
-export const NOT_NOW = [
+export const UNAVAILABLE = [
   ...(["not_enough_replicas", "recovering", "overloaded", "storage_failed", "stopping"] as const),
 ];
 /** The write may have been applied. */
-export const UNCERTAIN = [
+export const INDETERMINATE = [
   ...(["quorum_timeout", "quorum_unreachable", "leader_changed", "forward_lost"] as const),
 ];
 
@@ -47,7 +47,7 @@ export const PUT_DOC = describeRoute({
     "worker takes it and sends it on to the key's primary. Of a field that stands twice the last " +
     "one counts. The body may come as gzip, deflate, br or zstd. With `?raw` it is the value, " +
     "byte for byte.",
-  parameters: [KEY_IN_PATH, ...TERMS],
+  parameters: [KEY_IN_PATH, ...PRECONDITION_HEADERS],
   body: PUT_BODY,
   answers: {
     200: {
@@ -58,9 +58,9 @@ export const PUT_DOC = describeRoute({
   },
   errors: [
     ...(["invalid_request", "not_leader", "too_large"] as const),
-    ...REFUSED_TERMS,
-    ...NOT_NOW,
-    ...UNCERTAIN,
+    ...PRECONDITION_ERRORS,
+    ...UNAVAILABLE,
+    ...INDETERMINATE,
   ],
 });
 
@@ -138,7 +138,7 @@ export const GET_DOC = describeRoute({
     "invalid_request",
     "not_found",
     "condition_failed",
-    ...NOT_NOW,
+    ...UNAVAILABLE,
     "quorum_timeout",
     "leader_changed",
     "leader_unreachable",
@@ -152,7 +152,7 @@ export const DELETE_DOC = describeRoute({
   tag: "keys",
   summary: "Remove a key",
   description: "As a write. An absent key costs no write; `existed` says which it was.",
-  parameters: [KEY_IN_PATH, ...TERMS],
+  parameters: [KEY_IN_PATH, ...PRECONDITION_HEADERS],
   answers: {
     200: {
       description: "Acknowledged: the key is gone at the leader and at least `required` followers.",
@@ -165,9 +165,9 @@ export const DELETE_DOC = describeRoute({
   },
   errors: [
     ...(["invalid_request", "not_leader"] as const),
-    ...REFUSED_TERMS,
-    ...NOT_NOW,
-    ...UNCERTAIN,
+    ...PRECONDITION_ERRORS,
+    ...UNAVAILABLE,
+    ...INDETERMINATE,
   ],
 });
 

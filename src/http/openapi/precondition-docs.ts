@@ -19,7 +19,7 @@ export const IF_MATCH = {
 } as const;
 
 /** Headers of writes to one key. */
-export const TERMS = [
+export const PRECONDITION_HEADERS = [
   IF_MATCH,
   {
     name: "if-none-match",
@@ -39,6 +39,6 @@ export const TTL = {
 };
 
 /** Refusals that only changes with terms know. */
-export const REFUSED_TERMS = [
+export const PRECONDITION_ERRORS = [
   ...(["condition_failed", "upgrade_first", "settled_void", "key_reused"] as const),
 ];

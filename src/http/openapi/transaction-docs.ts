@@ -1,15 +1,20 @@
 /** How conditional changes, batches and settled doubts are described in OpenAPI. */
 import type { BatchAnswer, Confirmed, Entry, Settled } from "../../api/answers.ts";
 import { OPERATIONS_MAX } from "../request/batch-body.ts";
-import { NOT_NOW, STORED, UNCERTAIN, VERSION } from "./kv-docs.ts";
+import { INDETERMINATE, STORED, UNAVAILABLE, VERSION } from "./kv-docs.ts";
 import { ANY_VALUE, closedObject, describeRoute, KEY_IN_PATH, schemaOf } from "./openapi.ts";
-import { IDEMPOTENCY_KEY, REFUSED_TERMS, TERMS, TTL } from "./precondition-docs.ts";
+import {
+  IDEMPOTENCY_KEY,
+  PRECONDITION_ERRORS,
+  PRECONDITION_HEADERS,
+  TTL,
+} from "./precondition-docs.ts";
 
 const ERRORS = [
   ...(["invalid_request", "not_leader", "too_large"] as const),
-  ...REFUSED_TERMS,
-  ...NOT_NOW,
-  ...UNCERTAIN,
+  ...PRECONDITION_ERRORS,
+  ...UNAVAILABLE,
+  ...INDETERMINATE,
 ];
 
 const PATCHED = {
@@ -24,7 +29,7 @@ export const PATCH_DOC = describeRoute({
     "`add` takes a whole number; an absent key is 0, and its time to live stays unless `ttl` " +
     "stands beside it. `ttl` alone renews the time to live (null removes it) and keeps value and " +
     "version.",
-  parameters: [KEY_IN_PATH, ...TERMS],
+  parameters: [KEY_IN_PATH, ...PRECONDITION_HEADERS],
   body: {
     schema: {
       type: "object",
@@ -161,5 +166,5 @@ export const SETTLE_DOC = describeRoute({
       example: { outcome: "applied", version: "1.42" } satisfies Settled,
     },
   },
-  errors: ["invalid_request", "not_leader", "upgrade_first", ...NOT_NOW, ...UNCERTAIN],
+  errors: ["invalid_request", "not_leader", "upgrade_first", ...UNAVAILABLE, ...INDETERMINATE],
 });

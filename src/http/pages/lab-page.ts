@@ -15,7 +15,7 @@ import phone from "../../ui/styles/phone.css" with { type: "text" };
 import tables from "../../ui/styles/tables.css" with { type: "text" };
 import type { Fetch } from "../metrics/requests.ts";
 import { errorAnswer } from "../response/answers.ts";
-import { refuseForeignPages } from "../server/foreign-pages.ts";
+import { refuseCrossSiteWrites } from "../server/cross-site.ts";
 import { pageScript } from "./page-script.ts";
 import { STORY_PARTS, storiesDocument } from "./stories.ts";
 import { documentOf, PAGE_HEADERS, type PagePart, part, SCRIPT_TYPE, STYLE_TYPE } from "./ui.ts";
@@ -40,7 +40,7 @@ export type LabHandler = (request: Request) => Promise<Response | undefined>;
 
 /** The page, its parts and what these handlers answer. */
 export function labPage(handlers: readonly LabHandler[]): Fetch {
-  const answer = refuseForeignPages(async (request) => {
+  const answer = refuseCrossSiteWrites(async (request) => {
     const { pathname } = new URL(request.url);
     const known = PARTS[pathname];
     if (known !== undefined) return part(request, known);

@@ -11,7 +11,7 @@ import microscope from "../../ui/styles/microscope.css" with { type: "text" };
 import phone from "../../ui/styles/phone.css" with { type: "text" };
 import tables from "../../ui/styles/tables.css" with { type: "text" };
 import { tagOf, unchanged } from "../request/entity-tags.ts";
-import { ASKED_AGAIN } from "../response/answers.ts";
+import { REVALIDATE } from "../response/answers.ts";
 import { pageScript } from "./page-script.ts";
 
 /** The browser's own lock on the page: nothing comes from or goes to anybody but this node. */
@@ -30,7 +30,7 @@ const POLICY = [
 
 const SHARED_HEADERS = {
   // Asked for again each time, since the next executable at this address brings another page.
-  "cache-control": ASKED_AGAIN,
+  "cache-control": REVALIDATE,
   "x-content-type-options": "nosniff",
 };
 

@@ -107,12 +107,12 @@ function readOperation(fields: Fields, place: string, maxValueBytes: number): Op
   const key = keyOf(fields, name, place);
   const ttl = fields.get("ttl");
   const ttlMs = ttl === undefined ? undefined : ttlOfJson(ttl);
-  const ends = ttlMs === undefined ? {} : { ttlMs };
+  const expiry = ttlMs === undefined ? {} : { ttlMs };
   switch (name) {
     case "put":
-      return { do: "put", key, ...readPut(fields, place, maxValueBytes), ...ends };
+      return { do: "put", key, ...readPut(fields, place, maxValueBytes), ...expiry };
     case "add":
-      return { do: "add", key, by: wholeNumber(fields.get("by") ?? "1", place), ...ends };
+      return { do: "add", key, by: wholeNumber(fields.get("by") ?? "1", place), ...expiry };
     case "renew":
       if (ttlMs === undefined) {
         throw invalidRequest(`${place} needs a ttl, or null for none.`, { field: place });

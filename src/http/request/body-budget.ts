@@ -35,7 +35,7 @@ export class BodyBudget {
   }
 
   /** Takes back what was counted for a body, whatever became of it. */
-  give(bytes: number): void {
+  release(bytes: number): void {
     this.#bytes -= bytes;
   }
 }

@@ -124,7 +124,7 @@ async function readStream(
     reader.cancel().catch(() => {});
     throw error;
   } finally {
-    bodies.give(size);
+    bodies.release(size);
   }
 }
 

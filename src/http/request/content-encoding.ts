@@ -1,8 +1,8 @@
 /** Bodies that come compressed. */
 import { brotliDecompressSync, inflateRawSync, unzipSync, zstdDecompressSync } from "node:zlib";
 
-type Bounds = { readonly maxOutputLength: number };
-type Decode = (bytes: Uint8Array, bounds: Bounds) => Uint8Array;
+type Limits = { readonly maxOutputLength: number };
+type Decode = (bytes: Uint8Array, limits: Limits) => Uint8Array;
 
 const DECODERS: ReadonlyMap<string, Decode> = new Map<string, Decode>([
   ["gzip", unzipSync],
@@ -32,8 +32,8 @@ export function decompress(
 }
 
 /** Behind the two bytes of zlib, as the standard has it, or without them, as some send it. */
-function inflate(bytes: Uint8Array, bounds: Bounds): Uint8Array {
+function inflate(bytes: Uint8Array, limits: Limits): Uint8Array {
   const [first = 0, second = 0] = bytes;
   const isZlib = first % 16 === 8 && (first * 256 + second) % 31 === 0;
-  return (isZlib ? unzipSync : inflateRawSync)(bytes, bounds);
+  return (isZlib ? unzipSync : inflateRawSync)(bytes, limits);
 }

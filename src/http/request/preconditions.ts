@@ -14,7 +14,7 @@ const IDEMPOTENCY_KEY = "idempotency-key";
 export const VERSION_FORM = /^\d+\.\d+$/;
 
 /** Whether a write has any such header. */
-export function hasTerms({ headers }: Request): boolean {
+export function hasPreconditions({ headers }: Request): boolean {
   return headers.has(IF_MATCH) || headers.has(IF_NONE_MATCH) || headers.has(IDEMPOTENCY_KEY);
 }
 

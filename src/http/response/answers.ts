@@ -10,15 +10,15 @@ import type { Logger } from "../../base/log.ts";
 const JSON_TYPE = "application/json";
 
 /** `cache-control`: without one, any cache on the way may keep an answer and give it to others. */
-export const NOT_STORED = "no-store";
+export const NO_STORE = "no-store";
 /** For what has an entity tag: a cache may keep it, and asks each time whether it still holds. */
-export const ASKED_AGAIN = "no-cache";
+export const REVALIDATE = "no-cache";
 
 // As Headers, which an answer copies in half the time that it needs for an object.
-const PLAIN_HEADERS = new Headers({ "content-type": JSON_TYPE, "cache-control": NOT_STORED });
+const PLAIN_HEADERS = new Headers({ "content-type": JSON_TYPE, "cache-control": NO_STORE });
 const PLAIN = { headers: PLAIN_HEADERS };
 const WRITTEN = { headers: new Headers({ "content-type": JSON_TYPE }) };
-const TAGGED_HEADERS = new Headers({ "content-type": JSON_TYPE, "cache-control": ASKED_AGAIN });
+const TAGGED_HEADERS = new Headers({ "content-type": JSON_TYPE, "cache-control": REVALIDATE });
 const TAGGED = { headers: TAGGED_HEADERS };
 
 /** Printable ASCII without quote and backslash: a JSON string is that text between quotes. */

@@ -1,5 +1,5 @@
 /** Large JSON objects, sent piece by piece: never the whole store as one text in memory. */
-import { NOT_STORED } from "./answers.ts";
+import { NO_STORE } from "./answers.ts";
 
 /** About how much text one chunk holds. */
 const CHUNK_TEXT = 64 * 1024;
@@ -32,13 +32,13 @@ export function streamMembers(head: string, members: Iterable<string>, tail: str
   }
 
   const first = nextChunk(head);
-  const headers = { "content-type": "application/json", "cache-control": NOT_STORED };
+  const headers = { "content-type": "application/json", "cache-control": NO_STORE };
   if (done) return new Response(first, { headers });
   let waiting: Uint8Array | undefined = first;
   const body = new ReadableStream<Uint8Array>({
     async pull(controller) {
       // A client that reads quickly would else be sent everything before anybody else is served.
-      if (waiting === undefined) await othersFirst();
+      if (waiting === undefined) await yieldToEventLoop();
       if (done) return;
       const chunk = waiting ?? nextChunk("");
       waiting = undefined;
@@ -54,6 +54,6 @@ export function streamMembers(head: string, members: Iterable<string>, tail: str
 }
 
 /** Resolves when other calls that wait have been served: for work that is done piece by piece. */
-export function othersFirst(): Promise<void> {
+export function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -34,8 +34,8 @@ export function confirmedFields({ acks, required }: TransactionAnswer, node: str
 /** What stands after an operation; only the version where it was put, since the client has it. */
 export function resultText(result: Result): string {
   const { key, version, value, existed } = result;
-  const stands = value === undefined ? "" : `${valueField(result)},`;
+  const valueText = value === undefined ? "" : `${valueField(result)},`;
   const was = existed === undefined ? "" : `,"existed":${existed}`;
   const about = `${versionText(version)}${ttlField(result)}${was}`;
-  return `{"key":${quote(key)},${stands}"version":${about}}`;
+  return `{"key":${quote(key)},${valueText}"version":${about}}`;
 }

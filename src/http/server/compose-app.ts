@@ -13,7 +13,7 @@ import { type DocsOptions, docs } from "../openapi/docs.ts";
 import type { AppOptions } from "../parts.ts";
 import { refuseConditionalWrites } from "../request/entity-tags.ts";
 import { errorAnswer, toKvError } from "../response/answers.ts";
-import { refuseForeignPages } from "./foreign-pages.ts";
+import { refuseCrossSiteWrites } from "./cross-site.ts";
 import { showHttps } from "./https-addresses.ts";
 import { createNoRoute, type Elsewhere } from "./not-found.ts";
 
@@ -61,7 +61,7 @@ export function composeApp(options: ComposeOptions): App {
   // Around it and not as its own wrappers, which it would make anew for each request.
   const audit = new Audit(options);
   const calls = refuseConditionalWrites(around(audit.around(app.fetch)));
-  let fetch = refuseForeignPages(overTls ? showHttps(calls) : calls);
+  let fetch = refuseCrossSiteWrites(overTls ? showHttps(calls) : calls);
   if (access !== undefined) {
     invariant(connections !== undefined, "a guard knows where requests come from");
     fetch = guard({ access, connections, audit, noRoute }, fetch);

@@ -42,7 +42,7 @@ type Watched = Pick<Listeners<Server<unknown>>, "all" | "newest">;
 /** More nodes than a group can have, each of them connected twice. */
 export const LINKS_MAX = 64;
 
-const LOOK_EVERY_MS = 250;
+const POLL_INTERVAL_MS = 250;
 const WARN_EVERY_MS = 10_000;
 /** Files that clients may not take: links to and from other nodes, the storage's, the log. */
 const OTHER_FILES = 256;
@@ -77,7 +77,7 @@ export class Connections {
     void countOpenFiles().then((files) => {
       this.#filesAtStart = files ?? 0;
     });
-    this.#timer = setInterval(() => void this.#look(), LOOK_EVERY_MS);
+    this.#timer = setInterval(() => void this.#poll(), POLL_INTERVAL_MS);
     this.#timer.unref();
   }
 
@@ -91,7 +91,7 @@ export class Connections {
   }
 
   /** This request may be silent for as long as it likes. */
-  spare(request: Request): void {
+  disableTimeout(request: Request): void {
     this.#servers?.newest.timeout(this.#originals.get(request) ?? request, 0);
   }
 
@@ -170,7 +170,7 @@ export class Connections {
     return sum;
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const files = await countOpenFiles();
     if (files === undefined) return;
     this.#open = Math.max(0, files - this.#filesAtStart - this.#links());

@@ -3,7 +3,7 @@
  * answer to `OPTIONS`, which no route has for itself.
  */
 import { KvError, refusal } from "../../base/errors.ts";
-import { errorAnswer, NOT_STORED } from "../response/answers.ts";
+import { errorAnswer, NO_STORE } from "../response/answers.ts";
 
 interface Route {
   readonly method: string;
@@ -41,7 +41,7 @@ export function createNoRoute(routes: readonly Route[], elsewhere?: Elsewhere) {
  * count nothing but 200. It permits no page of another site anything, see foreign-pages.ts.
  */
 function optionsAnswer(allow: readonly string[]): Response {
-  const headers = { allow: [...allow, "OPTIONS"].sort().join(", "), "cache-control": NOT_STORED };
+  const headers = { allow: [...allow, "OPTIONS"].sort().join(", "), "cache-control": NO_STORE };
   return new Response(null, { headers });
 }
 

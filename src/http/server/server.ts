@@ -6,9 +6,9 @@ import { Listeners, PortError } from "../../base/listeners.ts";
 import type { Access } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import { gatePeer } from "../access/peer-gate.ts";
-import { refuseMisread, routesBySegments } from "../request/as-sent.ts";
+import { refuseRewrittenUrl, routesBySegments } from "../request/rewritten-url.ts";
 import type { Connections } from "./connections.ts";
-import { refuseLinkOfPage } from "./foreign-pages.ts";
+import { refuseBrowserLink } from "./cross-site.ts";
 
 /** Takes over the requests that become links between nodes. */
 export interface PeerSockets<Data> {
@@ -54,7 +54,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
     if (isPath(request.url, PEER_PATH)) {
       const wantsLink = request.headers.has("upgrade");
       const answered =
-        (wantsLink ? refuseLinkOfPage(request) : undefined) ??
+        (wantsLink ? refuseBrowserLink(request) : undefined) ??
         (access && gatePeer(request, access, connections)) ??
         (wantsLink ? connections.refuseLink() : undefined);
       if (answered !== undefined) return answered;
@@ -62,8 +62,8 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
     }
     const { params } = received as Partial<BunRequest>;
     const answered =
-      connections.refuseRequest(request) ?? refuseMisread(request, params) ?? fetch(request);
-    return server === servers.newest ? answered : asLast(answered);
+      connections.refuseRequest(request) ?? refuseRewrittenUrl(request, params) ?? fetch(request);
+    return server === servers.newest ? answered : withConnectionClose(answered);
   }
 
   function open(port: number, tls: ServerTls | undefined, reusePort: boolean): Server<Data> {
@@ -94,7 +94,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
 }
 
 /** Tells the client to connect anew for its next request, and so to meet the new certificate. */
-async function asLast(answer: Response | Promise<Response>): Promise<Response> {
+async function withConnectionClose(answer: Response | Promise<Response>): Promise<Response> {
   const response = await answer;
   response.headers.set("connection", "close");
   return response;

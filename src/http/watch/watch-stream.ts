@@ -12,14 +12,14 @@ export interface WatchStreamOptions<Event> {
   readonly signal: AbortSignal;
   readonly bytesOf: (events: readonly Event[]) => Uint8Array;
   /** What a silent stream says, to show that it is there. */
-  readonly signs: { readonly first: string; readonly later: string; readonly everyMs: number };
+  readonly keepAlive: { readonly first: string; readonly later: string; readonly everyMs: number };
 }
 
 const encoder = new TextEncoder();
 
 export function streamOf<Event>(
   watching: Watching<Event>,
-  { signal, bytesOf, signs }: WatchStreamOptions<Event>,
+  { signal, bytesOf, keepAlive }: WatchStreamOptions<Event>,
 ): ReadableStream<Uint8Array> {
   let timer: NodeJS.Timeout | undefined;
   const end = () => {
@@ -29,10 +29,10 @@ export function streamOf<Event>(
   signal.addEventListener("abort", end);
   return new ReadableStream<Uint8Array>({
     start(controller) {
-      controller.enqueue(encoder.encode(signs.first));
+      controller.enqueue(encoder.encode(keepAlive.first));
       timer = setInterval(() => {
-        if ((controller.desiredSize ?? 0) > 0) controller.enqueue(encoder.encode(signs.later));
-      }, signs.everyMs);
+        if ((controller.desiredSize ?? 0) > 0) controller.enqueue(encoder.encode(keepAlive.later));
+      }, keepAlive.everyMs);
       // The client may have left while its request was being read.
       if (signal.aborted) end();
     },

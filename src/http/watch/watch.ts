@@ -6,7 +6,7 @@ import { formatVersion } from "../../entries/version.ts";
 import { describeRoute } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { strictQuery } from "../request/query.ts";
-import { NOT_STORED, quote } from "../response/answers.ts";
+import { NO_STORE, quote } from "../response/answers.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { streamOf } from "./watch-stream.ts";
 
@@ -15,7 +15,7 @@ const KEEP_ALIVE = { first: ": kvnode\n\n", later: ":\n\n", everyMs: 10_000 };
 
 const HEADERS = {
   "content-type": "text/event-stream; charset=utf-8",
-  "cache-control": NOT_STORED,
+  "cache-control": NO_STORE,
   // Some proxies would gather an answer before they pass it on.
   "x-accel-buffering": "no",
 };
@@ -38,10 +38,10 @@ export function watch(parts: HttpParts) {
         watching.close();
         return new Response(null, { headers: HEADERS });
       }
-      connections?.spare(request);
+      connections?.disableTimeout(request);
       const { signal } = request;
       const bytesOf = (events: readonly WatchEvent[]) => encoded.bytesOf(events);
-      const events = streamOf(watching, { signal, bytesOf, signs: KEEP_ALIVE });
+      const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE });
       return new Response(events, { headers: HEADERS });
     },
     { detail: WATCH_DOC },
@@ -85,9 +85,9 @@ function changesOf(entries: readonly ReadEntry[]): readonly [name: string, data:
  */
 export function changeText(entry: ReadEntry, ttlText = ttlField(entry)): string {
   const { key, value } = entry;
-  const stands = value === undefined ? "" : `${valueField(entry)},`.replace(/[\r\n]+/g, " ");
+  const valueText = value === undefined ? "" : `${valueField(entry)},`.replace(/[\r\n]+/g, " ");
   const about = `"version":"${formatVersion(entry)}"${ttlText}`;
-  return `{"key":${quote(key)},${stands}${about}}`;
+  return `{"key":${quote(key)},${valueText}${about}}`;
 }
 
 const WATCH_DOC = describeRoute({

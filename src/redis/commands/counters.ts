@@ -1,8 +1,8 @@
 /** Commands that add to a number. */
 import { looksDecimal } from "../../base/long-double.ts";
+import { NO_INTEGER, toInteger } from "../arguments.ts";
 import type { Commands, Plan } from "../client.ts";
 import { integer, ReplyError } from "../reply.ts";
-import { NO_INTEGER, toInteger } from "../words.ts";
 import { valueOrNil, writing } from "./shapes.ts";
 
 const LOWEST = String(-(2n ** 63n));

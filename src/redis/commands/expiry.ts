@@ -1,9 +1,9 @@
 /** Commands on a key's time to live. */
 import type { KeyTest } from "../../api/transaction.ts";
+import { type TimeUnit, toInteger, toTtlMs } from "../arguments.ts";
 import type { Command, Commands } from "../client.ts";
-import type { Words } from "../parser.ts";
+import type { Args } from "../parser.ts";
 import { integer, ReplyError } from "../reply.ts";
-import { type TimeUnit, toInteger, toTtlMs } from "../words.ts";
 import { guarded, reading, renewal, whetherDone, writing } from "./shapes.ts";
 
 /** What each option asks of the key as it stands. */
@@ -45,7 +45,7 @@ function expire(name: string, unit: TimeUnit): Command {
   });
 }
 
-function testsOf(options: Words): KeyTest["is"][] {
+function testsOf(options: Args): KeyTest["is"][] {
   const tests = new Set<KeyTest["is"]>();
   for (const option of options) {
     const test = TESTS.get(option.toUpperCase());

@@ -1,7 +1,7 @@
 /** Commands about the node. Each calls itself a master, since each takes every write. */
 import type { Client, Commands } from "../client.ts";
 import { compileGlob } from "../glob.ts";
-import type { Words } from "../parser.ts";
+import type { Args } from "../parser.ts";
 import { array, bulk, map, type Reply, verbatim } from "../reply.ts";
 import { sectionsOf } from "./info-sections.ts";
 
@@ -13,8 +13,8 @@ export const INFO: Commands = {
   time: { arity: 1, needs: "read", run: time },
 };
 
-function info(words: Words, client: Client): Reply {
-  const asked = words.slice(1).map((word) => word.toLowerCase());
+function info(args: Args, client: Client): Reply {
+  const asked = args.slice(1).map((arg) => arg.toLowerCase());
   const wantsAll = asked.length === 0 || asked.some((name) => EVERY_SECTION.includes(name));
   const sections = Object.entries(sectionsOf(client))
     .filter(([name]) => wantsAll || asked.includes(name.toLowerCase()))
@@ -25,14 +25,14 @@ function info(words: Words, client: Client): Reply {
   return verbatim(client.protocol, sections.join("\r\n"));
 }
 
-function config(words: Words, { server, protocol }: Client): Reply {
+function config(args: Args, { server, protocol }: Client): Reply {
   const settings = {
     ...{ save: "", appendonly: server.durable ? "yes" : "no", appendfsync: "always" },
     ...{ databases: 1, timeout: 0, maxmemory: 0, "maxmemory-policy": "noeviction" },
     ...{ maxclients: server.maxConnections, "proto-max-bulk-len": server.maxValueBytes },
     ...{ port: server.port, "cluster-enabled": "no", "notify-keyspace-events": "" },
   };
-  const patterns = words.slice(2).map((word) => compileGlob(word.toLowerCase()));
+  const patterns = args.slice(2).map((arg) => compileGlob(arg.toLowerCase()));
   const asked = Object.entries(settings).filter(([name]) => patterns.some((fits) => fits(name)));
   return map(protocol, Object.fromEntries(asked.map(([name, is]) => [name, bulk(String(is))])));
 }

@@ -2,62 +2,62 @@
 
 import type { Condition } from "../../api/transaction.ts";
 import { KvError } from "../../base/errors.ts";
+import { toKey } from "../arguments.ts";
 import type { Client, Command, Commands, Plan, Queue } from "../client.ts";
 import { errorReply } from "../errors.ts";
-import type { Words } from "../parser.ts";
+import type { Args } from "../parser.ts";
 import { bytesOf, repliesTo } from "../plans.ts";
 import { array, nil, OK, type Reply, ReplyError } from "../reply.ts";
 import { type Change, Rewind, tested } from "../rewind.ts";
-import { toKey } from "../words.ts";
 
-const AT_ONCE = { arity: 1, needs: "read", atOnce: true } as const;
+const IMMEDIATE = { arity: 1, needs: "read", immediate: true } as const;
 
 export const TRANSACTIONS: Commands = {
-  multi: { ...AT_ONCE, run: begin },
-  exec: { ...AT_ONCE, run: execute },
-  discard: { ...AT_ONCE, run: discard },
-  watch: { ...AT_ONCE, arity: -2, keys: [1, -1, 1], run: watch },
+  multi: { ...IMMEDIATE, run: begin },
+  exec: { ...IMMEDIATE, run: execute },
+  discard: { ...IMMEDIATE, run: discard },
+  watch: { ...IMMEDIATE, arity: -2, keys: [1, -1, 1], run: watch },
   unwatch: { arity: 1, needs: "read", run: unwatch },
 };
 
 /** Keeps a command for EXEC; throws where too much is kept. */
-export function enqueue(client: Client, command: Command, words: Words): Reply {
+export function enqueue(client: Client, command: Command, args: Args): Reply {
   if (client.queue?.aborted === false) {
-    hold(client, words);
-    client.queue.commands.push({ command, words });
+    hold(client, args);
+    client.queue.commands.push({ command, args });
   }
   return "+QUEUED\r\n";
 }
 
-function hold(client: Client, words: Words): void {
-  const bytes = client.heldBytes + bytesOf(words);
+function hold(client: Client, args: Args): void {
+  const bytes = client.heldBytes + bytesOf(args);
   const refusal = client.refuseSize(bytes);
   if (refusal !== undefined) throw refusal;
   client.heldBytes = bytes;
 }
 
-function begin(_: Words, client: Client): Reply {
+function begin(_: Args, client: Client): Reply {
   if (client.queue !== undefined) throw new ReplyError("ERR MULTI calls can not be nested");
   client.queue = { commands: [], aborted: false };
   return OK;
 }
 
-function discard(words: Words, client: Client): Reply {
+function discard(args: Args, client: Client): Reply {
   if (client.queue === undefined) throw new ReplyError("ERR DISCARD without MULTI");
-  return unwatch(words, client);
+  return unwatch(args, client);
 }
 
-function unwatch(_: Words, client: Client): Reply {
+function unwatch(_: Args, client: Client): Reply {
   client.discard();
   return OK;
 }
 
-async function watch(words: Words, client: Client): Promise<Reply> {
+async function watch(args: Args, client: Client): Promise<Reply> {
   const { queue, watched, keyspace } = client;
   if (queue !== undefined) throw new ReplyError("ERR WATCH inside MULTI is not allowed");
-  const keys = words
+  const keys = args
     .slice(1)
-    .map((word) => toKey(word))
+    .map((arg) => toKey(arg))
     .filter((key) => !watched.has(key));
   hold(client, keys);
   // A WATCH can fail here, unlike in Redis: an EXEC that was sent behind it must not run unguarded.
@@ -68,7 +68,7 @@ async function watch(words: Words, client: Client): Promise<Reply> {
 
 const NEVER_GIVEN = "0.0";
 
-async function execute(_: Words, client: Client): Promise<Reply> {
+async function execute(_: Args, client: Client): Promise<Reply> {
   const { queue } = client;
   if (queue === undefined) throw new ReplyError("ERR EXEC without MULTI");
   const conditions = [...client.watched.values()];
@@ -86,11 +86,11 @@ async function execute(_: Words, client: Client): Promise<Reply> {
   if (results === undefined) return nil(client.protocol, "*");
   const replies = repliesTo(plans, results, client);
   const rewind = new Rewind(changes.flat());
-  for (const [index, { command, words }] of queue.commands.entries()) {
+  for (const [index, { command, args }] of queue.commands.entries()) {
     rewind.pass(changes[index] ?? []);
     const run = command.runInMulti ?? command.run;
     if (run === undefined) continue;
-    replies[index] = await Promise.try(run, words, client, rewind).catch(afterwards);
+    replies[index] = await Promise.try(run, args, client, rewind).catch(afterwards);
   }
   return array(replies);
 }
@@ -113,9 +113,9 @@ function afterwards(error: unknown): Reply {
 }
 
 /** A command with wrong words has its error as its reply, and leaves the others standing. */
-function planOf({ command, words }: Queue["commands"][number], client: Client): Plan {
+function planOf({ command, args }: Queue["commands"][number], client: Client): Plan {
   try {
-    return command.plan?.(words, client) ?? { operations: [], reply: () => "" };
+    return command.plan?.(args, client) ?? { operations: [], reply: () => "" };
   } catch (error) {
     return { operations: [], reply: () => errorReply(error) };
   }

@@ -3,13 +3,13 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { pushAll } from "../../base/arrays.ts";
 import { compareKeys } from "../../entries/key-order.ts";
+import { toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import { compileGlob, prefixOfGlob } from "../glob.ts";
-import type { Words } from "../parser.ts";
+import type { Args } from "../parser.ts";
 import { array, bulk, integer, type Reply, ReplyError } from "../reply.ts";
 import type { Rewind } from "../rewind.ts";
-import { toInteger } from "../words.ts";
 
 /** A page of the store's list has the values too. */
 const PAGE_MAX = 250;
@@ -29,32 +29,32 @@ export const SCANS: Commands = {
 };
 
 async function scan(
-  [, cursor = "", ...options]: Words,
+  [, cursor = "", ...options]: Args,
   client: Client,
   rewind?: Rewind,
 ): Promise<Reply> {
   if (!/^\d{1,20}$/.test(cursor)) throw new ReplyError("ERR invalid cursor");
   let [pattern, limit, type] = ["*", 10, "string"];
   for (let at = 0; at < options.length; at += 2) {
-    const [option, word] = [options[at]?.toUpperCase(), options[at + 1]];
-    if (word === undefined) throw syntaxError();
-    if (option === "MATCH") pattern = word;
-    else if (option === "TYPE") type = word.toLowerCase();
-    else if (option === "COUNT" && toInteger(word) > 0) limit = toInteger(word);
+    const [option, arg] = [options[at]?.toUpperCase(), options[at + 1]];
+    if (arg === undefined) throw syntaxError();
+    if (option === "MATCH") pattern = arg;
+    else if (option === "TYPE") type = arg.toLowerCase();
+    else if (option === "COUNT" && toInteger(arg) > 0) limit = toInteger(arg);
     else throw syntaxError();
   }
   const { cursors } = client.server;
   const after = cursors.keyOf(Number(cursor));
   const { found, next } = await collect(client, rewind, { pattern, after, limit });
-  const goesOn = next === null ? 0 : cursors.behind(next);
-  return array([bulk(String(goesOn)), array(type === "string" ? found.map(bulk) : [])]);
+  const nextCursor = next === null ? 0 : cursors.after(next);
+  return array([bulk(String(nextCursor)), array(type === "string" ? found.map(bulk) : [])]);
 }
 
-async function keys([, pattern = ""]: Words, client: Client, rewind?: Rewind): Promise<Reply> {
+async function keys([, pattern = ""]: Args, client: Client, rewind?: Rewind): Promise<Reply> {
   return array((await collect(client, rewind, { ...ALL, pattern })).found.map(bulk));
 }
 
-async function count(_: Words, client: Client, rewind?: Rewind): Promise<Reply> {
+async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
   const { service } = client.server;
   if (service.partitioned !== undefined || client.token?.prefix) {
     return integer((await collect(client, rewind, ALL)).found.length);

@@ -1,7 +1,9 @@
 /** Commands about the connection itself: what client libraries say when they connect. */
+
+import { toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
 import { syntaxError, wrongArity } from "../errors.ts";
-import type { Words } from "../parser.ts";
+import type { Args } from "../parser.ts";
 import {
   array,
   bulk,
@@ -14,7 +16,6 @@ import {
   ReplyError,
   verbatim,
 } from "../reply.ts";
-import { toInteger } from "../words.ts";
 import { REDIS_VERSION } from "./info-sections.ts";
 
 const needs = "read";
@@ -28,10 +29,10 @@ const UNCOUNTED = {
 export const SESSION: Commands = {
   hello: { arity: -1, needs: "nothing", run: hello },
   auth: { arity: -2, needs: "nothing", run: auth },
-  quit: { arity: -1, needs: "nothing", atOnce: true, run: quit },
-  reset: { arity: 1, needs: "nothing", atOnce: true, run: reset },
+  quit: { arity: -1, needs: "nothing", immediate: true, run: quit },
+  reset: { arity: 1, needs: "nothing", immediate: true, run: reset },
   ping: { arity: -1, needs, run: ping },
-  echo: { arity: 2, needs, run: ([, word = ""]) => echoed(word) },
+  echo: { arity: 2, needs, run: ([, arg = ""]) => echoed(arg) },
   select: { arity: 2, needs, run: select },
   "client|id": { arity: 2, needs, run: (_, { id }) => integer(id) },
   "client|setname": { arity: 3, needs, run: ([, , name], client) => label(client, "name", name) },
@@ -44,7 +45,7 @@ export const SESSION: Commands = {
   "client|list": { arity: 2, needs, run: list },
 };
 
-async function hello([, version, ...options]: Words, client: Client): Promise<Reply> {
+async function hello([, version, ...options]: Args, client: Client): Promise<Reply> {
   const protocol =
     version === undefined
       ? client.protocol
@@ -74,15 +75,15 @@ async function hello([, version, ...options]: Words, client: Client): Promise<Re
   });
 }
 
-async function auth(words: Words, client: Client): Promise<Reply> {
-  if (words.length > 3) throw syntaxError();
-  if (words.length === 2 && client.server.access?.tokens === undefined) {
+async function auth(args: Args, client: Client): Promise<Reply> {
+  if (args.length > 3) throw syntaxError();
+  if (args.length === 2 && client.server.access?.tokens === undefined) {
     throw new ReplyError(
       "ERR AUTH <password> called without any password configured for the default user. Are you " +
         "sure your configuration is correct?",
     );
   }
-  await logIn(client, words.at(-1) ?? "");
+  await logIn(client, args.at(-1) ?? "");
   return OK;
 }
 
@@ -92,16 +93,16 @@ async function logIn(client: Client, password: string): Promise<void> {
   if (access?.tokens === undefined) return;
   const token = access.tokens.find(password);
   if (token !== undefined) return client.useToken(token);
-  await access.wrongTries.refuse(client.ip, "AUTH came with a token that is unknown here.");
+  await access.authFailures.refuse(client.ip, "AUTH came with a token that is unknown here.");
   throw new ReplyError("WRONGPASS invalid username-password pair or user is disabled.");
 }
 
-function quit(_: Words, client: Client): Reply {
+function quit(_: Args, client: Client): Reply {
   client.quits = true;
   return OK;
 }
 
-function reset(_: Words, client: Client): Reply {
+function reset(_: Args, client: Client): Reply {
   client.discard();
   client.useToken(undefined);
   client.protocol = 2;
@@ -109,17 +110,17 @@ function reset(_: Words, client: Client): Reply {
   return "+RESET\r\n";
 }
 
-function ping(words: Words): Reply {
-  if (words.length > 2) throw wrongArity("ping");
-  return words[1] === undefined ? "+PONG\r\n" : echoed(words[1]);
+function ping(args: Args): Reply {
+  if (args.length > 2) throw wrongArity("ping");
+  return args[1] === undefined ? "+PONG\r\n" : echoed(args[1]);
 }
 
-function select([, index]: Words): Reply {
+function select([, index]: Args): Reply {
   if (toInteger(index) === 0) return OK;
   throw new ReplyError("ERR DB index is out of range");
 }
 
-function setInfo([, , attribute = "", text]: Words, client: Client): Reply {
+function setInfo([, , attribute = "", text]: Args, client: Client): Reply {
   const name = attribute.toLowerCase();
   if (name === "lib-name" || name === "lib-ver") return label(client, name, text);
   throw new ReplyError(`ERR Unrecognized option '${attribute}'`);
@@ -135,7 +136,7 @@ function label(client: Client, name: keyof Client["labels"], text = ""): Reply {
 }
 
 /** A token sees its own connections, and an admin of the whole store all. */
-function list(_: Words, { server, token, protocol }: Client): Reply {
+function list(_: Args, { server, token, protocol }: Client): Reply {
   const seesAll = token?.role === "admin" && token.prefix === "";
   const shown = [...server.clients].filter((other) => seesAll || other.token === token);
   return verbatim(protocol, shown.map(lineOf).join(""));

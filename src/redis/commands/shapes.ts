@@ -1,11 +1,11 @@
 /** What commands on keys have in common. */
 import type { KeyTest, Operation } from "../../api/transaction.ts";
 import { toBytes } from "../../base/value-bytes.ts";
+import { toKey } from "../arguments.ts";
 import type { Client, Command, Plan } from "../client.ts";
 import type { Found } from "../keyspace.ts";
-import type { Words } from "../parser.ts";
+import type { Args } from "../parser.ts";
 import { bulk, integer, nil, type Reply } from "../reply.ts";
-import { toKey } from "../words.ts";
 
 const ONE_KEY = [1, 1, 1] as const;
 
@@ -19,8 +19,8 @@ export function counted(found: Found | undefined, { server: { counts } }: Client
 /** A command that reads one key. */
 export function reading(replyTo: (found: Found, client: Client) => Reply): Command {
   const reply: Plan["reply"] = (results, client) => replyTo(counted(results[0], client), client);
-  const plan = (words: Words): Plan => ({
-    operations: [{ do: "get", key: toKey(words[1]) }],
+  const plan = (args: Args): Plan => ({
+    operations: [{ do: "get", key: toKey(args[1]) }],
     reply,
   });
   return { arity: 2, needs: "read", keys: ONE_KEY, local: true, plan };
@@ -29,13 +29,13 @@ export function reading(replyTo: (found: Found, client: Client) => Reply): Comma
 /** A command that changes one key. */
 export function writing(
   arity: number,
-  plan: (key: string, words: Words, client: Client) => Plan,
+  plan: (key: string, args: Args, client: Client) => Plan,
 ): Command {
   return {
     arity,
     needs: "write",
     keys: ONE_KEY,
-    plan: (words, client) => plan(toKey(words[1]), words, client),
+    plan: (args, client) => plan(toKey(args[1]), args, client),
   };
 }
 
@@ -44,8 +44,8 @@ export function forEachKey(does: "get" | "delete", reply: Plan["reply"]): Comman
   return {
     ...{ arity: -2, needs: does === "get" ? "read" : "write", keys: [1, -1, 1], divisible: true },
     local: does === "get",
-    plan: (words) => ({
-      operations: words.slice(1).map((word) => ({ do: does, key: toKey(word) })),
+    plan: (args) => ({
+      operations: args.slice(1).map((arg) => ({ do: does, key: toKey(arg) })),
       reply,
     }),
   };

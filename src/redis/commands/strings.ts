@@ -2,12 +2,6 @@
 
 import type { Operation } from "../../api/transaction.ts";
 import { toBytes } from "../../base/value-bytes.ts";
-import type { Client, Command, Commands, Plan } from "../client.ts";
-import { syntaxError, wrongArity } from "../errors.ts";
-import type { Found } from "../keyspace.ts";
-import type { Words } from "../parser.ts";
-import { array, integer, nil, OK, type Reply } from "../reply.ts";
-import { storedBulk } from "../stored-reply.ts";
 import {
   invalidExpiry,
   TIME_UNITS,
@@ -17,7 +11,13 @@ import {
   toTtlMs,
   toValue,
   valueTooLarge,
-} from "../words.ts";
+} from "../arguments.ts";
+import type { Client, Command, Commands, Plan } from "../client.ts";
+import { syntaxError, wrongArity } from "../errors.ts";
+import type { Found } from "../keyspace.ts";
+import type { Args } from "../parser.ts";
+import { array, integer, nil, OK, type Reply } from "../reply.ts";
+import { storedBulk } from "../stored-reply.ts";
 import {
   counted,
   firstValue,
@@ -57,23 +57,23 @@ export const STRINGS: Commands = {
   unlink: remove,
 };
 
-function getStored(words: Words, client: Client): Reply | undefined {
-  const stored = client.keyspace.peek(toKey(words[1]));
+function getStored(args: Args, client: Client): Reply | undefined {
+  const stored = client.keyspace.peek(toKey(args[1]));
   const reply = stored && storedBulk(stored);
   if (reply !== undefined) client.server.counts.hits += 1;
   return reply;
 }
 
-function put(key: string, word: string | undefined, client: Client): Operation & { do: "put" } {
-  const { value, raw } = toValue(word, client.server.maxValueBytes);
+function put(key: string, arg: string | undefined, client: Client): Operation & { do: "put" } {
+  const { value, raw } = toValue(arg, client.server.maxValueBytes);
   return raw ? { do: "put", key, value, raw } : { do: "put", key, value };
 }
 
-function set(key: string, words: Words, client: Client): Plan {
-  const plain = put(key, words[2], client);
-  if (words.length === 3) return { operations: [plain], reply: done };
-  const { flags, time } = readOptions(words.slice(3), ["NX", "XX", "GET", "KEEPTTL"]);
-  const ttlMs = time && lifeOf(time.word, time.unit, "set");
+function set(key: string, args: Args, client: Client): Plan {
+  const plain = put(key, args[2], client);
+  if (args.length === 3) return { operations: [plain], reply: done };
+  const { flags, time } = readOptions(args.slice(3), ["NX", "XX", "GET", "KEEPTTL"]);
+  const ttlMs = time && ttlMsOf(time.arg, time.unit, "set");
   const expiry = flags.has("KEEPTTL") ? { keepsTtl: true as const } : ttlMs ? { ttlMs } : {};
   const write: Operation = ttlMs === 0 ? { do: "delete", key } : { ...plain, ...expiry };
   const is = flags.has("NX") ? "absent" : flags.has("XX") ? "present" : undefined;
@@ -84,17 +84,17 @@ function set(key: string, words: Words, client: Client): Plan {
 
 function setFor(name: string, unit: TimeUnit): Command {
   return writing(4, (key, [, , time, value], client) => {
-    const ttlMs = lifeOf(time, unit, name);
+    const ttlMs = ttlMsOf(time, unit, name);
     return { operations: [{ ...put(key, value, client), ttlMs }], reply: done };
   });
 }
 
 function setMany(name: string, planOf: (puts: Operation[]) => Plan): Command {
-  function plan(words: Words, client: Client): Plan {
-    if (words.length % 2 === 0) throw wrongArity(name);
-    const pair = (word: string, at: number) =>
-      at % 2 === 1 ? put(toKey(word), words[at + 1], client) : [];
-    return planOf(words.flatMap(pair));
+  function plan(args: Args, client: Client): Plan {
+    if (args.length % 2 === 0) throw wrongArity(name);
+    const pair = (arg: string, at: number) =>
+      at % 2 === 1 ? put(toKey(arg), args[at + 1], client) : [];
+    return planOf(args.flatMap(pair));
   }
   return { arity: -3, needs: "write", keys: [1, -1, 2], plan };
 }
@@ -108,8 +108,8 @@ function getAnd(key: string, operations: readonly Operation[]): Plan {
   return { operations: [{ do: "get", key }, ...operations], reply: firstValue };
 }
 
-function getAndRenew(key: string, words: Words): Plan {
-  const { flags, time } = readOptions(words.slice(2), ["PERSIST"]);
+function getAndRenew(key: string, args: Args): Plan {
+  const { flags, time } = readOptions(args.slice(2), ["PERSIST"]);
   if (time === undefined) {
     return getAnd(
       key,
@@ -117,7 +117,7 @@ function getAndRenew(key: string, words: Words): Plan {
     );
   }
   try {
-    const ttlMs = lifeOf(time.word, time.unit, "getex");
+    const ttlMs = ttlMsOf(time.arg, time.unit, "getex");
     return getAnd(key, guarded([{ key, is: "present" }], [renewal(key, ttlMs)]));
   } catch (error) {
     // Redis looks at the time only where there is such a key.
@@ -129,10 +129,10 @@ function getAndRenew(key: string, words: Words): Plan {
   }
 }
 
-function append(key: string, words: Words, client: Client): Plan {
+function append(key: string, args: Args, client: Client): Plan {
   const bytesMax = client.server.maxValueBytes;
   return {
-    operations: [{ do: "append", key, ...toValue(words[2], bytesMax), bytesMax }],
+    operations: [{ do: "append", key, ...toValue(args[2], bytesMax), bytesMax }],
     reply([found = {}]) {
       if (found.failed) throw valueTooLarge(bytesMax);
       return integer(Number(found.value));
@@ -145,27 +145,27 @@ function lengthOf({ value, raw }: Found): Reply {
 }
 
 /** The options of SET and GETEX: these flags, and a time. */
-function readOptions(words: Words, known: readonly string[]) {
+function readOptions(args: Args, known: readonly string[]) {
   const flags = new Set<string>();
-  let time: { readonly unit: TimeUnit; readonly word: string | undefined } | undefined;
-  for (let at = 0; at < words.length; at++) {
-    const option = words[at]?.toUpperCase() ?? "";
+  let time: { readonly unit: TimeUnit; readonly arg: string | undefined } | undefined;
+  for (let at = 0; at < args.length; at++) {
+    const option = args[at]?.toUpperCase() ?? "";
     const unit = TIME_UNITS.find((each) => each === option);
-    if (unit !== undefined && at + 1 < words.length) time = { unit, word: words[++at] };
+    if (unit !== undefined && at + 1 < args.length) time = { unit, arg: args[++at] };
     else if (!known.includes(option)) throw syntaxError();
     flags.add(option);
   }
-  for (const rivals of [
+  for (const exclusive of [
     ["NX", "XX"],
     [...TIME_UNITS, "KEEPTTL", "PERSIST"],
   ]) {
-    if (rivals.filter((option) => flags.has(option)).length > 1) throw syntaxError();
+    if (exclusive.filter((option) => flags.has(option)).length > 1) throw syntaxError();
   }
   return { flags, time };
 }
 
-function lifeOf(word: string | undefined, unit: TimeUnit, command: string): number {
-  const amount = toInteger(word);
+function ttlMsOf(arg: string | undefined, unit: TimeUnit, command: string): number {
+  const amount = toInteger(arg);
   if (amount <= 0) throw invalidExpiry(command);
   return toTtlMs(amount, unit, command);
 }

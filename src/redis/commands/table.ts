@@ -1,7 +1,7 @@
 /** Every command: the one table for the dispatcher, COMMAND and docs/redis.md. */
 import type { Client, Command, Commands } from "../client.ts";
 import { wrongArity } from "../errors.ts";
-import type { Words } from "../parser.ts";
+import type { Args } from "../parser.ts";
 import { array, bulk, integer, nil, type Reply, ReplyError, set } from "../reply.ts";
 import { COUNTERS } from "./counters.ts";
 import { EXPIRY } from "./expiry.ts";
@@ -42,21 +42,21 @@ const AS_WRITTEN = new Map(
 );
 
 /** Throws where there is none, or the number of words is wrong. */
-export function commandOf(words: Words): Command {
-  const command = AS_WRITTEN.get(words[0] ?? "") ?? BY_NAME.get(nameOf(words));
+export function commandOf(args: Args): Command {
+  const command = AS_WRITTEN.get(args[0] ?? "") ?? BY_NAME.get(nameOf(args));
   if (command !== undefined) {
     const { arity } = command;
-    if (arity < 0 ? words.length >= -arity : words.length === arity) return command;
+    if (arity < 0 ? args.length >= -arity : args.length === arity) return command;
   }
-  throw wrongArity(nameOf(words));
+  throw wrongArity(nameOf(args));
 }
 
 /** The words that are keys. */
-export function keysOf({ keys }: Command, words: Words): Words {
+export function keysOf({ keys }: Command, args: Args): Args {
   if (keys === undefined) return [];
   const [first, last, step] = keys;
-  const end = (last < 0 ? words.length + last : last) + 1;
-  return words.slice(first, end).filter((_, at) => at % step === 0);
+  const end = (last < 0 ? args.length + last : last) + 1;
+  return args.slice(first, end).filter((_, at) => at % step === 0);
 }
 
 /** The table of docs/redis.md. */
@@ -69,7 +69,7 @@ export function commandsTable(): string {
   return ["| needs | commands |", "|---|---|", ...rows].join("\n");
 }
 
-function nameOf([first = "", ...others]: Words): string {
+function nameOf([first = "", ...others]: Args): string {
   const name = first.toLowerCase();
   const [second] = others;
   if (!NAMES.includes(name)) throw unknown(first, others);
@@ -80,17 +80,17 @@ function nameOf([first = "", ...others]: Words): string {
   throw new ReplyError(`ERR unknown subcommand '${shown}'. Try ${name.toUpperCase()} HELP.`);
 }
 
-function unknown(name: string, others: Words): ReplyError {
+function unknown(name: string, others: Args): ReplyError {
   let shown = "";
-  for (const word of others) {
-    if (shown.length < QUOTED_MAX) shown += `'${word.slice(0, QUOTED_MAX - shown.length)}' `;
+  for (const arg of others) {
+    if (shown.length < QUOTED_MAX) shown += `'${arg.slice(0, QUOTED_MAX - shown.length)}' `;
   }
   return new ReplyError(
     `ERR unknown command '${name.slice(0, QUOTED_MAX)}', with args beginning with: ${shown}`,
   );
 }
 
-function help([name = ""]: Words): Reply {
+function help([name = ""]: Args): Reply {
   const own = [...BY_NAME.keys()].filter((each) => each.startsWith(`${name.toLowerCase()}|`));
   return array(own.map((each) => `+${asTyped(each)}\r\n`));
 }
@@ -99,20 +99,20 @@ function asTyped(name: string): string {
   return name.toUpperCase().replace("|", " ");
 }
 
-function describe(words: Words, { protocol }: Client): Reply {
-  const names = words.length > 2 ? words.slice(2).map((word) => word.toLowerCase()) : NAMES;
+function describe(args: Args, { protocol }: Client): Reply {
+  const names = args.length > 2 ? args.slice(2).map((arg) => arg.toLowerCase()) : NAMES;
   const described = names.map((name) => {
     if (!NAMES.includes(name)) return nil(protocol);
     const { arity = -2, needs, plan, keys = [0, 0, 0] } = BY_NAME.get(name) ?? {};
     const flags = plan === undefined ? [] : [needs === "write" ? "+write\r\n" : "+readonly\r\n"];
     // Categories, tips, specifications of keys and subcommands.
-    const untold = Array<Reply>(4).fill(set(protocol, []));
+    const unreported = Array<Reply>(4).fill(set(protocol, []));
     return array([
       bulk(name),
       integer(arity),
       set(protocol, flags),
       ...keys.map(integer),
-      ...untold,
+      ...unreported,
     ]);
   });
   return array(described);

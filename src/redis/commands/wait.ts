@@ -1,9 +1,9 @@
 /** WAIT. A write is answered when its quorum has it, so only more than that is waited for. */
 import { KvError } from "../../base/errors.ts";
+import { toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
-import type { Words } from "../parser.ts";
+import type { Args } from "../parser.ts";
 import { integer, type Reply, ReplyError } from "../reply.ts";
-import { toInteger } from "../words.ts";
 
 /** Between two looks; each pause is twice the last one. */
 const PAUSE_MS_MAX = 50;
@@ -12,14 +12,14 @@ export const WAITS: Commands = {
   wait: {
     arity: 3,
     needs: "read",
-    run: (words, client) => wait(words, client, true),
-    runInMulti: (words, client) => wait(words, client, false),
+    run: (args, client) => wait(args, client, true),
+    runInMulti: (args, client) => wait(args, client, false),
   },
 };
 
-function wait(words: Words, client: Client, blocks: boolean): Reply | Promise<Reply> {
-  const wanted = toInteger(words[1]);
-  const timeoutMs = toInteger(words[2], "ERR timeout is not an integer or out of range");
+function wait(args: Args, client: Client, blocks: boolean): Reply | Promise<Reply> {
+  const wanted = toInteger(args[1]);
+  const timeoutMs = toInteger(args[2], "ERR timeout is not an integer or out of range");
   if (timeoutMs < 0) throw new ReplyError("ERR timeout is negative");
   const { acks } = client.keyspace;
   if (acks !== undefined && acks >= wanted) return integer(acks);
@@ -35,19 +35,19 @@ async function waitFor(wanted: number, timeoutMs: number, client: Client): Promi
   const deadlineMs = performance.now() + timeoutMs;
   const leftMs = () => deadlineMs - performance.now();
   let holders = client.keyspace.acks ?? 0;
-  let looking: Promise<void> | undefined;
-  const look = async () => {
+  let polling: Promise<void> | undefined;
+  const poll = async () => {
     try {
       holders = Math.max(holders, await client.keyspace.countHolders());
     } catch (error) {
       // Without a leader the count stays what it was.
       if (!(error instanceof KvError)) throw error;
     }
-    looking = undefined;
+    polling = undefined;
   };
   for (let pauseMs = 0.5; ; pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs)) {
-    looking ??= look();
-    await Promise.race([looking, Bun.sleep(PAUSE_MS_MAX)]);
+    polling ??= poll();
+    await Promise.race([polling, Bun.sleep(PAUSE_MS_MAX)]);
     if (holders >= wanted || leftMs() <= 0 || client.ended) return integer(holders);
     await Bun.sleep(Math.min(pauseMs, leftMs()));
   }

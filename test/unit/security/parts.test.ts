@@ -6,11 +6,11 @@ import { type Clock, systemClock } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import { whatIsOpen } from "../../../src/config/security.ts";
+import { AuthFailures } from "../../../src/security/auth-failures.ts";
 import { isOwnAddress } from "../../../src/security/own-address.ts";
 import { derive, mac } from "../../../src/security/peer-proof.ts";
 import { PeerSessions } from "../../../src/security/peer-sessions.ts";
 import { formatTokenLine, hashOfToken, parseTokens } from "../../../src/security/tokens-file.ts";
-import { WrongTries } from "../../../src/security/wrong-tries.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
@@ -41,7 +41,7 @@ test("wrong tries wait longer and longer, by address, and only so many at once",
     return () => {};
   };
   const clock = { ...systemClock, after };
-  const tries = new WrongTries({ clock, logger: silentLogger, waitingMax: 8 });
+  const tries = new AuthFailures({ clock, logger: silentLogger, waitingMax: 8 });
   for (const from of "aaaaaaabbb") void tries.refuse(from, "wrong");
   expect(waits).toEqual([25, 50, 100, 200, 400, 750, 750, 25]);
 });

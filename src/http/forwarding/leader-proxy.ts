@@ -8,17 +8,17 @@ import { refusal } from "../../base/errors.ts";
 import { checkScope } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
 import { keyOfPath } from "../kv/keys.ts";
-import { NOT_NOW, PUT_BODY, UNCERTAIN } from "../openapi/kv-docs.ts";
+import { INDETERMINATE, PUT_BODY, UNAVAILABLE } from "../openapi/kv-docs.ts";
 import { describeRoute } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { createPassOn } from "./pass-on.ts";
+import { createProxy } from "./proxy.ts";
 
 const PREFIX = "/via/leader/";
 const ROUTE = `${PREFIX}kv/*`;
 
 /** Writing and removing a key at the leader, at any node of a group. */
-export function viaLeader({ service, forwardTimeoutMs }: HttpParts) {
-  const passOn = createPassOn(forwardTimeoutMs);
+export function leaderProxy({ service, forwardTimeoutMs }: HttpParts) {
+  const proxy = createProxy(forwardTimeoutMs);
   const pass = ({ request }: { request: Request }) => {
     const token = tokenOf(request);
     if (token !== undefined) checkScope(token, keyOfPath(request.url, `${PREFIX}kv/`));
@@ -34,9 +34,9 @@ export function viaLeader({ service, forwardTimeoutMs }: HttpParts) {
     } as const;
     // Byte for byte as it was sent: a key's escapes must stay.
     const { url } = request;
-    return passOn(request, target, url.slice(url.indexOf(PREFIX) + PREFIX.length));
+    return proxy(request, target, url.slice(url.indexOf(PREFIX) + PREFIX.length));
   };
-  return new Elysia({ name: "via-leader" })
+  return new Elysia({ name: "leader-proxy" })
     .put(ROUTE, pass, { parse: "none", detail: docOf("Write at the leader", PUT_BODY) })
     .delete(ROUTE, pass, { parse: "none", detail: docOf("Remove at the leader") });
 }
@@ -58,8 +58,8 @@ function docOf(summary: string, body?: typeof PUT_BODY) {
       "not_leader",
       "too_large",
       "leader_unreachable",
-      ...NOT_NOW,
-      ...UNCERTAIN,
+      ...UNAVAILABLE,
+      ...INDETERMINATE,
     ],
   });
 }

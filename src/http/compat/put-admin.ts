@@ -6,7 +6,7 @@
 import { Elysia } from "elysia";
 import type { KvService } from "../../api/service.ts";
 import { formatVersion } from "../../entries/version.ts";
-import { noteAsked } from "../access/audit.ts";
+import { noteAudited } from "../access/audit.ts";
 import { readQuorum } from "../admin/config.ts";
 import { keyOfPath } from "../kv/keys.ts";
 import { writeItem } from "../kv/transactions.ts";
@@ -22,10 +22,10 @@ import {
   failures,
   isQuorumFailure,
   valueField,
-} from "./dialect.ts";
+} from "./shared.ts";
 
 /** The calls of report 002. */
-export function report002(parts: HttpParts) {
+export function putAdmin(parts: HttpParts) {
   const { service } = parts;
 
   const put = answering(parts, putError, async (request) => {
@@ -46,7 +46,7 @@ export function report002(parts: HttpParts) {
       throw invalidRequest('The field "quorum" is missing in the body.', { field: "quorum" });
     }
     const quorum = readQuorum(text, "quorum");
-    const { writeQuorum } = await service.configure(noteAsked(request, { writeQuorum: quorum }));
+    const { writeQuorum } = await service.configure(noteAudited(request, { writeQuorum: quorum }));
     return jsonOf({ status: "ok", quorum: writeQuorum });
   });
 
@@ -54,7 +54,7 @@ export function report002(parts: HttpParts) {
     streamMembers('{"store":{', storeMembers(service), "}}"),
   );
 
-  return new Elysia({ name: "report-002" })
+  return new Elysia({ name: "put-admin" })
     .put("/put/*", put, { parse: "none", detail: PUT_DOC })
     .post("/put/*", put, { parse: "none", detail: PUT_DOC })
     .post("/admin/set_quorum", setQuorum, { parse: "none", detail: QUORUM_DOC })

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 
-const LOOK_EVERY_MS = 250;
+const POLL_INTERVAL_MS = 250;
 
 /** A file's text, or the system's code for why there is none. */
 export type FileText = string | { readonly unreadable: string };
@@ -14,24 +14,24 @@ export type FileText = string | { readonly unreadable: string };
  * Calls `take` with their texts at once, and again after each change that has stood for two looks:
  * so a file that is being written, or one of two that belong together, is seldom taken.
  */
-export function followFiles(
+export function pollFiles(
   paths: readonly string[],
-  take: (texts: readonly FileText[]) => void,
+  load: (texts: readonly FileText[]) => void,
 ): Disposable {
-  let taken = paths.map(readNow);
-  let seen = taken;
-  take(taken);
+  let loaded = paths.map(readNow);
+  let seen = loaded;
+  load(loaded);
   let stopped = false;
   const timer = setTimeout(async () => {
     const texts = await Promise.all(paths.map((path) => readFile(path, "utf8").catch(unreadable)));
     if (stopped) return;
-    if (Bun.deepEquals(texts, seen) && !Bun.deepEquals(texts, taken)) {
-      taken = texts;
-      take(texts);
+    if (Bun.deepEquals(texts, seen) && !Bun.deepEquals(texts, loaded)) {
+      loaded = texts;
+      load(texts);
     }
     seen = texts;
     timer.refresh();
-  }, LOOK_EVERY_MS).unref();
+  }, POLL_INTERVAL_MS).unref();
   return {
     [Symbol.dispose]() {
       stopped = true;

@@ -10,8 +10,8 @@ import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 
 /** What became of the last write, copy by copy. */
-export function labWrite({ service }: HttpParts) {
-  return new Elysia({ name: "lab-write" }).get(
+export function writeTrace({ service }: HttpParts) {
+  return new Elysia({ name: "write-trace" }).get(
     "/lab/write",
     ({ request }) => {
       strictQuery(request.url, []);

@@ -1,7 +1,7 @@
 /** Passes a person's call on to another node, body and answer byte for byte. */
 import { tlsFor, Way } from "../../base/dial.ts";
 import { KvError } from "../../base/errors.ts";
-import { NOT_STORED } from "../response/answers.ts";
+import { NO_STORE } from "../response/answers.ts";
 
 const CONNECT_MS_MAX = 1_000;
 
@@ -18,9 +18,9 @@ const MARGIN_MS = 1_000;
 const BODY_MS_MAX = 120_000;
 
 /** Marks a request that was passed on, so that it is not passed on again. It grants nothing. */
-export const PASSED_ON_HEADER = "x-kvnode-passed-on";
+export const PROXIED_HEADER = "x-kvnode-passed-on";
 
-export interface PassOnOptions {
+export interface ProxyOptions {
   /** How long the body of a response may take; null: for as long as the client waits for it. */
   readonly bodyMsMax: number | null;
 }
@@ -37,16 +37,16 @@ export interface Target {
 }
 
 /** Sends the request to that path of the target, which begins behind the address's slash. */
-export type PassOn = (request: Request, target: Target, path: string) => Promise<Response>;
+export type ProxyRequest = (request: Request, target: Target, path: string) => Promise<Response>;
 
 /**
  * Follows no redirect, and is bounded in time. A call that reached nobody is refused; a write that
  * was sent and not answered is `forward_lost`, indeterminate.
  */
-export function createPassOn(
+export function createProxy(
   forwardTimeoutMs: number,
-  { bodyMsMax }: PassOnOptions = { bodyMsMax: BODY_MS_MAX },
-): PassOn {
+  { bodyMsMax }: ProxyOptions = { bodyMsMax: BODY_MS_MAX },
+): ProxyRequest {
   const ways = new Map<string, Way>();
   const locate = (address: string) => {
     const way = ways.get(address) ?? new Way(address);
@@ -59,7 +59,7 @@ export function createPassOn(
     if (location === undefined) throw notReached(target, method);
     const headers = chosen(request.headers, REQUEST_HEADERS);
     headers.set("host", new URL(target.address).host);
-    headers.set(PASSED_ON_HEADER, "1");
+    headers.set(PROXIED_HEADER, "1");
     const abort = new AbortController();
     if (bodyMsMax === null) request.signal.addEventListener("abort", () => abort.abort());
     const timer = setTimeout(() => abort.abort(), forwardTimeoutMs + MARGIN_MS);
@@ -83,7 +83,7 @@ export function createPassOn(
         {
           status: answer.status,
           // A worker of an older version names no cache-control.
-          headers: chosen(answer.headers, ANSWER_HEADERS, { "cache-control": NOT_STORED }),
+          headers: chosen(answer.headers, ANSWER_HEADERS, { "cache-control": NO_STORE }),
         },
       );
     } catch (error) {
@@ -147,9 +147,9 @@ function relayed(body: Response["body"]): Response["body"] {
 }
 
 /** The body, which is given up when it takes too long. */
-function bounded(body: Response["body"], msMax: number, giveUp: () => void): Response["body"] {
+function bounded(body: Response["body"], msMax: number, abort: () => void): Response["body"] {
   if (body === null) return null;
-  const timer = setTimeout(giveUp, msMax);
+  const timer = setTimeout(abort, msMax);
   timer.unref();
   const end = () => clearTimeout(timer);
   // `cancel` comes where either side breaks off; the types do not know it yet.

@@ -18,7 +18,7 @@ import {
   ITEM_SCHEMA,
   isQuorumFailure,
   readItem,
-} from "./dialect.ts";
+} from "./shared.ts";
 
 /** Most keys that the status shows. */
 const STATUS_KEYS = 1000;
@@ -26,7 +26,7 @@ const STATUS_KEYS = 1000;
 const STATUS_TEXT = 4 * 1024 * 1024;
 
 /** The calls of report 000. */
-export function report000(parts: HttpParts) {
+export function setGet(parts: HttpParts) {
   const { service } = parts;
   const node = quote(service.nodeId);
 
@@ -51,7 +51,7 @@ export function report000(parts: HttpParts) {
     );
   });
 
-  return new Elysia({ name: "report-000" })
+  return new Elysia({ name: "set-get" })
     .post("/set", set, { parse: "none", detail: SET_DOC })
     .get("/get/*", get, { detail: GET_DOC });
 }
@@ -114,7 +114,7 @@ const GET_DOC = describeRoute({
 });
 
 /** What report 000's clients read in `/status`: all data, up to a bound. */
-export function report000Status(service: KvService): StatusExtra {
+export function statusData(service: KvService): StatusExtra {
   return {
     members({ withData }) {
       const { role, keys } = service.status();

@@ -12,13 +12,13 @@ import type { HttpParts } from "../parts.ts";
 import { invalidRequest, parseFields, readBody } from "../request/body.ts";
 import { errorFields, jsonOf, quote } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
-import { answering, type ErrorForm, failures, readVersion, valueField } from "./dialect.ts";
+import { answering, type ErrorForm, failures, readVersion, valueField } from "./shared.ts";
 
 /** More keys than this nobody types. */
 const PULLED_KEYS_MAX = 10_000;
 
 /** The calls of report 004 at a worker. */
-export function report004(parts: HttpParts, own: Pick<PartitionedService, "keys" | "pull">) {
+export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" | "pull">) {
   const { service } = parts;
 
   const keys = answering(parts, toError, () =>
@@ -41,7 +41,7 @@ export function report004(parts: HttpParts, own: Pick<PartitionedService, "keys"
     return jsonOf({ pulled, success: true, status: "ok" });
   });
 
-  return new Elysia({ name: "report-004" })
+  return new Elysia({ name: "keys-pull" })
     .get("/keys", keys, { detail: KEYS_DOC })
     .post("/replicate/*", replicate, { parse: "none", detail: REPLICATE_KEY_DOC })
     .post("/pull", pull, { parse: "none", detail: PULL_DOC });

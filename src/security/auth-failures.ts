@@ -8,26 +8,26 @@ import type { Logger } from "../base/log.ts";
 /** The longest is below what a node waits for a handshake, so that it hears why it is refused. */
 const DELAY_MS = { first: 25, most: 750 };
 /** After so long without a wrong try an address begins anew. */
-const FORGOTTEN_MS = 60_000;
+const RESET_AFTER_MS = 60_000;
 const ADDRESSES_MAX = 10_000;
 /** Lines a second, of all addresses together; the others are at the level `debug`. */
 const WARNINGS_MAX = 10;
 
-export interface WrongTriesOptions {
+export interface AuthFailuresOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Refusals that wait hold a connection; beyond so many they leave at once. */
   readonly waitingMax: number;
 }
 
-export class WrongTries {
-  readonly #options: WrongTriesOptions;
+export class AuthFailures {
+  readonly #options: AuthFailuresOptions;
   /** By address, the one that has been silent the longest first. */
   readonly #seen = new Map<string, { readonly tries: number; readonly atMs: number }>();
   #waiting = 0;
   #warned = { second: 0, lines: 0 };
 
-  constructor(options: WrongTriesOptions) {
+  constructor(options: AuthFailuresOptions) {
     this.#options = options;
   }
 
@@ -49,7 +49,8 @@ export class WrongTries {
 
   #count(from: string, atMs: number): number {
     const before = this.#seen.get(from);
-    const tries = before !== undefined && atMs - before.atMs < FORGOTTEN_MS ? before.tries + 1 : 1;
+    const tries =
+      before !== undefined && atMs - before.atMs < RESET_AFTER_MS ? before.tries + 1 : 1;
     this.#seen.delete(from);
     this.#seen.set(from, { tries, atMs });
     const [oldest = ""] = this.#seen.keys();

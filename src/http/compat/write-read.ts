@@ -18,10 +18,10 @@ import {
   isQuorumFailure,
   readItemOrQuery,
   requiredParameter,
-} from "./dialect.ts";
+} from "./shared.ts";
 
 /** The calls of report 001. */
-export function report001(parts: HttpParts) {
+export function writeRead(parts: HttpParts) {
   const { service } = parts;
   const node = quote(service.nodeId);
 
@@ -45,7 +45,7 @@ export function report001(parts: HttpParts) {
     );
   });
 
-  return new Elysia({ name: "report-001" })
+  return new Elysia({ name: "write-read" })
     .post("/write", write, { parse: "none", detail: WRITE_DOC })
     .get("/read", read, { detail: READ_DOC });
 }

@@ -13,12 +13,12 @@ import { ttlOf } from "../request/ttl.ts";
 const WAIT_MS_MAX = 600_000;
 
 /** Whether a query asks for such a read. */
-export function isLater(query: ReadonlyMap<string, string>): boolean {
+export function isBlocking(query: ReadonlyMap<string, string>): boolean {
   return query.has("wait") || query.has("atleast");
 }
 
 /** What stands at the key when the wait is over. */
-export async function readLater(
+export async function blockingRead(
   request: Request,
   parts: KeyParts,
   { key, query }: { readonly key: string; readonly query: ReadonlyMap<string, string> },
@@ -64,13 +64,13 @@ async function readChanged(
   const { key, waitMs, isKnown } = wanted;
   const options = { prefix: key, exact: true, after: undefined, requireLeader: true };
   const watching = service.watch(options);
-  connections?.spare(request);
+  connections?.disableTimeout(request);
   let found: FoundEntry | undefined;
   /** What was committed at the key when the watch was last outside a gap. */
   let committed: { readonly entry: FoundEntry | undefined } | undefined;
-  let [caughtUp, isOver] = [false, false];
+  let [caughtUp, timedOut] = [false, false];
   const end = () => {
-    isOver = true;
+    timedOut = true;
     watching.close();
   };
   const timer = setTimeout(end, waitMs);
@@ -97,7 +97,9 @@ async function readChanged(
     watching.close();
   }
   // The node ended the watch. If that is because it is cut off, this throws the refusal.
-  if (!isOver) service.watch(options).close();
+  if (!timedOut) service.watch(options).close();
   // A node that does not know what is committed answers as any local read does.
-  return committed !== undefined && (caughtUp || isOver) ? committed.entry : service.readLocal(key);
+  return committed !== undefined && (caughtUp || timedOut)
+    ? committed.entry
+    : service.readLocal(key);
 }

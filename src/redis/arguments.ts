@@ -14,19 +14,19 @@ const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 
 export const NO_INTEGER = "ERR value is not an integer or out of range";
 
-export function toKey(word = ""): string {
-  if (!NOT_ASCII.test(word)) return checkKey(word);
-  const bytes = Buffer.from(word, "latin1");
+export function toKey(arg = ""): string {
+  if (!NOT_ASCII.test(arg)) return checkKey(arg);
+  const bytes = Buffer.from(arg, "latin1");
   if (isUtf8(bytes)) return checkKey(bytes.toString());
   throw new ReplyError("ERR The key is not UTF-8; encode binary keys, as hex or base64.");
 }
 
-export function toValue(word: string | undefined = "", bytesMax: number): StoredValue {
-  if (word.length <= MATCHED_MAX && word.length + 2 <= bytesMax && !NOT_PLAIN.test(word)) {
-    return { value: `"${word}"` };
+export function toValue(arg: string | undefined = "", bytesMax: number): StoredValue {
+  if (arg.length <= MATCHED_MAX && arg.length + 2 <= bytesMax && !NOT_PLAIN.test(arg)) {
+    return { value: `"${arg}"` };
   }
-  const isAscii = Buffer.byteLength(word) === word.length;
-  const stored = isAscii ? { value: JSON.stringify(word) } : fromBytes(Buffer.from(word, "latin1"));
+  const isAscii = Buffer.byteLength(arg) === arg.length;
+  const stored = isAscii ? { value: JSON.stringify(arg) } : fromBytes(Buffer.from(arg, "latin1"));
   if (Buffer.byteLength(stored.value) <= bytesMax) return stored;
   throw valueTooLarge(bytesMax);
 }
@@ -38,21 +38,21 @@ export function valueTooLarge(bytesMax: number): ReplyError {
 }
 
 /** One of 64 bits; beyond 2^53 it is not exact. */
-export function toInteger(word = "", complaint = NO_INTEGER): number {
-  const small = smallNumberOf(word);
+export function toInteger(arg = "", message = NO_INTEGER): number {
+  const small = smallNumberOf(arg);
   if (small > 0) return small;
   const isInteger =
-    INTEGER.test(word) && (word.length < 19 || BigInt.asIntN(64, BigInt(word)) === BigInt(word));
-  if (isInteger) return Number(word);
-  throw new ReplyError(complaint);
+    INTEGER.test(arg) && (arg.length < 19 || BigInt.asIntN(64, BigInt(arg)) === BigInt(arg));
+  if (isInteger) return Number(arg);
+  throw new ReplyError(message);
 }
 
 /** Of up to nine digits, the first of which is not 0; else 0. */
-function smallNumberOf(word: string): number {
-  if (word.length > 9) return 0;
+function smallNumberOf(arg: string): number {
+  if (arg.length > 9) return 0;
   let number = 0;
-  for (let at = 0; at < word.length; at++) {
-    const digit = word.charCodeAt(at) - 0x30;
+  for (let at = 0; at < arg.length; at++) {
+    const digit = arg.charCodeAt(at) - 0x30;
     number = number * 10 + digit;
     if (digit < 0 || digit > 9 || number === 0) return 0;
   }

@@ -21,7 +21,7 @@ import { errorAnswer, READS } from "../response/answers.ts";
 export const PAGE_HEADER = "x-kvnode-page";
 
 /** Refuses what a browser sends on behalf of another site's page. */
-export function refuseForeignPages(handle: Fetch): Fetch {
+export function refuseCrossSiteWrites(handle: Fetch): Fetch {
   return (request) => {
     const { method } = request;
     if (READS.has(method)) return handle(request);
@@ -34,7 +34,7 @@ export function refuseForeignPages(handle: Fetch): Fetch {
  * Throws where another site's page has the browser read with a person's password: as a script or a
  * frame it would learn whether a key is there. A link that the person follows is let through.
  */
-export function refuseForeignRead({ headers }: Request): void {
+export function refuseCrossSiteRead({ headers }: Request): void {
   const site = headers.get("sec-fetch-site");
   const isForeign = site === "cross-site" || site === "same-site";
   if (!isForeign || headers.get("sec-fetch-dest") === "document") return;
@@ -44,7 +44,7 @@ export function refuseForeignRead({ headers }: Request): void {
 }
 
 /** The refusal of a link that a page wants to open; nodes name no origin when they open one. */
-export function refuseLinkOfPage({ headers }: Request): Response | undefined {
+export function refuseBrowserLink({ headers }: Request): Response | undefined {
   const origin = headers.get("origin");
   if (origin === null && !headers.has("sec-fetch-site")) return undefined;
   return errorAnswer(

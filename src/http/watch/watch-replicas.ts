@@ -8,7 +8,7 @@ import { ALL, NOW, type ReplicaEvent, type ReplicasWatchOptions } from "../../ap
 import { ANY_OBJECT, describeRoute } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
-import { NOT_STORED } from "../response/answers.ts";
+import { NO_STORE } from "../response/answers.ts";
 import { changeText } from "./watch.ts";
 import { streamOf } from "./watch-stream.ts";
 
@@ -17,7 +17,7 @@ const BODY_BYTES_MAX = 2 * 1024 ** 2;
 /** The other worker looks for another copy where it hears nothing for a few of these. */
 const KEEP_ALIVE = { first: "\n", later: "\n", everyMs: 2_000 };
 
-const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NOT_STORED };
+const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 
 const encoder = new TextEncoder();
 
@@ -26,15 +26,15 @@ export function watchReplicas(
   { bodies, connections }: HttpParts,
   { watchReplicas: watch }: PartitionedService,
 ) {
-  return new Elysia({ name: "watch-copies" }).post(
+  return new Elysia({ name: "watch-replicas" }).post(
     "/watch",
     async ({ request }) => {
       const body = await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies });
       const requireLeader = new URL(request.url).searchParams.get("stale") !== "true";
       const watching = watch({ ...readOptions(body), requireLeader });
-      connections?.spare(request);
+      connections?.disableTimeout(request);
       const { signal } = request;
-      const events = streamOf(watching, { signal, bytesOf, signs: KEEP_ALIVE });
+      const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE });
       return new Response(events, { headers: HEADERS });
     },
     { parse: "none", detail: DOC },

@@ -4,8 +4,8 @@
  */
 import { Elysia } from "elysia";
 import { refusal } from "../../base/errors.ts";
-import { createPassOn } from "../forwarding/pass-on.ts";
-import { NOT_NOW, UNCERTAIN } from "../openapi/kv-docs.ts";
+import { createProxy } from "../forwarding/proxy.ts";
+import { INDETERMINATE, UNAVAILABLE } from "../openapi/kv-docs.ts";
 import { ANY_OBJECT, describeRoute, type ParameterDoc } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
 
@@ -15,18 +15,18 @@ const PREFIX = "/via/";
 export const VIA_TEMPLATE = "/via/{worker}/{path}";
 
 /** Calls of a worker that people make; nothing else, so that this is no way into other servers. */
-const PASSED_CALLS = new Set([
+const PROXIED_ROUTES = new Set([
   ...["kv", "keys", "status", "digest", "dump", "health", "ready", "metrics", "config", "pull"],
   ...["replicate", "map"],
 ]);
 
 /** Any method that a worker takes; bodies stream through in both directions. */
 export function via({ service, forwardTimeoutMs }: ControllerParts) {
-  const passOn = createPassOn(forwardTimeoutMs);
+  const proxy = createProxy(forwardTimeoutMs);
   const pass = ({ request }: { request: Request }) => {
     const { worker, rest } = targetOf(request.url);
     const address = service.addressOf(worker);
-    if (address === undefined || !PASSED_CALLS.has(/^[^/?]*/.exec(rest)?.[0] ?? "")) {
+    if (address === undefined || !PROXIED_ROUTES.has(/^[^/?]*/.exec(rest)?.[0] ?? "")) {
       throw refusal(
         "not_found",
         address === undefined
@@ -40,9 +40,9 @@ export function via({ service, forwardTimeoutMs }: ControllerParts) {
       details: { worker, address },
       unreachable: "worker_unreachable",
     } as const;
-    return passOn(request, target, rest);
+    return proxy(request, target, rest);
   };
-  return new Elysia({ name: "controller-via" })
+  return new Elysia({ name: "worker-proxy" })
     .get("/via/*", pass, { detail: docOf("Read at a worker") })
     .put("/via/*", pass, { parse: "none", detail: docOf("Write at a worker", BODY) })
     .post("/via/*", pass, { parse: "none", detail: docOf("Call a worker", BODY) })
@@ -90,8 +90,8 @@ function docOf(summary: string, body?: typeof BODY) {
       "not_found",
       "method_not_allowed",
       "worker_unreachable",
-      ...NOT_NOW,
-      ...UNCERTAIN,
+      ...UNAVAILABLE,
+      ...INDETERMINATE,
     ],
   });
 }

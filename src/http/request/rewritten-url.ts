@@ -42,7 +42,7 @@ export function routesBySegments<Handler>(handler: Handler): Record<string, Hand
 }
 
 /** The refusal of a request whose URL says something else than what was sent, or undefined. */
-export function refuseMisread(
+export function refuseRewrittenUrl(
   request: Request,
   segments: Segments | undefined,
 ): Response | undefined {

@@ -7,7 +7,7 @@ import { memberTexts } from "../../base/json-text.ts";
 import { pathOfKey } from "../kv/keys.ts";
 import { isRaw, rawAnswer } from "../kv/raw.ts";
 import type { HttpParts } from "../parts.ts";
-import { NOT_STORED } from "../response/answers.ts";
+import { NO_STORE } from "../response/answers.ts";
 
 /** The leader may take the whole time-out to say what went wrong; its answer is the better one. */
 const MARGIN_MS = 500;
@@ -68,7 +68,7 @@ function rawAnswerOf(body: string): Response {
 
 function passedHeaders(head: string): Headers {
   // A leader of an older version names none.
-  const headers = new Headers({ "cache-control": NOT_STORED });
+  const headers = new Headers({ "cache-control": NO_STORE });
   for (const [, name = "", value = ""] of head.matchAll(/^([\w-]+): *(.*)\r$/gm)) {
     if (PASSED_HEADERS.has(name.toLowerCase())) headers.set(name, value);
   }

@@ -14,10 +14,10 @@ import {
   ITEM_SCHEMA,
   readItemOrQuery,
   readVersion,
-} from "./dialect.ts";
+} from "./shared.ts";
 
 /** The calls of report 003. */
-export function report003(parts: HttpParts) {
+export function pingReplicate(parts: HttpParts) {
   const { service } = parts;
 
   const replicate = answering(parts, replicateError, async (request) => {
@@ -27,7 +27,7 @@ export function report003(parts: HttpParts) {
     return jsonOf({ success: true, key, status: "replicated" });
   });
 
-  return new Elysia({ name: "report-003" })
+  return new Elysia({ name: "ping-replicate" })
     .get("/ping", () => jsonOf({ status: "ok", node: service.nodeId }), { detail: PING_DOC })
     .post("/replicate", replicate, { parse: "none", detail: REPLICATE_DOC });
 }
