@@ -1,4 +1,4 @@
-/** Sizes as people write them: `1MiB`, `64KiB`, `500kB`, or a bare number of bytes. */
+/** Parses and formats sizes: `1MiB`, `64KiB`, `500kB`, or a bare number of bytes. */
 
 const UNIT_BYTES: Readonly<Record<string, number>> = {
   b: 1,
@@ -8,7 +8,7 @@ const UNIT_BYTES: Readonly<Record<string, number>> = {
   kib: 1024,
   mib: 1024 ** 2,
   gib: 1024 ** 3,
-  // As Kubernetes writes them.
+  // The Kubernetes spellings.
   ki: 1024,
   mi: 1024 ** 2,
   gi: 1024 ** 3,
@@ -16,7 +16,7 @@ const UNIT_BYTES: Readonly<Record<string, number>> = {
 
 const PATTERN = /^(\d+(?:\.\d+)?|\.\d+)\s?([a-z]+)?$/i;
 
-/** Whole bytes, or undefined for a text that is no size (negative, unknown unit, half a byte). */
+/** Returns whole bytes, or undefined if the size is negative, fractional or has an unknown unit. */
 export function readBytes(text: string): number | undefined {
   const match = PATTERN.exec(text.trim());
   if (!match) return undefined;
@@ -26,7 +26,7 @@ export function readBytes(text: string): number | undefined {
   return Number.isSafeInteger(bytes) ? bytes : undefined;
 }
 
-/** Bytes in the largest binary unit that leaves at most two decimals: 1048576 → `1MiB`. */
+/** Formats bytes in the largest binary unit that needs at most two decimals: 1048576 → `1MiB`. */
 export function formatBytes(bytes: number): string {
   for (const [name, size] of [
     ["GiB", 1024 ** 3],

@@ -1,62 +1,59 @@
 /**
- * Time as an argument. Whoever needs the time or a timer gets a Clock; the simulator gives a
- * virtual one, so no file but this one names the runtime's timers.
+ * An injectable clock. Code that needs the time or a timer takes a Clock, so that the simulator can
+ * substitute a virtual one for the runtime's timers.
  */
 import { writeFileSync } from "node:fs";
 
-/** Calling it cancels the timer; calling it again, or after it fired, does nothing. */
+/** Cancels a timer. Calling it again, or after the timer fired, does nothing. */
 export type Cancel = () => void;
 
 export interface Clock {
-  /** Milliseconds with fractions on a clock that only goes forward; its zero means nothing. */
+  /** Monotonic time in fractional milliseconds, from an arbitrary origin. */
   nowMs(): number;
-  /** Milliseconds since 1970 as this machine believes; may be wrong, and may jump either way. */
+  /**
+   * Wall-clock time in milliseconds since 1970. It may be wrong and may jump in either direction.
+   */
   timeOfDayMs(): number;
-  /** Runs once after at least `delayMs`; its grain is 1 ms, see `at` for a finer one. */
+  /** Runs once after at least `delayMs`. The resolution is 1 ms; `at` is more precise. */
   after(delayMs: number, run: () => void): Cancel;
   /**
-   * Runs once when `nowMs()` has reached `deadlineMs`, within some hundredths of a millisecond on
-   * an idle machine; what the delay line needs.
+   * Runs once when `nowMs()` reaches `deadlineMs`. On an idle machine it is accurate to a few
+   * hundredths of a millisecond, which the delay line needs.
    */
   at(deadlineMs: number, run: () => void): Cancel;
   /** Runs repeatedly, the first time after `intervalMs`. */
   every(intervalMs: number, run: () => void): Cancel;
-  /** Runs when this turn of the event loop has taken in what the sockets held. */
+  /** Runs after this turn of the event loop has processed its socket input. */
   endOfTurn(run: () => void): void;
 }
 
-/**
- * Distance to a deadline below which `setTimeout` is not used: its grain is 1 ms, so it could be
- * late.
- */
+/** Closer to the deadline than this, `setTimeout` could be late, as its resolution is 1 ms. */
 const FINE_WITHIN_MS = 2;
-/** How much earlier a sleep ends: a busy system takes that long to wake this thread. */
+/** How early a sleep ends, because a busy system takes this long to wake the thread. */
 const WAKE_UP_MS = 0.06;
-/**
- * Distance to a deadline below which a sleep would be late: each turn of the event loop looks
- * instead.
- */
+/** Closer to the deadline than this, a sleep would be late, so each event loop turn polls. */
 const POLL_WITHIN_MS = 0.03;
 
-/** Nobody ever changes or notifies it: a wait for it ends by its time-out. */
+/** Never changed or notified, so a wait on it always times out. */
 const never = new Int32Array(new SharedArrayBuffer(4));
 
 /**
- * Every timer of a JavaScript runtime has a grain of 1 ms, so `setTimeout(…, 0.1)` waits 1.1 ms.
- * `Atomics.waitAsync` takes fractions and sleeps: the sockets are served meanwhile, and the core is
- * free for others. (It keeps a core busy only in a program that has no socket open, where the event
- * loop has nothing to wait for.) The rest of the time, which the system's own slack leaves over, is
- * polled.
+ * JavaScript timers have a resolution of 1 ms, so `setTimeout(…, 0.1)` waits 1.1 ms.
+ * `Atomics.waitAsync` accepts fractions and really sleeps: sockets are still served and the core is
+ * free. (It busy-waits only in a program with no open socket, where the event loop has nothing to
+ * wait on.) The short time that remains after the sleep is polled.
  *
- * Error at p50 and p99 and share of a core on two cores: 0.04 and 0.12 ms, 6 % for the sleep alone
- * (in a listening process); without a socket 0.001 and 0.15 ms, 100 % for polling alone, and 0.14
- * and 3.6 ms, 12 % for a Worker that sleeps in `Atomics.wait`. Polling takes a core from the
- * followers for as long as an entry is under way.
+ * Measured on two cores (error at p50, error at p99, share of a core):
+ * - sleeping only, in a listening process: 0.04 ms, 0.12 ms, 6%
+ * - polling only, without a socket: 0.001 ms, 0.15 ms, 100%
+ * - a Worker in `Atomics.wait`, without a socket: 0.14 ms, 3.6 ms, 12%
+ *
+ * Polling alone would take a core from the followers whenever an entry is in flight.
  */
 function wakeAt(deadlineMs: number, run: () => void): Cancel {
   let cancelled = false;
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const look = () => {
+  const check = () => {
     if (cancelled) {
       return;
     }
@@ -69,14 +66,14 @@ function wakeAt(deadlineMs: number, run: () => void): Cancel {
   };
   const wait = (leftMs: number) => {
     if (leftMs > FINE_WITHIN_MS) {
-      timer = setTimeout(look, leftMs - FINE_WITHIN_MS);
+      timer = setTimeout(check, leftMs - FINE_WITHIN_MS);
     } else if (leftMs > POLL_WITHIN_MS) {
-      sleep(leftMs - WAKE_UP_MS, look);
+      sleep(leftMs - WAKE_UP_MS, check);
     } else {
-      setImmediate(look);
+      setImmediate(check);
     }
   };
-  // `run` is never called from within this call: the caller does not have its cancel yet.
+  // Never call `run` synchronously: the caller does not have the cancel function yet.
   wait(deadlineMs - performance.now());
   return () => {
     cancelled = true;
@@ -84,7 +81,7 @@ function wakeAt(deadlineMs: number, run: () => void): Cancel {
   };
 }
 
-/** Shortest sleep: a time-out of 0 would be over at once, without a turn of the event loop. */
+/** The shortest sleep. A timeout of 0 would return at once, without yielding to the event loop. */
 const SLEEP_MIN_MS = 0.001;
 
 function sleep(durationMs: number, run: () => void): void {
@@ -96,27 +93,23 @@ function sleep(durationMs: number, run: () => void): void {
   }
 }
 
-/**
- * The file by which Linux is told how long it may delay a sleep to save wake-ups; 0.05 ms by
- * default.
- */
+/** Sets how long Linux may extend a sleep to coalesce wake-ups. The default is 0.05 ms. */
 const TIMER_SLACK_FILE = "/proc/self/timerslack_ns";
 const TIMER_SLACK_NS = 1_000;
 
 /**
- * Asks the system not to delay this process' sleeps. To be called once, before the first sleep,
- * since a thread has the slack of the one that started it. It does nothing on other systems than
- * Linux.
+ * Asks Linux not to extend this process's sleeps, and does nothing on other systems. Call it once
+ * before the first sleep, because a thread inherits the slack of the thread that started it.
  */
 export function sharpenSleeps(): void {
   try {
     writeFileSync(TIMER_SLACK_FILE, String(TIMER_SLACK_NS));
   } catch {
-    // Sleeps are then up to 0.05 ms longer, and nothing else changes.
+    // Harmless: sleeps just last up to 0.05 ms longer.
   }
 }
 
-/** The runtime's own clock. */
+/** The real clock. */
 export const systemClock: Clock = {
   nowMs: () => performance.now(),
   timeOfDayMs: () => Date.now(),

@@ -1,8 +1,8 @@
 /**
- * A binary min-heap of items by deadline: the earliest on top, O(log n) in and out.
+ * A binary min-heap of items ordered by deadline, with O(log n) push and pop.
  *
- * Two parallel arrays rather than an array of pairs, since the delay line puts in one item for each
- * follower and write. Items of the same deadline come out in no particular order.
+ * It uses two parallel arrays instead of an array of pairs, because the delay line pushes one item
+ * per follower for every write. Items with the same deadline come out in no particular order.
  */
 export class DeadlineHeap<T> {
   readonly #deadlines: number[] = [];
@@ -12,7 +12,7 @@ export class DeadlineHeap<T> {
     return this.#items.length;
   }
 
-  /** The earliest deadline, or Infinity while it is empty. */
+  /** The earliest deadline, or Infinity if the heap is empty. */
   get earliest(): number {
     return this.#deadlines[0] ?? Number.POSITIVE_INFINITY;
   }
@@ -37,7 +37,7 @@ export class DeadlineHeap<T> {
     items[hole] = item;
   }
 
-  /** Takes the item with the earliest deadline out; undefined while it is empty. */
+  /** Removes and returns the item with the earliest deadline, or undefined if the heap is empty. */
   pop(): T | undefined {
     const top = this.#items[0];
     const lastDeadline = this.#deadlines.pop();

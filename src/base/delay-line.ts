@@ -1,9 +1,9 @@
 /**
- * The simulated network: holds each item until its own deadline and hands over what is due.
+ * Simulates network delay by holding each item until its deadline.
  *
- * An entry gets an independent delay on its way to each follower, so entries overtake one another,
- * as separate requests do. Items that come due together are handed over together, earliest first.
- * An empty line costs nothing.
+ * An entry gets an independent delay for each follower, so entries can overtake one another, as
+ * separate requests do. Items that become due together are delivered together, earliest first. An
+ * empty line costs nothing.
  */
 import type { Cancel, Clock } from "./clock.ts";
 import { DeadlineHeap } from "./deadline-heap.ts";
@@ -15,18 +15,17 @@ export class DelayLine<T> {
   #wakeAtMs = Number.POSITIVE_INFINITY;
   #cancelWake: Cancel = () => {};
 
-  /** `deliver` gets what is due, earliest deadline first; never an empty list. */
+  /** `deliver` receives the items that are due, earliest first. The list is never empty. */
   constructor(clock: Clock, deliver: (due: T[]) => void) {
     this.#clock = clock;
     this.#deliver = deliver;
   }
 
-  /** How many items are held. */
   get size(): number {
     return this.#held.size;
   }
 
-  /** Holds the item until the clock shows `deadlineMs`. */
+  /** Holds the item until the clock reaches `deadlineMs`. */
   hold(deadlineMs: number, item: T): void {
     this.#held.push(deadlineMs, item);
     if (deadlineMs < this.#wakeAtMs) {
@@ -34,7 +33,7 @@ export class DelayLine<T> {
     }
   }
 
-  /** Drops all that is held. */
+  /** Drops all items without delivering them. */
   clear(): void {
     this.#held.clear();
     this.#cancelWake();

@@ -1,10 +1,10 @@
 /**
  * TCP connections to other nodes.
  *
- * In a network that drops packets a connect neither succeeds nor fails for two minutes. So a
- * connect that is given up is closed, only a few are under way to one address, and after a failure
- * they are tried one at a time, with longer and longer pauses. The name is looked up for each,
- * since a node may have moved: the runtime's own `fetch` and `WebSocket` keep an address for 30 s.
+ * On a network that drops packets, a connection attempt hangs for two minutes. So abandoned
+ * attempts are closed, only a few run at once per address, and after a failure they run one at a
+ * time with exponential backoff. Each attempt resolves the host name again, because the node may
+ * have moved; the runtime's `fetch` and `WebSocket` cache addresses for 30 s.
  */
 
 import { connect, type Socket } from "node:net";
@@ -13,64 +13,63 @@ import { hostnameOf } from "./loopback.ts";
 import { type Random, systemRandom } from "./random.ts";
 import { tlsFailureOf } from "./tls-failure.ts";
 
-/** Most connects under way at once to an address that answers. */
+/** The most concurrent connection attempts to a reachable address. */
 export const DIALS_MAX = 16;
 const PROBE_MS = 500;
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 500;
 
-/** Gives the URL to connect to instead; rejects where the node itself can't be reached. */
+/** Returns a URL to connect to instead of `address`. Rejects if the node itself is unreachable. */
 export type Detour = (address: string, signal: AbortSignal) => Promise<string>;
 
-/** Of the whole process, since it is one node: undefined but where faults are tried out. */
+/** Process-wide, because a process is one node. Set only when fault injection is enabled. */
 let detour: Detour | undefined;
 
-/** From here on every call of this process to another node goes this way. */
+/** Routes all later connections from this process to other nodes through `next`. */
 export function takeDetour(next: Detour): void {
   detour = next;
 }
 
-/** Makes one connection to the node, with TLS where its options are given. */
+/** Opens one connection to the node, using TLS if options are given. */
 export type Connect = (tls: ConnectionOptions | undefined) => Promise<Socket>;
 
-/** What a connection to another node goes through before it is used. */
-export interface Dialler {
+/** Sets up each connection to another node (TLS, authentication) before it is used. */
+export interface Dialer {
   open(address: string, connect: Connect, signal: AbortSignal): Promise<Socket>;
-  /** Undefined where this node can check no certificate. */
+  /** Returns undefined if this node is not configured to verify certificates. */
   tlsFor(address: string): ConnectionOptions | undefined;
 }
 
-/** The other node is there, and one end does not admit the other: half a sentence on what to do. */
+/**
+ * The other node is reachable, but one side rejects the other. The message is a clause of advice.
+ */
 export class DialError extends Error {}
 
-let dialler: Dialler = { open: (_, connect) => connect(undefined), tlsFor: () => undefined };
+let dialer: Dialer = { open: (_, connect) => connect(undefined), tlsFor: () => undefined };
 
-/** From here on every connection of this process to another node is opened by it. */
-export function useDialler(next: Dialler): void {
-  dialler = next;
+/** Makes `next` open all later connections from this process to other nodes. */
+export function useDialer(next: Dialer): void {
+  dialer = next;
 }
 
-/** For clients that connect by themselves to what `locate` has found. */
+/** The TLS options for clients that open their own connection to a URL from `locate`. */
 export function tlsFor(address: string): ConnectionOptions | undefined {
-  return dialler.tlsFor(address);
+  return dialer.tlsFor(address);
 }
 
-/**
- * Resolves with an open connection to the host and port of this URL; a failed one leaves nothing
- * open.
- */
+/** Connects to the host and port of this URL. A failed attempt leaves no socket open. */
 export function dial(address: string, signal: AbortSignal): Promise<Socket> {
   const connect: Connect = async (tls) =>
     connectTo(detour === undefined ? address : await detour(address, signal), signal, tls);
-  return dialler.open(address, connect, signal);
+  return dialer.open(address, connect, signal);
 }
 
-/** As `dial`, whatever detour there is. */
+/** Like `dial`, but ignores any detour. */
 export function dialDirectly(address: string, signal: AbortSignal): Promise<Socket> {
-  return dialler.open(address, (tls) => connectTo(address, signal, tls), signal);
+  return dialer.open(address, (tls) => connectTo(address, signal, tls), signal);
 }
 
-/** A bare connection, on which nothing has been said. */
+/** Opens a raw connection, without authenticating or sending anything. */
 export function connectTo(
   address: string,
   signal: AbortSignal,
@@ -80,23 +79,23 @@ export function connectTo(
   const { promise, resolve, reject } = Promise.withResolvers<Socket>();
   const place = { host: hostnameOf(address), port: Number(new URL(address).port || 80) };
   const socket = tls === undefined ? connect(place) : connectTls({ ...tls, ...place });
-  const giveUp = () => {
+  const abort = () => {
     socket.destroy();
     reject(signal.reason);
   };
-  signal.addEventListener("abort", giveUp, { once: true });
-  // It stays when the socket has another owner: an error without a listener would end the process.
+  signal.addEventListener("abort", abort, { once: true });
+  // This listener outlives the handover of the socket: an unhandled error would crash the node.
   socket.on("error", reject);
   socket.once(tls === undefined ? "connect" : "secureConnect", () => {
     socket.setNoDelay(true);
     resolve(socket);
   });
-  return promise.finally(() => signal.removeEventListener("abort", giveUp));
+  return promise.finally(() => signal.removeEventListener("abort", abort));
 }
 
 /**
- * The node's URL with an IP address that takes connections now in place of the name, for clients
- * that dial by themselves.
+ * Returns the node's URL with its host name replaced by an IP address that currently accepts
+ * connections, for clients that open their own.
  */
 export async function locate(url: string, signal: AbortSignal): Promise<string> {
   const socket = await dial(url, signal);
@@ -121,7 +120,7 @@ export async function speaksTls(url: string): Promise<boolean> {
   }
 }
 
-/** Why a node closed a new connection without a word; a DialError where TLS may be the cause. */
+/** Explains why a node closed a new connection silently. Returns a DialError if TLS may be why. */
 export async function whyClosed(address: string, socket?: Socket): Promise<Error> {
   const { host } = new URL(address);
   if (!(await speaksTls(address))) return new Error(`${host} closed the connection`);
@@ -129,20 +128,21 @@ export async function whyClosed(address: string, socket?: Socket): Promise<Error
   return new DialError(
     triedTls
       ? `${host} closed the connection: if it has TLS_CLIENT_CA, give this node a certificate ` +
-          "with clientAuth from the nodes' authority, followed by any intermediate CA certificates"
-      : `${host} speaks TLS, and this node plain HTTP: set TLS_CA, TLS_CERT and TLS_KEY here`,
+          "with clientAuth from the nodes' CA, followed by any intermediate CA certificates"
+      : `${host} uses TLS, but this node uses plain HTTP: set TLS_CA, TLS_CERT and TLS_KEY on ` +
+          "this node",
   );
 }
 
-/** All connects of this process to one node: they share what is known of its failures. */
-export class Way {
+/** Limits the connection attempts to one node, and backs off after failures. */
+export class DialBackoff {
   readonly #address: string;
   readonly #random: Random;
-  #underWay = 0;
-  /** Failed connects in a row. */
+  #inFlight = 0;
+  /** The number of consecutive failed attempts. */
   #failures = 0;
   #pauseEndsMs = 0;
-  /** Why the last connect has failed, where a person has to mend that. */
+  /** Why the last attempt failed, if the operator has to fix the cause. */
   refusal: DialError | undefined;
   #located: Promise<string | undefined> | undefined;
 
@@ -151,26 +151,26 @@ export class Way {
     this.#random = random;
   }
 
-  /** Whether the last connect has failed. */
+  /** Whether the last attempt failed. */
   get fails(): boolean {
     return this.#failures > 0;
   }
 
-  /** Whether one more connect may be tried now. */
+  /** Whether another attempt may start now. */
   get free(): boolean {
     return this.fails
-      ? this.#underWay === 0 && performance.now() >= this.#pauseEndsMs
-      : this.#underWay < DIALS_MAX;
+      ? this.#inFlight === 0 && performance.now() >= this.#pauseEndsMs
+      : this.#inFlight < DIALS_MAX;
   }
 
-  /** Undefined where no connection is made in time. To be called only while it is `free`. */
+  /** Resolves to undefined if no connection is made in time. Call it only while `free` is true. */
   dial(timeoutMs: number): Promise<Socket | undefined> {
     return this.#attempt(dial(this.#address, AbortSignal.timeout(timeoutMs)));
   }
 
   /**
-   * As `locate`, with one connect for all who ask at the same time; undefined where nobody answers
-   * in time, or nobody did a moment ago.
+   * Like `locate`, but concurrent callers share one attempt. Resolves to undefined on failure, on
+   * timeout and during the backoff.
    */
   locate(timeoutMs: number): Promise<string | undefined> {
     if (this.#located === undefined && this.free) {
@@ -184,7 +184,7 @@ export class Way {
 
   async #attempt<T>(connecting: Promise<T>): Promise<T | undefined> {
     const failures = this.#failures;
-    this.#underWay += 1;
+    this.#inFlight += 1;
     try {
       const connected = await connecting;
       this.#failures = 0;
@@ -192,13 +192,13 @@ export class Way {
       return connected;
     } catch (error) {
       this.refusal = error instanceof DialError ? error : undefined;
-      // Connects that fail together count once.
+      // Concurrent failures count as one.
       this.#failures = failures + 1;
       const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** failures);
       this.#pauseEndsMs = performance.now() + pauseMs * (0.5 + this.#random.next() / 2);
       return undefined;
     } finally {
-      this.#underWay -= 1;
+      this.#inFlight -= 1;
     }
   }
 }

@@ -1,17 +1,18 @@
 /**
- * Durations as people write them: `0.1ms`, `2s`. Milliseconds inside, with fractions.
+ * Parses and formats durations such as `0.1ms` and `2s`. Internally they are fractional
+ * milliseconds.
  *
- * The reader is strict: one that accepted `1e3`, `-1s` or rubbish behind a number would start a
- * node with a setting that nobody meant.
+ * The parser is strict: accepting `1e3`, `-1s` or trailing garbage would start a node with an
+ * unintended setting.
  */
 
 const UNIT_MS = { us: 0.001, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const;
 
 type Unit = keyof typeof UNIT_MS;
 
-/** How people and tools write the units, in small letters. */
+/** The accepted spellings of each unit, in lowercase. */
 const SPELLINGS: readonly (readonly [Unit, string])[] = [
-  // The two signs for micro look alike.
+  // The micro sign and the Greek mu are different characters.
   ["us", "us µs μs"],
   ["ms", "ms msec msecs millisecond milliseconds"],
   ["s", "s sec secs second seconds"],
@@ -24,19 +25,19 @@ const UNITS = new Map(
 
 const NUMBER = String.raw`(?:\d+(?:\.\d+)?|\.\d+)`;
 const PATTERN = new RegExp(`^(${NUMBER})\\s?([a-zµμ]+)?$`, "i");
-/** `1m30s`, as many tools write a duration. */
+/** Compound durations such as `1m30s`. */
 const PARTS = new RegExp(`^(?:${NUMBER}[a-zµμ]+\\s?){2,}$`, "i");
 const PART = new RegExp(`(${NUMBER})([a-zµμ]+)`, "gi");
 
-/** A duration as it was read; `unit` is undefined for a bare number. */
+/** A parsed duration. `unit` is undefined for a bare number. */
 export interface ReadDuration {
   readonly amount: number;
   readonly unit: Unit | undefined;
 }
 
 /**
- * Reads `0.1ms`, `2 s`, `1.5 min`, `1m30s` (in ms then) or a bare number; undefined for everything
- * else, negatives too.
+ * Parses `0.1ms`, `2 s`, `1.5 min`, `1m30s` (returned in ms) or a bare number. Returns undefined
+ * for anything else, including negative numbers.
  */
 export function readDuration(text: string): ReadDuration | undefined {
   const trimmed = text.trim();
@@ -49,7 +50,7 @@ export function readDuration(text: string): ReadDuration | undefined {
   return { amount, unit };
 }
 
-/** Each unit once, as nobody says `1s 1s`. */
+/** Each unit may appear only once, so `1s 1s` is rejected. */
 function readParts(text: string): ReadDuration | undefined {
   const units = new Set<Unit>();
   let amount = 0;
@@ -64,12 +65,12 @@ function readParts(text: string): ReadDuration | undefined {
   return units.size === parts && Number.isFinite(amount) ? { amount, unit: "ms" } : undefined;
 }
 
-/** Milliseconds of an amount in a unit, without the noise of binary fractions (0.1s is 100). */
+/** Converts an amount to milliseconds without floating-point noise: 0.1s is exactly 100. */
 export function durationMs(amount: number, unit: Unit): number {
   return Number((amount * UNIT_MS[unit]).toPrecision(12));
 }
 
-/** Milliseconds as people write them: 0 → `0ms`, 0.1 → `0.1ms`, 2000 → `2s`, 90000 → `90s`. */
+/** Formats milliseconds: 0 → `0ms`, 0.1 → `0.1ms`, 2000 → `2s`, 90000 → `90s`. */
 export function formatDuration(ms: number): string {
   if (ms >= 3_600_000 && ms % 3_600_000 === 0) return `${ms / 3_600_000}h`;
   if (ms >= 1_000 && ms % 100 === 0) return `${ms / 1_000}s`;

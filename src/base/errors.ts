@@ -1,9 +1,9 @@
 /**
- * Errors that a person or a client can cause. Each has a stable code, an HTTP status and, for
- * writes, an outcome: `refused` means certainly not applied and safe to retry, `indeterminate`
- * means accepted but not confirmed (guarantees, "three outcomes").
+ * Errors that a user or client can cause. Each has a stable code, an HTTP status and, for writes,
+ * an outcome: `refused` means definitely not applied and safe to retry, and `indeterminate` means
+ * accepted but not confirmed (see docs/guarantees.md).
  *
- * A broken invariant is no such error: it crashes the node (see invariant.ts).
+ * A violated invariant is not one of these errors: it crashes the node (see invariant.ts).
  */
 
 /** What a failed write means for the data. */
@@ -49,13 +49,13 @@ export interface KvErrorOptions {
   readonly code: ErrorCode;
   /** One clear sentence that says what to do. */
   readonly message: string;
-  /** Only for writes. */
+  /** Set only for writes. */
   readonly outcome?: Outcome;
-  /** Fields that go beside code and message into the JSON answer. */
+  /** Extra fields for the JSON response, next to the code and the message. */
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
-/** An error with a stable code; its message is one clear sentence for the person who caused it. */
+/** An error with a stable code and a one-sentence message for the user. */
 export class KvError extends Error {
   readonly code: ErrorCode;
   readonly outcome: Outcome | undefined;
@@ -69,7 +69,7 @@ export class KvError extends Error {
     this.details = options.details ?? {};
   }
 
-  /** The HTTP status that belongs to the code. */
+  /** The HTTP status for this error. */
   get status(): number {
     if (this.code === "storage_failed" && this.outcome === "indeterminate") {
       return 504;
@@ -78,7 +78,7 @@ export class KvError extends Error {
   }
 }
 
-/** An error that certainly changed nothing: what was asked for may be asked again. */
+/** Creates an error for a request that definitely changed nothing and is safe to retry. */
 export function refusal(
   code: ErrorCode,
   message: string,
@@ -87,7 +87,7 @@ export function refusal(
   return new KvError({ code, message, outcome: "refused", ...(details && { details }) });
 }
 
-/** The error in another node's JSON answer; undefined where it is none of ours. */
+/** Decodes the error in another node's JSON response. Undefined if it is not a kvnode error. */
 export function errorIn(answer: unknown): KvError | undefined {
   const { error, message, outcome, ...details } = (answer ?? {}) as Record<string, unknown>;
   if (typeof error !== "string" || typeof message !== "string" || !(error in ERROR_STATUS)) {
@@ -102,9 +102,9 @@ export function errorIn(answer: unknown): KvError | undefined {
 }
 
 /**
- * Gives a failed change its outcome. Where nothing was said of it, it had not come to a write: it
- * was refused before, or it was the removal of a key that is not here, which is a read. Where such
- * a read can't be confirmed (504), there may be that key at a newer leader.
+ * Adds the outcome to a failed change. An error without one occurred before any write: either the
+ * change was refused early, or it deleted a key that is absent here, which is a read. If that read
+ * can't be confirmed (504), a newer leader may have the key, so the outcome is indeterminate.
  */
 export function withOutcome(error: KvError): KvError {
   const { code, message, details, status, outcome } = error;

@@ -1,4 +1,4 @@
-/** What the commands' exit codes mean, so that a script can go by them. */
+/** The exit codes of all commands. Scripts can rely on them. */
 
 export const EXIT = {
   ok: 0,
@@ -13,18 +13,18 @@ export const EXIT = {
 
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 
-/** The paragraph that stands in every command's help. */
+/** The paragraph at the end of every command's help. */
 export const EXIT_HELP = `
 Exit codes:
-  0   done
-  1   the answer is no (key not found, write refused, nodes differ, not healthy)
-  2   wrong usage or setting
-  3   the node can't be reached, so nothing was done
-  4   indeterminate: the write may have been applied and may still survive
-  70  a fault in kvnode itself
+  0   success
+  1   negative result (key not found, write refused, nodes differ, not healthy)
+  2   invalid usage or setting
+  3   the node is unreachable, so nothing was done
+  4   indeterminate: the write may or may not have been applied
+  70  internal error (a bug in kvnode)
 `;
 
-/** Ends a command: one sentence for stderr and an exit code. */
+/** Ends a command with a one-sentence message on stderr and an exit code. */
 export class CommandError extends Error {
   readonly exitCode: ExitCode;
 
@@ -35,12 +35,12 @@ export class CommandError extends Error {
   }
 }
 
-/** Ends a command without a word, with the exit code of another program that it has run. */
+/** Ends a command silently, with the exit code of a program that it ran. */
 export class CommandEnd extends Error {
   readonly exitCode: number;
 
   constructor(exitCode: number) {
-    super(`ended with ${exitCode}`);
+    super(`exited with ${exitCode}`);
     this.name = "CommandEnd";
     this.exitCode = exitCode;
   }

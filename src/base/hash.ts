@@ -1,19 +1,19 @@
-/** Hashes: one that is the same everywhere, and where those of this process begin. */
+/** A stable hash, and the per-process seeds for hash tables. */
 import { hash, randomBytes } from "node:crypto";
 
-/** How many of the hash's bits fit a number exactly. */
+/** How many bytes of the hash fit exactly in a number. */
 const BYTES = 6;
 
-/** The first 48 bits of the SHA-256 of the text's UTF-8, as a whole number. */
+/** The first 48 bits of the SHA-256 of the UTF-8 string, as an integer. */
 export function sha256Prefix(text: string): number {
   return hash("sha256", text, "buffer").readUIntBE(0, BYTES);
 }
 
 /**
- * Where the hashes of this process' tables begin, and what each step multiplies by: 32 bits each.
- * Whoever knew them could make keys that all have one hash, so each process has others, and nothing
- * that is seen outside of a table, such as an order, may depend on them. The beginning alone would
- * not do: keys that are chosen for a known factor share a hash from one beginning in a hundred.
+ * The 32-bit seed and multiplier of this process's hash tables. An attacker who knew them could
+ * craft colliding keys, so they are random per process, and nothing visible outside a table, such
+ * as an order, may depend on them. A random seed alone is not enough: keys crafted for a known
+ * multiplier collide for about one seed in a hundred.
  */
 export const HASH_SEED = randomBytes(4).readInt32LE();
 /** Odd, so that no step loses a bit. */

@@ -1,11 +1,11 @@
-/** The chunked form of an HTTP body (RFC 9112, section 7.1). */
+/** HTTP chunked transfer encoding (RFC 9112, section 7.1). */
 
 const LINE_END = "\r\n";
 
-/** Takes a body apart that comes as `length in hex · line end · bytes · line end`, … and a 0. */
+/** Decodes a body of `hex length · CRLF · bytes · CRLF` chunks, ended by a chunk of length 0. */
 export class Chunks {
   #rest = Buffer.alloc(0);
-  /** Of the chunk that is being received, with the line end behind it; 0: a length comes next. */
+  /** Bytes left in the current chunk, including its CRLF. 0 means that a length comes next. */
   #left = 0;
   #ended = false;
 
@@ -13,7 +13,7 @@ export class Chunks {
     return this.#ended;
   }
 
-  /** What these bytes have of the body. */
+  /** Consumes received bytes and returns the body data in them. */
   take(bytes: Buffer): Buffer {
     let rest = this.#rest.length === 0 ? bytes : Buffer.concat([this.#rest, bytes]);
     const parts: Buffer[] = [];

@@ -1,21 +1,21 @@
 /**
- * One connection to another node's HTTP port, for one request at a time.
+ * One connection to another node's HTTP port, carrying one request at a time.
  *
- * The runtime's own client can't be used for a request that must not be sent twice: when a kept
- * connection closes under a request, it sends the request again by itself, and nobody can tell
- * whether the first one was carried out. Here a request is sent at most once: it is `unsent`, or it
- * gets an answer, or it is `lost`.
+ * The runtime's client is unsafe for requests that must not be sent twice: if a keep-alive
+ * connection closes during a request, it silently resends the request, even though the first one
+ * may have been executed. This class sends a request at most once. The result is a response,
+ * `unsent` or `lost`.
  */
 
 import type { Socket } from "node:net";
 import { Chunks } from "./http-chunks.ts";
 
-/** What became of one request. */
+/** The result of one request. */
 export type Exchange =
   | {
       readonly kind: "answer";
       readonly status: number;
-      /** The lines before the body, as they came. */
+      /** The raw status line and headers. */
       readonly head: string;
       readonly body: string;
     }
@@ -25,7 +25,7 @@ export type Exchange =
 export interface HttpRequest {
   readonly method: string;
   readonly path: string;
-  /** Whole lines, such as `accept: text/plain`. */
+  /** Complete header lines, such as `accept: text/plain`. */
   readonly headers: readonly string[];
   /** JSON text. */
   readonly body?: string;
@@ -33,7 +33,7 @@ export interface HttpRequest {
 
 const encoder = new TextEncoder();
 
-/** A whole request to the node at this URL. */
+/** Encodes a request to the node at this URL. */
 export function requestTo(to: string, { method, path, headers, body }: HttpRequest): Uint8Array {
   const lines = [`${method} ${path} HTTP/1.1`, `host: ${new URL(to).host}`, ...headers];
   if (body !== undefined) {
@@ -44,12 +44,12 @@ export function requestTo(to: string, { method, path, headers, body }: HttpReque
 
 const SIGNERS = new WeakMap<Socket, () => string>();
 
-/** From here on each request on this socket has the header line that `sign` gives. */
+/** Adds the header line that `sign` returns to every later request on this socket. */
 export function signRequests(socket: Socket, sign: () => string): void {
   SIGNERS.set(socket, sign);
 }
 
-/** Sends a whole request, signed where the socket's are. */
+/** Sends an encoded request, signing it if the socket has a signer. */
 export function writeRequest(socket: Socket, request: Uint8Array): void {
   const sign = SIGNERS.get(socket);
   if (sign === undefined) {
@@ -61,7 +61,7 @@ export function writeRequest(socket: Socket, request: Uint8Array): void {
   socket.write(Buffer.concat([request.subarray(0, second), line, request.subarray(second)]));
 }
 
-/** The value of a header in the lines before an answer's body. */
+/** Finds the value of a header in a response head. */
 export function headerIn(head: string, name: string): string | undefined {
   return new RegExp(`\r\n${name}: *(.*?) *\r\n`, "i").exec(head)?.[1];
 }
@@ -72,7 +72,7 @@ const HEAD_END = Buffer.from("\r\n\r\n");
 const STATUS_LINE = /^HTTP\/1\.1 (\d{3})/;
 const CONTENT_LENGTH = /\r\ncontent-length: *(\d+)/i;
 const CLOSES = /\r\nconnection: *close/i;
-/** These never have a body. */
+/** Responses with these statuses never have a body. */
 const BODILESS = new Set([204, 304]);
 
 interface Head {
@@ -81,18 +81,18 @@ interface Head {
   readonly bodyStart: number;
   readonly bodyBytes: number;
   readonly last: boolean;
-  /** Of a body whose length was not said, what has come so far. */
+  /** The body received so far, if it is chunked. */
   readonly chunked: { readonly chunks: Chunks; readonly body: Buffer[] } | undefined;
 }
 
-interface UnderWay {
-  readonly settle: (exchange: Exchange) => void;
+interface InFlight {
+  readonly finish: (exchange: Exchange) => void;
   readonly timer: ReturnType<typeof setTimeout>;
 }
 
 export class HttpConnection {
   readonly #socket: Socket;
-  #underWay: UnderWay | undefined;
+  #inFlight: InFlight | undefined;
   #received: Buffer[] = [];
   #receivedBytes = 0;
   #head: Head | undefined;
@@ -102,16 +102,16 @@ export class HttpConnection {
     end: () => this.close(),
     close: () => this.#end(),
   };
-  /** When its last answer had come, by `performance.now()`. */
+  /** When the last response arrived, in `performance.now()` time. */
   idleSinceMs = performance.now();
 
-  /** Takes over an open socket. */
+  /** Takes ownership of an open socket. */
   constructor(socket: Socket) {
     this.#socket = socket;
     for (const [event, listener] of Object.entries(this.#listeners)) socket.on(event, listener);
   }
 
-  /** Leaves the open socket to its next owner. */
+  /** Detaches from the socket and leaves it open for another owner. */
   release(): void {
     this.#closed = true;
     for (const [event, listener] of Object.entries(this.#listeners))
@@ -119,18 +119,18 @@ export class HttpConnection {
   }
 
   get usable(): boolean {
-    return !this.#closed && this.#underWay === undefined;
+    return !this.#closed && this.#inFlight === undefined;
   }
 
-  /** Sends a whole request; the connection must be usable. */
+  /** Sends an encoded request. The connection must be `usable`. */
   exchange(request: Uint8Array, timeoutMs: number): Promise<Exchange> {
     if (!this.#socket.writable) {
       this.close();
       return Promise.resolve({ kind: "unsent" });
     }
-    const { promise, resolve: settle } = Promise.withResolvers<Exchange>();
+    const { promise, resolve: finish } = Promise.withResolvers<Exchange>();
     const timer = setTimeout(() => this.close(), timeoutMs);
-    this.#underWay = { settle, timer };
+    this.#inFlight = { finish, timer };
     writeRequest(this.#socket, request);
     return promise;
   }
@@ -141,8 +141,8 @@ export class HttpConnection {
   }
 
   #take(bytes: Buffer): void {
-    if (this.#underWay === undefined) {
-      // Nothing was asked, so these bytes would stand before the next answer.
+    if (this.#inFlight === undefined) {
+      // No request is pending, so these bytes would corrupt the next response.
       this.close();
       return;
     }
@@ -169,21 +169,21 @@ export class HttpConnection {
     this.#receivedBytes = 0;
     this.#head = undefined;
     this.idleSinceMs = performance.now();
-    this.#settle({ kind: "answer", status, head: text, body });
+    this.#finish({ kind: "answer", status, head: text, body });
     if (last || !isExact) {
       this.close();
     }
   }
 
-  /** Such an answer is the connection's last: trailers might follow it. */
+  /** The connection is closed after a chunked response, because trailers might follow it. */
   #takeChunks(head: Head, { chunks, body }: NonNullable<Head["chunked"]>, bytes: Buffer): void {
     try {
       body.push(chunks.take(bytes));
       if (!chunks.ended) return;
       const { status, text } = head;
-      this.#settle({ kind: "answer", status, head: text, body: Buffer.concat(body).toString() });
+      this.#finish({ kind: "answer", status, head: text, body: Buffer.concat(body).toString() });
     } catch {
-      // No node answers like that, so the request is lost.
+      // Nodes never send malformed chunks, so treat the request as lost.
     }
     this.close();
   }
@@ -199,7 +199,7 @@ export class HttpConnection {
     const length = CONTENT_LENGTH.exec(text)?.[1];
     const isOpenEnded = length === undefined && !BODILESS.has(status);
     if (status < 200 || (isOpenEnded && !CHUNKED.test(text))) {
-      // No node answers like that.
+      // Nodes never send such a response.
       this.close();
       return undefined;
     }
@@ -221,15 +221,15 @@ export class HttpConnection {
 
   #end(): void {
     this.#closed = true;
-    this.#settle({ kind: "lost" });
+    this.#finish({ kind: "lost" });
   }
 
-  #settle(exchange: Exchange): void {
-    const underWay = this.#underWay;
-    if (underWay !== undefined) {
-      this.#underWay = undefined;
-      clearTimeout(underWay.timer);
-      underWay.settle(exchange);
+  #finish(exchange: Exchange): void {
+    const inFlight = this.#inFlight;
+    if (inFlight !== undefined) {
+      this.#inFlight = undefined;
+      clearTimeout(inFlight.timer);
+      inFlight.finish(exchange);
     }
   }
 }

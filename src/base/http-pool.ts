@@ -1,44 +1,42 @@
-/** Connections to other nodes' HTTP ports that are kept for the next request. */
-import { type DialError, Way } from "./dial.ts";
+/** A pool of keep-alive connections to other nodes' HTTP ports. */
+import { DialBackoff, type DialError } from "./dial.ts";
 import { type Exchange, HttpConnection } from "./http-connection.ts";
 
-/** Most requests under way to one node; the others wait for their turn. */
+/** The most concurrent requests to one node. Further requests are queued. */
 const CONNECTIONS_MAX = 128;
-/**
- * How long an idle connection can be used again; servers close theirs after ten seconds or more.
- */
+/** How long an idle connection stays reusable. Servers close theirs after ten seconds or more. */
 const IDLE_MS_MAX = 4_000;
-const LOOK_EVERY_MS = 1_000;
+const IDLE_CHECK_INTERVAL_MS = 1_000;
 const CONNECT_TIMEOUT_MS = 1_000;
 
-/** Called when a turn comes; with undefined where none comes in time. */
+/** Called when a queued request may proceed, or with undefined if it can't do so in time. */
 type Turn = (connection: HttpConnection | "open one" | undefined) => void;
 
 class Peer {
   readonly idle: HttpConnection[] = [];
   readonly waiting = new Set<Turn>();
-  readonly way: Way;
+  readonly backoff: DialBackoff;
   /** Connections that are open or being opened. */
   open = 0;
 
   constructor(address: string) {
-    this.way = new Way(address);
+    this.backoff = new DialBackoff(address);
   }
 
   get mayOpen(): boolean {
-    return this.open < CONNECTIONS_MAX && this.way.free;
+    return this.open < CONNECTIONS_MAX && this.backoff.free;
   }
 }
 
 export class HttpPool {
   readonly #peers = new Map<string, Peer>();
-  readonly #timer = setInterval(() => this.#closeIdle(), LOOK_EVERY_MS);
+  readonly #timer = setInterval(() => this.#closeIdle(), IDLE_CHECK_INTERVAL_MS);
 
   constructor() {
     this.#timer.unref();
   }
 
-  /** Sends one request, never twice; `unsent` also where no connection was free in time. */
+  /** Sends a request at most once. The result is also `unsent` if no connection is free in time. */
   async exchange(address: string, request: Uint8Array, timeoutMs: number): Promise<Exchange> {
     const peer = this.#peerOf(address);
     const connection = this.#takeIdle(peer) ?? (await this.#nextFree(peer, timeoutMs));
@@ -46,16 +44,16 @@ export class HttpPool {
       return { kind: "unsent" };
     }
     const exchange = await connection.exchange(request, timeoutMs);
-    this.#giveBack(peer, connection);
+    this.#release(peer, connection);
     return exchange;
   }
 
-  /** Why no connection to that node came about, where a person has to mend that. */
+  /** Why connecting to that node failed, if the operator has to fix the cause. */
   refusalOf(address: string): DialError | undefined {
-    return this.#peers.get(address)?.way.refusal;
+    return this.#peers.get(address)?.backoff.refusal;
   }
 
-  /** Ends the pool and closes its idle connections. */
+  /** Stops the pool and closes its idle connections. */
   close(): void {
     clearInterval(this.#timer);
     for (const peer of this.#peers.values()) {
@@ -74,7 +72,7 @@ export class HttpPool {
     return peer;
   }
 
-  /** The connection that was used last, so that surplus ones grow old and are closed. */
+  /** Takes the most recently used connection, so that surplus ones age and get closed. */
   #takeIdle(peer: Peer): HttpConnection | undefined {
     for (let connection = peer.idle.pop(); connection; connection = peer.idle.pop()) {
       if (connection.usable && performance.now() - connection.idleSinceMs < IDLE_MS_MAX) {
@@ -87,8 +85,8 @@ export class HttpPool {
   }
 
   async #nextFree(peer: Peer, timeoutMs: number): Promise<HttpConnection | undefined> {
-    const { way, waiting } = peer;
-    if (way.fails && !way.free) {
+    const { backoff, waiting } = peer;
+    if (backoff.fails && !backoff.free) {
       return undefined;
     }
     const turn = peer.mayOpen ? "open one" : await nextTurn(peer, timeoutMs);
@@ -96,10 +94,10 @@ export class HttpPool {
       return turn;
     }
     peer.open += 1;
-    const socket = await way.dial(Math.min(CONNECT_TIMEOUT_MS, timeoutMs));
+    const socket = await backoff.dial(Math.min(CONNECT_TIMEOUT_MS, timeoutMs));
     if (socket === undefined) {
       peer.open -= 1;
-      // Those who wait are told at once that the node can't be reached now.
+      // The node is unreachable, so fail the queued requests immediately.
       for (let next = takeFirst(waiting); next; next = takeFirst(waiting)) {
         next(undefined);
       }
@@ -108,11 +106,11 @@ export class HttpPool {
     if (peer.mayOpen) {
       takeFirst(waiting)?.("open one");
     }
-    // A request under way has its timer; an idle connection must not keep the process alive.
+    // An idle connection must not keep the process alive. A pending request's timer does that.
     return new HttpConnection(socket.unref());
   }
 
-  #giveBack(peer: Peer, connection: HttpConnection): void {
+  #release(peer: Peer, connection: HttpConnection): void {
     if (!connection.usable) {
       this.#gone(peer);
       return;
@@ -135,7 +133,7 @@ export class HttpPool {
   #closeIdle(): void {
     const latestMs = performance.now() - IDLE_MS_MAX;
     for (const peer of this.#peers.values()) {
-      // The list begins with the oldest.
+      // The list is sorted oldest first.
       while ((peer.idle[0]?.idleSinceMs ?? Number.POSITIVE_INFINITY) < latestMs) {
         peer.idle.shift()?.close();
         peer.open -= 1;

@@ -1,7 +1,6 @@
 /**
- * An answer that goes on for as long as both sides like, over a connection of its own. The
- * runtime's own client has room for 256 requests at once in the whole process: streams would take
- * it from those that must not wait.
+ * Reads a long-lived streaming response over a dedicated connection. The runtime's client allows
+ * only 256 concurrent requests per process, so streams would starve urgent requests.
  */
 
 import type { Socket } from "node:net";
@@ -14,8 +13,8 @@ const HEAD_END = "\r\n\r\n";
 const STREAMED = /^HTTP\/1\.1 200 .*\r\ntransfer-encoding: *chunked\r\n/is;
 
 /**
- * The bytes of the body as they come, no faster than they are taken. Throws where the other side
- * can't be reached, answers anything but such a stream or breaks it off, and when `signal` ends.
+ * Yields the body as it arrives, with backpressure. Throws if the server is unreachable, does not
+ * respond with a stream or cuts it off, or if `signal` aborts.
  */
 export async function* streamFrom(
   to: string,
@@ -27,7 +26,7 @@ export async function* streamFrom(
   const close = () => socket.destroy();
   signal.addEventListener("abort", close, { once: true });
   try {
-    // It may have ended while the connection was made.
+    // The signal may have aborted while connecting.
     signal.throwIfAborted();
     writeRequest(socket, requestTo(to, request));
     yield* bodyFrom(socket);
@@ -50,7 +49,7 @@ async function* bodyFrom(socket: Socket): AsyncGenerator<Buffer, void> {
       }
       const text = head.toString("latin1", 0, end + LINE_END.length);
       if (!STREAMED.test(text)) {
-        throw new Error(`no stream but ${text.slice(0, text.indexOf(LINE_END))}`);
+        throw new Error(`expected a stream, but got ${text.slice(0, text.indexOf(LINE_END))}`);
       }
       received = head.subarray(end + HEAD_END.length);
       head = undefined;
@@ -63,5 +62,5 @@ async function* bodyFrom(socket: Socket): AsyncGenerator<Buffer, void> {
       return;
     }
   }
-  throw new Error("the stream was broken off");
+  throw new Error("the stream ended unexpectedly");
 }

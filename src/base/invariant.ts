@@ -1,6 +1,6 @@
 /**
- * Crashes the node when something is false that can only be false through a bug: a wrong replica is
- * worse than none. Never for anything that a client, a peer or a setting can cause.
+ * Crashes the node if a condition that only a bug can violate is false, because a corrupt replica
+ * is worse than none. Never use it for anything that a client, a peer or a setting can cause.
  */
 export function invariant(condition: unknown, what: string): asserts condition {
   if (!condition) {
@@ -8,7 +8,7 @@ export function invariant(condition: unknown, what: string): asserts condition {
   }
 }
 
-/** A broken invariant; nothing catches it. */
+/** A violated invariant. It is never caught. */
 export class InvariantError extends Error {
   constructor(what: string) {
     super(`broken invariant: ${what}`);

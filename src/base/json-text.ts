@@ -1,19 +1,20 @@
 /**
- * JSON as text. A value is kept as the text that the client sent, so nothing here changes a value:
- * these functions only look whether a text may be kept, and where a field's text begins and ends.
+ * Scans JSON without parsing it into values. A value is stored exactly as the client sent it, so
+ * these functions never modify one. They only check whether it can be stored and find where its
+ * fields start and end.
  *
- * A text is kept when every reader with 64-bit floats gets the number that was written. Whole
- * numbers are the promise (identifiers!): one that a double can't hold is refused. A fraction is
- * rounded by its readers, as everywhere, but it may not become infinite or vanish to 0.
+ * A value is accepted if any parser with 64-bit floats reads its numbers as written. Integers are
+ * guaranteed to be exact, because they are often IDs, so one that a double can't represent is
+ * refused. A fraction may be rounded as usual, but must not become infinite or 0.
  */
 
-/** Deepest nesting of arrays and objects that a value may have. */
+/** The maximum nesting depth of arrays and objects in a value. */
 export const MAX_NESTING = 512;
 
-/** A text without any of these can't hold a number that a double loses. */
+/** JSON that does not match this can't contain a number that a double loses. */
 const MAY_BE_INEXACT = /\d{16}|\d[eE]/;
 
-/** Above this a double has all its digits. */
+/** Above this, a double has its full precision. */
 const SMALL = 1e-290;
 
 const QUOTE = 0x22;
@@ -29,8 +30,8 @@ const DIGIT_0 = 0x30;
 const DIGIT_9 = 0x39;
 
 /**
- * Says in one sentence why a valid JSON text can't be kept exactly, or undefined when it can.
- * A short text without long numbers costs one regular expression, a string nothing.
+ * Explains why valid JSON can't be stored exactly, or returns undefined if it can. Short JSON
+ * without long numbers costs one regular expression match, and a string costs nothing.
  */
 export function findUnkeepable(text: string): string | undefined {
   if (text.charCodeAt(0) === QUOTE) return undefined;
@@ -45,14 +46,14 @@ export function findUnkeepable(text: string): string | undefined {
       at = endOfString(text, at) - 1;
     } else if (code === OPEN_ARRAY || code === OPEN_OBJECT) {
       depth++;
-      if (depth > MAX_NESTING) return `it nests deeper than ${MAX_NESTING} arrays and objects`;
+      if (depth > MAX_NESTING) return `it is nested more than ${MAX_NESTING} levels deep`;
     } else if (code === CLOSE_ARRAY || code === CLOSE_OBJECT) {
       depth--;
     } else if (mayBeInexact && startsNumber(code)) {
       const end = endOfNumber(text, at);
       const literal = text.slice(at, end);
       if (!isKeptByDouble(literal)) {
-        return `the number ${shorten(literal)} is lost in a 64-bit float; send it as a string`;
+        return `the number ${shorten(literal)} does not fit a 64-bit float; send it as a string`;
       }
       at = end - 1;
     }
@@ -61,14 +62,14 @@ export function findUnkeepable(text: string): string | undefined {
 }
 
 /**
- * Whether a reader with 64-bit floats gets what a JSON number literal says: a whole number exactly
- * (or as the shortest decimal that stands for the double, which is how doubles are printed), a
- * fraction rounded but neither infinite nor 0.
+ * Whether a double preserves a JSON number literal. An integer must be exact, or be the shortest
+ * decimal for its double, which is how doubles are printed. A fraction may be rounded, but not to
+ * infinity or 0.
  */
 export function isKeptByDouble(literal: string): boolean {
   const number = Number(literal);
   if (!Number.isFinite(number)) return false;
-  // Of 15 digits or fewer none is lost between the smallest normal double and the largest.
+  // Normal doubles preserve any number with up to 15 digits.
   if (literal.length <= 15 && Math.abs(number) > SMALL) return true;
   const written = toScientific(literal);
   if (written.digits === "") return true;
@@ -81,8 +82,8 @@ export function isKeptByDouble(literal: string): boolean {
 }
 
 /**
- * The whole number that a JSON number stands for, however it is written (`1`, `1.0`, `1e3`).
- * Undefined for any other text, for a fraction however small, and beyond 2^53.
+ * Parses a JSON number that is an integer in any notation (`1`, `1.0`, `1e3`). Returns undefined
+ * for anything else, including tiny fractions and integers beyond 2^53.
  */
 export function wholeNumberOf(literal: string): number | undefined {
   if (!/^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(literal)) return undefined;
@@ -93,8 +94,8 @@ export function wholeNumberOf(literal: string): number | undefined {
 }
 
 /**
- * The raw text of each member of a JSON object, by its name; of a repeated name the last one, as
- * JSON.parse does. The text must be a valid JSON object.
+ * Returns the raw JSON of each member of a valid JSON object, by name. If a name repeats, the last
+ * one wins, as in JSON.parse.
  */
 export function memberTexts(text: string): Map<string, string> {
   const members = new Map<string, string>();
@@ -102,7 +103,7 @@ export function memberTexts(text: string): Map<string, string> {
   return members;
 }
 
-/** Calls with the name and raw text of each member in turn, and with where its name begins. */
+/** Calls `found` with each member's name, its raw JSON and the offset of its name. */
 export function eachMember(
   text: string,
   found: (name: string, value: string, at: number) => void,
@@ -125,14 +126,14 @@ export function eachMember(
   }
 }
 
-/** The raw text of each element of a JSON array, in order. The text must be a valid JSON array. */
+/** Returns the raw JSON of each element of a valid JSON array, in order. */
 export function elementTexts(text: string): string[] {
   const elements: string[] = [];
   eachElement(text, (element) => elements.push(element));
   return elements;
 }
 
-/** Calls with the raw text of each element in turn, and with where it begins. */
+/** Calls `found` with each element's raw JSON and its offset. */
 export function eachElement(text: string, found: (element: string, at: number) => void): void {
   let at = text.indexOf("[") + 1;
   for (;;) {
@@ -148,21 +149,21 @@ export function eachElement(text: string, found: (element: string, at: number) =
   }
 }
 
-/** Index behind the closing quote of the string that opens at `at`. */
+/** The index after the closing quote of the string that opens at `at`. */
 function endOfString(text: string, at: number): number {
   let quote = text.indexOf('"', at + 1);
   while (quote !== -1 && isEscaped(text, quote)) quote = text.indexOf('"', quote + 1);
   return quote === -1 ? text.length : quote + 1;
 }
 
-/** Whether an odd number of backslashes stands before it. */
+/** Whether the character at `at` follows an odd number of backslashes. */
 function isEscaped(text: string, at: number): boolean {
   let before = at - 1;
   while (text.charCodeAt(before) === BACKSLASH) before--;
   return (at - before) % 2 === 0;
 }
 
-/** Index of the comma or closing bracket that ends the value which begins at `at`. */
+/** The index of the comma or closing bracket that ends the value starting at `at`. */
 function endOfValue(text: string, at: number): number {
   let depth = 0;
   for (let index = at; index < text.length; index++) {
@@ -208,8 +209,8 @@ function endOfNumber(text: string, at: number): number {
 }
 
 /**
- * The magnitude of a number literal as digits × 10^exponent, without leading and trailing zeros;
- * digits are empty for 0. Loops instead of patterns, since a literal may have a million digits.
+ * The magnitude of a number literal as digits × 10^exponent, without leading or trailing zeros. For
+ * 0, `digits` is empty. It uses loops, not regexes, as a literal may have a million digits.
  */
 function toScientific(literal: string): { digits: string; exponent: number } {
   const unsigned = literal.startsWith("-") ? literal.slice(1) : literal;

@@ -1,7 +1,7 @@
 /**
- * The listeners of one port. The runtime can't give one another certificate, and to close it resets
- * the connections that are on their way in. So a new one joins it and gets all new connections, and
- * the old one ends when its own have had time to finish.
+ * Manages the listeners on one port. The runtime can't change a listener's certificate, and closing
+ * a listener resets the connections that are being established. So a new listener shares the port
+ * and gets all new connections, and the old one stops once its connections have drained.
  */
 import { sharePort, steerPort } from "./shared-port.ts";
 
@@ -12,9 +12,9 @@ interface Listener {
 
 export class Listeners<L extends Listener> {
   readonly port: number;
-  /** Those that may still have connections. */
+  /** The listeners that may still have connections. */
   readonly all = new Set<L>();
-  /** Those that listen, in the system's order: see `steerPort`. */
+  /** The listeners that still accept, in the kernel's order; see `steerPort`. */
   readonly #listening: L[] = [];
   #newest: L;
   #stopped = false;
@@ -28,7 +28,7 @@ export class Listeners<L extends Listener> {
     return this.#newest;
   }
 
-  /** `open` listens on this port, beside the others if `shared`. The old one ends in `drainMs`. */
+  /** Replaces the listener with one from `open`. If `shared`, the old one stays for `drainMs`. */
   replace(open: (shared: boolean) => L, drainMs: number): void {
     if (this.#stopped) return;
     const old = this.#newest;
@@ -39,7 +39,7 @@ export class Listeners<L extends Listener> {
     setTimeout(() => this.#retire(old), this.#steer() ? drainMs : 0).unref();
   }
 
-  /** Resolves when all have ended. */
+  /** Resolves when all listeners have stopped. */
   async stop(closeConnections = false): Promise<void> {
     this.#stopped = true;
     await Promise.all([...this.all].map((listener) => listener.stop(closeConnections)));
@@ -64,14 +64,14 @@ export class Listeners<L extends Listener> {
   }
 }
 
-/** That port is taken, or this machine does not let us: `message` says what to do. */
+/** The port is in use or can't be bound. The message says what to do. */
 export class PortError extends Error {
   constructor(place: { host: string; port: number; setting: string }, cause: unknown) {
     const { host, port, setting } = place;
     const code = (cause as { code?: string } | null)?.code;
     super(
       code === "EADDRINUSE"
-        ? `port ${port} is taken by another process; stop it or choose another ${setting}.`
+        ? `port ${port} is in use by another process; stop it or choose another ${setting}.`
         : `can't listen on ${host}:${port} (${code ?? String(cause)}); check HOST and ${setting}.`,
       { cause },
     );

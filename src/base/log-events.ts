@@ -1,111 +1,125 @@
 /**
- * Every event that a line of the log can name, with what it means and what to do. The log takes no
- * other name, `/metrics` counts each of them from the start on, and docs/events.md is made of them.
+ * Every log event, with its meaning and what to do about it. The logger accepts no other names,
+ * `/metrics` has a counter for each from startup, and docs/events.md is generated from them.
  */
 
 /** The kind of process that logs: a leader or follower, a worker, or a controller. */
 export type EventSource = "node" | "worker" | "controller";
 
 const OF_ALL = {
-  "node.started": "It listens, with these settings.",
-  "node.stopping": "It was told to stop and finishes what is under way.",
-  "node.stopped": "It has ended in good order.",
-  "settings.ignored": "A setting was given that means nothing in this role: leave it out.",
+  "node.started": "The node is listening, with these settings.",
+  "node.stopping": "The node was asked to stop and is finishing the requests in progress.",
+  "node.stopped": "The node shut down cleanly.",
+  "settings.ignored":
+    "A setting has no effect in this role, or its name looks misspelled. Remove or correct it.",
   "address.misleading":
-    "The address that a node tells others leads them to another one: `reason` says where to set " +
-    "it.",
+    "Other nodes can't reach a node at the address it advertises. `reason` says where to set it.",
   "settings.differ":
-    "A setting differs from what the group or cluster has stored, which holds: `reason` says how " +
-    "to change that.",
+    "A setting differs from the value stored in the group or cluster, and the stored value " +
+    "applies. `reason` says how to change it.",
   "storage.failed":
-    "Its disk is full or fails: nothing is acknowledged until that is mended, which it notices.",
-  "storage.recovered": "Its disk works again.",
-  "connections.crowded": "More connections than MAX_CONNECTIONS: idle ones were closed.",
-  "access.open": "Its settings leave a way in to strangers: `reason` says how to close it.",
+    "The disk is full or failing. The node acknowledges nothing until the disk is fixed, " +
+    "then recovers automatically.",
+  "storage.recovered": "The disk works again.",
+  "connections.crowded":
+    "The number of connections exceeded MAX_CONNECTIONS, so idle ones were closed.",
+  "access.open": "The settings leave a security gap. `reason` says how to close it.",
   "access.denied":
-    "A wrong token or proof came from this address, for the `tries`-th time in a row.",
+    "This address sent an invalid token or peer secret proof. `tries` counts the " +
+    "consecutive failures.",
   audit:
-    "Members, leader, tokens, quorum or a drain were to be changed: by `who`, `from` where, " +
-    "`what`, and the `outcome`. Written at every LOG_LEVEL but silent.",
-  "tokens.unusable": "TOKENS_FILE can't be used: `reason` says why, and what holds meanwhile.",
-  "certificate.renewed": "The files of TLS have changed, and new connections use them.",
+    "A request tried to change the leader, the tokens, the quorum or a drain. The fields " +
+    "are `who`, `from`, `what` and `outcome`. It is logged at every LOG_LEVEL except silent.",
+  "tokens.unusable":
+    "TOKENS_FILE can't be used. `reason` says why, and which tokens apply in the meantime.",
+  "certificate.renewed": "The TLS files changed, and new connections use them.",
   "certificate.unusable":
-    "The files of TLS have changed and can't be used: the old ones hold, and `reason` says why.",
-  "certificate.expiring": "Its certificate ends soon, or has: replace TLS_CERT and TLS_KEY.",
+    "The TLS files changed but can't be used, so the old ones stay in effect. `reason` says why.",
+  "certificate.expiring":
+    "The node's certificate expires soon or has expired. Replace TLS_CERT and TLS_KEY.",
   "peer.untrusted":
-    "TLS or the secret does not fit between this node and one that it dials: `reason` says what " +
-    "to do.",
-  "http.failed": "A fault in kvnode itself ended a request: please report it, with `stack`.",
+    "The TLS settings or peer secret of this node do not match those of a node it connects " +
+    "to. `reason` says what to do.",
+  "http.failed":
+    "A request failed because of a bug in kvnode. Please report it and include `stack`.",
 } as const;
 
-/** At a worker each of them concerns one partition, and is a detail unless something is wrong. */
+/**
+ * On a worker, each of these concerns one partition and is a debug event unless it is a problem.
+ */
 const OF_NODES_AND_WORKERS = {
   "possible.loss":
-    "More nodes were lost than the write quorum covers, or somebody forced it: `reason` says " +
-    "whose writes may be gone.",
+    "More nodes were lost than the write quorum tolerates, or an operator forced an " +
+    "election. `reason` says which writes may be lost.",
   "redis.failed":
-    "A fault in kvnode itself ended a Redis connection: please report it, with `stack`.",
-  "node.warming": "It writes to a scratch group for WARM_UP, and opens its ports after that.",
-  "node.warmed": "The warm-up is over, after so many `writes`.",
-  "group.founded": "A new group begins here, without data.",
-  "takeover.waits": "It wants to lead and can't yet: `reason` says who has to come back.",
-  "leader.leads": "It leads now, in this epoch.",
-  "leader.deposed": "It led, and another one leads in a later epoch: it follows that one.",
-  "leader.handed_over": "It has handed the lead over, as planned.",
+    "A Redis connection was closed because of a bug in kvnode. Please report it and include " +
+    "`stack`.",
+  "node.warming":
+    "The node is writing to a scratch group for WARM_UP, and opens its ports afterward.",
+  "node.warmed": "The warm-up finished after this many `writes`.",
+  "group.founded": "This node created a new, empty group.",
+  "takeover.waits":
+    "The node is a candidate but can't win the election yet. `reason` says which nodes must " +
+    "come back.",
+  "leader.leads": "The node became leader in this epoch.",
+  "leader.deposed": "The node stepped down and follows the leader of a later epoch.",
+  "leader.handed_over": "The node completed a planned handover of leadership.",
   "leader.gave_up":
-    "It led and heard too few followers for FAILOVER_TIMEOUT, or its disk failed for so long: " +
-    "another one may lead.",
-  "leader.lost": "The link to its leader broke: it goes on answering local reads.",
+    "The leader stepped down because it reached too few followers, or its disk failed, for " +
+    "FAILOVER_TIMEOUT. Another node can be elected.",
+  "leader.lost": "The link to the leader broke. The node still serves local reads.",
   "leader.missing":
-    "No leader has reached it since it started: what it answers may be old; `reason` says where " +
-    "it is looked for.",
-  "leader.left": "Its leader said that it leads it no more.",
-  "leader.fenced": "A leader whose epoch is over was told so.",
-  "leader.foreign": "A leader of another group came: one of the two has the wrong data directory.",
-  "peer.connected": "Another node has opened a link to this one.",
-  "follower.connected": "The link to a follower stands.",
-  "follower.lost": "The link to a follower broke; it is dialled again.",
-  "follower.unreachable": "A follower can't be reached: start it, or check its address.",
-  "follower.behind": "More was under way to a follower than LINK_QUEUE_BYTES: it catches up.",
-  "follower.admitted": "A follower that held nothing is brought up to date.",
-  "follower.rejected": "A follower does not belong here: `reason` says why.",
+    "No leader has contacted the node since it started, so its reads may be stale. `reason` " +
+    "says where the leader is expected.",
+  "leader.left": "The leader reported that it no longer leads this node.",
+  "leader.fenced": "The node rejected a leader from an earlier epoch.",
+  "leader.foreign":
+    "A leader of another group connected. One of the two nodes has the wrong data directory.",
+  "peer.connected": "Another node opened a link to this one.",
+  "follower.connected": "The link to a follower is up.",
+  "follower.lost": "The link to a follower broke, and the leader is reconnecting.",
+  "follower.unreachable": "A follower is unreachable. Start it, or check its address.",
+  "follower.behind":
+    "The data in flight to a follower exceeded LINK_QUEUE_BYTES, so it switched to catch-up.",
+  "follower.admitted": "An empty follower was admitted and is being brought up to date.",
+  "follower.rejected": "A follower does not belong to this group. `reason` says why.",
 } as const;
 
 const OF_WORKERS = {
-  "controller.heard": "The controller has taken this worker in.",
-  "controller.lost": "The controller does not answer: reads and writes go on without it.",
-  "controller.back": "The controller answers again.",
-  "controller.refuses": "The controller refuses this worker: `reason` says what to do.",
+  "controller.heard": "The controller accepted this worker.",
+  "controller.lost": "The controller is not responding. Reads and writes continue without it.",
+  "controller.back": "The controller is responding again.",
+  "controller.refuses": "The controller rejects this worker. `reason` says what to do.",
 } as const;
 
-/** What a controller tells people (`/events`, the page); the log names each as `cluster.…`. */
+/** The events that a controller shows in `/events` and on its page. It logs them as `cluster.…`. */
 export const CLUSTER_EVENTS = {
-  worker_joined: "A new worker has registered.",
-  worker_moved: "A worker has another address.",
-  worker_restarted: "A worker's process is a new one.",
-  worker_stopping: "A worker was told to stop: others take over what it leads.",
-  worker_down: "A worker was silent for HEARTBEAT_TIMEOUT: others take its place.",
-  worker_back: "A worker that was down is heard again.",
-  worker_draining: "A worker is being emptied.",
-  worker_undrained: "A worker gets its share again.",
-  placed: "The partitions were given to workers for the first time.",
-  takeover: "A worker is to take over partitions whose primary is gone.",
-  handover: "A worker is to be handed partitions by their primary.",
-  opened: "A worker serves partitions as their new primary.",
-  learning: "A worker is being brought up to date on partitions.",
-  replaced: "A worker is up to date on partitions and counts for them.",
-  lost: "Partitions can't be served until workers come back: the message names them.",
-  found: "Partitions that could not be served are served again.",
-  began_anew: "Partitions began without data: every member had lost what it held.",
-  possible_loss: "Partitions go on although acknowledged writes may be lost.",
+  worker_joined: "A new worker registered.",
+  worker_moved: "A worker's address changed.",
+  worker_restarted: "A worker restarted.",
+  worker_stopping:
+    "A worker is shutting down. Other workers become the primaries of its partitions.",
+  worker_down: "A worker sent no heartbeat for HEARTBEAT_TIMEOUT. Other workers replace it.",
+  worker_back: "A worker that was down is sending heartbeats again.",
+  worker_draining: "A worker is being drained of its partitions.",
+  worker_undrained: "A worker is no longer drained and gets its share of partitions again.",
+  placed: "The partitions were assigned to workers for the first time.",
+  takeover: "A worker was chosen as the new primary of partitions that lost theirs.",
+  handover: "A worker was chosen to receive partitions from their primary in a handover.",
+  opened: "A worker started serving partitions as their new primary.",
+  learning: "A worker is catching up on partitions as a learner.",
+  replaced: "A worker caught up on partitions and now counts toward their quorum.",
+  lost: "Partitions are unavailable until the workers named in the message come back.",
+  found: "Partitions that were unavailable are being served again.",
+  began_anew: "Partitions restarted empty, because every member had lost its data.",
+  possible_loss: "Partitions are being served although acknowledged writes may be lost.",
 } as const;
 
-/** The type of an event that a controller tells people. */
 export type ClusterEventType = keyof typeof CLUSTER_EVENTS;
 
 const OF_CONTROLLERS = {
-  "cluster.founded": "A new cluster begins, with these numbers for good.",
-  "heartbeat.refused": "A worker does not fit in: `reason` says what to do.",
+  "cluster.founded": "A new cluster was created with these parameters, which can't be changed.",
+  "heartbeat.refused": "The controller rejected a worker. `reason` says what to do.",
 } as const;
 
 /** The name of an event in the log. */
@@ -116,7 +130,9 @@ export type LogEvent =
   | keyof typeof OF_CONTROLLERS
   | `cluster.${ClusterEventType}`;
 
-/** What the log of such a process can name, each with what it means, in the order for people. */
+/**
+ * The events that this kind of process can log, with their descriptions, in documentation order.
+ */
 export function eventsOf(source: EventSource): ReadonlyMap<LogEvent, string> {
   const cluster = Object.entries(CLUSTER_EVENTS).map(([type, means]) => [`cluster.${type}`, means]);
   const own = {
@@ -127,7 +143,7 @@ export function eventsOf(source: EventSource): ReadonlyMap<LogEvent, string> {
   return new Map(Object.entries({ ...OF_ALL, ...own[source] }) as [LogEvent, string][]);
 }
 
-/** The table of docs/events.md. */
+/** Renders the tables in docs/events.md as Markdown. */
 export function eventsTable(): string {
   const sections = [
     ["Every process", OF_ALL],
@@ -138,7 +154,7 @@ export function eventsTable(): string {
   return sections
     .map(([title, events]) => {
       const rows = Object.entries(events).map(([event, means]) => `| \`${event}\` | ${means} |`);
-      return [`## ${title}`, "", "| event | it means |", "|---|---|", ...rows].join("\n");
+      return [`## ${title}`, "", "| event | meaning |", "|---|---|", ...rows].join("\n");
     })
     .join("\n\n");
 }

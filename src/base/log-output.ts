@@ -1,23 +1,23 @@
 /**
- * The log on standard output: one JSON object an event for programs, one readable line for people.
- * Each line is written at once, so that a crash loses none.
+ * Writes the log to standard output, as one JSON object or one human-readable line per event. Lines
+ * are written synchronously, so that a crash loses none.
  */
 import { writeSync } from "node:fs";
 import picocolors from "picocolors";
 import type { LogFields, Logger } from "./log.ts";
 
-/** By word as in LOG_LEVEL; the numbers are those of pino and bunyan, whose tools know them. */
+/** Keyed by LOG_LEVEL. The numbers match pino and bunyan, so their tools work. */
 const LEVELS = { debug: 20, info: 30, warn: 40, error: 50 } as const;
 
 type Level = keyof typeof LEVELS;
 
 export interface LoggerOptions {
-  /** Stands on every JSON line. */
+  /** Included in every JSON line. */
   readonly nodeId: string;
   /** A level or `silent`. */
   readonly logLevel: string;
   readonly logFormat: "pretty" | "json";
-  /** Fields that people see at the level `debug` only; programs always do. */
+  /** Selects fields that the pretty format shows only at `debug` level. JSON always has them. */
   readonly isDetail?: (field: string) => boolean;
 }
 
@@ -27,7 +27,7 @@ interface Event {
   readonly fields: LogFields;
 }
 
-/** Writes events of this level and above, as long as there is somebody to read them. */
+/** Creates a logger that writes events at or above the configured level. */
 export function createLogger(options: LoggerOptions, write = writeLine): Logger {
   const { nodeId, logLevel, logFormat, isDetail = () => false } = options;
   const least = logLevel in LEVELS ? LEVELS[logLevel as Level] : Number.POSITIVE_INFINITY;
@@ -66,13 +66,13 @@ function toText(
 }
 
 /**
- * A field's value as people read it: as JSON where it would not be seen for what it is. Control
- * characters, which could steer a terminal, are shown by their numbers.
+ * Formats a field's value for the pretty log, as JSON unless it is a simple word. Control
+ * characters are escaped, because they could manipulate a terminal.
  */
 export function showField(value: unknown): string {
   if (typeof value === "string" && /^[^\s"\p{C}]+$/u.test(value)) return value;
-  return JSON.stringify(value).replace(/\p{C}/gu, (sign) => {
-    return `\\u{${sign.codePointAt(0)?.toString(16)}}`;
+  return JSON.stringify(value).replace(/\p{C}/gu, (character) => {
+    return `\\u{${character.codePointAt(0)?.toString(16)}}`;
   });
 }
 
@@ -83,14 +83,14 @@ function localTime(): string {
   return `${time}.${String(now.getMilliseconds()).padStart(3, "0")}`;
 }
 
-/** How often a line is tried while the pipe is full, 10 ms apart. */
+/** How many times a write is tried, 10 ms apart, while the pipe is full. */
 const TRIES = 100;
 const pause = new Int32Array(new SharedArrayBuffer(4));
 let stuck = false;
 
 /**
- * A line that can't be written is lost, and the node goes on: the terminal may be closed, the
- * reader may have ended, or the reader's disk may be full.
+ * Drops a line that can't be written, so that the node keeps running. The terminal may be closed,
+ * the reader may have exited, or the reader's disk may be full.
  */
 export function writeLine(line: string): void {
   let rest = Buffer.from(`${line}\n`);

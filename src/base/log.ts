@@ -1,4 +1,4 @@
-/** A log line is an event name and fields; who logs gets a Logger and knows no library. */
+/** The logging interface. A log line is an event name plus fields; callers depend on no library. */
 import type { LogEvent } from "./log-events.ts";
 
 export type LogFields = Readonly<Record<string, unknown>>;
@@ -18,11 +18,11 @@ export const silentLogger: Logger = {
   error() {},
 };
 
-/** How often each event was named since this process began; without those that never were. */
+/** How many times each event was logged since startup. Events that never occurred are absent. */
 export type EventCounts = ReadonlyMap<LogEvent, number>;
 
 export interface CountingLogger extends Logger {
-  /** Also of those that LOG_LEVEL leaves out. */
+  /** Includes the events that LOG_LEVEL filters out. */
   readonly counts: EventCounts;
 }
 

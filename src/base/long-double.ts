@@ -1,37 +1,37 @@
 /**
- * Sums of decimal numbers as Redis on x86 makes them: with 64 significant bits, written with 17
- * decimals. With doubles 0.1 and 0.2 would make 0.30000000000000004.
+ * Adds decimal numbers the way Redis does on x86: with 64 significant bits, printed with 17
+ * decimals. With doubles, 0.1 + 0.2 would be 0.30000000000000004.
  */
 
 const DECIMAL = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,4}))?$/i;
 const DIGITS_MAX = 5_000;
 const BITS = 64;
 const DECIMALS = 17;
-/** The first number that is too large. */
+/** The smallest number that overflows. */
 const INFINITE = 1n << 16_384n;
-/** Up to 2 to the minus this, a number would be read as 0, and is refused. */
+/** A number of at most 2^-UNDERFLOW_BITS would be read as 0, so it is refused. */
 const UNDERFLOW_BITS = 16_446n;
 
 /** The denominator is positive. */
 type Fraction = readonly [numerator: bigint, denominator: bigint];
 
-/** Whether the text is written as a number, in range or not; unlike `isDecimal` it costs little. */
+/** Whether the string has the syntax of a number, in range or not. Cheaper than `isDecimal`. */
 export function looksDecimal(text: string): boolean {
   return text.length <= DIGITS_MAX && DECIMAL.test(text);
 }
 
-/** About how many digits the arithmetic has to handle for this number, which may be in quotes. */
+/** Estimates how many digits the arithmetic must handle for this number, which may be quoted. */
 export function digitsOf(text: string): number {
   if (text.length > DIGITS_MAX) return DIGITS_MAX;
   return text.length + Number(/e[+-]?(\d{1,4})/i.exec(text)?.[1] ?? 0);
 }
 
-/** Whether the text is a number that `addDecimals` takes. */
+/** Whether `addDecimals` accepts this string. */
 export function isDecimal(text: string): boolean {
   return parse(text) !== undefined;
 }
 
-/** Undefined where one is no number, or the sum is too large. */
+/** Returns the sum, or undefined if an operand is not a number or the sum overflows. */
 export function addDecimals(one: string, other: string): string | undefined {
   const [first, second] = [parse(one), parse(other)];
   if (first === undefined || second === undefined) return undefined;
@@ -56,7 +56,7 @@ function parse(text: string): Fraction | undefined {
   return nearest([digits, denominator]);
 }
 
-/** The nearest number of BITS significant bits. */
+/** Rounds to BITS significant bits. */
 function nearest([numerator, denominator]: Fraction): Fraction | undefined {
   if (magnitude(numerator) / denominator >= INFINITE) return undefined;
   const shifted = ([top, bottom]: Fraction, bits: number): Fraction =>
@@ -67,7 +67,7 @@ function nearest([numerator, denominator]: Fraction): Fraction | undefined {
   return shifted([rounded(shifted([numerator, denominator], bits)), 1n], -bits);
 }
 
-/** To the nearest whole number; from the middle to the even one. */
+/** Rounds to the nearest integer, with ties to even. */
 function rounded([numerator, denominator]: Fraction): bigint {
   const whole = numerator / denominator;
   const twiceRest = 2n * magnitude(numerator % denominator);

@@ -1,18 +1,16 @@
 /**
- * Addresses by which a machine means itself, such as `http://127.0.0.1:5000`: read on another
- * machine they name that one.
+ * Helpers for node URLs, especially loopback ones such as `http://127.0.0.1:5000`, which refer to a
+ * different host on each machine.
  */
 
 const LOOPBACK = /^https?:\/\/(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(?=[:/]|$)/i;
 
-/** Whether the URL leads to the machine on which it is read. */
+/** Whether the URL refers to the local machine. */
 export function isLoopback(url: string): boolean {
   return LOOPBACK.test(url);
 }
 
-/**
- * Whether two URLs lead to the same port of the same host; the names of this machine count as one.
- */
+/** Whether two URLs have the same host and port. All names for localhost count as one host. */
 export function isSamePlace(one: string, other: string): boolean {
   const [first, second] = [one, other].map((url) =>
     url.replace(/^http:\/\/(127\.0\.0\.1|\[::1\])(?=:|$)/, "http://localhost"),
@@ -20,24 +18,24 @@ export function isSamePlace(one: string, other: string): boolean {
   return first === second;
 }
 
-/** The URL that a node at this IP address has named, as it leads there from here. */
+/** Replaces the loopback host in a URL that the node at `ip` advertised, so that it works here. */
 export function seenFrom(ip: string, url: string): string {
   const host = ip.replace(/^::ffff:(?=\d+\.)/i, "");
   const machine = `http://${host.includes(":") ? `[${host}]` : host}`;
   return isLoopback(machine) ? url : url.replace(LOOPBACK, machine);
 }
 
-/** The host of a URL as sockets want it: an IPv6 address without its brackets. */
+/** The host of a URL in the form that sockets need: an IPv6 address has no brackets. */
 export function hostnameOf(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, "");
 }
 
-/** A text in which nodes are named as those who speak TLS call them. */
+/** Rewrites the node URLs in a string to https, for clients that use TLS. */
 export function withHttps(text: string): string {
   return text.replace(/\bhttp:(?=\/\/(?:\[[\da-f:.]+\]|[\w.-]+):\d)/g, "https:");
 }
 
-/** The name by which nodes know the one at this URL, whether it speaks TLS or not. */
+/** Returns the http form of a URL, which nodes use as an identifier with or without TLS. */
 export function withoutHttps(url: string): string {
   return url.replace(/^https:/i, "http:");
 }

@@ -1,8 +1,8 @@
-/** What probability says of the smallest, the second smallest … of several random numbers. */
+/** Order statistics: the distribution of the k-th smallest of several random numbers. */
 
 /**
- * The mean of the k-th smallest of `count` independent numbers, each uniform on [from, to]:
- * from + (to - from) k / (count + 1). 0 for k = 0, where none is waited for.
+ * The mean of the k-th smallest of `count` independent numbers, each uniform on [from, to]: from +
+ * (to - from) k / (count + 1). For k = 0 there is nothing to wait for, so it returns 0.
  */
 export function meanOfKth(
   numbers: { readonly count: number; readonly from: number; readonly to: number },

@@ -1,16 +1,15 @@
-/** Randomness as an argument: the real one, and a seeded one whose runs can be repeated. */
+/** Injectable randomness: the system's, or a seeded generator for reproducible runs. */
 
 export interface Random {
   /** A number in [0, 1). */
   next(): number;
 }
 
-/** The runtime's own source. */
 export const systemRandom: Random = { next: () => Math.random() };
 
 /**
- * The same numbers for the same seed, whatever the machine.
- * Mulberry32 (Tommy Ettinger, public domain): 32 bits of state, good enough to vary schedules.
+ * Produces the same sequence for the same seed on every machine. It uses Mulberry32 (Tommy
+ * Ettinger, public domain), whose 32 bits of state are enough to vary schedules.
  */
 export function createSeededRandom(seed: number): Random {
   let state = seed >>> 0;

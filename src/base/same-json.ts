@@ -1,4 +1,4 @@
-/** Whether two JSON texts say the same value: spaces and the order of an object's members aside. */
+/** Whether two JSON strings encode the same value, ignoring whitespace and member order. */
 export function isSameJson(one: string, other: string): boolean {
   return one === other || isSame(JSON.parse(one), JSON.parse(other));
 }

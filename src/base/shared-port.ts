@@ -1,7 +1,7 @@
 /**
- * A port that several listeners of this process share, while new connections go to one of them.
- * Linux alone can do that (socket(7): SO_REUSEPORT, SO_ATTACH_REUSEPORT_CBPF), and the runtime has
- * no word for it, so the C library is asked.
+ * Lets several listeners in this process share a port while new connections go to only one. Only
+ * Linux supports this (socket(7): SO_REUSEPORT, SO_ATTACH_REUSEPORT_CBPF). The runtime has no API
+ * for it, so this file calls the C library.
  */
 import { dlopen, ptr } from "bun:ffi";
 import { readdirSync } from "node:fs";
@@ -13,27 +13,27 @@ const SO_ATTACH_REUSEPORT_CBPF = 51;
 /** The instruction "return this constant". */
 const BPF_RET_K = 0x06;
 
-/** Lets others join this process's listener on the port; false where the system can't. */
+/** Lets other listeners share this process's port. Returns false if the system can't. */
 export function sharePort(port: number): boolean {
   return setOption(port, SO_REUSEPORT, Int32Array.of(1));
 }
 
 /**
- * Sends new connections to the listener with this index. The system counts them in the order in
- * which they began, and moves the last one into the place of one that ends.
+ * Sends new connections to the listener with this index. The kernel numbers listeners in the order
+ * they started, and moves the last one into the place of one that closes.
  */
 export function steerPort(port: number, index: number): boolean {
   program[1] = index;
   return setOption(port, SO_ATTACH_REUSEPORT_CBPF, BigUint64Array.of(1n, BigInt(ptr(program))));
 }
 
-/** One `sock_filter`; it stands here so that it lives while the system reads it. */
+/** One `sock_filter`. It is module-level so that it is not collected while the kernel reads it. */
 const program = Uint32Array.of(BPF_RET_K, 0);
 
 function setOption(port: number, option: number, value: NodeJS.TypedArray): boolean {
   if (process.platform !== "linux") return false;
   try {
-    // musl answers to this name too.
+    // musl also accepts this name.
     const libc = dlopen("libc.so.6", {
       getsockname: { args: ["i32", "ptr", "ptr"], returns: "i32" },
       getsockopt: { args: ["i32", "i32", "i32", "ptr", "ptr"], returns: "i32" },

@@ -1,19 +1,19 @@
-/** Which signals ask this process to finish what is under way and end. */
+/** The signals that trigger a graceful shutdown. */
 
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
 
 /**
- * SIGTERM, Ctrl-C, and the end of the terminal. A process that was started to outlive its terminal
- * (`nohup`) finds SIGHUP ignored, and listening for it would undo that.
+ * SIGTERM, SIGINT (Ctrl-C) and SIGHUP (terminal closed). Under `nohup`, SIGHUP is ignored from the
+ * start, and installing a handler would undo that.
  */
 export function stopSignals(): readonly NodeJS.Signals[] {
   return catchesHangup() ? ["SIGTERM", "SIGINT", "SIGHUP"] : ["SIGTERM", "SIGINT"];
 }
 
 /**
- * Where the system does not tell (macOS) SIGHUP is left alone: the process ignores it or is ended
- * by it, as whoever started it has chosen.
+ * If the system does not expose the disposition (macOS), SIGHUP is left alone: the process ignores
+ * it or is killed by it, as its parent chose.
  */
 function catchesHangup(): boolean {
   try {

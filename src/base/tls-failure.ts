@@ -34,7 +34,7 @@ export function tlsFailureOf(error: unknown): TlsFailure | undefined {
   return FAILURES.find(([, codes]) => codes.test(code))?.[0];
 }
 
-/** Half a sentence. `setting` is the variable or flag that names the CA file on this side. */
+/** Returns a clause for an error message. `setting` names this side's CA variable or flag. */
 export function whyUntrusted(
   failure: Exclude<TlsFailure, "plain">,
   url: string,
@@ -42,10 +42,10 @@ export function whyUntrusted(
 ): string {
   const { host } = new URL(url);
   const its = `the certificate of ${host}`;
-  const unknown = `${its} is signed by an unknown authority`;
+  const unknown = `${its} is signed by an unknown CA`;
   return {
     client:
-      `${host} wants a client certificate: show one that its TLS_CLIENT_CA has signed, ` +
+      `${host} requires a client certificate: present one signed by its TLS_CLIENT_CA, ` +
       "followed by any intermediate CA certificates",
     expired:
       `${its} has expired, or a CA certificate in its chain has: renew the expired one, or ` +

@@ -1,12 +1,12 @@
-/** Numbers and times as people say them. */
+/** Formats numbers, times and lists for messages. */
 import { maxOf } from "./arrays.ts";
 
-/** `1 partition`, `3 partitions`; numbers from 1,000 on with a comma. */
+/** `1 partition`, `3 partitions`, `1,000 partitions`. */
 export function count(number: number, one: string, many = `${one}s`): string {
   return `${number.toLocaleString("en")} ${number === 1 ? one : many}`;
 }
 
-/** A time with the digits that matter: `0.42 ms`, `7.3 ms`, `310 ms`, `4.2 s`, `3 min`. */
+/** Formats a duration with sensible precision: `0.42 ms`, `7.3 ms`, `310 ms`, `4.2 s`, `3 min`. */
 export function duration(ms: number): string {
   if (ms < 1) return `${ms.toFixed(2)} ms`;
   if (ms < 10) return `${ms.toFixed(1)} ms`;
@@ -16,14 +16,14 @@ export function duration(ms: number): string {
   return `${(ms / 3_600_000).toFixed(1)} h`;
 }
 
-/** How long ago, in steps that do not flicker: `now`, `2 s ago`, `5 min ago`. */
+/** Formats an age coarsely enough not to flicker: `now`, `2 s ago`, `5 min ago`. */
 export function ago(ms: number): string {
   if (ms < 1_500) return "now";
   if (ms < 120_000) return `${Math.round(ms / 1_000)} s ago`;
   return `${duration(ms)} ago`;
 }
 
-/** `a`, `a and b`, `a, b and c`; of more than `most` the rest is counted. */
+/** `a`, `a and b`, `a, b and c`. Names beyond `most` are only counted. */
 export function list(names: readonly string[], most = 4): string {
   if (names.length > most) {
     return `${names.slice(0, most).join(", ")} and ${names.length - most} more`;
@@ -32,26 +32,26 @@ export function list(names: readonly string[], most = 4): string {
   return names.length < 2 ? last : `${names.slice(0, -1).join(", ")} and ${last}`;
 }
 
-/** `a and b` where all are needed, else `any one of a, b and c` or `any 2 of a, b and c`. */
+/** `a and b` if all are needed, otherwise `any one of a, b and c` or `any 2 of a, b and c`. */
 export function anyOf(names: readonly string[], needed: number): string {
   if (needed >= names.length) return list(names);
   return `any ${needed === 1 ? "one" : needed} of ${list(names)}`;
 }
 
-/** Any `needed` of those that are missing are enough. */
+/** A requirement that any `needed` of the `missing` nodes come back. */
 export interface Want {
   readonly missing: readonly string[];
   readonly needed: number;
 }
 
-/** All wants as one: so many of everybody who is missing satisfy each of them, whoever comes. */
+/** Combines requirements into one: any `needed` of all the missing nodes satisfy every one. */
 export function allWants(wants: readonly Want[]): Want {
   const missing = [...new Set(wants.flatMap((want) => want.missing))].sort();
   const enough = wants.map((want) => want.needed + missing.length - want.missing.length);
   return { missing, needed: maxOf(enough, 0) };
 }
 
-/** The time of day, `14:03:27`, where the reader is. */
+/** The local time of day, such as `14:03:27`. */
 export function clockTime(at: number): string {
   return new Date(at).toLocaleTimeString("en-GB", { hour12: false });
 }

@@ -1,26 +1,26 @@
 /**
- * Has the runtime collect its young garbage a few megabytes at a time.
+ * Triggers a young-generation garbage collection every few megabytes.
  *
- * Left alone it waits until there is about as much garbage as live data, and the stored data counts
- * as live: with a million keys that makes 200 MB of requests and answers, which take memory until
- * they are all collected in one pause. Collected early, a pause takes a millisecond, whatever is
- * stored. (Only young objects are visited, not what is stored.)
+ * By default the runtime waits until there is about as much garbage as live data, and stored data
+ * counts as live. With a million keys, 200 MB of requests and responses pile up and are then
+ * collected in one long pause. An early collection takes about a millisecond however much is
+ * stored, because it visits only young objects.
  *
- * Measured with 1,000,000 keys of 100 bytes, five followers, 20 connections, on two cores: a sixth
- * more writes, their p99 2 ms instead of 7, the leader's memory 200 bytes a key instead of 300.
- * With 10,000 keys p99 is a tenth less, and the rest the same.
+ * Measured on two cores with 1,000,000 keys of 100 bytes, five followers and 20 connections:
+ * throughput rises by a sixth, p99 falls from 7 ms to 2 ms, and the leader's memory falls from 300
+ * to 200 bytes per key. With 10,000 keys, p99 falls by a tenth and the rest is unchanged.
  */
 import { edenGC } from "bun:jsc";
 import type { Clock } from "./clock.ts";
 
-/** Half of it made collections take more of the time, and double of it made p99 longer. */
+/** At half this value, collections took more time in total. At double, p99 was higher. */
 const COLLECT_EVERY_BYTES = 6_000_000;
-/** Garbage of a request and its answer, roughly; large values come on top. */
+/** The approximate garbage from one request and its response, excluding large values. */
 export const REQUEST_GARBAGE_BYTES = 3_000;
-/** Garbage of a message between nodes, roughly, beside its own bytes. */
+/** The approximate garbage from one message between nodes, excluding its own bytes. */
 export const MESSAGE_GARBAGE_BYTES = 500;
 /**
- * How many times as long as a collection the pause after it is: a 20th of the time goes into them.
+ * The pause after a collection, as a multiple of its duration. This caps them at 5% of the time.
  */
 const REST_PER_COLLECTION = 19;
 
@@ -28,7 +28,7 @@ export class YoungGarbage {
   readonly #clock: Pick<Clock, "nowMs" | "endOfTurn">;
   readonly #collect: () => void;
   #bytes = 0;
-  #asked = false;
+  #scheduled = false;
   #restUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, "nowMs" | "endOfTurn">, collect: () => void = edenGC) {
@@ -36,17 +36,17 @@ export class YoungGarbage {
     this.#collect = collect;
   }
 
-  /** Says that about so many bytes will soon be garbage. */
+  /** Records that about this many bytes will soon be garbage. */
   made(bytes: number): void {
     this.#bytes += bytes;
-    if (this.#bytes >= COLLECT_EVERY_BYTES && !this.#asked) {
-      this.#asked = true;
+    if (this.#bytes >= COLLECT_EVERY_BYTES && !this.#scheduled) {
+      this.#scheduled = true;
       this.#clock.endOfTurn(() => this.#run());
     }
   }
 
   #run(): void {
-    this.#asked = false;
+    this.#scheduled = false;
     this.#bytes = 0;
     const startedAtMs = this.#clock.nowMs();
     if (startedAtMs < this.#restUntilMs) {

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { EXIT_HELP } from "../base/exit-code.ts";
-import { asMeant, oddSign } from "../config/as-meant.ts";
+import { cleanValue, suspiciousCharacterHint } from "../config/clean-value.ts";
 import { NotAllowed, parseTimeout, parseWhole } from "../config/setting.ts";
 import { addTlsOptions, readTls, readToken, type TlsFlags } from "./access/credentials.ts";
 import { ClientTransport, useTransport } from "./access/transport.ts";
@@ -80,14 +80,14 @@ export function parseCount(least: number, most: number): (text: string) => numbe
 /** The reader of an option by that of a setting: both understand the same, and refuse alike. */
 export function asOption<T>(parse: (text: string) => T): (typed: string) => T {
   return (typed) => {
-    const text = asMeant(typed);
+    const text = cleanValue(typed);
     try {
       return parse(text);
     } catch (error) {
       if (!(error instanceof NotAllowed)) throw error;
       const { message } = error;
       throw new InvalidArgumentError(
-        `${message.charAt(0).toUpperCase()}${message.slice(1)}${oddSign(text)}.`,
+        `${message.charAt(0).toUpperCase()}${message.slice(1)}${suspiciousCharacterHint(text)}.`,
       );
     }
   };

@@ -1,20 +1,18 @@
-/** Addresses of nodes: always `http://host:port`, whatever was written, also with TLS. */
+/** Parses node addresses. They are always normalized to `http://host:port`, even with TLS. */
 import { isLoopback } from "../base/loopback.ts";
-import { withoutQuotes } from "./as-meant.ts";
+import { withoutQuotes } from "./clean-value.ts";
 import { NotAllowed, quoteGiven } from "./setting.ts";
 
-/** Most followers of a leader: with more, one leader on one machine would never answer fast. */
+/** The most followers a leader may have. With more, a single leader could not respond quickly. */
 export const FOLLOWERS_MAX = 30;
 
-/** Most workers of a cluster; nobody has tried more. */
+/** The most workers a cluster may have. Larger clusters are untested. */
 export const WORKERS_MAX = 1_000;
 
 const ALLOWED =
-  "allowed is host:port or http://host:port, such as follower1:5000 or http://127.0.0.1:5001";
+  "expected host:port or http://host:port, such as follower1:5000 or http://127.0.0.1:5001";
 
-/**
- * A host name in letters of any script, or an IP address; a URL parser would take almost anything.
- */
+/** A host name in any script, or an IP address. The URL parser alone accepts almost anything. */
 const HOST = /^(\[[\da-f:.]+\]|[\p{L}\p{N}_][\p{L}\p{N}\p{M}_.-]*)$/iu;
 
 /** `follower1:5000`, `http://follower1:5000/` → `http://follower1:5000`; throws NotAllowed. */
@@ -28,48 +26,49 @@ export function parseAddress(text: string): string {
     throw new NotAllowed(`${ALLOWED}${reason}`);
   }
   if (Number(port ?? 0) === 0) {
-    const alone = /^\d+$/.test(host) ? `; if ${host} is one, write 127.0.0.1:${host}` : "";
+    const alone = /^\d+$/.test(host) ? `; if ${host} is the port, write 127.0.0.1:${host}` : "";
     throw new NotAllowed(
-      `the port is missing, ${ALLOWED.slice(ALLOWED.indexOf("such as"))}${alone}`,
+      "the port is missing; expected an address " +
+        `${ALLOWED.slice(ALLOWED.indexOf("such as"))}${alone}`,
     );
   }
   return `http://${url.hostname}:${Number(port)}`;
 }
 
 /**
- * What is wrong with a URL's parts, as the end of a sentence; empty where nothing is, or more can't
- * be said.
+ * Explains what is wrong with a URL's parts, as a message suffix. Empty if there is no specific
+ * hint.
  */
 export function whyNoAddress(scheme: string | undefined, authority: string, rest: string): string {
   const [, host = authority] = /^(.*):\d*$/s.exec(authority) ?? [];
   if (scheme !== undefined && !/^https?$/.test(scheme))
-    return `; nodes speak http or https, not ${scheme}`;
-  if (authority.includes("@")) return "; nodes know no users and passwords";
-  if (/^https?:?$/i.test(authority)) return "; http:// stands before the host";
-  if (!/^\/?[?#]?$/.test(rest)) return `; leave out ${quoteGiven(rest)}`;
-  if (authority.includes("%")) return "; an address with a zone or an escape leads nowhere";
+    return `; nodes use http or https, not ${scheme}`;
+  if (authority.includes("@")) return "; an address can't contain a user name or password";
+  if (/^https?:?$/i.test(authority)) return "; put http:// before the host";
+  if (!/^\/?[?#]?$/.test(rest)) return `; remove ${quoteGiven(rest)}`;
+  if (authority.includes("%")) return "; zone IDs and percent escapes are not supported";
   if (/^[0-9a-f.]*:[0-9a-f.]*:[0-9a-f.:]*$/i.test(authority)) {
-    return "; an IPv6 address stands in brackets: [::1]:5000";
+    return "; put an IPv6 address in brackets: [::1]:5000";
   }
-  // URLs take these for octal numbers, and a single number for four.
+  // URL parsers read a leading zero as octal, and a single number as a whole IPv4 address.
   if (/^[\d.]+$/.test(host) && /(^|\.)0\d/.test(host)) {
-    return "; the numbers of an IP address have no 0 in front";
+    return "; remove the leading zeros from the IP address";
   }
   const isHost = HOST.test(host) && (host === authority || !/^\d+$/.test(host));
-  return host === "" || isHost ? "" : `; ${quoteGiven(host)} is no host`;
+  return host === "" || isHost ? "" : `; ${quoteGiven(host)} is not a valid host`;
 }
 
-/** A list by commas or a JSON array of at most so many addresses; it throws NotAllowed. */
+/** Returns a parser for a comma-separated list or JSON array of addresses. It throws NotAllowed. */
 export function parseAddressList(most: number): (text: string) => readonly string[] {
   return (text) => {
     const addresses = new Set<string>();
     for (const part of splitList(text)) {
       const address = parseListed(part);
-      if (addresses.has(address)) throw new NotAllowed(`${address} stands there twice`);
+      if (addresses.has(address)) throw new NotAllowed(`${address} is listed twice`);
       addresses.add(address);
     }
     if (addresses.size > most) {
-      throw new NotAllowed(`allowed are at most ${most}, and these are ${addresses.size}`);
+      throw new NotAllowed(`expected at most ${most} addresses, but found ${addresses.size}`);
     }
     return [...addresses];
   };
@@ -85,11 +84,11 @@ function parseListed(part: string): string {
 }
 
 /**
- * The parts of a list, which are divided by commas, semicolons, blanks or lines, also with a dash
- * before each; or of an array, as JSON or with the quotes of Python.
+ * Splits a list at commas, semicolons or whitespace, ignoring YAML-style dashes. Also accepts an
+ * array in JSON or with Python's single quotes.
  */
 function splitList(text: string): readonly string[] {
-  // An IPv6 address begins with a bracket too.
+  // An IPv6 address also starts with a bracket.
   if (!text.startsWith("[") || /^\[[0-9a-f:.]*:[0-9a-f:.]*\]:/i.test(text)) {
     return text
       .split(/[,;\s]+/)
@@ -100,21 +99,23 @@ function splitList(text: string): readonly string[] {
     const list: unknown = JSON.parse(text.includes('"') ? text : text.replaceAll("'", '"'));
     if (Array.isArray(list) && list.every((item) => typeof item === "string")) return list;
   } catch {
-    // Said below: a broken array and an array of numbers need the same advice.
+    // Invalid JSON gets the same error as an array of numbers, below.
   }
-  throw new NotAllowed('allowed is a list by commas or a JSON array of texts, ["host:port", …]');
+  throw new NotAllowed(
+    'expected a comma-separated list or a JSON array of strings, ["host:port", …]',
+  );
 }
 
-/**
- * The URL under which others reach a node by default; a node on every interface is at 127.0.0.1.
- */
+/** The default ADDRESS. A node that listens on every interface advertises 127.0.0.1. */
 export function defaultAddress(host: string, port: number): string {
   const everywhere = host === "0.0.0.0" || host === "::" || host === "[::]";
   const name = everywhere ? "127.0.0.1" : host;
   return `http://${name.includes(":") && !name.startsWith("[") ? `[${name}]` : name}:${port}`;
 }
 
-/** Why ADDRESS leads other nodes astray, where it means this machine and their addresses do not. */
+/**
+ * Returns a warning if ADDRESS is a loopback address but another node is on a different machine.
+ */
 export function whyMisleading(
   { address, nodeId }: { readonly address: string; readonly nodeId: string },
   others: readonly string[],
@@ -123,23 +124,23 @@ export function whyMisleading(
   if (other === undefined || !isLoopback(address)) return undefined;
   const example = address.replace(/^http:\/\/.*(?=:)/, `http://${nodeId}`);
   return (
-    `ADDRESS is ${address}, which means another machine to ${other}: set it to the URL under ` +
-    `which others reach this node, such as ${example}.`
+    `ADDRESS is ${address}, which ${other} can't use to reach this node: set it to a URL ` +
+    `that other machines can reach, such as ${example}.`
   );
 }
 
-/** A name or an IP address to listen on, without scheme and port; throws NotAllowed. */
+/** Parses a host name or IP address to listen on, without scheme or port. Throws NotAllowed. */
 export function parseHost(text: string): string {
   const bare = text.replace(/^\[(.*)\]$/, "$1");
   const inUrl = bare.includes(":") ? `[${bare}]` : bare;
   if (/^[A-Za-z0-9.:_%-]+$/.test(bare) && URL.canParse(`http://${inUrl}:1/`)) return bare;
   throw new NotAllowed(
-    `allowed is a host name or an IP address, such as 127.0.0.1 or 0.0.0.0${whyNoHost(text)}`,
+    `expected a host name or an IP address, such as 127.0.0.1 or 0.0.0.0${whyNoHost(text)}`,
   );
 }
 
 function whyNoHost(text: string): string {
-  if (text === "*") return "; every interface is 0.0.0.0";
-  if (text.includes("%")) return "; an address with a zone can't be listened on alone: take ::";
-  return /:\d+\/?$|:\/\//.test(text) ? "; the port is a setting of its own, PORT" : "";
+  if (text === "*") return "; use 0.0.0.0 for all interfaces";
+  if (text.includes("%")) return "; zone IDs are not supported, so use :: instead";
+  return /:\d+\/?$|:\/\//.test(text) ? "; set the port separately, in PORT" : "";
 }

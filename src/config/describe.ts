@@ -1,4 +1,4 @@
-/** Every setting as it was understood, for the start line of the log. */
+/** Formats the effective settings for the startup log line. */
 import { formatBytes } from "../base/bytes.ts";
 import { formatDuration } from "../base/duration.ts";
 import type {
@@ -10,39 +10,45 @@ import type {
 } from "./settings.ts";
 import { type Resolved, SETTINGS, type Setting, type SettingName, settingNames } from "./table.ts";
 
-/** By variable; those that mean nothing to the node's role are left out. */
+/** Formatted values by variable name. Settings that don't apply to the node's role are omitted. */
 export type Described = Readonly<Partial<Record<SettingName, string>>>;
 
-/** Settings that people see at every start: what the node is, and where it and its data are. */
-const SEEN_AT_START: readonly string[] = ["ROLE", "NODE_ID", "ADDRESS", "WRITE_QUORUM", "DATA_DIR"];
+/** The settings shown at every startup: what the node is, its address and its data directory. */
+const SHOWN_AT_START: readonly string[] = [
+  "ROLE",
+  "NODE_ID",
+  "ADDRESS",
+  "WRITE_QUORUM",
+  "DATA_DIR",
+];
 
-/** Whether a field of the log is a setting that people see only at the level `debug`. */
+/** Whether a log field is a setting that the pretty format shows only at the `debug` level. */
 export function isSettingOfDetail(field: string): boolean {
-  return field in SETTINGS && !SEEN_AT_START.includes(field);
+  return field in SETTINGS && !SHOWN_AT_START.includes(field);
 }
 
-/** Whether a setting means something to a node of this role. */
+/** Whether a setting applies to a node with this role. */
 export function concerns(name: SettingName, role: Role): boolean {
   const { roles } = SETTINGS[name] as Setting<unknown>;
   return roles === undefined || roles.includes(role);
 }
 
-/** Texts in the order of the table. */
+/** Formats the settings in table order. */
 export function describeSettings({ settings, notes }: Resolved<Settings>): Described {
   const described: Partial<Record<SettingName, string>> = {};
   for (const name of settingNames()) {
     if (!concerns(name, settings.role)) continue;
-    described[name] = TEXTS[name](settings as AnySettings) + (notes[name] ?? "");
+    described[name] = FORMATTERS[name](settings as AnySettings) + (notes[name] ?? "");
   }
   return described;
 }
 
-/** The settings of all roles as one: a text is asked for only where the node's role has it. */
+/** The settings of all roles combined. A formatter is called only if its setting fits the role. */
 type AnySettings = Omit<GroupNodeSettings, "role"> &
   Omit<WorkerSettings, "role"> &
   Omit<ControllerSettings, "role" | "dataDirectory"> & { readonly role: Role };
 
-const TEXTS: Readonly<Record<SettingName, (settings: AnySettings) => string>> = {
+const FORMATTERS: Readonly<Record<SettingName, (settings: AnySettings) => string>> = {
   ROLE: ({ role }) => role,
   NODE_ID: ({ nodeId }) => nodeId,
   HOST: ({ host }) => host,
@@ -50,12 +56,12 @@ const TEXTS: Readonly<Record<SettingName, (settings: AnySettings) => string>> = 
   REDIS_PORT: ({ redisPort }) => String(redisPort ?? "none"),
   ADDRESS: ({ address }) => address,
   FOLLOWERS: ({ followers }) => followers.join(",") || "none",
-  MEMBERS: ({ members }) => members?.join(",") ?? "where they were",
-  WRITE_QUORUM: ({ writeQuorum }) => orAsFirst(writeQuorum),
+  MEMBERS: ({ members }) => members?.join(",") ?? "as stored",
+  WRITE_QUORUM: ({ writeQuorum }) => orFirstWorker(writeQuorum),
   CONTROLLER: ({ controller }) => controller,
   WORKERS: ({ workers }) => workers.join(",") || "none",
-  REPLICAS: ({ replicas }) => orAsFirst(replicas),
-  PARTITIONS: ({ partitions }) => orAsFirst(partitions),
+  REPLICAS: ({ replicas }) => orFirstWorker(replicas),
+  PARTITIONS: ({ partitions }) => orFirstWorker(partitions),
   HEARTBEAT_INTERVAL: ({ heartbeatIntervalMs }) => formatDuration(heartbeatIntervalMs),
   HEARTBEAT_TIMEOUT: ({ heartbeatTimeoutMs }) => formatDuration(heartbeatTimeoutMs),
   CHECK_INTERVAL: ({ checkIntervalMs }) => formatDuration(checkIntervalMs),
@@ -65,7 +71,7 @@ const TEXTS: Readonly<Record<SettingName, (settings: AnySettings) => string>> = 
   MAX_DELAY: ({ maxDelayMs }) => formatDuration(maxDelayMs),
   REPLICATION_TIMEOUT: ({ replicationTimeoutMs }) => formatDuration(replicationTimeoutMs),
   FAILOVER_TIMEOUT: ({ failoverMs }) =>
-    failoverMs === undefined ? "none: a person promotes" : formatDuration(failoverMs),
+    failoverMs === undefined ? "none: manual failover" : formatDuration(failoverMs),
   READ_LEVEL: ({ readLevel }) => readLevel ?? "local",
   DATA_DIR: ({ dataDirectory }) => dataDirectory ?? "none: in memory",
   CLUSTER: ({ cluster }) => cluster,
@@ -87,7 +93,7 @@ const TEXTS: Readonly<Record<SettingName, (settings: AnySettings) => string>> = 
   LOG_FORMAT: ({ logFormat }) => logFormat,
 };
 
-/** A controller may leave the numbers of the cluster to its first worker. */
-function orAsFirst(value: number | undefined): string {
-  return value === undefined ? "as the first worker says" : String(value);
+/** A controller may leave the cluster's parameters for its first worker to set. */
+function orFirstWorker(value: number | undefined): string {
+  return value === undefined ? "set by the first worker" : String(value);
 }

@@ -1,11 +1,11 @@
 /**
- * Reads the settings of one node from flags and environment by the table in table.ts, and
- * checks what no setting can check alone. Flags win over the environment.
+ * Reads a node's settings from flags and the environment, as defined in table.ts, and validates
+ * their combination. Flags take precedence over the environment.
  */
 import { defaultAddress, whyMisleading } from "./address.ts";
-import { asMeant, oddSign, trimAll } from "./as-meant.ts";
+import { cleanValue, suspiciousCharacterHint, trimAll } from "./clean-value.ts";
 import { concerns, type Described, describeSettings } from "./describe.ts";
-import { misspeltVariables } from "./misspelt.ts";
+import { misspelledVariables } from "./misspelled.ts";
 import { resolveSettings } from "./resolve.ts";
 import { type Environment, NotAllowed, quoteGiven, SettingError } from "./setting.ts";
 import type { CommonSettings, Settings } from "./settings.ts";
@@ -20,28 +20,28 @@ import {
 
 export interface SettingSources {
   readonly env: Environment;
-  /** By the variable's name or an alias of it, as `--write-quorum` gives WRITE_QUORUM. */
+  /** Keyed by variable name or alias: `--write-quorum` becomes WRITE_QUORUM. */
   readonly flags?: Environment;
-  /** Whether a person looks at the log; decides LOG_FORMAT's default. */
+  /** Whether the log goes to a terminal. This determines the default of LOG_FORMAT. */
   readonly terminal?: boolean;
 }
 
 export interface ReadSettings {
   readonly settings: Settings;
-  /** Every setting as it was understood, by variable, for the start line of the log. */
+  /** The effective value of each setting, for the startup log line. */
   readonly described: Described;
-  /** The settings that a person has given; the others are as they are by default. */
+  /** The settings that were set explicitly. The others have their defaults. */
   readonly given: ReadonlySet<SettingName>;
   /**
-   * A sentence for each setting that was given and means nothing to a node of this role, and for
-   * each variable that is none and looks like a misspelt one.
+   * One warning for each setting that does not apply to this role, and for each variable that looks
+   * like a misspelled setting.
    */
   readonly ignored: readonly string[];
-  /** A sentence where ADDRESS leads others astray. */
+  /** A warning if other nodes can't reach this one at its ADDRESS. */
   readonly misleading: string | undefined;
 }
 
-/** Reads and checks every setting; throws SettingError for the first wrong one. */
+/** Reads and validates every setting. Throws SettingError for the first invalid one. */
 export function readSettings(sources: SettingSources): ReadSettings {
   const parsed: Parsed = {};
   const given = new Map<SettingName, Given>();
@@ -54,39 +54,39 @@ export function readSettings(sources: SettingSources): ReadSettings {
   const { role } = resolved.settings;
   const ignored = [...given]
     .filter(([name]) => !concerns(name, role))
-    .map(([, each]) => `${showGiven(each)} means nothing to a ${role}: leave it out.`);
+    .map(([, each]) => `${showGiven(each)} has no effect on a ${role}: remove it.`);
   return {
     settings: resolved.settings,
     described: describeSettings(resolved),
     given: new Set(given.keys()),
-    ignored: [...ignored, ...misspeltVariables(sources.env)],
-    misleading: whyMisleading(resolved.settings, toldOf(resolved.settings)),
+    ignored: [...ignored, ...misspelledVariables(sources.env)],
+    misleading: whyMisleading(resolved.settings, configuredPeers(resolved.settings)),
   };
 }
 
-/** Addresses lose their scheme when they are read: who wrote https must not get plain HTTP. */
+/** Parsing drops the scheme, so without this check an https address would silently use HTTP. */
 function refuseHttps(given: ReadonlyMap<SettingName, Given>): void {
   for (const name of ["ADDRESS", "FOLLOWERS", "MEMBERS", "CONTROLLER", "WORKERS"] as const) {
     const one = given.get(name);
-    if (one === undefined || !/https:\/\//i.test(asMeant(one.text))) continue;
+    if (one === undefined || !/https:\/\//i.test(cleanValue(one.text))) continue;
     throw new SettingError(
-      `${showGiven(one)} is not allowed: for https set TLS_CERT and TLS_KEY, or write http.`,
+      `${showGiven(one)} is not allowed: set TLS_CERT and TLS_KEY to use https, or use http.`,
     );
   }
 }
 
-/** URLs of the nodes that this one is told to work with. */
-function toldOf(settings: Settings): readonly string[] {
+/** The URLs of the other nodes that this node is configured to contact. */
+function configuredPeers(settings: Settings): readonly string[] {
   if (settings.role === "worker") return [settings.controller];
   return settings.role === "controller" ? settings.workers : settings.followers;
 }
 
-/** The directory that DATA_DIR names, for a command that puts several nodes into it. */
+/** Parses a DATA_DIR value for a command that runs several nodes in that directory. */
 export function readDirectory(text: string, env: Environment): string {
   return parseGiven("DATA_DIR", { label: "DATA_DIR", text }, env) as string;
 }
 
-/** The settings once the port is known that PORT=0 has found; others are given back as they are. */
+/** Updates the settings with the port that PORT=0 picked. Other settings are returned unchanged. */
 export function withListeningPort<S extends CommonSettings>(settings: S, port: number): S {
   if (settings.port === port) return settings;
   const byDefault = settings.address === defaultAddress(settings.host, settings.port);
@@ -95,22 +95,23 @@ export function withListeningPort<S extends CommonSettings>(settings: S, port: n
 }
 
 interface Given {
-  /** As the person wrote it: `NODE_TYPE`, `--role`. */
+  /** The name as the user wrote it: `NODE_TYPE`, `--role`. */
   readonly label: string;
   readonly text: string;
 }
 
-/** Reads one setting into `parsed`, and gives back what was given; undefined where nothing was. */
+/** Parses one setting into `parsed` and returns its raw form, or undefined if it is not set. */
 function parseOne(name: SettingName, sources: SettingSources, parsed: Parsed): Given | undefined {
   const { aliases } = SETTINGS[name];
   const [first, ...others] = findGiven([name, ...aliases], sources);
   if (first === undefined) return undefined;
   const value = parseGiven(name, first, sources.env);
   for (const other of others) {
-    // Two ways to write one value agree: `2` and `2s`.
+    // Different spellings of one value, such as `2` and `2s`, do not conflict.
     if (JSON.stringify(parseGiven(name, other, sources.env)) === JSON.stringify(value)) continue;
     throw new SettingError(
-      `${showGiven(first)} and ${showGiven(other)} mean the same setting and differ: give one.`,
+      `${showGiven(first)} and ${showGiven(other)} are the same setting with different ` +
+        "values: set only one.",
     );
   }
   (parsed as Record<string, unknown>)[name] = value;
@@ -119,27 +120,27 @@ function parseOne(name: SettingName, sources: SettingSources, parsed: Parsed): G
 
 function parseGiven(name: SettingName, given: Given, env: Environment): unknown {
   const row = SETTINGS[name] as Setting<unknown>;
-  const text = row.asWritten ? trimAll(given.text) : asMeant(given.text);
+  const text = row.asWritten ? trimAll(given.text) : cleanValue(given.text);
   try {
     if (text.includes("\ufffd")) throw new NotAllowed(NOT_UTF8);
     if (text === "" && !row.emptyAllowed) {
       throw new NotAllowed(
-        `it is empty: give it a value or leave it out (default ${row.defaultText})`,
+        `it is empty: give it a value or leave it unset (default ${row.defaultText})`,
       );
     }
     return row.parse(text, env);
   } catch (error) {
     if (!(error instanceof NotAllowed)) throw error;
-    const sign = row.asWritten ? "" : oddSign(text);
+    const character = row.asWritten ? "" : suspiciousCharacterHint(text);
     const shown = row.unquotable ? given.label : showGiven(given);
-    throw new SettingError(`${shown} is not allowed: ${error.message}${sign}.`);
+    throw new SettingError(`${shown} is not allowed: ${error.message}${character}.`);
   }
 }
 
-/** What the runtime puts in place of bytes that are no UTF-8. */
-const NOT_UTF8 = "it is not UTF-8 text: save the file that it comes from as UTF-8";
+/** The error for U+FFFD, which the runtime substitutes for invalid UTF-8. */
+const NOT_UTF8 = "it is not valid UTF-8: save the file it comes from as UTF-8";
 
-/** What was given for this setting, by flags or, where no flag names it, by the environment. */
+/** Finds this setting's values in the flags or, if no flag sets it, in the environment. */
 function findGiven(names: readonly string[], { flags = {}, env }: SettingSources): Given[] {
   for (const [values, label] of [[flags, flagOf] as const, [env, String] as const]) {
     const given = names.flatMap((name) => {
@@ -151,7 +152,7 @@ function findGiven(names: readonly string[], { flags = {}, env }: SettingSources
   return [];
 }
 
-/** As it would be typed: `PORT="x"`, `--port "x"`. */
+/** Formats a setting as it would be typed: `PORT="x"`, `--port "x"`. */
 function showGiven({ label, text }: Given): string {
   return label.startsWith("--") ? `${label} ${quoteGiven(text)}` : `${label}=${quoteGiven(text)}`;
 }

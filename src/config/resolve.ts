@@ -1,4 +1,4 @@
-/** Defaults, and what no setting can check alone. */
+/** Applies defaults and runs the checks that involve more than one setting. */
 
 import { join, resolve } from "node:path";
 import { formatDuration } from "../base/duration.ts";
@@ -20,22 +20,22 @@ import type { Parsed, Resolved } from "./table.ts";
 
 const MIB = 1024 ** 2;
 const DEFAULT_PORT = 5000;
-/** Followers that confirm a write; in a partitioned cluster replicas, the primary's included. */
+/** A group's quorum counts followers. A partition's counts replicas, including the primary. */
 const DEFAULT_QUORUM = 3;
-const DEFAULT_COPY_QUORUM = 2;
+const DEFAULT_REPLICA_QUORUM = 2;
 const DEFAULT_PARTITIONS = 64;
 const DEFAULT_REPLICAS = 3;
 
-/** A write quorum, and what the start line says behind it. */
+/** A write quorum, and the note that follows it in the startup log line. */
 interface Quorum<T> {
   readonly value: T;
   readonly note: string;
 }
 
-/** The settings of one node; throws SettingError where they do not go together. */
+/** Builds a node's settings. Throws SettingError if they conflict. */
 export function resolveSettings(parsed: Parsed, terminal: boolean): Resolved<Settings> {
   const role = parsed.ROLE ?? (parsed.CONTROLLER === undefined ? "leader" : "worker");
-  if (isOneList(role, parsed)) return resolveByList(parsed, terminal);
+  if (bootstrapsFromMembers(role, parsed)) return resolveFromMembers(parsed, terminal);
   const common = resolveCommon(role, parsed, terminal);
   if (role === "controller") return resolveController(common, parsed);
   if (role === "worker") return resolveWorker(common, parsed);
@@ -69,8 +69,8 @@ function resolveGroupNode(
 ): Resolved<GroupNodeSettings> {
   if (parsed.CONTROLLER !== undefined) {
     throw new SettingError(
-      `CONTROLLER="${parsed.CONTROLLER}" is not allowed: a ${role} has no controller. Leave it ` +
-        "out, or make this node a worker (ROLE=worker).",
+      `CONTROLLER="${parsed.CONTROLLER}" is not allowed: a ${role} has no controller. ` +
+        "Remove it, or make this node a worker (ROLE=worker).",
     );
   }
   const followers = parsed.FOLLOWERS ?? [];
@@ -78,44 +78,44 @@ function resolveGroupNode(
     refuseItself("FOLLOWERS", "leader", followers, common);
   }
   const quorum = resolveQuorum(role, followers.length, parsed);
-  const copies = resolveReplicas(parsed);
+  const replicaSettings = resolveReplicas(parsed);
   return {
     settings: {
-      ...{ role, ...common, ...copies.settings },
+      ...{ role, ...common, ...replicaSettings.settings },
       ...{ followers, members: parsed.MEMBERS, writeQuorum: quorum.value },
       ...{ failoverMs: parsed.FAILOVER_TIMEOUT, readLevel: parsed.READ_LEVEL },
     },
-    notes: { ...copies.notes, WRITE_QUORUM: quorum.note },
+    notes: { ...replicaSettings.notes, WRITE_QUORUM: quorum.note },
   };
 }
 
 /**
- * Nodes of a group that heals itself may share one environment: MEMBERS lists all of them, and the
- * first begins the group.
+ * With automatic failover, all nodes can share one environment: MEMBERS lists them all, and the
+ * first one bootstraps the group.
  */
-function isOneList(role: Role, parsed: Parsed): boolean {
+function bootstrapsFromMembers(role: Role, parsed: Parsed): boolean {
   const grouped = role === "leader" || role === "follower";
   return grouped && parsed.FAILOVER_TIMEOUT !== undefined && parsed.MEMBERS !== undefined;
 }
 
-function resolveByList(parsed: Parsed, terminal: boolean): Resolved<GroupNodeSettings> {
+function resolveFromMembers(parsed: Parsed, terminal: boolean): Resolved<GroupNodeSettings> {
   const { MEMBERS: members = [] } = parsed;
   const { address } = resolveCommon("leader", parsed, terminal);
-  const place = members.findIndex((member) => isSamePlace(member, address));
-  if (place < 0) {
+  const slot = members.findIndex((member) => isSamePlace(member, address));
+  if (slot < 0) {
     throw new SettingError(
-      `MEMBERS="${members.join(",")}" is not allowed: with FAILOVER_TIMEOUT it lists all nodes ` +
-        `of the group, and this one's ADDRESS, ${address}, is not among them.`,
+      `MEMBERS="${members.join(",")}" is not allowed: with FAILOVER_TIMEOUT it must list ` +
+        `every node of the group, but this node's ADDRESS, ${address}, is missing.`,
     );
   }
-  const role = place === 0 ? "leader" : "follower";
-  const named = { NODE_ID: `node${place + 1}`, ...parsed };
-  const common = { ...resolveCommon(role, named, terminal), address: members[place] ?? address };
-  const others = members.filter((_, at) => at !== place);
+  const role = slot === 0 ? "leader" : "follower";
+  const named = { NODE_ID: `node${slot + 1}`, ...parsed };
+  const common = { ...resolveCommon(role, named, terminal), address: members[slot] ?? address };
+  const others = members.filter((_, at) => at !== slot);
   return resolveGroupNode(role, common, { ...parsed, FOLLOWERS: others });
 }
 
-/** The numbers of the cluster hold where it is the first worker and the controller sets none. */
+/** The cluster parameters apply only if this is the first worker and the controller sets none. */
 function resolveWorker(common: CommonSettings, parsed: Parsed): Resolved<WorkerSettings> {
   const controller = parsed.CONTROLLER;
   if (controller === undefined) {
@@ -124,18 +124,18 @@ function resolveWorker(common: CommonSettings, parsed: Parsed): Resolved<WorkerS
     );
   }
   refuseItself("CONTROLLER", "worker", [controller], common);
-  const copies = resolveReplicas(parsed);
+  const replicaSettings = resolveReplicas(parsed);
   const quorum = resolveReplicaQuorum(parsed);
   return {
     settings: {
-      ...{ role: "worker", ...common, ...copies.settings, ...resolveLiveness(parsed) },
+      ...{ role: "worker", ...common, ...replicaSettings.settings, ...resolveLiveness(parsed) },
       partitions: parsed.PARTITIONS ?? DEFAULT_PARTITIONS,
       replicas: parsed.REPLICAS ?? DEFAULT_REPLICAS,
-      writeQuorum: quorum.value ?? DEFAULT_COPY_QUORUM,
+      writeQuorum: quorum.value ?? DEFAULT_REPLICA_QUORUM,
       controller,
       rebalanceBytesPerSecond: parsed.REBALANCE_RATE ?? 32 * MIB,
     },
-    notes: { ...copies.notes, WRITE_QUORUM: quorum.note },
+    notes: { ...replicaSettings.notes, WRITE_QUORUM: quorum.note },
   };
 }
 
@@ -168,36 +168,36 @@ function refuseItself(
   );
   if (own === undefined) return;
   throw new SettingError(
-    `${variable} is not allowed: ${own} is this ${itself} itself; leave it out there, or give ` +
-      "each node a port of its own.",
+    `${variable} is not allowed: ${own} is this ${itself}'s own address; remove it, or give ` +
+      "each node its own port.",
   );
 }
 
-/**
- * A quorum that was asked for is never lowered; only the default bends to the number of followers.
- */
+/** An explicit quorum is never lowered. Only the default is capped at the number of followers. */
 function resolveQuorum(
   role: GroupNodeSettings["role"],
   followers: number,
-  { WRITE_QUORUM: asked, FAILOVER_TIMEOUT: heals }: Parsed,
+  { WRITE_QUORUM: requested, FAILOVER_TIMEOUT: failoverMs }: Parsed,
 ): Quorum<number> {
-  // Half the nodes: writes go on when the leader, or as many others as that, are lost.
-  const byDefault = heals === undefined ? DEFAULT_QUORUM : Math.floor((followers + 1) / 2);
-  const value = asked ?? byDefault;
+  // Half the nodes, so that writes continue when a minority is lost, with or without the leader.
+  const byDefault = failoverMs === undefined ? DEFAULT_QUORUM : Math.floor((followers + 1) / 2);
+  const value = requested ?? byDefault;
   if (role === "follower" || value <= followers) return { value, note: "" };
-  if (asked !== undefined) {
+  if (requested !== undefined) {
     throw new SettingError(
-      `WRITE_QUORUM="${asked}" is not allowed: allowed is a whole number from 0 to ${followers}, ` +
-        `the number of followers in FOLLOWERS.`,
+      `WRITE_QUORUM="${requested}" is not allowed: expected a whole number from 0 to ` +
+        `${followers}, the number of followers in FOLLOWERS.`,
     );
   }
-  const note = ` (the default ${DEFAULT_QUORUM} is more than the followers there are)`;
+  const note = ` (the default ${DEFAULT_QUORUM} exceeds the number of followers)`;
   return { value: followers, note };
 }
 
 function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
   if (parsed.REDIS_PORT === (parsed.PORT ?? DEFAULT_PORT)) {
-    throw new SettingError("REDIS_PORT and PORT are the same: give each a port of its own.");
+    throw new SettingError(
+      "REDIS_PORT and PORT are the same: choose a different port for one of them.",
+    );
   }
   const delay = resolveDelay(parsed.MIN_DELAY, parsed.MAX_DELAY);
   return {
@@ -213,52 +213,49 @@ function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
   };
 }
 
-/** A shortest delay alone means a constant one; a longest alone means any delay from 0 up. */
+/** A minimum alone means a constant delay. A maximum alone means a delay from 0 up to it. */
 function resolveDelay(
   minMs: number | undefined,
   maxMs: number | undefined,
 ): { minMs: number; maxMs: number; note: string } {
   if (maxMs === undefined) {
-    const note = minMs ? " (the same as MIN_DELAY, as no other was given)" : "";
+    const note = minMs ? " (defaults to MIN_DELAY)" : "";
     return { minMs: minMs ?? 0, maxMs: minMs ?? 0, note };
   }
   if ((minMs ?? 0) <= maxMs) return { minMs: minMs ?? 0, maxMs, note: "" };
   throw new SettingError(
-    `MIN_DELAY="${formatDuration(minMs ?? 0)}" is not allowed: allowed is at most MAX_DELAY, ` +
-      `which is ${formatDuration(maxMs)}.`,
+    `MIN_DELAY="${formatDuration(minMs ?? 0)}" is not allowed: it must not exceed ` +
+      `MAX_DELAY, which is ${formatDuration(maxMs)}.`,
   );
 }
 
-/**
- * Worker and controller both check this: with a time-out that no heartbeat meets, all would be
- * down.
- */
+/** Both roles check this: with a timeout within the interval, every worker would appear down. */
 function resolveLiveness(parsed: Parsed): LivenessSettings {
   const heartbeatIntervalMs = parsed.HEARTBEAT_INTERVAL ?? 1_000;
   const heartbeatTimeoutMs = parsed.HEARTBEAT_TIMEOUT ?? 6_000;
   if (heartbeatTimeoutMs > heartbeatIntervalMs) return { heartbeatIntervalMs, heartbeatTimeoutMs };
   throw new SettingError(
-    `HEARTBEAT_TIMEOUT="${formatDuration(heartbeatTimeoutMs)}" is not allowed: allowed is more ` +
-      `than HEARTBEAT_INTERVAL, which is ${formatDuration(heartbeatIntervalMs)} (give the ` +
-      "controller and the workers the same).",
+    `HEARTBEAT_TIMEOUT="${formatDuration(heartbeatTimeoutMs)}" is not allowed: it must be ` +
+      `longer than HEARTBEAT_INTERVAL, which is ${formatDuration(heartbeatIntervalMs)} (use ` +
+      "the same values on the controller and the workers).",
   );
 }
 
 /**
- * Undefined where nobody has asked for one and the default is possible. A quorum that was asked for
- * is never lowered; the default bends where there are fewer replicas than it.
+ * The value is undefined if WRITE_QUORUM is unset and the default fits. An explicit quorum is never
+ * lowered; the default is capped at the number of replicas.
  */
 function resolveReplicaQuorum(parsed: Parsed): Quorum<number | undefined> {
-  const { WRITE_QUORUM: asked, REPLICAS: replicas = DEFAULT_REPLICAS } = parsed;
-  if (asked === undefined) {
-    if (replicas >= DEFAULT_COPY_QUORUM) return { value: undefined, note: "" };
-    const note = ` (the default ${DEFAULT_COPY_QUORUM} is more than REPLICAS)`;
+  const { WRITE_QUORUM: requested, REPLICAS: replicas = DEFAULT_REPLICAS } = parsed;
+  if (requested === undefined) {
+    if (replicas >= DEFAULT_REPLICA_QUORUM) return { value: undefined, note: "" };
+    const note = ` (the default ${DEFAULT_REPLICA_QUORUM} exceeds REPLICAS)`;
     return { value: replicas, note };
   }
-  if (asked >= 1 && asked <= replicas) return { value: asked, note: "" };
-  const whence = parsed.REPLICAS === undefined ? `, by default ${replicas}: raise both` : "";
+  if (requested >= 1 && requested <= replicas) return { value: requested, note: "" };
+  const hint = parsed.REPLICAS === undefined ? ` (${replicas} by default): raise both` : "";
   throw new SettingError(
-    `WRITE_QUORUM="${asked}" is not allowed: allowed is a whole number from 1 to ${replicas}, ` +
-      `the copies that REPLICAS says${whence}.`,
+    `WRITE_QUORUM="${requested}" is not allowed: expected a whole number from 1 to ${replicas}, ` +
+      `the value of REPLICAS${hint}.`,
   );
 }

@@ -1,16 +1,16 @@
-/** The settings of TLS, tokens and the secret: what goes together, and what they leave open. */
+/** Validates the TLS, token and peer secret settings, and reports what they leave unprotected. */
 import { readFileSync } from "node:fs";
 import { parseSecrets } from "./secret.ts";
 import { NotAllowed, SettingError } from "./setting.ts";
 import type { CommonSettings, SecuritySettings } from "./settings.ts";
 import type { Parsed } from "./table.ts";
 
-/** Who has seen one handshake can try out shorter secrets at home. */
+/** An attacker who has captured one handshake can brute-force a shorter secret offline. */
 const SECRET_LENGTH_LEAST = 16;
 
 const PATHS = ["TLS_CERT", "TLS_KEY", "TLS_CA", "TLS_CLIENT_CA"] as const;
 
-/** The first means nothing without the second. */
+/** In each pair, the first setting requires the second. */
 const NEEDS = [
   ["TLS_CERT", "TLS_KEY"],
   ["TLS_KEY", "TLS_CERT"],
@@ -18,18 +18,18 @@ const NEEDS = [
   ["TLS_LINKS", "TLS_CA"],
 ] as const;
 
-/** Throws SettingError where they do not go together. */
+/** Throws SettingError if the security settings conflict. */
 export function resolveSecurity(parsed: Parsed): SecuritySettings {
   for (const [given, needed] of NEEDS) {
     if (parsed[given] === undefined || parsed[needed] !== undefined) continue;
-    throw new SettingError(`${needed} is missing: set it too, or leave ${given} out.`);
+    throw new SettingError(`${needed} is missing: set it too, or remove ${given}.`);
   }
   const { TLS_CERT, TLS_CA, TLS_LINKS, FOLLOWERS = [], MEMBERS, CONTROLLER } = parsed;
   const dials = FOLLOWERS.length > 0 || MEMBERS !== undefined || CONTROLLER !== undefined;
   if (TLS_CERT !== undefined && TLS_CA === undefined && dials) {
     throw new SettingError(
-      "TLS_CA is missing: name the file of the private authority that has signed the nodes' " +
-        "certificates; kvnode certificates makes one.",
+      "TLS_CA is missing: set it to the certificate file of the private CA that signed the " +
+        "nodes' certificates; kvnode certificates creates one.",
     );
   }
   return {
@@ -41,11 +41,11 @@ export function resolveSecurity(parsed: Parsed): SecuritySettings {
   };
 }
 
-/** Errors do not repeat the path: a secret may have been put in its place. */
+/** Errors omit the path, in case the user set it to the secret itself by mistake. */
 function secretsOf({ PEER_SECRET: given, PEER_SECRET_FILE: path }: Parsed) {
   if (path === undefined) return given;
   if (given !== undefined) {
-    throw new SettingError("PEER_SECRET and PEER_SECRET_FILE mean the same setting: give one.");
+    throw new SettingError("PEER_SECRET and PEER_SECRET_FILE are both set: set only one.");
   }
   try {
     return parseSecrets(readFileSync(path, "utf8"));
@@ -53,14 +53,14 @@ function secretsOf({ PEER_SECRET: given, PEER_SECRET_FILE: path }: Parsed) {
     const { code } = error as NodeJS.ErrnoException;
     throw new SettingError(
       error instanceof NotAllowed
-        ? `What PEER_SECRET_FILE holds is not allowed: ${error.message}.`
-        : `PEER_SECRET_FILE can't be read (${code}): check its path and who may read it.`,
+        ? `PEER_SECRET_FILE has invalid contents: ${error.message}.`
+        : `PEER_SECRET_FILE can't be read (${code}): check its path and permissions.`,
     );
   }
 }
 
-/** A sentence for each way in that these settings leave to strangers. */
-export function whatIsOpen({ host, security }: CommonSettings): string[] {
+/** Returns one warning for each security gap that these settings leave. */
+export function securityWarnings({ host, security }: CommonSettings): string[] {
   const { tls, requiresTls, tokensFile, peerSecrets: secrets } = security;
   const isReachable = !/^(localhost|127\.[\d.]+|::1)$/i.test(host);
   const hasTokens = tokensFile !== undefined;
@@ -68,20 +68,21 @@ export function whatIsOpen({ host, security }: CommonSettings): string[] {
   const sentences = [
     [
       isReachable && !hasTokens && tls.TLS_CLIENT_CA === undefined,
-      "This node is open to all who reach it: set TOKENS_FILE, PEER_SECRET and TLS_CERT " +
-        "(docs/security.md), or HOST=127.0.0.1.",
+      "This node is open to anyone who can reach it: set TOKENS_FILE, PEER_SECRET and " +
+        "TLS_CERT (docs/security.md), or HOST=127.0.0.1.",
     ],
     [
       hasTokens && secrets === undefined,
-      "/peer is open, and whoever poses as a node there needs no token: set PEER_SECRET.",
+      "/peer is open, so anyone can pose as a node without a token: set PEER_SECRET.",
     ],
     [
       secrets?.includes(""),
-      "PEER_SECRET also admits nodes without one: take its comma away once all have it.",
+      "PEER_SECRET also admits nodes without a secret: remove its comma once every node has " +
+        "the secret.",
     ],
     [
       secrets?.some(({ length }) => length > 0 && length < SECRET_LENGTH_LEAST),
-      "PEER_SECRET is short enough to be guessed: take what openssl rand -hex 32 prints.",
+      "PEER_SECRET is short enough to be guessed: generate one with openssl rand -hex 32.",
     ],
     [
       isReachable && hasTokens && !hasTls,
@@ -89,7 +90,8 @@ export function whatIsOpen({ host, security }: CommonSettings): string[] {
     ],
     [
       hasTls && !requiresTls,
-      "Links may be plain text: leave TLS_LINKS out once all nodes have certificates.",
+      "Links between nodes may be unencrypted: remove TLS_LINKS once all nodes have " +
+        "certificates.",
     ],
   ] as const;
   return sentences.flatMap(([holds, sentence]) => (holds ? sentence : []));

@@ -1,8 +1,8 @@
-/** Readers of single values: the table of settings and the options of commands share them. */
+/** Parsers for single values, shared by the settings table and the command options. */
 import { formatBytes, readBytes } from "../base/bytes.ts";
 import { durationMs, formatDuration, readDuration } from "../base/duration.ts";
 
-/** A wrong setting: one line that names the variable, the value and what is allowed. */
+/** An invalid setting. The one-line message names the variable, its value and what was expected. */
 export class SettingError extends Error {
   constructor(message: string) {
     super(message);
@@ -10,106 +10,105 @@ export class SettingError extends Error {
   }
 }
 
-/** Says what a value must be; the reader of the settings puts variable and value before it. */
+/** Describes what was expected. The caller prefixes the message with the variable and its value. */
 export class NotAllowed extends Error {}
 
-/** Variables with their texts, as a process has them. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const CHARACTERS_SHOWN = 120;
 
-/** What a person wrote, in JSON quotes and cut; invisible characters are shown by their numbers. */
+/** Quotes user input as a JSON string, truncated and with invisible characters escaped. */
 export function quoteGiven(text: string): string {
   const cut = text.length > CHARACTERS_SHOWN;
   const shown = JSON.stringify(cut ? `${text.slice(0, CHARACTERS_SHOWN)}…` : text);
-  return shown.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu, (sign) => {
-    const units = sign.split("").map((unit) => unit.charCodeAt(0).toString(16).padStart(4, "0"));
+  return shown.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu, (character) => {
+    const units = character
+      .split("")
+      .map((unit) => unit.charCodeAt(0).toString(16).padStart(4, "0"));
     return `\\u${units.join("\\u")}`;
   });
 }
 
-/** One word of a few, in any case. */
+/** Parses one of the given words, ignoring case. */
 export function parseChoice<const T extends string>(choices: readonly T[]): (text: string) => T {
   return (text) => {
     const found = choices.find((choice) => choice === text.toLowerCase());
-    if (found === undefined) throw new NotAllowed(`allowed are ${choices.join(", ")}`);
+    if (found === undefined) throw new NotAllowed(`expected one of ${choices.join(", ")}`);
     return found;
   };
 }
 
-/** A whole number in decimal digits, from `least` to `most`. */
+/** Parses a decimal whole number from `least` to `most`. */
 export function parseWhole(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN;
     if (value >= least && value <= most) return value;
-    throw new NotAllowed(`allowed is a whole number from ${least} to ${most}`);
+    throw new NotAllowed(`expected a whole number from ${least} to ${most}`);
   };
 }
 
 /**
- * A port to listen on; where it is written as elsewhere (`:5000`, `5000/tcp`) the error says how
- * here.
+ * Parses a port to listen on. For other tools' forms (`:5000`, `5000/tcp`), the error has a hint.
  */
 export function parsePort(text: string): number {
   const value = /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN;
   if (value >= 0 && value <= 65_535) return value;
   const inside = /^(?:.*[:/])?(\d{1,5})(?:\/(?:tcp|udp))?$/s.exec(text)?.[1];
-  const advice =
-    inside === undefined || !/[:/]/.test(text) ? "" : `; write ${Number(inside)} alone`;
-  throw new NotAllowed(`allowed is a whole number from 0 to 65535${advice}`);
+  const advice = inside === undefined || !/[:/]/.test(text) ? "" : `; write just ${Number(inside)}`;
+  throw new NotAllowed(`expected a whole number from 0 to 65535${advice}`);
 }
 
-/** A name that is safe in logs, metrics and addresses. */
+/** Parses a name that is safe to use in logs, metrics and addresses. */
 export function parseName(text: string): string {
   if (/^[A-Za-z0-9._-]{1,64}$/.test(text)) return text;
-  throw new NotAllowed("allowed are 1 to 64 letters, digits, dots, hyphens and underscores");
+  throw new NotAllowed("expected 1 to 64 letters, digits, dots, hyphens or underscores");
 }
 
-/** How to write an amount that was refused for its spelling; else an empty text. */
+/** Returns a hint for an amount whose notation is ambiguous, or an empty string. */
 function amountAdvice(text: string): string {
   const [, digits, unit = ""] = /^([\d.,]+)\s*([a-z]*)/i.exec(text) ?? [];
   if (digits === undefined) return "";
   if (digits.includes(","))
-    return "; a comma may divide thousands or begin a fraction: write a point";
+    return "; a comma is ambiguous: use a decimal point and no thousands separator";
   if (/^[kmg]$/i.test(unit)) {
     const letter = unit.toUpperCase();
-    return `; ${letter} may be ${letter}iB (by 1024) or ${letter}B (by 1000): write which`;
+    return `; ${letter} is ambiguous: write ${letter}iB (base 1024) or ${letter}B (base 1000)`;
   }
   return "";
 }
 
-/** A size between two bounds, in bytes. */
+/** Parses a size in bytes, from `least` to `most`. */
 export function parseSize(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = readBytes(text);
     if (value !== undefined && value >= least && value <= most) return value;
     throw new NotAllowed(
-      `allowed is a size from ${formatBytes(least)} to ${formatBytes(most)}, ` +
-        `such as 512KiB or 1MiB (a bare number is bytes)${amountAdvice(text)}`,
+      `expected a size from ${formatBytes(least)} to ${formatBytes(most)}, such as 512KiB ` +
+        `or 1MiB (a bare number is bytes)${amountAdvice(text)}`,
     );
   };
 }
 
-/** A rate between two bounds, in bytes a second; `/s` may stand behind the size. */
+/** Parses a rate in bytes per second, from `least` to `most`. The `/s` suffix is optional. */
 export function parseRate(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = readBytes(text.replace(/\/s$/, ""));
     if (value !== undefined && value >= least && value <= most) return value;
     throw new NotAllowed(
-      `allowed is a rate from ${formatBytes(least)}/s to ${formatBytes(most)}/s, ` +
-        `such as 512KiB/s or 8MiB (a bare number is bytes a second)${amountAdvice(text)}`,
+      `expected a rate from ${formatBytes(least)}/s to ${formatBytes(most)}/s, such as ` +
+        `512KiB/s or 8MiB (a bare number is bytes per second)${amountAdvice(text)}`,
     );
   };
 }
 
-/** A time-out or interval in ms; a bare number is seconds, as all reports mean it. */
+/** Parses a timeout or interval into milliseconds. A bare number is seconds. */
 export function parseTimeout(leastMs: number, mostMs: number): (text: string) => number {
   return (text) => {
     const read = readDuration(text);
     const bounds = `from ${formatDuration(leastMs)} to ${formatDuration(mostMs)}`;
     if (read === undefined) {
       throw new NotAllowed(
-        `allowed is a duration ${bounds}, such as 500ms or 2s (a bare number is seconds)` +
+        `expected a duration ${bounds}, such as 500ms or 2s (a bare number is seconds)` +
           amountAdvice(text),
       );
     }
@@ -117,18 +116,19 @@ export function parseTimeout(leastMs: number, mostMs: number): (text: string) =>
     if (ms >= leastMs && ms <= mostMs) return ms;
     const bare = read.unit === undefined ? `, and a bare number is seconds: write ${text}ms` : "";
     const hint = bare !== "" && read.amount <= mostMs && read.amount >= leastMs ? bare : "";
-    throw new NotAllowed(`allowed is a duration ${bounds}${hint}`);
+    throw new NotAllowed(`expected a duration ${bounds}${hint}`);
   };
 }
 
 /**
- * A simulated delay in ms; a bare number is ms (reports 002 and 003). Report 000 writes seconds, so
- * a bare number that would be a plausible delay only in seconds is refused with both readings.
+ * Parses a simulated delay into milliseconds. A bare number is milliseconds. Some existing
+ * configurations use seconds, so a bare number that is plausible only as seconds is rejected as
+ * ambiguous.
  */
 export function parseDelay(mostMs: number): (text: string) => number {
   return (text) => {
     const read = readDuration(text);
-    const allowed = `allowed is a duration from 0ms to ${formatDuration(mostMs)}`;
+    const allowed = `expected a duration from 0ms to ${formatDuration(mostMs)}`;
     if (read === undefined) {
       throw new NotAllowed(
         `${allowed}, such as 0.1ms (a bare number is milliseconds)${amountAdvice(text)}`,

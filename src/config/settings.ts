@@ -1,8 +1,8 @@
-/** What a node's settings are once they are read and checked, for each role. */
+/** The types of a node's parsed and validated settings, for each role. */
 
 export const ROLES = ["leader", "follower", "controller", "worker"] as const;
 
-/** As ROLE says: of a group, or of a partitioned cluster. */
+/** The value of ROLE. */
 export type Role = (typeof ROLES)[number];
 
 /** The roles of a leader/follower group. */
@@ -14,25 +14,23 @@ export const PARTITIONED_ROLES = ["controller", "worker"] as const satisfies rea
 export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
 export type LogFormat = "pretty" | "json";
 
-/** How one node runs, checked: nothing behind this looks at the environment again. */
+/** A node's validated settings. No code reads the environment for them after this point. */
 export type Settings = GroupNodeSettings | WorkerSettings | ControllerSettings;
 
-/** What every node is told. */
+/** The settings that every role has. */
 export interface CommonSettings {
   readonly nodeId: string;
   readonly host: string;
-  /** 0: take a free one, and then see withListeningPort. */
+  /** 0 picks a free port; see `withListeningPort`. */
   readonly port: number;
-  /** `http://host:port`, what others are told. */
+  /** The `http://host:port` that this node advertises. */
   readonly address: string;
   readonly replicationTimeoutMs: number;
   readonly cluster: string;
   readonly maxValueBytes: number;
-  /**
-   * Bytes of writes that wait for their quorum, and of large bodies; above it writes are refused.
-   */
+  /** The limit in bytes on writes waiting for a quorum plus large bodies. Above it, writes fail. */
   readonly pendingBytes: number;
-  /** Connections of clients. */
+  /** The limit on client connections. */
   readonly maxConnections: number;
   readonly idleTimeoutMs: number;
   readonly logLevel: LogLevel;
@@ -40,80 +38,80 @@ export interface CommonSettings {
   readonly security: SecuritySettings;
 }
 
-/** Who gets in. */
+/** The settings for encryption and authentication. */
 export interface SecuritySettings {
-  /** Paths of the files that are named. */
+  /** The paths of the TLS files that are configured. */
   readonly tls: Partial<Record<"TLS_CERT" | "TLS_KEY" | "TLS_CA" | "TLS_CLIENT_CA", string>>;
-  /** Whether the nodes that this one dials must speak TLS. */
+  /** Whether the nodes that this one connects to must use TLS. */
   readonly requiresTls: boolean;
   readonly tokensFile: string | undefined;
-  /** One or two; an empty one admits nodes that have none. */
+  /** One or two secrets. An empty one admits nodes without a secret. */
   readonly peerSecrets: readonly string[] | undefined;
-  /** Where they were read from. */
+  /** The file that `peerSecrets` was read from. */
   readonly peerSecretFile: string | undefined;
 }
 
-/** What every node that keeps a replica is told. */
+/** The settings of every node that holds a replica. */
 export interface ReplicaSettings {
   readonly minDelayMs: number;
   /** At least minDelayMs. */
   readonly maxDelayMs: number;
-  /** Undefined: in memory. */
+  /** Undefined if the data is kept in memory only. */
   readonly dataDirectory: string | undefined;
   readonly linkQueueBytes: number;
   readonly warmUpMs?: number | undefined;
-  /** Undefined: it does not speak the Redis protocol. */
+  /** Undefined if the Redis protocol is disabled. */
   readonly redisPort?: number | undefined;
 }
 
 /** A node of a leader/follower group. */
 export interface GroupNodeSettings extends CommonSettings, ReplicaSettings {
   readonly role: "leader" | "follower";
-  /** `http://host:port` each, without doubles; a follower's own list means nothing. */
+  /** Distinct `http://host:port` addresses. A follower ignores its own list. */
   readonly followers: readonly string[];
-  /** All members of a group that has moved; undefined: they are where they were. */
+  /** The current addresses of all members. If undefined, the stored addresses apply. */
   readonly members?: readonly string[] | undefined;
-  /** How many followers confirm; at a leader at most the number of followers. */
+  /** How many followers must acknowledge a write. On a leader, at most the number of followers. */
   readonly writeQuorum: number;
-  /** After how long without a leader a follower takes over; undefined: a person promotes. */
+  /** How long a follower waits without a leader before it campaigns. Undefined: manual failover. */
   readonly failoverMs?: number | undefined;
-  /** Of reads that name none. */
+  /** The level of reads that do not specify one. */
   readonly readLevel?: "local" | "linearizable" | undefined;
 }
 
-/** When a silent worker counts as down. */
+/** The settings that determine when a silent worker is considered down. */
 export interface LivenessSettings {
   /** How often a worker sends a heartbeat. */
   readonly heartbeatIntervalMs: number;
-  /** More than the interval. */
+  /** Always longer than the interval. */
   readonly heartbeatTimeoutMs: number;
 }
 
 /** A worker of a partitioned cluster. */
 export interface WorkerSettings extends CommonSettings, ReplicaSettings, LivenessSettings {
   readonly role: "worker";
-  /** `http://host:port` of its controller. */
+  /** The `http://host:port` of its controller. */
   readonly controller: string;
-  /** These three hold for a new cluster whose controller does not set them. */
+  /** These three apply to a new cluster if its controller does not set them. */
   readonly partitions: number;
   readonly replicas: number;
-  /** Copies that confirm, the primary's own included: 1 … replicas. */
+  /** How many replicas must hold a write, including the primary: 1 to `replicas`. */
   readonly writeQuorum: number;
-  /** Bytes a second that it sends to replicas which are being brought up to date. */
+  /** The rate limit, in bytes per second, for data sent to replicas that are catching up. */
   readonly rebalanceBytesPerSecond: number;
 }
 
 /** The controller of a partitioned cluster. */
 export interface ControllerSettings extends CommonSettings, LivenessSettings {
   readonly role: "controller";
-  /** A controller always has one: its decisions must outlive it. */
+  /** Always set, because the controller's decisions must survive a restart. */
   readonly dataDirectory: string;
-  /** `http://host:port` of the workers that are expected at the first start. */
+  /** The `http://host:port` of each worker that is expected at the first start. */
   readonly workers: readonly string[];
-  /** Undefined, here and below: as the first worker to register says. */
+  /** If this or one of the next two is undefined, the first worker to register sets it. */
   readonly partitions: number | undefined;
   readonly replicas: number | undefined;
-  /** Copies that confirm, the primary's own included: 1 … replicas. */
+  /** How many replicas must hold a write, including the primary: 1 to `replicas`. */
   readonly writeQuorum: number | undefined;
   readonly checkIntervalMs: number;
   /** How many partitions may be moving at once in the whole cluster. */

@@ -1,6 +1,7 @@
 /**
- * The one table of settings: the parser, the help and docs/settings.md come from it. A setting is
- * an environment variable or the flag of the same name (`WRITE_QUORUM`, `--write-quorum`).
+ * The table of settings, from which the parser, the help and docs/settings.md are derived. Each
+ * setting is an environment variable and a flag of the same name (`WRITE_QUORUM`,
+ * `--write-quorum`).
  */
 
 import {
@@ -25,34 +26,34 @@ import {
 } from "./setting.ts";
 import { GROUP_ROLES, PARTITIONED_ROLES, ROLES, type Role } from "./settings.ts";
 
-/** One row of the table; T is what the rest of the program gets. */
+/** One row of the table. T is the type of the parsed value. */
 export interface Setting<T> {
-  /** Other variables that mean the same. */
+  /** Alternative variable names. */
   readonly aliases: readonly string[];
-  /** What stands behind the flag in the help, without brackets. */
+  /** The name of the flag's argument in the help, without brackets. */
   readonly placeholder: string;
   /** The default as text for the help and the docs. */
   readonly defaultText: string;
   /** One or two sentences for the help and the docs. */
   readonly meaning: string;
-  /** The roles to which it means something; without it, all. */
+  /** The roles that the setting applies to. If omitted, it applies to all. */
   readonly roles?: readonly Role[];
   /**
-   * Text to value, without quotes and comments around it; throws NotAllowed. The text is not empty
-   * unless `emptyAllowed`. Variables that a path names come from `env`.
+   * Parses the value after quotes and comments are stripped, or throws NotAllowed. The string is
+   * not empty unless `emptyAllowed` is set. `env` is used to expand variables in paths.
    */
   readonly parse: (text: string, env: Environment) => T;
-  /** An empty text has a meaning of its own (an empty list). */
+  /** Whether an empty string is a valid value, such as an empty list. */
   readonly emptyAllowed?: boolean;
-  /** Quotes and comments are left in the text: `parse` knows better what they are. */
+  /** Whether quotes and comments are left for `parse` to handle. */
   readonly asWritten?: boolean;
-  /** No error repeats its text: it is a secret, or one may have been put there by mistake. */
+  /** Whether errors must omit the value, because it is a secret or may be one by mistake. */
   readonly unquotable?: boolean;
-  /** It has no flag, which the list of processes would show. */
+  /** Whether the setting has no flag, because flags are visible in the process list. */
   readonly secret?: boolean;
 }
 
-/** Keeps T where the table is written down; most rows have no aliases. */
+/** Builds a row, inferring T and defaulting to no aliases. */
 function setting<T>(row: Omit<Setting<T>, "aliases"> & Partial<Setting<T>>): Setting<T> {
   return { aliases: [], ...row };
 }
@@ -66,58 +67,59 @@ function file(defaultText: string, meaning: string): Setting<string> {
 const KIB = 1024;
 const MIB = 1024 ** 2;
 
-/** Longest simulated delay, in ms. */
+/** The longest simulated delay, in milliseconds. */
 export const DELAY_MS_MAX = 60_000;
 
 /**
- * Most partitions. Each costs memory at every worker and a row at the controller; with a thousand
- * workers there are still 65 for each of them.
+ * The most partitions a cluster may have. Each costs memory on every worker and a row on the
+ * controller. With 1,000 workers, this still gives 65 per worker.
  */
 export const PARTITIONS_MAX = 65_536;
 
-/** A primary and as many followers as a leader may have. */
+/** A primary plus the maximum number of followers. */
 export const REPLICAS_MAX = FOLLOWERS_MAX + 1;
 
-/** The roles that keep a replica, and so have links. */
-const COPIES = [...GROUP_ROLES, "worker"] as const;
+/** The roles that hold a replica and therefore have links. */
+const REPLICA_ROLES = [...GROUP_ROLES, "worker"] as const;
 
 /** Every setting, in the order in which the help and the docs show them. */
 export const SETTINGS = {
   ROLE: setting({
     aliases: ["NODE_TYPE"],
     placeholder: "role",
-    defaultText: "leader; worker where CONTROLLER is set",
+    defaultText: "leader; worker if CONTROLLER is set",
     meaning:
-      "leader (accepts writes) or follower of a group; controller or worker of a partitioned " +
-      "cluster.",
+      "The node's role: leader (accepts writes) or follower in a group, controller or " +
+      "worker in a partitioned cluster.",
     parse: parseChoice(ROLES),
   }),
   NODE_ID: setting({
     aliases: ["ID"],
     placeholder: "name",
-    defaultText: "the role",
-    meaning: "The node's name in answers, logs and tables.",
+    defaultText: "the role; node1, node2, … with MEMBERS and FAILOVER_TIMEOUT",
+    meaning: "The node's name in responses, logs and tables.",
     parse: parseName,
   }),
   HOST: setting({
     placeholder: "host",
     defaultText: "0.0.0.0",
-    meaning: "The interface to listen on; 0.0.0.0 is every one.",
+    meaning: "The interface to listen on; 0.0.0.0 means all interfaces.",
     parse: parseHost,
   }),
   PORT: setting({
     placeholder: "port",
     defaultText: "5000",
-    meaning: "The port for clients and for other nodes; 0 takes a free one.",
+    meaning: "The port for clients and other nodes; 0 picks a free port.",
     parse: parsePort,
   }),
   REDIS_PORT: setting({
     placeholder: "port",
     defaultText: "none",
     meaning:
-      "A second port, for clients of Redis, with this node's HOST, TLS and tokens; 0 is none.",
-    roles: COPIES,
-    // Kubernetes sets REDIS_PORT=tcp://… in every container beside a service named redis.
+      "A second port, for Redis clients, that uses this node's HOST, TLS and tokens; 0 " +
+      "disables it.",
+    roles: REPLICA_ROLES,
+    // Kubernetes sets REDIS_PORT=tcp://… in every container if a service is named redis.
     parse: (text) => (/^$|^tcp:\/\//.test(text) ? undefined : parsePort(text) || undefined),
     emptyAllowed: true,
   }),
@@ -125,9 +127,9 @@ export const SETTINGS = {
     placeholder: "url",
     defaultText: "http://HOST:PORT",
     meaning:
-      "Where clients and other nodes reach this node. Where HOST is 0.0.0.0 the default says " +
-      "127.0.0.1, so set it wherever nodes run on several machines or in containers " +
-      "(http://leader:5000).",
+      "The URL that clients and other nodes use to reach this node, such as " +
+      "http://leader:5000. If HOST is 0.0.0.0, the default uses 127.0.0.1, so set it when " +
+      "nodes run on several machines or in containers.",
     parse: parseAddress,
   }),
   FOLLOWERS: setting({
@@ -135,18 +137,19 @@ export const SETTINGS = {
     placeholder: "list",
     defaultText: "none",
     meaning:
-      "The leader's followers, with which a group begins: a list by commas or a JSON array, with " +
-      `or without http://, at most ${FOLLOWERS_MAX}.`,
+      `The followers that the leader creates a new group with: up to ${FOLLOWERS_MAX} ` +
+      "addresses, with or without http://, as a comma-separated list or a JSON array.",
     roles: GROUP_ROLES,
     parse: parseAddressList(FOLLOWERS_MAX),
     emptyAllowed: true,
   }),
   MEMBERS: setting({
     placeholder: "list",
-    defaultText: "where they were",
+    defaultText: "the stored addresses",
     meaning:
-      "Where the members of a group are now if some have moved, for one start of each node: all " +
-      "of them, in the order in which /status names them.",
+      "Every node's address, in the same order on each node (the order that /status shows). " +
+      "With FAILOVER_TIMEOUT, it bootstraps a new group. Later, change an entry in place to " +
+      "move or replace that node.",
     roles: GROUP_ROLES,
     parse: parseAddressList(FOLLOWERS_MAX + 1),
   }),
@@ -154,16 +157,17 @@ export const SETTINGS = {
     placeholder: "count",
     defaultText: "3; worker 2",
     meaning:
-      "How many followers must confirm a write before its client is answered, from 0 to the " +
-      "number of followers. With fewer than 3 followers the default is all of them. It counts " +
-      "when a group begins; later PATCH /config turns it. In a partitioned cluster: how many " +
-      "copies, the primary's own included, from 1 to REPLICAS, for good.",
+      "How many followers must acknowledge a write before it succeeds, from 0 to the number " +
+      "of followers. With FAILOVER_TIMEOUT the default is half the nodes, rounded down; " +
+      "otherwise it is 3, or all followers if there are fewer. It applies when the group is " +
+      "created; change it later with PATCH /config. In a partitioned cluster it counts " +
+      "replicas including the primary, ranges from 1 to REPLICAS, and can't be changed.",
     parse: parseWhole(0, FOLLOWERS_MAX),
   }),
   CONTROLLER: setting({
     placeholder: "url",
     defaultText: "none",
-    meaning: "The controller to which a worker belongs (http://controller:8000).",
+    meaning: "The URL of the worker's controller, such as http://controller:8000.",
     roles: ["worker"],
     parse: parseAddress,
   }),
@@ -171,8 +175,8 @@ export const SETTINGS = {
     placeholder: "list",
     defaultText: "none",
     meaning:
-      "Whom a controller expects at its first start, so that it places the partitions when they " +
-      "are there: a list as FOLLOWERS. Others may come at any time.",
+      "The workers that a controller waits for at its first start before it assigns " +
+      "partitions, in the same format as FOLLOWERS. Other workers can join at any time.",
     roles: ["controller"],
     parse: parseAddressList(WORKERS_MAX),
     emptyAllowed: true,
@@ -181,23 +185,23 @@ export const SETTINGS = {
     placeholder: "count",
     defaultText: "3",
     meaning:
-      "How many copies of each key a partitioned cluster keeps, the primary's included. " +
-      "REPLICAS, PARTITIONS and WRITE_QUORUM hold for the whole cluster, from its first start " +
-      "on: the controller's where it has them, else the first worker's.",
+      "How many replicas of each key a partitioned cluster keeps, including the primary. " +
+      "REPLICAS, PARTITIONS and WRITE_QUORUM are fixed for the whole cluster at its first " +
+      "start. The controller's values apply if it has them, otherwise the first worker's.",
     roles: PARTITIONED_ROLES,
     parse: parseWhole(1, REPLICAS_MAX),
   }),
   PARTITIONS: setting({
     placeholder: "count",
     defaultText: "64",
-    meaning: "Into how many parts the keys of a partitioned cluster are divided.",
+    meaning: "How many partitions the keys of a partitioned cluster are divided into.",
     roles: PARTITIONED_ROLES,
     parse: parseWhole(1, PARTITIONS_MAX),
   }),
   HEARTBEAT_INTERVAL: setting({
     placeholder: "duration",
     defaultText: "1s",
-    meaning: "How often a worker says that it lives; a bare number is seconds.",
+    meaning: "How often a worker sends a heartbeat to the controller. A bare number is seconds.",
     roles: PARTITIONED_ROLES,
     parse: parseTimeout(10, 60_000),
   }),
@@ -205,15 +209,15 @@ export const SETTINGS = {
     placeholder: "duration",
     defaultText: "6s",
     meaning:
-      "How long a worker may be silent before the controller takes it for down, more than " +
-      "HEARTBEAT_INTERVAL; a bare number is seconds.",
+      "How long the controller waits for a heartbeat before it considers a worker down. It " +
+      "must be longer than HEARTBEAT_INTERVAL. A bare number is seconds.",
     roles: PARTITIONED_ROLES,
     parse: parseTimeout(20, 600_000),
   }),
   CHECK_INTERVAL: setting({
     placeholder: "duration",
     defaultText: "2s",
-    meaning: "How often the controller looks for workers that are down; a bare number is seconds.",
+    meaning: "How often the controller checks for workers that are down. A bare number is seconds.",
     roles: ["controller"],
     parse: parseTimeout(10, 60_000),
   }),
@@ -221,30 +225,32 @@ export const SETTINGS = {
     placeholder: "count",
     defaultText: "4",
     meaning:
-      "How many partitions may be moving for balance at once. Copies that were lost are made " +
-      "again first, so many at once at each worker.",
+      "How many partitions may move at once during rebalancing. Lost replicas are rebuilt " +
+      "first, up to this many at once on each worker.",
     roles: ["controller"],
     parse: parseWhole(1, PARTITIONS_MAX),
   }),
   REBALANCE_RATE: setting({
     placeholder: "size",
     defaultText: "32MiB",
-    meaning: "Bytes a second that a worker sends to copies which are being brought up to date.",
+    meaning: "How many bytes per second a worker may send to replicas that are catching up.",
     roles: ["worker"],
     parse: parseRate(64 * KIB, 16_384 * MIB),
   }),
   MIN_DELAY: setting({
     placeholder: "duration",
     defaultText: "0ms",
-    meaning: "Shortest simulated network delay of each copy; a bare number is milliseconds.",
-    roles: COPIES,
+    meaning:
+      "The minimum simulated network delay for each replicated write. A bare number is " +
+      "milliseconds.",
+    roles: REPLICA_ROLES,
     parse: parseDelay(DELAY_MS_MAX),
   }),
   MAX_DELAY: setting({
     placeholder: "duration",
     defaultText: "MIN_DELAY",
-    meaning: "Longest simulated network delay of each copy, at most 60s.",
-    roles: COPIES,
+    meaning: "The maximum simulated network delay for each replicated write, up to 60s.",
+    roles: REPLICA_ROLES,
     parse: parseDelay(DELAY_MS_MAX),
   }),
   REPLICATION_TIMEOUT: setting({
@@ -252,16 +258,18 @@ export const SETTINGS = {
     placeholder: "duration",
     defaultText: "2s",
     meaning:
-      "How long a write waits for its quorum before it is answered as indeterminate, and a call " +
-      "at a worker for a primary before it is refused; a bare number is seconds.",
+      "How long a write waits for its quorum before it is reported as indeterminate, and " +
+      "how long a request to a worker waits for a primary before it is refused. A bare " +
+      "number is seconds.",
     parse: parseTimeout(1, 600_000),
   }),
   FAILOVER_TIMEOUT: setting({
     placeholder: "duration",
-    defaultText: "none: a person promotes",
+    defaultText: "none: manual failover",
     meaning:
-      "After how long without a leader another node takes over by itself; the same at each node " +
-      "of the group. Every node then takes every call. A bare number is seconds.",
+      "Enables automatic failover: a new leader is elected after this long without one, and " +
+      "every node accepts every request. Use the same value on all nodes of the group. A " +
+      "bare number is seconds.",
     roles: GROUP_ROLES,
     parse: parseTimeout(1_000, 600_000),
   }),
@@ -269,8 +277,9 @@ export const SETTINGS = {
     placeholder: "level",
     defaultText: "local",
     meaning:
-      "What GET /kv/{key} without ?level= reads at a node of a group: local (its own copy) or " +
-      "linearizable (the newest value, wherever it is). With FAILOVER_TIMEOUT lists follow it too.",
+      "The default level of GET /kv/{key} in a group: local (this node's replica) or " +
+      "linearizable (always the latest value). ?level= overrides it. With FAILOVER_TIMEOUT " +
+      "it also applies to listings.",
     roles: GROUP_ROLES,
     parse: parseChoice(["local", "linearizable"]),
   }),
@@ -278,123 +287,130 @@ export const SETTINGS = {
     placeholder: "directory",
     defaultText: "none: in memory; controller ./kvnode-data/NODE_ID",
     meaning:
-      "The directory of this node's database, made if it is not there, one for each node. " +
-      "Without it a node that ends has lost what it held; a controller always has one.",
+      "The directory for this node's database, created if missing. Each node needs its own. " +
+      "Without one, a node loses its data when it stops; a controller always has one.",
     parse: parseDirectory,
     asWritten: true,
   }),
   CLUSTER: setting({
     placeholder: "name",
     defaultText: "kvnode",
-    meaning: "Nodes of another cluster's name are refused.",
+    meaning: "The cluster's name. Nodes with a different name are rejected.",
     parse: parseName,
   }),
   TLS_CERT: file(
     "none: plain HTTP",
-    "This node's certificate and its chain, in PEM: the port speaks TLS alone. The files of TLS " +
-      "are read again when they change.",
+    "This node's certificate and chain, in PEM format. When set, the port accepts only TLS. " +
+      "The TLS files are reloaded when they change.",
   ),
-  TLS_KEY: file("none", "The private key of TLS_CERT, in PEM."),
-  TLS_CA: file("none", "The private authorities whose certificates other nodes must have."),
+  TLS_KEY: file("none", "The private key for TLS_CERT, in PEM format."),
+  TLS_CA: file(
+    "none",
+    "The private certificate authorities (CAs) that other nodes' certificates must be signed by.",
+  ),
   TLS_CLIENT_CA: file(
     "none",
-    "Every client must show a certificate of these authorities or of TLS_CA, also for /health.",
+    "Requires every client to present a certificate signed by one of these CAs or by " +
+      "TLS_CA, even for /health.",
   ),
   TLS_LINKS: setting({
     placeholder: "mode",
     defaultText: "required with TLS_CERT",
     meaning:
-      "required or optional: whether the nodes that this one dials must speak TLS. optional is " +
-      "for turning TLS on node by node.",
+      "Whether the nodes that this one connects to must use TLS: required or optional. Use " +
+      "optional to enable TLS one node at a time.",
     parse: parseChoice(["required", "optional"]),
   }),
   TOKENS_FILE: file(
-    "none: everybody gets in",
-    "The tokens that clients need, as kvnode token create writes them; read again when it changes.",
+    "none: no authentication",
+    "The file of client tokens that kvnode token create writes. It is reloaded when it changes.",
   ),
   PEER_SECRET: setting({
     placeholder: "secret",
     defaultText: "none",
     meaning:
-      "What nodes prove to one another; it has no flag. NEW,OLD admits both while it is changed, " +
-      "and NEW, also nodes without one.",
+      "The shared secret that nodes use to authenticate each other. It has no flag. To " +
+      "rotate it, set NEW,OLD to accept both. A trailing comma (NEW,) also admits nodes " +
+      "without a secret.",
     parse: parseSecrets,
     ...{ asWritten: true, unquotable: true, secret: true },
   }),
-  PEER_SECRET_FILE: file("none", "A file that holds PEER_SECRET."),
+  PEER_SECRET_FILE: file("none", "A file that contains PEER_SECRET."),
   MAX_VALUE_BYTES: setting({
     placeholder: "size",
     defaultText: "1MiB",
-    meaning: "Largest value, as bytes of JSON text.",
+    meaning: "The maximum size of a value, in bytes of JSON.",
     parse: parseSize(1, 64 * MIB),
   }),
   LINK_QUEUE_BYTES: setting({
     placeholder: "size",
     defaultText: "16MiB",
     meaning:
-      "Bytes under way to one follower that it has not confirmed; one that is further behind " +
-      "is served by catch-up. Where too few others are left a write is refused (503 overloaded).",
-    roles: COPIES,
+      "The limit on unacknowledged bytes in flight to one follower. A follower that falls " +
+      "further behind switches to catch-up. If too few others remain, writes are refused " +
+      "(503 overloaded).",
+    roles: REPLICA_ROLES,
     parse: parseSize(64 * KIB, 1024 * MIB),
   }),
   PENDING_BYTES: setting({
     placeholder: "size",
     defaultText: "64MiB",
     meaning:
-      "Bytes of writes that wait for their quorum, and of large bodies that are being received; " +
-      "above it a write is refused at once (503 overloaded).",
+      "The limit on the total size of writes waiting for their quorum and large request " +
+      "bodies being received. Above it, writes are refused immediately (503 overloaded).",
     parse: parseSize(64 * KIB, 16_384 * MIB),
   }),
   MAX_CONNECTIONS: setting({
     placeholder: "count",
     defaultText: "4096",
     meaning:
-      "Connections of clients. With more of them open, idle ones are closed; with more requests " +
-      "under way, the next is refused (503 overloaded). Other nodes do not count.",
+      "The limit on client connections. Above it, idle connections are closed; if more " +
+      "requests than this are in progress, new ones are refused (503 overloaded). " +
+      "Connections from other nodes do not count.",
     parse: parseWhole(1, 1_000_000),
   }),
   IDLE_TIMEOUT: setting({
     placeholder: "duration",
     defaultText: "30s",
     meaning:
-      "How long a connection may be idle and a request may take; where that is less than " +
-      "REPLICATION_TIMEOUT and 10s, those hold. A bare number is seconds.",
+      "How long a connection may be idle, and how long a request may take. The effective " +
+      "value is never less than REPLICATION_TIMEOUT plus 10s. A bare number is seconds.",
     parse: parseTimeout(1_000, 255_000),
   }),
   WARM_UP: setting({
     placeholder: "duration",
     defaultText: "0s",
     meaning:
-      "How long a node writes to a scratch group of its own before it opens its ports, so that " +
-      "its first clients meet compiled code. A bare number is seconds.",
-    roles: COPIES,
+      "How long a node writes to a scratch group before it opens its ports, so that its " +
+      "code is already JIT-compiled for the first clients. A bare number is seconds.",
+    roles: REPLICA_ROLES,
     parse: parseTimeout(0, 60_000),
   }),
   LOG_LEVEL: setting({
     placeholder: "level",
     defaultText: "info",
-    meaning: "debug, info, warn, error or silent.",
+    meaning: "The minimum level to log: debug, info, warn, error or silent.",
     parse: parseChoice(["debug", "info", "warn", "error", "silent"]),
   }),
   LOG_FORMAT: setting({
     placeholder: "format",
-    defaultText: "pretty on a terminal, else json",
-    meaning: "pretty (for people) or json (one object a line).",
+    defaultText: "pretty on a terminal, otherwise json",
+    meaning: "The log format: pretty (human-readable) or json (one object per line).",
     parse: parseChoice(["pretty", "json"]),
   }),
 };
 
 export type SettingName = keyof typeof SETTINGS;
 
-/** The values that were given, before defaults and what no row can check alone. */
+/** The values that were set explicitly, before defaults and cross-setting checks. */
 export type Parsed = {
   -readonly [Name in SettingName]?: (typeof SETTINGS)[Name] extends Setting<infer T> ? T : never;
 };
 
-/** What the start line says behind a value, where it needs that. */
+/** Optional notes that follow a value in the startup log line. */
 export type Notes = { -readonly [Name in SettingName]?: string };
 
-/** Settings, and what is to be said of them. */
+/** Settings together with their notes. */
 export interface Resolved<S> {
   readonly settings: S;
   readonly notes: Notes;
@@ -410,10 +426,7 @@ export function flagOf(variable: string): string {
   return `--${variable.toLowerCase().replaceAll("_", "-")}`;
 }
 
-/**
- * Options as the option parser names them, by variable: `{ writeQuorum: 3 }` → `{ WRITE_QUORUM: "3"
- * }`.
- */
+/** Converts parsed options to variables: `{ writeQuorum: 3 }` → `{ WRITE_QUORUM: "3" }`. */
 export function variablesOf(options: object): Record<string, string> {
   const named = Object.entries(options).map(([name, value]) => {
     return [name.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase(), String(value)];
@@ -421,7 +434,7 @@ export function variablesOf(options: object): Record<string, string> {
   return Object.fromEntries(named);
 }
 
-/** The table of docs/settings.md, in markdown. */
+/** Renders the table in docs/settings.md as Markdown. */
 export function settingsTable(): string {
   const rows = settingNames().map((name) => {
     const { aliases, defaultText, meaning } = SETTINGS[name];

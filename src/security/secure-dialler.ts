@@ -1,7 +1,7 @@
 /** Connections to other nodes with TLS and the secret, as far as this node has them. */
 import { isIP, type Socket } from "node:net";
 import { type ConnectionOptions, checkServerIdentity } from "node:tls";
-import { type Connect, DialError, type Dialler } from "../base/dial.ts";
+import { type Connect, DialError, type Dialer } from "../base/dial.ts";
 import type { Logger } from "../base/log.ts";
 import { hostnameOf } from "../base/loopback.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../base/tls-failure.ts";
@@ -18,7 +18,7 @@ export interface SecureDiallerOptions {
   readonly logger: Logger;
 }
 
-export class SecureDialler implements Dialler {
+export class SecureDialler implements Dialer {
   readonly #options: SecureDiallerOptions;
   /** By address, why it was refused last: the log is told once. */
   readonly #refused = new Map<string, string>();

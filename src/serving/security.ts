@@ -1,9 +1,9 @@
 /** TLS, tokens and the secret of one process, from its settings. */
 import { systemClock as clock } from "../base/clock.ts";
-import { useDialler } from "../base/dial.ts";
+import { useDialer } from "../base/dial.ts";
 import type { Logger } from "../base/log.ts";
 import { withListeningPort } from "../config/read-settings.ts";
-import { whatIsOpen } from "../config/security.ts";
+import { securityWarnings } from "../config/security.ts";
 import type { CommonSettings } from "../config/settings.ts";
 import type { Access } from "../security/access.ts";
 import { AuthFailures } from "../security/auth-failures.ts";
@@ -33,7 +33,7 @@ export function startSecurity(asked: CommonSettings, logger: Logger, port: () =>
   // With tokens alone nodes still have to tell one another from clients: by the empty secret.
   const secrets = peerSecrets ?? (tokens && [""]);
   const material = () => certificates.material;
-  useDialler(new SecureDialler({ material, requiresTls, secrets, logger }));
+  useDialer(new SecureDialler({ material, requiresTls, secrets, logger }));
   const waitingMax = Math.floor(WAITING_SHARE * asked.maxConnections);
   const access = secrets && {
     tokens,
@@ -47,7 +47,7 @@ export function startSecurity(asked: CommonSettings, logger: Logger, port: () =>
     certificates,
     access,
     warn() {
-      for (const reason of whatIsOpen(asked)) logger.warn("access.open", { reason });
+      for (const reason of securityWarnings(asked)) logger.warn("access.open", { reason });
     },
     [Symbol.dispose]: () => stack.dispose(),
   };

@@ -1,25 +1,25 @@
 /**
- * What a stretch of the log has and the tables lack: the last entry of each key, and each record.
+ * The changes in a log span that the tables lack: each key's last entry and each group's record.
  */
 import type { Entry } from "../entries/entry.ts";
 import type { LoggedChange } from "./log-record.ts";
 
-/** By key; undefined: the key is gone. */
+/** Entries by key. Undefined means that the key was removed. */
 export type Rows = Map<string, Entry | undefined>;
 
 export class CheckpointBacklog {
   /** By side. */
   readonly rows = new Map<number, Rows>();
-  /** As JSON, by group. */
+  /** Group records as JSON, by group. */
   readonly records = new Map<number, string>();
 
-  /** Nothing is left to fold, or never was. */
+  /** Whether there is nothing to checkpoint. */
   get empty(): boolean {
     return this.rows.size === 0 && this.records.size === 0;
   }
 
-  /** What comes later replaces what came before. */
-  takeIn({ group, side, forgotten, entries, record }: LoggedChange): void {
+  /** Adds a change. Later changes replace earlier ones. */
+  add({ group, side, forgotten, entries, record }: LoggedChange): void {
     if (forgotten.length + entries.length > 0) {
       const rows = this.#rowsOf(side);
       for (const key of forgotten) rows.set(key, undefined);

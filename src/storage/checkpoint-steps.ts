@@ -1,43 +1,43 @@
 /**
- * Brings the rows of a stretch of the log into the order of the tree, a few at a time, so that no
- * commit has to wait for all of them: keys are dealt out to buckets between keys drawn from among
- * them, and each bucket is sorted when its turn comes. Neighbours share pages: in order a million
- * random keys cost a fifth of what they cost as they came.
+ * Sorts the rows of a log span into B-tree order incrementally, so that no commit waits for the
+ * whole sort. Keys are distributed into buckets between sampled keys, and each bucket is sorted
+ * when it is reached. Adjacent keys share pages, so a million random keys cost a fifth as much to
+ * write in sorted order as in arrival order.
  */
 import type { CheckpointBacklog, Rows } from "./checkpoint-backlog.ts";
 
 export interface CheckpointStep {
   readonly side: number;
-  /** In the order of the tree or nearly so; none where the step was spent on dealing them out. */
+  /** The keys to write, roughly in B-tree order. Empty if the step only distributed keys. */
   readonly keys: readonly string[];
-  /** How much of `foldWeight` it was. */
+  /** This step's share of `checkpointWeight`. */
   readonly weight: number;
 }
 
-/** About how many rows are folded at once, in less than a millisecond; twice as many at most. */
+/** The typical number of rows per step, which takes under 1 ms. The maximum is twice this. */
 const BUCKET_KEYS = 128;
-/** Fewer where their values have more text than this. */
+/** A step ends early once its values have this many characters. */
 const STEP_TEXT = 128 * 1024;
-/** How many keys are dealt out at once. */
-const DEALT_KEYS = 2_000;
-/** Its multiples, without their whole part, are spread evenly over [0, 1). */
+/** How many keys one step distributes into buckets. */
+const DISTRIBUTED_KEYS = 2_000;
+/** The fractional parts of its multiples are spread evenly over [0, 1). */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
-/** All that `foldSteps` does: it takes each key twice. */
+/** The total work of `checkpointSteps`, which handles each key twice. */
 export function checkpointWeight({ rows }: CheckpointBacklog): number {
   let keys = 0;
   for (const { size } of rows.values()) keys += size;
   return 2 * keys;
 }
 
-/** Every key once. */
+/** Yields steps that together contain every key once. */
 export function* checkpointSteps({ rows }: CheckpointBacklog): Generator<CheckpointStep> {
   for (const [side, bySide] of rows) {
     const keys = [...bySide.keys()];
     const bounds = boundsOf(keys, bucketsFor(keys.length));
     const buckets = Array.from({ length: bounds.length + 1 }, (): string[] => []);
-    for (let dealt = 0; dealt < keys.length; dealt += DEALT_KEYS) {
-      const some = keys.slice(dealt, dealt + DEALT_KEYS);
+    for (let distributed = 0; distributed < keys.length; distributed += DISTRIBUTED_KEYS) {
+      const some = keys.slice(distributed, distributed + DISTRIBUTED_KEYS);
       for (const key of some) buckets[placeOf(key, bounds)]?.push(key);
       yield { side, keys: [], weight: some.length };
     }
@@ -49,7 +49,7 @@ export function* checkpointSteps({ rows }: CheckpointBacklog): Generator<Checkpo
   }
 }
 
-/** Cut so that none has more keys, or much more text, than a step is to have. */
+/** Splits keys so that no part exceeds a step's key limit, or its size limit by much. */
 function* parts(keys: readonly string[], rows: Rows): Generator<string[]> {
   let part: string[] = [];
   let text = 0;
@@ -69,18 +69,18 @@ function bucketsFor(keys: number): number {
   return Math.ceil(keys / BUCKET_KEYS);
 }
 
-/** One fewer than there are buckets, ascending; what lies below the first is in bucket 0. */
+/** Returns `buckets - 1` ascending boundaries. Keys below the first go into bucket 0. */
 function boundsOf(keys: readonly string[], buckets: number): string[] {
   const bounds: string[] = [];
   for (let bucket = 1; bucket < buckets; bucket++) {
-    // At even distances, for keys in order; but never in step with keys that come by turns.
+    // Sample evenly, which suits sorted keys, but with jitter, in case keys arrive in a cycle.
     const share = bucket - ((bucket * GOLDEN_RATIO) % 1);
     bounds.push(keys[Math.floor((share * keys.length) / buckets)] as string);
   }
   return bounds.sort();
 }
 
-/** How many of the bounds are not above the key. */
+/** The number of boundaries that are less than or equal to the key. */
 function placeOf(key: string, bounds: readonly string[]): number {
   let [low, high] = [0, bounds.length];
   while (low < high) {

@@ -1,10 +1,10 @@
 /**
- * A checksum of each row. SQLite checks its own structure, and the frames of its WAL, but not the
- * bytes of a row in the database file: without this, a value in which the disk has flipped a bit
- * would be served as if a client had written it.
+ * Row checksums. SQLite checks its own structure and its WAL frames, but not the bytes of a row in
+ * the database file. Without a checksum, a value with a flipped bit would be served as if a client
+ * had written it.
  *
- * CRC-32 as in zlib, so that any tool can recompute it: of side, epoch and sequence as three
- * doubles (little-endian), then of the key and the value as UTF-8.
+ * The checksum is zlib's CRC-32, so any tool can recompute it. It covers side, epoch and sequence
+ * as three little-endian doubles, then the key and the value as UTF-8.
  */
 import { crc32 } from "node:zlib";
 import type { Entry } from "../entries/entry.ts";
@@ -13,32 +13,32 @@ import type { LogStart } from "./log-record.ts";
 const numbers = new Float64Array(3);
 const numberBytes = new Uint8Array(numbers.buffer);
 
-/** The checksum of one entry on one side, a whole number of 32 bits. */
+/** The 32-bit checksum of an entry on a side. */
 export function entryChecksum(side: number, { key, value, epoch, sequence }: Entry): number {
   numbers[0] = side;
   numbers[1] = epoch;
   numbers[2] = sequence;
   const ofKey = crc32(key, crc32(numberBytes));
-  // A tombstone must not look like a value that has lost its text.
+  // A tombstone must not have the same checksum as a value that was truncated to nothing.
   return value === undefined ? ofKey ^ 1 : crc32(value, ofKey);
 }
 
-/** The checksum of a group's record, as the text that is stored. */
+/** The checksum of a group record's stored JSON. */
 export function recordChecksum(group: number, record: string): number {
   return crc32(record, group);
 }
 
-/** The checksum of a controller's record of that kind and id, as the text that is stored. */
+/** The checksum of a controller record's kind, ID and stored JSON. */
 export function controllerChecksum(kind: string, id: string, value: string): number {
   return crc32(value, crc32(`${kind} ${id} `));
 }
 
-/** The checksum of what a side is. */
+/** The checksum of a row in the `sides` table. */
 export function sideChecksum(side: number, group: number, state: string): number {
   return crc32(`${side} ${group} ${state}`);
 }
 
-/** The checksum of where the log begins. */
+/** The checksum of the row in the `log` table. */
 export function logChecksum({ salt, span, number }: LogStart): number {
   return crc32(`log ${salt} ${span} ${number}`);
 }

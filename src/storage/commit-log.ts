@@ -1,31 +1,31 @@
 /**
- * The files of the log. A log is a row of stretches, its spans, which lie in two files by turns; a
- * span's file is overwritten by the next but one. A file has its size before it is written to, and
- * is only ever overwritten, so that the disk has nothing to confirm but the bytes of one commit.
+ * The commit log's files. The log is a sequence of spans that alternate between two files, so span
+ * n + 2 overwrites span n. Files are preallocated and only ever overwritten, so a commit has to
+ * sync only its own bytes and no metadata.
  */
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { StorageError } from "../api/storage.ts";
 import { logPathsOf, syncDirectory } from "./data-directory.ts";
 import { allocateAligned, BLOCK_BYTES, DirectFile } from "./direct-file.ts";
-import { DamagedRow, MEND } from "./disk-error.ts";
+import { DamagedRow, RECOVERY_ADVICE } from "./disk-error.ts";
 import {
   findRecord,
   type LoggedChange,
   type LogStart,
   RecordWriter,
   readChanges,
-  type Stretch,
-  stretchAt,
+  type SpanId,
+  spanIdAt,
 } from "./log-record.ts";
 
-/** A file begins with so much and doubles, by at most the second of the two at a time. */
+/** A file starts at FIRST_BYTES and doubles, growing by at most GROWTH_BYTES_MAX at a time. */
 const FIRST_BYTES = 64 * 1024;
 const GROWTH_BYTES_MAX = 1024 * 1024;
 
 interface LogFile {
   readonly disk: DirectFile;
-  /** All of it has been written before. */
+  /** The file's size. All of it has been written at least once. */
   bytes: number;
 }
 
@@ -34,52 +34,52 @@ export class CommitLog {
   readonly #files: readonly LogFile[];
   readonly #writer = new RecordWriter();
   #span = 0;
-  /** Of the last record. */
+  /** The number of the last record. */
   #number = 0;
-  /** Of the first record of the span. */
+  /** The number of the current span's first record. */
   #spanNumber = 1;
   #position = 0;
 
-  /** Makes the files, or makes them anew. `salt` must differ from that of any log before. */
+  /** Creates or truncates the files. `salt` must differ from that of every earlier log. */
   constructor(databasePath: string, salt: number) {
     this.salt = salt;
     this.#files = createAll(logPathsOf(databasePath));
     syncDirectory(dirname(databasePath));
   }
 
-  /** Where the log begins for who has everything up to the beginning of this span. */
+  /** Where recovery starts if the tables have everything before the current span. */
   get start(): LogStart {
     return { salt: this.salt, span: this.#span, number: this.#spanNumber };
   }
 
   /**
-   * Where it will begin for who has everything that was appended, and what `skip` stands for. There
-   * is a gap in the numbers before it, which tells an older copy of the tables that they lack that.
+   * Where recovery starts after `skip`, when the tables have everything. One record number is left
+   * out, so that an older copy of the tables can detect that it misses a commit.
    */
   get next(): LogStart {
     return { salt: this.salt, span: this.#span + 1, number: this.#number + 2 };
   }
 
-  /** Bytes of the span so far. */
+  /** The bytes written to the current span so far. */
   get spanBytes(): number {
     return this.#position;
   }
 
-  /** The record of a commit that is to be appended next; it holds until the next is asked for. */
+  /** Encodes the next record to append. The buffer is valid until the next call. */
   encode(changes: readonly LoggedChange[]): Uint8Array {
     return this.#writer.write(changes, { salt: this.salt, span: this.#span }, this.#number + 1);
   }
 
-  /** Lets the file have so many bytes more; until then there is nothing in them. */
+  /** Grows the file until it has room for this many more bytes. */
   reserve(bytes: number): void {
     const file = this.#file;
     while (this.#position + bytes > file.bytes) grow(file);
   }
 
   /**
-   * The record, for which there is room, is on the disk when this returns. When it throws, it may
-   * be there or not: until the log begins elsewhere (`next`), a crash may bring it back, and
-   * nothing must be appended.
+   * Appends a record, for which space must be reserved, and returns once it is durable. If it
+   * throws, the record may or may not be on disk. Until the log restarts at `next`, crash recovery
+   * may replay the record, and nothing more may be appended.
    */
   append(record: Uint8Array): void {
     this.#file.disk.write(record, this.#position);
@@ -87,76 +87,78 @@ export class CommitLog {
     this.#number += 1;
   }
 
-  /** Begins the next span; the last but one must be in the tables by now. */
+  /** Starts the next span. The span that it overwrites must already be checkpointed. */
   turn(): void {
     this.#span += 1;
     this.#spanNumber = this.#number + 1;
     this.#position = 0;
   }
 
-  /** Begins the next span at `next`: the tables have all before it, and more. */
+  /** Starts the next span at `next`, after a commit that went directly to the tables. */
   skip(): void {
     this.#number += 1;
     this.turn();
   }
 
-  /** The files stay. */
+  /** Closes the files without removing them. */
   close(): void {
     closeAll(this.#files);
   }
 
-  /** Of the span. */
+  /** The current span's file. */
   get #file(): LogFile {
     return this.#files[this.#span % 2] as LogFile;
   }
 }
 
 /**
- * What a log holds from there on, in order. Throws StorageError where a file of it is missing or
- * belongs to another log or a later moment, and DamagedRow where something in its middle is gone.
+ * Yields the log's changes from `start` on, in order. Throws StorageError if a file is missing,
+ * belongs to another log or is newer than the database, and DamagedRow if there is a gap.
  */
 export function* readLog(databasePath: string, start: LogStart): Generator<LoggedChange> {
   const paths = logPathsOf(databasePath);
   const missing = paths.find((path) => !existsSync(path));
   if (missing !== undefined) {
     throw new StorageError(
-      `${missing} is missing, which has the newest of what is in ${databasePath}; ${MEND}.`,
+      `${missing} is missing, and it holds the latest writes to ${databasePath}; ` +
+        `${RECOVERY_ADVICE}.`,
     );
   }
   let { number } = start;
   for (const span of [start.span, start.span + 1]) {
-    const stretch = { ...start, span };
+    const spanId = { ...start, span };
     const path = paths[span % 2] as string;
     const bytes = readFileSync(path);
-    checkMoment(bytes, stretch, `${path} is of another moment than ${databasePath}`);
+    checkNotNewer(bytes, spanId, `${path} and ${databasePath} are from different points in time`);
     let at = 0;
     for (;;) {
-      const found = findRecord(bytes, at, stretch);
+      const found = findRecord(bytes, at, spanId);
       if (found === undefined) break;
       if (found.number !== number) throw new DamagedRow("the log");
       yield* readChanges(bytes, at);
       number += 1;
       at = found.end;
     }
-    checkEnd(bytes, at, stretch);
+    checkEnd(bytes, at, spanId);
   }
 }
 
-/** Before a file has this span there is the last but one in it, or nothing that can be read. */
-function checkMoment(bytes: Buffer, { salt, span }: Stretch, otherwise: string): void {
-  const first = stretchAt(bytes, 0);
+/** A file that does not have this span yet must hold an earlier one, or nothing readable. */
+function checkNotNewer(bytes: Buffer, { salt, span }: SpanId, otherwise: string): void {
+  const first = spanIdAt(bytes, 0);
   if (first === undefined || findRecord(bytes, 0, first) === undefined) return;
-  if (first.salt !== salt || first.span > span) throw new StorageError(`${otherwise}; ${MEND}.`);
+  if (first.salt !== salt || first.span > span)
+    throw new StorageError(`${otherwise}; ${RECOVERY_ADVICE}.`);
 }
 
-/** A commit that was cut off is the last: behind what can't be read there must be none. */
-function checkEnd(bytes: Buffer, end: number, stretch: Stretch): void {
+/** A torn record can only be the last one, so no valid record may follow it. */
+function checkEnd(bytes: Buffer, end: number, spanId: SpanId): void {
   for (let at = end + BLOCK_BYTES; at < bytes.length; at += BLOCK_BYTES) {
-    if (findRecord(bytes, at, stretch) !== undefined) throw new DamagedRow("the log");
+    if (findRecord(bytes, at, spanId) !== undefined) throw new DamagedRow("the log");
   }
 }
 
-/** Once nothing in them is needed. */
+/** Removes the log files. Call it only when the tables have everything. */
 export function removeLog(databasePath: string): void {
   for (const path of logPathsOf(databasePath)) rmSync(path, { force: true });
 }

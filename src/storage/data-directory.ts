@@ -1,7 +1,7 @@
 /**
- * The directory and what lies in it: made, locked, and either new or with a file that may be
- * opened. A file that is missing, empty or foreign stops the start, since to begin empty in its
- * place would lose in silence what people believe to be kept.
+ * Creates and locks the data directory, and checks that it is either new or has a usable database.
+ * A missing, empty or foreign file aborts startup, because starting empty would silently lose data
+ * that the operator believes is stored.
  */
 import { Database } from "bun:sqlite";
 import { closeSync, existsSync, mkdirSync, openSync, renameSync, rmSync, statSync } from "node:fs";
@@ -16,18 +16,18 @@ import { migrate, NODE_SCHEMA, type Schema } from "./schema.ts";
 /** The database's name in a node's directory. */
 export const DATABASE_FILE = "kvnode.db";
 
-/** Where the log of a database lies, when it has one (see commit-log.ts). */
+/** The paths of a database's commit log files (see commit-log.ts). */
 export function logPathsOf(databasePath: string): string[] {
   return [0, 1].map((half) => databasePath.replace(/\.db$/, `.log-${half}`));
 }
 
 export interface DataDirectory {
   readonly lock: DirectoryLock;
-  /** Of the database, which exists. */
+  /** The path of the database, which exists. */
   readonly path: string;
 }
 
-/** Makes and locks the directory, and sees to it that there is a database of that kind in it. */
+/** Creates and locks the directory, and ensures that it contains a database with this schema. */
 export function openDataDirectory(
   directory: string,
   nodeId: string,
@@ -55,19 +55,21 @@ function makeDirectory(directory: string): void {
   try {
     const first = mkdirSync(directory, { recursive: true });
     if (first === undefined) return;
-    // A new directory is only there after a power cut if the ones above it have been told so.
+    // A new directory survives a power failure only if its parent has been synced.
     for (let made = directory; made.length >= first.length; made = dirname(made)) {
       syncDirectory(dirname(made));
     }
   } catch (error) {
-    throw fileError(error, directory, `The directory ${directory} can't be made`);
+    throw fileError(error, directory, `The directory ${directory} can't be created`);
   }
 }
 
 function checkFile(path: string, schema: Schema): void {
   const { size } = stat(path);
   if (size > 0) return;
-  throw new StorageError(`${path} is empty, which kvnode never leaves behind; ${schema.mend}.`);
+  throw new StorageError(
+    `${path} is empty, so it was truncated or replaced; ${schema.recoveryAdvice}.`,
+  );
 }
 
 function stat(path: string): { readonly size: number } {
@@ -80,17 +82,17 @@ function stat(path: string): { readonly size: number } {
   throw new StorageError(`${path} is not a file; move it away, or choose another DATA_DIR.`);
 }
 
-/** A WAL or a log alone means that its database is gone: what is in it makes no state. */
+/** A WAL or log without a database means that the database was lost. They are useless alone. */
 function checkNoRemains(path: string, schema: Schema): void {
   const candidates = [`${path}-wal`, `${path}-journal`, ...logPathsOf(path)];
   const remains = candidates.find((file) => existsSync(file));
   if (remains === undefined) return;
-  throw new StorageError(`${remains} is there and ${path} is missing; ${schema.mend}.`);
+  throw new StorageError(`${remains} exists, but ${path} is missing; ${schema.recoveryAdvice}.`);
 }
 
 /**
- * Under another name first, so that a crash in the middle leaves nothing that looks like a database
- * which has lost what was in it. Nobody else does this at the same time: the directory is locked.
+ * Builds the database under a temporary name, so that a crash can't leave a file that looks like a
+ * database that lost its data. The directory lock rules out concurrent attempts.
  */
 function createDatabase(path: string, schema: Schema): void {
   const unfinished = `${path}.new`;
@@ -105,12 +107,12 @@ function createDatabase(path: string, schema: Schema): void {
     renameSync(unfinished, path);
     syncDirectory(dirname(path));
   } catch (error) {
-    const known = toOpeningError(error, path, schema.mend);
-    throw fileError(known, dirname(path), `${path} can't be made`);
+    const known = toOpeningError(error, path, schema.recoveryAdvice);
+    throw fileError(known, dirname(path), `${path} can't be created`);
   }
 }
 
-/** What was made or renamed in it is there after a power cut. */
+/** Makes the creation and renaming of files in the directory durable. */
 export function syncDirectory(directory: string): void {
   const handle = openSync(directory, "r");
   try {
@@ -120,7 +122,7 @@ export function syncDirectory(directory: string): void {
   }
 }
 
-/** The sentence for what the file system refuses; other errors are given back as they are. */
+/** Wraps a file system error in a StorageError with advice. Other errors are returned unchanged. */
 function fileError(error: unknown, directory: string, what: string): unknown {
   const code = (error as { code?: unknown } | null)?.code;
   if (error instanceof StorageError || typeof code !== "string") return error;

@@ -1,4 +1,4 @@
-/** Opens the database file: is it ours, is it of this version, is it whole? */
+/** Opens the database file and checks its owner, version and integrity. */
 import { Database } from "bun:sqlite";
 import { dirname } from "node:path";
 import { StorageError } from "../api/storage.ts";
@@ -9,23 +9,23 @@ import { migrate, NODE_SCHEMA, readPragma, SCHEMAS, type Schema, versionOf } fro
 import { CHECKPOINT_PAGES } from "./transactions.ts";
 import { rewriteWal } from "./wal.ts";
 
-/** A larger WAL, as one large transaction leaves it, is cut back to this. */
+/** A WAL that one large transaction has grown beyond this size is truncated to it. */
 const WAL_BYTES_MAX = 2 * CHECKPOINT_PAGES * 4_096;
 
 export interface DatabaseOptions {
-  /** Default: a node's. */
+  /** Defaults to NODE_SCHEMA. */
   readonly schema?: Schema;
-  /** Bounds the file as a full disk would; for tests. */
+  /** Limits the file's size, so that tests can simulate a full disk. */
   readonly pagesMax?: number;
-  /** How large the WAL gets; for tests. */
+  /** Overrides CHECKPOINT_PAGES in tests. */
   readonly checkpointPages?: number;
-  /** This process has had it open: its structure is not checked again, which takes a while. */
+  /** Whether this process is reopening the file. If so, the slow integrity check is skipped. */
   readonly again?: boolean;
 }
 
 /**
- * Opens, checks and migrates; throws StorageError with a sentence that says what to do. What the
- * database holds is on the disk when this returns, whatever has failed before.
+ * Opens, checks and migrates the database, or throws a StorageError that says what to do. On
+ * return, the database's contents are durable, even after an earlier failure.
  */
 export function openDatabase(path: string, options: DatabaseOptions = {}): Database {
   const { pagesMax, schema = NODE_SCHEMA, again = false } = options;
@@ -33,27 +33,27 @@ export function openDatabase(path: string, options: DatabaseOptions = {}): Datab
   try {
     rewriteWal(path);
     database = new Database(path, { readwrite: true, create: false });
-    // Before anything else: with the only connection there is, SQLite keeps the index of its WAL in
-    // memory and needs no lock per transaction, and nobody can write past this node.
+    // This must come first. With an exclusive connection, SQLite keeps the WAL index in memory and
+    // needs no lock per transaction, and no other process can write to the file.
     database.run("PRAGMA locking_mode = EXCLUSIVE");
     checkOwner(database, path, schema);
     if (!again) checkIntegrity(database, path, schema);
     database.run("PRAGMA journal_mode = WAL");
-    // Each commit waits for the disk; without this a power cut may take the last ones.
+    // Sync every commit. Otherwise a power failure could lose the last ones.
     database.run("PRAGMA synchronous = FULL");
-    // On macOS the order of writes is not kept without it; elsewhere it changes nothing.
+    // macOS does not preserve write order without this. It has no effect on other systems.
     database.run("PRAGMA fullfsync = ON");
-    // Elsewhere transactions.ts does it, which hears of its failures.
+    // Except on macOS, transactions.ts checkpoints the WAL, so that it sees any failure.
     database.run(`PRAGMA wal_autocheckpoint = ${FLUSHES_DRIVE ? CHECKPOINT_PAGES : 0}`);
     database.run(`PRAGMA journal_size_limit = ${WAL_BYTES_MAX}`);
     if (pagesMax !== undefined) database.run(`PRAGMA max_page_count = ${pagesMax}`);
     migrate(database, schema);
-    // Now that there is a WAL: SQLite does this too when it makes one, and goes on when it fails.
+    // Make the new WAL file durable. SQLite also tries this, but ignores a failure.
     syncDirectory(dirname(path));
     return database;
   } catch (error) {
     database?.close(true);
-    throw toOpeningError(error, path, schema.mend);
+    throw toOpeningError(error, path, schema.recoveryAdvice);
   }
 }
 
@@ -62,28 +62,28 @@ function checkOwner(database: Database, path: string, schema: Schema): void {
   const other = SCHEMAS.find((one) => one.applicationId === applicationId);
   if (other !== undefined && other !== schema) {
     throw new StorageError(
-      `${path} is the database of ${other.owner}, and this is ${schema.owner}; choose another ` +
-        "DATA_DIR.",
+      `${path} is the database of ${other.owner}, but this is ${schema.owner}; choose ` +
+        "another DATA_DIR.",
     );
   }
   if (other === undefined) {
     throw new StorageError(
-      `${path} is the database of another program, or its beginning is damaged; move it away, ` +
+      `${path} is the database of another program, or its header is damaged; move it away, ` +
         "or choose another DATA_DIR.",
     );
   }
   const version = versionOf(database);
   if (version > schema.migrations.length) {
     throw new StorageError(
-      `${path} was written by a newer kvnode (its format is version ${version}, this kvnode ` +
-        `knows up to ${schema.migrations.length}); start that one.`,
+      `${path} was written by a newer kvnode (its format is version ${version}, and this ` +
+        `kvnode supports up to ${schema.migrations.length}); use the newer kvnode.`,
     );
   }
 }
 
-/** The whole check: it costs no more than the quick one here, as there is no second index. */
+/** Runs the full check. Without secondary indexes, it costs no more than the quick check. */
 function checkIntegrity(database: Database, path: string, schema: Schema): void {
   const verdict = readPragma(database, "integrity_check(1)");
   if (verdict === "ok") return;
-  throw new StorageError(`${path} is damaged (${oneLine(verdict)}); ${schema.mend}.`);
+  throw new StorageError(`${path} is damaged (${oneLine(verdict)}); ${schema.recoveryAdvice}.`);
 }

@@ -1,16 +1,16 @@
 /**
- * Overwrites a file in place, each time with the disk's confirmation. Where the system allows it,
- * past its page cache (O_DIRECT): one call for both, no copy, and nobody has to find what is dirty.
- * That takes a fifth off a commit's processor time, and a tenth off its waiting.
+ * Overwrites a file in place and syncs each write. Where possible it bypasses the page cache
+ * (O_DIRECT), so one system call writes and syncs, with no copy and no search for dirty pages. That
+ * saves a fifth of a commit's CPU time and a tenth of its latency.
  */
 import { ptr } from "bun:ffi";
 import { closeSync, constants, fdatasyncSync, openSync, writeSync } from "node:fs";
 import { own } from "./drive.ts";
 
-/** O_DIRECT wants places and lengths in a file, and addresses in memory, to be multiples of it. */
+/** O_DIRECT requires file offsets, lengths and memory addresses to be multiples of this. */
 export const BLOCK_BYTES = 512;
 
-/** Memory of zeros that a direct file can be written from. */
+/** Allocates a zeroed buffer that is aligned for O_DIRECT. */
 export function allocateAligned(bytes: number): Buffer {
   const buffer = Buffer.from(new ArrayBuffer(bytes + BLOCK_BYTES));
   const beyond = Number(ptr(buffer)) % BLOCK_BYTES;
@@ -18,19 +18,19 @@ export function allocateAligned(bytes: number): Buffer {
   return buffer.subarray(start, start + bytes);
 }
 
-/** One that is written, and never read, until it is closed. */
+/** A file that is written, but never read, while it is open. */
 export class DirectFile {
   readonly #handle: number;
   readonly #direct: boolean;
 
-  /** Makes the file, or empties it. */
+  /** Creates or truncates the file. */
   constructor(path: string) {
     const direct = openDirect(path);
     this.#direct = direct !== undefined;
     this.#handle = direct ?? openSync(path, "w");
   }
 
-  /** The bytes are on the disk when this returns; they and their place are in whole blocks. */
+  /** Returns once the bytes are durable. Their length and position must be whole blocks. */
   write(bytes: Uint8Array, position: number): void {
     own.write(this.#handle, bytes, position);
     if (!this.#direct) fdatasyncSync(this.#handle);
@@ -41,7 +41,7 @@ export class DirectFile {
   }
 }
 
-/** Undefined where the file system, or a disk with larger blocks, does not know of it. */
+/** Returns undefined if the file system lacks O_DIRECT or the disk needs larger blocks. */
 function openDirect(path: string): number | undefined {
   const { O_CREAT, O_TRUNC, O_WRONLY, O_DIRECT, O_DSYNC } = constants;
   if (O_DIRECT === undefined) return undefined;

@@ -1,7 +1,7 @@
 /**
- * One node per directory. The lock is SQLite's own on a small file of its own, held by an open
- * transaction: the system releases it when the process ends, also by kill -9, and who is refused
- * can still read in that file who holds it.
+ * Ensures that only one node uses a directory. The lock is an open SQLite transaction on a small
+ * separate file. The system releases it when the process exits, even on kill -9, and a node that is
+ * locked out can still read the holder's name from the file.
  */
 import { Database, SQLiteError } from "bun:sqlite";
 import { dirname, join } from "node:path";
@@ -14,7 +14,7 @@ export interface DirectoryLock {
   release(): void;
 }
 
-/** Locks the directory for this node; throws StorageError, naming the holder where it is known. */
+/** Locks the directory for this node, or throws a StorageError that names the holder if known. */
 export function lockDirectory(directory: string, nodeId: string): DirectoryLock {
   const path = join(directory, LOCK_FILE);
   let database: Database | undefined;
@@ -25,7 +25,7 @@ export function lockDirectory(directory: string, nodeId: string): DirectoryLock 
     database.run("DELETE FROM holder");
     database.run("INSERT INTO holder VALUES (?1, ?2)", [nodeId, process.pid]);
     database.run("COMMIT");
-    // Between these two another node may come in: then that one has it, and this one is refused.
+    // Another node may get in between these two statements. It then wins, and this one fails.
     database.run("BEGIN IMMEDIATE");
   } catch (error) {
     const refusal = refusalOf(error, path, database);
@@ -40,7 +40,7 @@ function refusalOf(error: unknown, path: string, database: Database | undefined)
   const code = (error instanceof SQLiteError && error.code) || "";
   if (code.startsWith("SQLITE_BUSY")) return inUse(dirname(path), database);
   if (code === "SQLITE_NOTADB" || code.startsWith("SQLITE_CORRUPT")) {
-    return new StorageError(`${path} is not the lock of a kvnode; remove it.`, { cause: error });
+    return new StorageError(`${path} is not a kvnode lock file; remove it.`, { cause: error });
   }
   return toOpeningError(error, path);
 }
@@ -49,12 +49,12 @@ function inUse(directory: string, database: Database | undefined): StorageError 
   const holder = holderIn(database);
   const by = holder === undefined ? "" : ` by the node ${holder.node} (process ${holder.process})`;
   return new StorageError(
-    `The directory ${directory} is in use${by}; stop that node, or give this one a DATA_DIR of ` +
-      "its own.",
+    `The directory ${directory} is in use${by}; stop that node, or give this one its own ` +
+      "DATA_DIR.",
   );
 }
 
-/** Undefined while that node is just writing its name down. */
+/** Returns undefined if the holder is still writing its name. */
 function holderIn(database: Database | undefined): { node: string; process: number } | undefined {
   try {
     const holder = database?.prepare("SELECT node, process FROM holder").values()[0];

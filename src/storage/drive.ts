@@ -1,13 +1,12 @@
 /**
- * How kvnode itself writes to a disk and waits for it. On macOS an fsync leaves bytes in the
- * drive's own cache, and Apple's SQLite takes `fullfsync` for a barrier, which keeps the order of
- * writes and does not wait for them. So there the drive is told to empty its cache, also after each
- * commit of SQLite's.
+ * The writes and syncs that kvnode performs directly. On macOS, fsync leaves data in the drive's
+ * cache, and Apple's SQLite treats `fullfsync` as a barrier that orders writes without waiting for
+ * them. So on macOS kvnode flushes the drive's cache itself, also after each SQLite commit.
  */
 import { dlopen } from "bun:ffi";
 import { fsyncSync, writeSync } from "node:fs";
 
-/** An fsync alone is not enough. */
+/** Whether fsync alone is not enough on this system. */
 export const FLUSHES_DRIVE = process.platform === "darwin";
 
 const F_FULLFSYNC = 51;
@@ -15,10 +14,10 @@ const F_FULLFSYNC = 51;
 const system = FLUSHES_DRIVE
   ? dlopen("libSystem.B.dylib", { fcntl: { args: ["i32", "i32"], returns: "i32" } }).symbols
   : undefined;
-/** Some drives do not know of it, as those of a network; then an fsync is all that there is. */
+/** Whether F_FULLFSYNC has ever worked. Network drives, for example, support only fsync. */
 let flushed = false;
 
-/** What was written to this file is on the disk when this returns. */
+/** Returns once everything written to this file is durable. */
 export function syncFile(handle: number): void {
   if (system?.fcntl(handle, F_FULLFSYNC) === 0) {
     flushed = true;
@@ -30,14 +29,14 @@ export function syncFile(handle: number): void {
 }
 
 /**
- * How kvnode itself writes to the files of a data directory; SQLite has its own way. An object, so
- * that a test can put a disk in its place that fails.
+ * Performs kvnode's own writes to a data directory; SQLite does not use it. It is an object so that
+ * tests can substitute a failing disk.
  */
 export const own = {
-  /** All of the bytes, from that position on. */
+  /** Writes all the bytes, starting at `position`. */
   write(handle: number, bytes: Uint8Array, position: number): void {
     let written = 0;
-    // A disk that is nearly full takes a part, and says so when it is asked to take the rest.
+    // A nearly full disk does a partial write, and reports the error on the next call.
     while (written < bytes.length) {
       written += writeSync(handle, bytes, written, bytes.length - written, position + written);
     }

@@ -1,19 +1,19 @@
 /**
- * One commit as the bytes of a log record: whose it is, and what it puts, removes and remembers.
- * Everything in it is absolute (this side, this key, this value), so that it may be repeated.
+ * Encodes one commit as a log record: the entries it puts, the keys it removes and the group
+ * records it stores. All changes are absolute (this side, key and value), so replay is idempotent.
  *
- *   crc32 of all behind it · length of the record · salt · span · number · changes, up to a block
+ *   crc32 of the rest · record length · salt · span · number · changes, padded to a block
  *
- * Salt and span say to which stretch of which log it belongs; numbers are consecutive in a log.
+ * The salt identifies the log, and the span its part of the log. Record numbers are consecutive.
  */
 import { crc32 } from "node:zlib";
 import type { Entry } from "../entries/entry.ts";
 import { allocateAligned, BLOCK_BYTES } from "./direct-file.ts";
 
-/** What a commit changes on one group's current side; its parts apply in this order. */
+/** What a commit changes on one group's current side. The fields apply in this order. */
 export interface LoggedChange {
   readonly group: number;
-  /** The group's current side; 0 where there is nothing for it. */
+  /** The group's current side, or 0 if it has none yet. */
   readonly side: number;
   readonly forgotten: readonly string[];
   readonly entries: readonly Entry[];
@@ -21,38 +21,38 @@ export interface LoggedChange {
   readonly record: string | undefined;
 }
 
-/** Which stretch of which log; both from 0 to 2^32 − 1. */
-export interface Stretch {
+/** Identifies one span of one log. Both numbers range from 0 to 2^32 − 1. */
+export interface SpanId {
   readonly salt: number;
   readonly span: number;
 }
 
-/** Where the part of a log begins that the tables do not have yet. */
-export interface LogStart extends Stretch {
-  /** Of its first record. */
+/** The start of the part of the log that is not yet checkpointed. */
+export interface LogStart extends SpanId {
+  /** The number of its first record. */
   readonly number: number;
 }
 
 export interface FoundRecord {
   readonly number: number;
-  /** Where the next one begins. */
+  /** The offset of the next record. */
   readonly end: number;
 }
 
 const HEADER_BYTES = 24;
-/** The length of a text that is not there. */
+/** The length that encodes an absent string. */
 const NONE = 0xffffffff;
 const FIRST_BYTES = 64 * 1024;
-/** A buffer that one huge commit has blown up is given back after it. */
+/** A buffer that a huge commit has grown beyond this size is released afterward. */
 const KEPT_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Makes records, one after another in the same buffer. */
+/** Encodes records into one reused buffer. */
 export class RecordWriter {
   #buffer = allocateAligned(FIRST_BYTES);
   #length = HEADER_BYTES;
 
-  /** The record; it holds until the next one is made. */
-  write(changes: readonly LoggedChange[], { salt, span }: Stretch, number: number): Uint8Array {
+  /** Returns the encoded record, which is valid until the next call. */
+  write(changes: readonly LoggedChange[], { salt, span }: SpanId, number: number): Uint8Array {
     if (this.#buffer.length > KEPT_BYTES_MAX) this.#buffer = allocateAligned(FIRST_BYTES);
     this.#length = HEADER_BYTES;
     this.#uint32(changes.length);
@@ -115,19 +115,19 @@ export class RecordWriter {
   }
 }
 
-/** Whose record it would be that begins there; undefined where none has room. */
-export function stretchAt(bytes: Buffer, at: number): Stretch | undefined {
+/** Reads the salt and span at this offset, unverified. Undefined if no header fits there. */
+export function spanIdAt(bytes: Buffer, at: number): SpanId | undefined {
   if (at + HEADER_BYTES > bytes.length) return undefined;
   return { salt: bytes.readUInt32LE(at + 8), span: bytes.readUInt32LE(at + 12) };
 }
 
-/** Number and end of the whole record of this stretch that begins there; else undefined. */
+/** Returns the number and end of the record at this offset, if it is intact and in this span. */
 export function findRecord(
   bytes: Buffer,
   at: number,
-  { salt, span }: Stretch,
+  { salt, span }: SpanId,
 ): FoundRecord | undefined {
-  const found = stretchAt(bytes, at);
+  const found = spanIdAt(bytes, at);
   if (found?.salt !== salt || found.span !== span) return undefined;
   const end = at + bytes.readUInt32LE(at + 4);
   if (end < at + HEADER_BYTES || end > bytes.length) return undefined;
@@ -135,7 +135,7 @@ export function findRecord(
   return { number: bytes.readDoubleLE(at + 16), end };
 }
 
-/** The changes of a record that was found there. */
+/** Decodes the changes of a record that `findRecord` has verified. */
 export function readChanges(bytes: Buffer, at: number): LoggedChange[] {
   const reader = new RecordReader(bytes, at + HEADER_BYTES);
   return reader.list(() => ({

@@ -1,11 +1,11 @@
 /**
- * The way of most commits: into the log, which takes one write and one fdatasync, and into a map in
- * memory; the tables get them later, a few rows at a time and in order. A key that is written often
- * is folded once for many times.
+ * The fast path for most commits. A commit goes into the log, at the cost of one write and one
+ * fdatasync, and into an in-memory backlog. A checkpoint later copies the backlog into the tables
+ * in key order, a few rows at a time. A frequently written key is copied only once per span.
  *
- * Two spans are there at most, the one that is written and the one before it, which is folded
- * meanwhile. What is folded of it is not noted until all of it is: after a crash it is folded once
- * more, from the log, which changes nothing. A row that the later span has too need not be folded.
+ * At most two spans exist: the current one, and the previous one, which is being checkpointed.
+ * Progress is recorded only when the checkpoint is complete; after a crash the span is replayed
+ * from the log, which is idempotent. Rows that the current span also has are skipped.
  */
 import { randomBytes } from "node:crypto";
 import { CheckpointBacklog } from "./checkpoint-backlog.ts";
@@ -14,17 +14,17 @@ import { CommitLog, readLog, removeLog } from "./commit-log.ts";
 import type { LoggedChange } from "./log-record.ts";
 import type { Tables } from "./tables.ts";
 
-/** A span is half as large as the database, within these bounds: see `#spanBytesMax`. */
+/** A span is half the size of the database, within these limits; see `#measure`. */
 const SPAN_BYTES_MIN = 8 * 1024 * 1024;
 export const SPAN_BYTES_MAX = 32 * 1024 * 1024;
-/** Folding is to be done when the span that is written is full to this share. */
+/** A checkpoint should finish by the time the current span is this full. */
 const DONE_AT = 0.75;
 
-/** The span before the one that is written. */
+/** The checkpoint of the previous span. */
 interface Checkpoint {
   readonly backlog: CheckpointBacklog;
   readonly steps: Iterator<CheckpointStep>;
-  /** How much of `foldWeight` each byte of the later span owes. */
+  /** How much `checkpointWeight` becomes due with each byte written to the current span. */
   readonly weightPerByte: number;
   weightDone: number;
 }
@@ -32,27 +32,27 @@ interface Checkpoint {
 export interface LoggedCommitsOptions {
   readonly tables: Tables;
   readonly databasePath: string;
-  /** A span is not larger than this; 0: nothing is logged. */
+  /** The maximum size of a span. 0 disables the log. */
   readonly spanBytesMax: number;
 }
 
 export class LoggedCommits {
   readonly #options: LoggedCommitsOptions;
   #tables: Tables;
-  /** Made at the first commit. */
+  /** Created at the first commit. */
   #log: CommitLog | undefined;
   #spanBytesMax = 0;
-  /** Of the span that is written. */
+  /** The backlog of the current span. */
   #backlog = new CheckpointBacklog();
   #checkpointing: Checkpoint | undefined;
   /**
-   * An append, or a transaction of the tables, has failed, and may be on the disk all the same: the
-   * next commit goes into the tables, over it or with all that is in the log, which begins anew
-   * behind it. Appended to the log, it would follow on a state that a crash may bring back.
+   * Set if an append or a table transaction failed, but may have reached the disk anyway. The next
+   * commit then goes to the tables, together with everything in the log, and the log restarts.
+   * Appending instead would build on a state that crash recovery might bring back.
    */
   #failed = false;
 
-  /** Brings into the tables what a crash has left in the log. */
+  /** Replays into the tables whatever a crash left in the log. */
   constructor(options: LoggedCommitsOptions) {
     this.#options = options;
     this.#tables = options.tables;
@@ -60,7 +60,7 @@ export class LoggedCommits {
     const start = tables.log;
     if (start !== undefined) {
       const found = new CheckpointBacklog();
-      for (const change of readLog(databasePath, start)) found.takeIn(change);
+      for (const change of readLog(databasePath, start)) found.add(change);
       const all = () => {
         this.#checkpoint(found);
         tables.log = undefined;
@@ -70,13 +70,13 @@ export class LoggedCommits {
     removeLog(databasePath);
   }
 
-  /** False where the commit has to go into the tables: too large, or they are to be asked. */
+  /** Returns false if the commit must go to the tables: it is too large, or the log is unusable. */
   append(changes: readonly LoggedChange[]): boolean {
     const { spanBytesMax } = this.#options;
     if (spanBytesMax === 0 || this.#failed) return false;
     this.#log ??= this.#begin();
     const log = this.#log;
-    // Before the record and not after it, so that a failure is one of this commit.
+    // Checkpoint before appending, so that a failure is attributed to this commit.
     this.#checkpointTo(log, log.spanBytes);
     let record = log.encode(changes);
     if (record.length > this.#spanBytesMax) return false;
@@ -88,31 +88,29 @@ export class LoggedCommits {
     this.#failed = true;
     log.append(record);
     this.#failed = false;
-    for (const change of changes) this.#backlog.takeIn(change);
+    for (const change of changes) this.#backlog.add(change);
     return true;
   }
 
-  /**
-   * If they are others, the disk has failed the old ones: of what was folded the synced is there.
-   */
-  resetFollower(tables: Tables): void {
+  /** Switches to a new connection after a disk failure. Only synced checkpoint steps survived. */
+  switchTables(tables: Tables): void {
     if (tables === this.#tables) return;
     this.#tables = tables;
     this.#failed = true;
   }
 
-  /** The tables have everything. */
+  /** Whether the tables have everything. */
   get checkpointed(): boolean {
     return this.#backlog.empty && this.#checkpointing === undefined;
   }
 
-  /** A transaction of the tables, synced, that begins with everything that is in the log. */
+  /** Runs `work` in a synced table transaction that first checkpoints the whole log. */
   transaction(work: () => void): void {
     const log = this.#log;
     const all = () => {
       if (log !== undefined) {
         this.#checkpointAll();
-        // Also what an append that failed may have left there must never be read again.
+        // This also ensures that whatever a failed append left in the log is never replayed.
         this.#tables.log = log.next;
       }
       work();
@@ -125,7 +123,7 @@ export class LoggedCommits {
     this.#backlog = new CheckpointBacklog();
   }
 
-  /** Leaves all in the tables and no log; where the disk refuses that, the log stays. */
+  /** Checkpoints everything and removes the log. If the disk fails, the log is kept. */
   close(): void {
     const log = this.#log;
     if (log === undefined) return;
@@ -159,7 +157,7 @@ export class LoggedCommits {
     return log;
   }
 
-  /** Begins another span; this one is folded from now on. */
+  /** Starts a new span, and starts checkpointing the current one. */
   #turn(log: CommitLog): void {
     this.#checkpointTo(log, Number.POSITIVE_INFINITY);
     const backlog = this.#backlog;
@@ -176,19 +174,19 @@ export class LoggedCommits {
   }
 
   /**
-   * The larger a span, the more of its rows share a page or are replaced before they are folded;
-   * the smaller, the sooner a node starts after a crash and ends when it is told to.
+   * Sizes the span. In a larger one, more rows share a page or are overwritten before the
+   * checkpoint. A smaller one makes crash recovery and shutdown faster.
    */
   #measure(): void {
     const bytes = Math.max(SPAN_BYTES_MIN, this.#tables.bytes / 2);
     this.#spanBytesMax = Math.min(bytes, this.#options.spanBytesMax);
   }
 
-  /** So far as is owed when the span that is written has so many bytes. */
+  /** Advances the checkpoint as far as is due when the current span has `spanBytes` bytes. */
   #checkpointTo(log: CommitLog, spanBytes: number): void {
     const checkpointing = this.#checkpointing;
     if (checkpointing === undefined) return;
-    // Unless it comes through, a step is missing, and only `transaction` makes up for it.
+    // If this throws, a step is lost, and only `transaction` can make up for it.
     this.#failed = true;
     while (checkpointing.weightDone <= spanBytes * checkpointing.weightPerByte) {
       const step = checkpointing.steps.next();
@@ -213,7 +211,7 @@ export class LoggedCommits {
     this.#tables.transaction(some, { synced: false });
   }
 
-  /** The log begins with the span that is written. */
+  /** Completes the checkpoint, so that recovery starts at the current span. */
   #finish(log: CommitLog, { records }: CheckpointBacklog): void {
     const rest = () => {
       for (const [group, text] of records) this.#tables.putRecord(group, text);
@@ -229,7 +227,7 @@ export class LoggedCommits {
     this.#checkpoint(this.#backlog);
   }
 
-  /** All of it, but for the rows that are there later. */
+  /** Writes a whole backlog to the tables, except for the rows that `later` also has. */
   #checkpoint({ rows, records }: CheckpointBacklog, later?: CheckpointBacklog): void {
     for (const [side, bySide] of rows) {
       const laterBySide = later?.rows.get(side);

@@ -1,4 +1,4 @@
-/** Storage that survives nothing: a node without a directory, which is blank after a restart. */
+/** Storage that persists nothing. A node without a data directory is empty after a restart. */
 import type { Storage } from "../api/storage.ts";
 
 export function createMemoryStorage(): Storage {

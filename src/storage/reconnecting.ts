@@ -1,7 +1,7 @@
-/** Keeps a connection to a database, and puts another in its place once the disk has failed it. */
+/** Holds a database connection, and replaces it after a disk failure. */
 import type { Transactions } from "./transactions.ts";
 
-/** What a connection is used by. */
+/** The objects that use a connection. */
 export interface Connected {
   readonly transactions: Transactions;
 }
@@ -11,15 +11,15 @@ export class Reconnecting<Users extends Connected> {
   #last: Users;
   #isOpen = true;
 
-  /** `connect` gets what used the connection before, which has been closed. */
+  /** `connect` receives the objects that used the previous connection, which is closed by then. */
   constructor(connect: (before: Users | undefined) => Users) {
     this.#connect = connect;
     this.#last = connect(undefined);
   }
 
   /**
-   * Those of a connection that may be trusted. Throws what the disk says where there is none, and
-   * asks it again the next time.
+   * Returns the objects of a healthy connection. If reconnecting fails, it throws the disk's error
+   * and tries again on the next call.
    */
   get(): Users {
     if (this.#last.transactions.failed) this.close();

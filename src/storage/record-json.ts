@@ -1,4 +1,4 @@
-/** A group record as the JSON text of a node file, where some fields have other names. */
+/** Converts a group record to and from its stored JSON, in which some fields have other names. */
 import type { GroupIdentity, GroupRecord, IncarnationRecord } from "../api/group-record.ts";
 
 type StoredIdentity = Omit<GroupIdentity, "groupId"> & { readonly life: string };

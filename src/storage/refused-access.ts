@@ -1,44 +1,48 @@
-/** What a person can do where the system lets nobody, or not this user, at a path of a DATA_DIR. */
+/** Advice for the operator when a path in DATA_DIR is inaccessible. */
 import { accessSync, constants, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { StorageError } from "../api/storage.ts";
 
 const ELSEWHERE = "or choose another DATA_DIR";
-const GONE = `what is mounted there is gone: mount it again, ${ELSEWHERE}`;
+const GONE = `the volume mounted there is gone: mount it again, ${ELSEWHERE}`;
 
 const ADVICE: Readonly<Record<string, string>> = {
-  EROFS: `it is mounted read-only: mount it for writing, ${ELSEWHERE}`,
-  EEXIST: "there is a file of that name: choose another DATA_DIR",
-  ENOTDIR: "a part of the path is a file: choose another DATA_DIR",
-  ENOENT: `a part of the path is missing: is its disk mounted? Mount it, ${ELSEWHERE}`,
-  ENOSPC: "the disk is full: make room on it",
-  EDQUOT: "the quota is used up: make room, or raise it",
+  EROFS: `it is mounted read-only: mount it read-write, ${ELSEWHERE}`,
+  EEXIST: "a file with that name exists: choose another DATA_DIR",
+  ENOTDIR: "part of the path is a file: choose another DATA_DIR",
+  ENOENT: `part of the path is missing: check that its disk is mounted, ${ELSEWHERE}`,
+  ENOSPC: "the disk is full: free some space",
+  EDQUOT: "the disk quota is exceeded: free some space, or raise the quota",
   ENOTCONN: GONE,
   ESTALE: GONE,
   ENODEV: GONE,
   ENXIO: GONE,
 };
 
-/** Undefined for a code that says nothing about the path. */
+/** Returns advice for an error code, or undefined if the code is unrelated to the path. */
 export function adviceFor(code: string, directory: string): string | undefined {
-  return code === "EACCES" || code === "EPERM" ? rightsFor(directory) : ADVICE[code];
+  return code === "EACCES" || code === "EPERM" ? permissionAdvice(directory) : ADVICE[code];
 }
 
-/** In a container the number is all there is of a user, and the directory is the host's. */
-function rightsFor(directory: string): string {
+/**
+ * Uses numeric IDs, because a container's user may have no name and the directory is the host's.
+ */
+function permissionAdvice(directory: string): string {
   const user = process.getuid?.();
-  if (user === undefined) return `give the user that kvnode runs as the right to it, ${ELSEWHERE}`;
+  if (user === undefined) return `grant access to the user that kvnode runs as, ${ELSEWHERE}`;
   const owner = ownerOf(directory);
   const command = owner === user ? "chmod -R u+rwX" : `chown -R ${user}`;
   const [whose, make] =
-    owner === undefined ? ["", `mkdir -p ${directory}; `] : [`, and it is user ${owner}'s`, ""];
+    owner === undefined
+      ? ["", `mkdir -p ${directory}; `]
+      : [`, but user ${owner} owns the directory`, ""];
   return (
-    `kvnode runs as user ${user}${whose}: give that user the right to it (${make}${command} ` +
-    `${directory}; for a container, the directory that is mounted), ${ELSEWHERE}`
+    `kvnode runs as user ${user}${whose}: grant user ${user} access (${make}${command} ` +
+    `${directory}; for a container, use the mounted host directory), ${ELSEWHERE}`
   );
 }
 
-/** Undefined where there is no such directory. */
+/** Returns undefined if the directory does not exist. */
 function ownerOf(directory: string): number | undefined {
   try {
     return statSync(directory).uid;
@@ -47,9 +51,7 @@ function ownerOf(directory: string): number | undefined {
   }
 }
 
-/**
- * Throws StorageError unless this process may read and write the directory and all that is in it.
- */
+/** Throws StorageError unless this process can read and write the directory and kvnode's files. */
 export function checkAccess(directory: string): void {
   const { R_OK, W_OK, X_OK } = constants;
   check(directory, R_OK | W_OK | X_OK, directory);
@@ -67,8 +69,8 @@ function attempt<T>(path: string, directory: string, access: () => T): T {
     return access();
   } catch (error) {
     const code = String((error as { code?: unknown }).code);
-    const advice = adviceFor(code, directory) ?? `look at its disk, ${ELSEWHERE}`;
-    throw new StorageError(`${path} can't be read and written (${code}); ${advice}.`, {
+    const advice = adviceFor(code, directory) ?? `check its disk, ${ELSEWHERE}`;
+    throw new StorageError(`${path} is not readable and writable (${code}); ${advice}.`, {
       cause: error,
     });
   }

@@ -1,40 +1,40 @@
 /**
- * The tables, as the list of the steps that lead to them. A file says in its `user_version` how
- * many of them it has behind it, and in its `application_id` that it is kvnode's and of which kind.
+ * The database schemas, as lists of migrations. A file's `user_version` is the number of migrations
+ * applied, and its `application_id` marks it as a node's or a controller's.
  *
- * `sides`: a group's state lies on a side. `current` is what its record speaks of, `incoming` one
- * that is being built, `dropped` is garbage that later commits sweep away. So to adopt a state of a
- * million keys changes two rows.
+ * `sides`: a side is one numbered set of a group's entries. `current` is the live state that the
+ * group record describes, `incoming` is a snapshot being staged, and `dropped` is garbage that
+ * later commits delete. Switching to a snapshot of a million keys therefore changes two rows.
  *
- * `entries`: no rowid, so that an entry is one place in one tree; ordered by the bytes of the key.
- * epoch is a double, as it is in memory.
+ * `entries`: has no rowid, so each entry is stored once, in a B-tree ordered by the key's bytes.
+ * The epoch is a double, as it is in memory.
  *
- * `log`: where the part of the log begins that is not in these tables yet (see commit-log.ts); no
- * row: all is in the tables, and there is no log. A version 1 knew of none.
+ * `log`: the start of the part of the commit log that is not yet checkpointed (see commit-log.ts).
+ * Without a row, the tables are complete and there is no log. Version 1 had no log.
  *
- * Version 3 has the tables of version 2: it only says that the file holds what a kvnode before it
- * would misread (see beyond-first.ts). A file becomes that with the first such commit and not at a
- * start, so that until then a node can go back to the first release. So does a controller's file:
- * its version 2 holds a cluster whose keys have hash tags.
+ * `groups`: each group record as JSON. It is read once and always written whole. A column per field
+ * would cost a binding each, and a migration for every new field.
  *
- * `groups`: the record as JSON. It is read once and written whole in each transaction; a column for
- * each of its fields would cost a binding each, and a step of this list whenever one is added.
+ * Version 3 has the same tables as version 2. It marks a file with data that older releases would
+ * misread (see batch-format.ts). The first such commit raises the version, not startup, so a node
+ * can be downgraded until then. Likewise, version 2 of a controller's file marks a cluster that
+ * uses hash tags.
  */
 import type { Database } from "bun:sqlite";
-import { MEND } from "./disk-error.ts";
+import { RECOVERY_ADVICE } from "./disk-error.ts";
 
-/** A kind of file: whose it is, how it comes to its tables, and what to do when it is damaged. */
+/** A kind of database file: its owner, its migrations, and what to do when it is damaged. */
 export interface Schema {
-  /** What such a file belongs to, for a sentence. */
+  /** The kind of process that owns such a file, for error messages. */
   readonly owner: string;
   /** Four letters in ASCII: SQLite's `application_id`. */
   readonly applicationId: number;
-  /** Step i brings a file from version i to i + 1. A step that is released never changes. */
+  /** Migration i takes a file from version i to i + 1. A released migration never changes. */
   readonly migrations: readonly string[];
-  /** So many steps are taken at the start; the others when something is stored that needs them. */
+  /** How many migrations run at startup. The rest run when data that needs them is stored. */
   readonly atStart: number;
-  /** What to do about a file that can't be trusted; nothing here ever does it by itself. */
-  readonly mend: string;
+  /** Advice for a file that can't be trusted. kvnode never acts on it automatically. */
+  readonly recoveryAdvice: string;
 }
 
 const MIGRATIONS: readonly string[] = [
@@ -68,18 +68,18 @@ const MIGRATIONS: readonly string[] = [
   "",
 ];
 
-/** A node's own file. */
+/** The schema of a node's file. */
 export const NODE_SCHEMA: Schema = {
   owner: "a node",
   applicationId: 0x6b766e64, // "kvnd"
   migrations: MIGRATIONS,
   atStart: 2,
-  mend: MEND,
+  recoveryAdvice: RECOVERY_ADVICE,
 };
 
 /**
- * A controller's: `records` has each thing that it knows as JSON, under what it is and its name
- * (see src/api/controller-store.ts). All are read at the start, none is looked up by its fields.
+ * The schema of a controller's file. `records` holds each record as JSON, keyed by kind and ID (see
+ * src/api/controller-store.ts). All are read at startup, and none is queried by its fields.
  */
 export const CONTROLLER_SCHEMA: Schema = {
   owner: "a controller",
@@ -95,15 +95,15 @@ export const CONTROLLER_SCHEMA: Schema = {
     "",
   ],
   atStart: 1,
-  mend:
-    "put the newest copy of its directory back (a controller that begins anew makes another " +
-    "cluster, to which no worker's data belongs)",
+  recoveryAdvice:
+    "restore the latest copy of its directory (a controller that starts empty creates a new " +
+    "cluster, which can't use the workers' data)",
 };
 
-/** All that a DATA_DIR may hold. */
+/** Every kind of database that a DATA_DIR may contain. */
 export const SCHEMAS: readonly Schema[] = [NODE_SCHEMA, CONTROLLER_SCHEMA];
 
-/** Takes the steps of a start that the file has not behind it, all of them or none. */
+/** Atomically applies the startup migrations that the file does not have yet. */
 export function migrate(database: Database, schema: Schema): void {
   if (versionOf(database) >= schema.atStart) return;
   database.transaction(() => {
@@ -112,7 +112,7 @@ export function migrate(database: Database, schema: Schema): void {
   })();
 }
 
-/** Brings the file to that version, as a part of the transaction that is under way. */
+/** Migrates the file to that version within the current transaction. */
 export function raise(database: Database, { migrations }: Schema, version: number): void {
   for (const step of migrations.slice(versionOf(database), version)) {
     if (step !== "") database.run(step);
@@ -120,18 +120,18 @@ export function raise(database: Database, { migrations }: Schema, version: numbe
   database.run(`PRAGMA user_version = ${version}`);
 }
 
-/** How many steps the file has behind it. */
+/** The number of migrations applied to the file. */
 export function versionOf(database: Database): number {
   return Number(readPragma(database, "user_version"));
 }
 
-/** The first line of a pragma's answer. */
+/** Returns the first value of a pragma's result. */
 export function readPragma(database: Database, pragma: string): string {
   const statement = database.prepare(`PRAGMA ${pragma}`);
   try {
     return String(statement.values()[0]?.[0]);
   } finally {
-    // What is left open would keep the file open.
+    // An unfinalized statement would keep the file open.
     statement.finalize();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Which side of the entries table is which group's current or incoming one; see schema.ts. What a
- * transaction changes here is forgotten with it.
+ * Tracks which side of the `entries` table holds each group's live (`current`) state and staged
+ * (`incoming`) snapshot; see schema.ts. A rollback also discards the changes made here.
  */
 import type { Database, Statement } from "bun:sqlite";
 import { sideChecksum } from "./checksum.ts";
@@ -20,12 +20,12 @@ interface SideRow {
   readonly checksum: number;
 }
 
-/** What is read from the table, and read again after a transaction that was rolled back. */
-interface Picture {
+/** The cached contents of the `sides` table, reloaded after a rollback. */
+interface SideCache {
   readonly groups: Map<number, GroupSides>;
-  /** Sides to sweep away. */
+  /** The sides whose entries are still to be deleted. */
   readonly dropped: number[];
-  /** Sides up to here have been given. */
+  /** The highest side number allocated. */
   last: number;
 }
 
@@ -37,11 +37,11 @@ export class Sides {
   readonly #keyAt: Statement<{ key: string }, [number, number]>;
   readonly #sweepTo: Statement<void, [number, string]>;
   readonly #sweepAll: Statement<void, [number]>;
-  /** An incoming side up to here was not adopted before the storage was opened: it is garbage. */
+  /** Incoming sides up to this number were abandoned before startup, so they are garbage. */
   readonly #lastBefore: number;
-  #picture: Picture | undefined;
+  #cache: SideCache | undefined;
 
-  /** `before`: those of this storage's connection before this one, which has failed. */
+  /** `before` is the instance of this storage's previous, failed connection. */
   constructor(database: Database, before?: Sides) {
     this.#select = database.query(
       "SELECT side, group_id, state, checksum FROM sides ORDER BY side",
@@ -57,23 +57,23 @@ export class Sides {
     this.#sweepTo = database.query("DELETE FROM entries WHERE side = ?1 AND key <= ?2");
     this.#sweepAll = database.query("DELETE FROM entries WHERE side = ?1");
     this.#lastBefore = before ? before.#lastBefore : (this.#select.all().at(-1)?.side ?? 0);
-    this.#picture = this.#read();
+    this.#cache = this.#read();
     if (before === undefined) this.#checkEntries(database);
   }
 
-  /** Undefined where the group has none. */
+  /** The group's current side, or undefined if it has none. */
   knownCurrent(group: number): number | undefined {
     return this.#now().groups.get(group)?.current;
   }
 
-  /** The current side, made if there is none. */
+  /** The group's current side, created if needed. */
   current(group: number): number {
     const sides = this.#of(group);
     sides.current ??= this.#make(group, "current");
     return sides.current;
   }
 
-  /** The incoming side, made if there is none. */
+  /** The group's incoming side, created if needed. */
   incoming(group: number): number {
     const sides = this.#of(group);
     sides.incoming ??= this.#make(group, "incoming");
@@ -86,7 +86,7 @@ export class Sides {
     delete sides.incoming;
   }
 
-  /** The incoming side, be it empty, becomes the current one. */
+  /** Makes the incoming side the current one, even if it is empty. */
   adopt(group: number): void {
     const adopted = this.incoming(group);
     const sides = this.#of(group);
@@ -96,12 +96,12 @@ export class Sides {
     delete sides.incoming;
   }
 
-  /** Something is left for `sweep`. */
+  /** Whether `sweep` has work left. */
   get dirty(): boolean {
     return this.#now().dropped.length > 0;
   }
 
-  /** Removes at most so many entries of dropped sides. */
+  /** Deletes up to `entriesMax` entries from dropped sides. */
   sweep(entriesMax: number): void {
     const { dropped } = this.#now();
     const side = dropped[0];
@@ -116,35 +116,35 @@ export class Sides {
     dropped.shift();
   }
 
-  /** After a transaction that was rolled back. */
+  /** Discards the cache. Call it after a rollback. */
   forget(): void {
-    this.#picture = undefined;
+    this.#cache = undefined;
   }
 
-  #now(): Picture {
-    this.#picture ??= this.#read();
-    return this.#picture;
+  #now(): SideCache {
+    this.#cache ??= this.#read();
+    return this.#cache;
   }
 
-  #read(): Picture {
-    const picture: Picture = { groups: new Map(), dropped: [], last: this.#lastBefore };
+  #read(): SideCache {
+    const cache: SideCache = { groups: new Map(), dropped: [], last: this.#lastBefore };
     for (const { side, group_id: group, state, checksum } of this.#select.all()) {
       if (checksum !== sideChecksum(side, group, state)) {
         throw new DamagedRow(`the row of side ${side}`);
       }
-      picture.last = Math.max(picture.last, side);
+      cache.last = Math.max(cache.last, side);
       if (state === "dropped" || (state === "incoming" && side <= this.#lastBefore)) {
-        picture.dropped.push(side);
+        cache.dropped.push(side);
       } else {
-        const sides = picture.groups.get(group) ?? {};
+        const sides = cache.groups.get(group) ?? {};
         sides[state] = side;
-        picture.groups.set(group, sides);
+        cache.groups.set(group, sides);
       }
     }
-    return picture;
+    return cache;
   }
 
-  /** Entries on a side that nobody knows would be lost in silence; asks once for each side. */
+  /** Detects entries on an unknown side, which would be lost silently. Runs one query per side. */
   #checkEntries(database: Database): void {
     const next = database.query<{ side: number }, [number]>(
       "SELECT side FROM entries WHERE side > ?1 ORDER BY side LIMIT 1",
@@ -168,9 +168,9 @@ export class Sides {
   }
 
   #make(group: number, state: SideState): number {
-    const picture = this.#now();
-    picture.last += 1;
-    const side = picture.last;
+    const cache = this.#now();
+    cache.last += 1;
+    const side = cache.last;
     this.#insert.run(side, group, state, sideChecksum(side, group, state));
     return side;
   }

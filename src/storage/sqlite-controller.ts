@@ -1,4 +1,4 @@
-/** A controller's records in one SQLite file, in a directory that belongs to that controller. */
+/** Stores a controller's records in one SQLite file in its data directory. */
 import type { Database, Statement } from "bun:sqlite";
 import type {
   ControllerStore,
@@ -15,20 +15,20 @@ import { Reconnecting } from "./reconnecting.ts";
 import { CONTROLLER_SCHEMA, raise, versionOf } from "./schema.ts";
 import { Transactions } from "./transactions.ts";
 
-const { mend: MEND } = CONTROLLER_SCHEMA;
+const { recoveryAdvice: RECOVERY_ADVICE } = CONTROLLER_SCHEMA;
 
 export interface ControllerStoreOptions
   extends Pick<DatabaseOptions, "pagesMax" | "checkpointPages"> {
-  /** Made if it is not there. */
+  /** Created if it does not exist. */
   readonly directory: string;
-  /** For the sentence that another node reads which wants the same directory. */
+  /** Named in the error that another node gets when it tries to use the same directory. */
   readonly nodeId: string;
 }
 
 /**
- * Opens the directory's store, or begins one where there is none. Throws StorageError with a
- * sentence that says what to do where another process holds the directory, or its file is damaged,
- * foreign or of a newer version; it never begins empty in place of such a file.
+ * Opens the directory's store, or creates one if there is none. Throws a StorageError that says
+ * what to do if the directory is locked, or if its file is damaged, foreign or too new. It never
+ * replaces such a file with an empty one.
  */
 export function openControllerStore(options: ControllerStoreOptions): ControllerStore {
   const { directory, nodeId, ...rest } = options;
@@ -42,7 +42,7 @@ export function openControllerStore(options: ControllerStoreOptions): Controller
     return new SqliteControllerStore(connection, path, lock);
   } catch (error) {
     lock.release();
-    throw toOpeningError(error, path, MEND);
+    throw toOpeningError(error, path, RECOVERY_ADVICE);
   }
 }
 
@@ -62,7 +62,7 @@ class SqliteControllerStore implements ControllerStore {
     try {
       return this.#connection.get().all();
     } catch (error) {
-      throw toStorageError(error, this.#path, MEND);
+      throw toStorageError(error, this.#path, RECOVERY_ADVICE);
     }
   }
 
@@ -74,7 +74,7 @@ class SqliteControllerStore implements ControllerStore {
       };
       records.transactions.run(work, { synced: true });
     } catch (error) {
-      throw toStorageError(error, this.#path, MEND);
+      throw toStorageError(error, this.#path, RECOVERY_ADVICE);
     }
   }
 
@@ -89,7 +89,7 @@ class SqliteControllerStore implements ControllerStore {
   }
 }
 
-/** The rows, over one connection. */
+/** Reads and writes the `records` table over one connection. */
 class Records {
   readonly transactions: Transactions;
   readonly #put: Statement<void, [string, string, string, number]>;

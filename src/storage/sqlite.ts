@@ -1,13 +1,12 @@
 /**
- * The storage that survives: one SQLite file in one directory that belongs to one node, and the log
- * of what is not in it yet. What is committed has been handed to the disk and confirmed by it when
- * `commit` returns.
+ * Durable storage: one SQLite file in the node's data directory, plus a commit log of the changes
+ * that are not in it yet. When `commit` returns, the changes are synced to disk.
  */
 
 import { type GroupChange, type Storage, StorageError, type StoredGroup } from "../api/storage.ts";
 import type { Entry } from "../entries/entry.ts";
 import { unpacked } from "../entries/packed-entry.ts";
-import { BeyondFirst } from "./beyond-first.ts";
+import { BatchFormat } from "./batch-format.ts";
 import { openDataDirectory } from "./data-directory.ts";
 import { type DatabaseOptions, openDatabase } from "./database.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
@@ -20,22 +19,22 @@ import { recordFromJson, recordToJson } from "./record-json.ts";
 import { Sides } from "./sides.ts";
 import { Tables } from "./tables.ts";
 
-/** Entries of dropped sides that one commit removes beside its own work. */
+/** How many entries of dropped sides each commit deletes in addition to its own work. */
 const SWEPT_PER_COMMIT = 200;
 
 export interface SqliteOptions extends DatabaseOptions {
-  /** Made if it is not there. */
+  /** Created if it does not exist. */
   readonly directory: string;
-  /** For the sentence that another node reads which wants the same directory. */
+  /** Named in the error that another node gets when it tries to use the same directory. */
   readonly nodeId: string;
-  /** Bounds each of the log's two files; 0: there is no log. For tests. */
+  /** Limits the size of each of the two log files, for tests. 0 disables the log. */
   readonly spanBytesMax?: number;
 }
 
 /**
- * Opens the directory's storage, or begins one where there is none. Throws StorageError with a
- * sentence that says what to do where another node holds the directory, or its file is damaged,
- * foreign or of a newer version; it never begins empty in place of such a file.
+ * Opens the directory's storage, or creates it if there is none. Throws a StorageError that says
+ * what to do if the directory is locked, or if its file is damaged, foreign or too new. It never
+ * replaces such a file with an empty one.
  */
 export function openSqliteStorage({ directory, nodeId, ...options }: SqliteOptions): Storage {
   const { lock, path } = openDataDirectory(directory, nodeId);
@@ -53,9 +52,9 @@ interface Opened {
   readonly options: Omit<SqliteOptions, "directory" | "nodeId">;
 }
 
-/** What a connection to the database is used by. */
+/** The objects that use one database connection. */
 interface NodeTables extends Connected {
-  readonly beyondFirst: BeyondFirst;
+  readonly batchFormat: BatchFormat;
   readonly sides: Sides;
   readonly tables: Tables;
 }
@@ -99,8 +98,8 @@ class SqliteStorage implements Storage {
     const changes = packed.map(unpackedChange);
     try {
       const connected = this.#connected();
-      const isNews = connected.beyondFirst.isNews(changes);
-      const logged = isNews ? undefined : toLogged(changes, connected.sides);
+      const needsUpgrade = connected.batchFormat.needsUpgrade(changes);
+      const logged = needsUpgrade ? undefined : toLogged(changes, connected.sides);
       if (logged === undefined || !this.#logged.append(logged)) {
         this.#commitToTables(connected, changes);
       }
@@ -121,9 +120,7 @@ class SqliteStorage implements Storage {
     }
   }
 
-  /**
-   * What the disk refuses at the end the next start makes up for: all is in the WAL and the log.
-   */
+  /** Ignores disk errors at shutdown, because the next start recovers from the WAL and the log. */
   #quietly(end: () => void): void {
     try {
       end();
@@ -133,25 +130,25 @@ class SqliteStorage implements Storage {
   }
 
   /**
-   * Over another connection where the disk has failed the last one. What that one had not brought
-   * to the disk is still in the log, and goes into the tables with the next commit.
+   * Returns the connection, reopened if the disk failed. Whatever the old one had not synced is
+   * still in the log, and goes into the tables with the next commit.
    */
   #connected(): NodeTables {
     const connected = this.#connection.get();
-    this.#logged.resetFollower(connected.tables);
+    this.#logged.switchTables(connected.tables);
     return connected;
   }
 
   #commitToTables(connected: NodeTables, changes: readonly GroupChange[]): void {
-    const { sides, beyondFirst } = connected;
-    const isNews = beyondFirst.isNews(changes);
+    const { sides, batchFormat } = connected;
+    const needsUpgrade = batchFormat.needsUpgrade(changes);
     try {
       this.#logged.transaction(() => {
-        if (isNews) beyondFirst.raise();
+        if (needsUpgrade) batchFormat.raise();
         for (const change of changes) apply(change, connected);
         sides.sweep(SWEPT_PER_COMMIT);
       });
-      if (isNews) beyondFirst.raised();
+      if (needsUpgrade) batchFormat.raised();
     } catch (error) {
       sides.forget();
       throw error;
@@ -169,21 +166,23 @@ class SqliteStorage implements Storage {
   }
 }
 
-/** `before`: what the connection that has failed was used by. */
+/** `before` holds the objects of the failed connection, if this is a reconnect. */
 function connect({ path, options }: Opened, before?: NodeTables): NodeTables {
   const database = openDatabase(path, { ...options, again: before !== undefined });
   try {
     const sides = new Sides(database, before?.sides);
     const tables = new Tables(database, options.checkpointPages);
-    const beyondFirst = new BeyondFirst(database);
-    return { sides, tables, beyondFirst, transactions: tables.transactions };
+    const batchFormat = new BatchFormat(database);
+    return { sides, tables, batchFormat, transactions: tables.transactions };
   } catch (error) {
     database.close(true);
     throw error;
   }
 }
 
-/** Undefined where sides are made, built, adopted or swept: that is the tables' business. */
+/**
+ * Returns undefined if a side must be created, staged, adopted or swept, which needs the tables.
+ */
 function toLogged(changes: readonly GroupChange[], sides: Sides): LoggedChange[] | undefined {
   if (sides.dirty) return undefined;
   const logged: LoggedChange[] = [];
@@ -223,7 +222,7 @@ function apply(change: GroupChange, { sides, tables }: NodeTables): void {
   if (record) tables.putRecord(group, recordToJson(record));
 }
 
-/** Both the log and its map look at a text more than once, and the map keeps it. */
+/** Unpacks entries once, because the log and the backlog read each string repeatedly. */
 function unpackedChange(change: GroupChange): GroupChange {
   const { incoming, entries } = change;
   return {

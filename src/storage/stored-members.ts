@@ -1,4 +1,4 @@
-/** Looks into the directory of a node that does not run, to know how many others it belongs to. */
+/** Reads a group's members from the data directory of a node that is not running. */
 import { Database } from "bun:sqlite";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -6,8 +6,8 @@ import { DATABASE_FILE } from "./data-directory.ts";
 import { recordFromJson } from "./record-json.ts";
 
 /**
- * URLs of the members of the one group of a leader or follower. Undefined where there is no group
- * yet, and where the file can't be read: its own node says then why.
+ * Returns the member URLs that a leader or follower has stored. Returns undefined if there is no
+ * group yet or the file is unreadable; the node itself reports why when it starts.
  */
 export function storedMembers(directory: string): readonly string[] | undefined {
   const path = join(directory, DATABASE_FILE);

@@ -1,4 +1,4 @@
-/** The rows of a node's database. */
+/** Reads and writes the rows of a node's database. */
 import type { Database, Statement } from "bun:sqlite";
 import type { Entry } from "../entries/entry.ts";
 import { entryChecksum, logChecksum, recordChecksum } from "./checksum.ts";
@@ -6,7 +6,7 @@ import { DamagedRow } from "./disk-error.ts";
 import type { LogStart } from "./log-record.ts";
 import { Transactions } from "./transactions.ts";
 
-/** Entries that are read at once: few calls, and no second copy of everything in memory. */
+/** How many entries are read at once: few queries, but no second copy of everything in memory. */
 const PAGE_ENTRIES = 1_000;
 
 type EntryBindings = [number, string, string | null, number, number, number];
@@ -17,7 +17,7 @@ type LogColumns = [number, number, number, number];
 export class Tables {
   readonly #database: Database;
   readonly transactions: Transactions;
-  // Made by `query`, so that closing the database finalizes them.
+  // Created with `query`, so that closing the database finalizes them.
   readonly #put: Statement<void, EntryBindings>;
   readonly #putUnlessNewer: Statement<void, EntryBindings>;
   readonly #remove: Statement<void, [number, string]>;
@@ -28,11 +28,11 @@ export class Tables {
   readonly #removeLog: Statement<void, []>;
   readonly #log: Statement<unknown, []>;
 
-  /** `checkpointPages`: as in `DatabaseOptions`. */
+  /** See `DatabaseOptions` for `checkpointPages`. */
   constructor(database: Database, checkpointPages?: number) {
     this.#database = database;
     this.transactions = new Transactions(database, checkpointPages);
-    // One statement for each entry: many rows in one, and JSON that SQLite takes apart, are slower.
+    // One statement per entry is faster than multi-row inserts or having SQLite unpack JSON.
     const entry = "INTO entries (side, key, value, epoch, sequence, checksum)";
     this.#put = database.query(`REPLACE ${entry} VALUES (?1, ?2, ?3, ?4, ?5, ?6)`);
     this.#putUnlessNewer = database.query(
@@ -59,18 +59,18 @@ export class Tables {
     this.#log = database.query("SELECT salt, span, number, checksum FROM log");
   }
 
-  /** As `Transactions.run`. */
+  /** See `Transactions.run`. */
   transaction(work: () => void, options: { readonly synced: boolean }): void {
     this.transactions.run(work, options);
   }
 
-  /** Puts an entry on a side, whatever stands there. */
+  /** Stores an entry on a side, replacing any existing one. */
   put(side: number, entry: Entry): void {
     const { key, value, epoch, sequence } = entry;
     this.#put.run(side, key, value ?? null, epoch, sequence, entryChecksum(side, entry));
   }
 
-  /** Puts an entry on a side, unless a newer one stands there. */
+  /** Stores an entry on a side, unless a newer one is already there. */
   putUnlessNewer(side: number, entry: Entry): void {
     const { key, value, epoch, sequence } = entry;
     const checksum = entryChecksum(side, entry);
@@ -81,7 +81,7 @@ export class Tables {
     this.#remove.run(side, key);
   }
 
-  /** A group's record as JSON. */
+  /** Stores a group record's JSON. */
   putRecord(group: number, text: string): void {
     this.#putRecord.run(group, text, recordChecksum(group, text));
   }
@@ -95,7 +95,7 @@ export class Tables {
     }
   }
 
-  /** All that stands on a side. */
+  /** Yields all entries on a side. */
   *entries(side: number): Generator<Entry> {
     let after = "";
     let skipped = 0;
@@ -104,7 +104,7 @@ export class Tables {
       for (const [key, text, epoch, sequence, checksum] of page) {
         const entry: Entry = { key, value: text ?? undefined, epoch, sequence };
         if (entryChecksum(side, entry) !== checksum) {
-          throw new DamagedRow(`the entry of the key ${JSON.stringify(key)}`);
+          throw new DamagedRow(`the entry for the key ${JSON.stringify(key)}`);
         }
         yield entry;
         after = key;
@@ -114,13 +114,13 @@ export class Tables {
     }
   }
 
-  /** From where on the log has what these tables lack; undefined: there is no log. */
+  /** Where the part of the log that is not checkpointed starts. Undefined if there is no log. */
   get log(): LogStart | undefined {
     const row = this.#log.values()[0] as LogColumns | undefined;
     if (row === undefined) return undefined;
     const [salt, span, number, checksum] = row;
     const start = { salt, span, number };
-    if (logChecksum(start) !== checksum) throw new DamagedRow("the row of the log");
+    if (logChecksum(start) !== checksum) throw new DamagedRow("the row in the log table");
     return start;
   }
 
@@ -132,7 +132,7 @@ export class Tables {
     }
   }
 
-  /** Bytes of the database file. */
+  /** The size of the database file in bytes. */
   get bytes(): number {
     const [[bytes]] = this.#database
       .query("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size")

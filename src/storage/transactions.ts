@@ -1,13 +1,11 @@
 /**
- * The transactions of one connection to a database, and how much of its WAL is known to be on the
- * disk.
+ * Runs the transactions of one database connection, and tracks how much of its WAL is durable.
  *
- * A sync that fails is final. The system has forgotten what it was to write and calls those pages
- * clean: reading shows them as long as they are in memory, the disk does not have them, and no
- * later sync says anything about them (Rebello et al., "Can Applications Recover from fsync
- * Failures?", USENIX ATC 2020). So a connection that met such a failure takes nothing more. `close`
- * cuts its WAL back to what a sync has confirmed, and whoever opens the database again puts in anew
- * what was behind that.
+ * A failed sync can't be retried. The kernel marks the unwritten pages clean, so reads still see
+ * them while they are cached, but the disk does not have them and no later sync reports it (Rebello
+ * et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020). So after such a
+ * failure the connection accepts no more work. `close` truncates the WAL to the last successful
+ * sync, and the caller rewrites the rest after it reopens the database.
  */
 import { type Database, SQLiteError, type Statement } from "bun:sqlite";
 import { FLUSHES_DRIVE } from "./drive.ts";
@@ -15,9 +13,9 @@ import { readPragma } from "./schema.ts";
 import { cutWal, syncWal } from "./wal.ts";
 
 /**
- * The WAL goes into the database whenever it has so many pages of 4 KiB; the commit that finds it
- * so waits for that: with a million keys in random order 25 ms on a disk that writes a page in
- * 10 µs, at 4,000 pages 45 ms, at 1,000 pages 15 ms but twice as often.
+ * The WAL is checkpointed into the database when it reaches this many 4 KiB pages, and the commit
+ * that triggers it waits. With a million random keys, on a disk that writes a page in 10 µs, that
+ * takes 25 ms. It takes 45 ms at 4,000 pages, and 15 ms, but twice as often, at 1,000.
  */
 export const CHECKPOINT_PAGES = 2_000;
 
@@ -28,20 +26,20 @@ export class Transactions {
   readonly #database: Database;
   readonly #begin: Statement<void, []>;
   readonly #commit: Statement<void, []>;
-  /** Only asks. The SQLite of macOS would do a checkpoint instead; there everything is synced. */
+  /** Only counts WAL frames. Unset on macOS, whose SQLite would checkpoint; all is synced there. */
   readonly #count: Statement<unknown, []> | undefined;
   readonly #pageBytes: number;
   readonly #checkpointPages: number;
   #synced = true;
   #frames = 0;
-  /** How many frames a sync has confirmed; 0 where the database file has all of them. */
+  /** How many frames are known to be synced. 0 if the database file has all of them. */
   #confirmed = 0;
   #failure: unknown;
 
   constructor(database: Database, checkpointPages = CHECKPOINT_PAGES) {
     this.#database = database;
     this.#checkpointPages = checkpointPages;
-    // Made by `query`, so that closing the database finalizes them.
+    // Created with `query`, so that closing the database finalizes them.
     this.#begin = database.query("BEGIN IMMEDIATE");
     this.#commit = database.query("COMMIT");
     this.#count = FLUSHES_DRIVE ? undefined : database.query("PRAGMA wal_checkpoint(NOOP)");
@@ -49,21 +47,21 @@ export class Transactions {
     this.#note(true);
   }
 
-  /** The disk has failed under it: it takes nothing more, and is to be closed and opened again. */
+  /** Whether the disk failed. If so, the connection accepts no work and must be reopened. */
   get failed(): boolean {
     return this.#failure !== undefined;
   }
 
   /**
-   * Does all of the work or none. Synced, it is on the disk when this returns; else it is there
-   * with the next that is, or after that, and until then a power cut or a failure may undo it.
+   * Runs `work` atomically. If `synced`, it is durable on return. Otherwise it becomes durable with
+   * the next synced transaction, and until then a power or disk failure may undo it.
    */
   run(work: () => void, { synced }: { synced: boolean }): void {
     if (this.#failure !== undefined) throw this.#failure;
     try {
-      // Left open where the disk refused even to roll it back.
+      // A transaction is still open if even its rollback failed.
       if (this.#database.inTransaction) this.#database.run("ROLLBACK");
-      // Before it and not after it, so that a failure is that of a commit which nobody counts on.
+      // Checkpoint first, so that a failure hits a commit that has not been acknowledged.
       if (this.#frames >= this.#checkpointPages) this.#checkpoint();
       this.#sync(synced);
       this.#begin.run();
@@ -72,15 +70,13 @@ export class Transactions {
       if (synced && FLUSHES_DRIVE) syncWal(this.#database.filename);
       this.#note(synced);
     } catch (error) {
-      if (isDoubtful(error)) this.#failure = error;
+      if (mayHaveFailedSync(error)) this.#failure = error;
       this.#undo();
       throw error;
     }
   }
 
-  /**
-   * What a failed connection has not brought to the disk does not get into the database file.
-   */
+  /** Closes the connection. After a failure, unsynced frames are kept out of the database file. */
   close(): void {
     if (this.failed && this.#count !== undefined) {
       cutWal(this.#database.filename, this.#confirmed, this.#pageBytes);
@@ -89,8 +85,8 @@ export class Transactions {
   }
 
   /**
-   * Moves what the WAL has into the database file; a failure of SQLite's own would go unsaid. All
-   * of the WAL is confirmed first: of what is in the database file in part nothing may be cut off.
+   * Copies the WAL into the database file; SQLite's automatic checkpoint would hide a failure. The
+   * WAL is synced first, because frames that are partly copied must never be truncated.
    */
   #checkpoint(): void {
     syncWal(this.#database.filename);
@@ -118,13 +114,13 @@ export class Transactions {
     try {
       if (this.#database.inTransaction) this.#database.run("ROLLBACK");
     } catch {
-      // The disk fails at this too; the next transaction tries it again and says so.
+      // The rollback failed too. The next transaction retries it and reports the error.
     }
   }
 }
 
-/** Whether a sync may have failed. A disk that is full has refused a write, and forgets none. */
-function isDoubtful(error: unknown): boolean {
+/** Whether a sync may have failed. A full disk rejects a write, but does not lose earlier ones. */
+function mayHaveFailedSync(error: unknown): boolean {
   if (error instanceof SQLiteError) return error.code !== "SQLITE_FULL";
   return (error as { syscall?: unknown } | null)?.syscall !== undefined;
 }

@@ -1,9 +1,9 @@
 /**
- * What is done to the file of SQLite's WAL while no connection uses it, or none that may go on.
+ * Operations on SQLite's WAL file, for use while no healthy connection is writing to it.
  *
- * It has a header, and frames of one page each behind headers of their own, chained by their
- * checksums: whoever opens it reads up to the first frame that is not whole, and of that all that
- * ends with a commit.
+ * The file has a header followed by frames. Each frame has its own header and one page, and frames
+ * are chained by checksums. Recovery reads up to the first invalid frame and keeps everything up to
+ * the last commit before it.
  */
 import { closeSync, existsSync, openSync, readSync, truncateSync } from "node:fs";
 import { own, syncFile } from "./drive.ts";
@@ -15,11 +15,10 @@ const CHUNK_BYTES = 1024 * 1024;
 const walOf = (databasePath: string) => `${databasePath}-wal`;
 
 /**
- * Writes the file anew, if there is one, byte for byte. What a process reads that starts after
- * another one was killed may be in the system's memory alone, if a sync failed that other one; so
- * it is brought to the disk before the first page of it goes into the database file. A power cut in
- * the middle of this leaves each page as it was or as it is to be: the whole frames in front stay
- * whole.
+ * Rewrites the WAL byte for byte, if it exists. If the previous process hit a failed sync and was
+ * killed, the file's contents may exist only in the page cache, so they must be made durable before
+ * any page is copied into the database. A power failure during the rewrite leaves each page either
+ * old or new, so the valid frames at the start stay valid.
  */
 export function rewriteWal(databasePath: string): void {
   const path = walOf(databasePath);
@@ -40,7 +39,7 @@ export function rewriteWal(databasePath: string): void {
   }
 }
 
-/** All of it is on the disk when this returns. */
+/** Returns once the whole WAL is durable. */
 export function syncWal(databasePath: string): void {
   const handle = openSync(walOf(databasePath), "r");
   try {
@@ -50,7 +49,7 @@ export function syncWal(databasePath: string): void {
   }
 }
 
-/** Leaves so many frames. A connection that knows of more can't read them, nor move them then. */
+/** Truncates the WAL to `frames` frames, so that an open connection can't checkpoint the rest. */
 export function cutWal(databasePath: string, frames: number, pageBytes: number): void {
   const bytes = frames === 0 ? 0 : HEADER_BYTES + frames * (FRAME_HEADER_BYTES + pageBytes);
   truncateSync(walOf(databasePath), bytes);

@@ -24,7 +24,7 @@ export const MAP_GROUP = 2 ** 31 - 1;
 const HEAD_KEY = "cluster";
 /**
  * The same where keys have hash tags: a kvnode that does not know of them refuses a file with such
- * a key (see src/storage/beyond-first.ts).
+ * a key (see src/storage/batch-format.ts).
  */
 const TAGGED_HEAD_KEY = `${INTERNAL_PREFIX}${HEAD_KEY}`;
 

@@ -61,7 +61,7 @@ function cases(): Record<string, [nodes: string, options: object, says: RegExp]>
     "no scheme": [new URL(at.leader).host, good, WORKS],
     "one bad node": [`${expired},${at.leader.replace("https", "http")},${at.leader}`, good, WORKS],
     "client certificate": [at.mutual, { token, tls: own }, WORKS],
-    "no client certificate": [at.mutual, good, failed("wants a client certificate")],
+    "no client certificate": [at.mutual, good, failed("requires a client certificate")],
     "another's key": [
       at.mutual,
       { tls: { ...own, key: credentials.issue().key } },
@@ -81,7 +81,7 @@ function cases(): Record<string, [nodes: string, options: object, says: RegExp]>
     controller: [at.controller, good, /^not_found .*worker/],
     expired: [expired, good, failed("has expired")],
     misnamed: [misnamed, good, failed("another name")],
-    "unknown authority": [at.leader, { token }, failed("unknown authority")],
+    "unknown authority": [at.leader, { token }, failed("unknown CA")],
     "http at TLS": [at.leader.replace("https", "http"), {}, failed("write https://")],
     "https at plain": [at.plain.replace("http", "https"), good, failed("write http://")],
   };

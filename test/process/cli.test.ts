@@ -69,13 +69,13 @@ describe("the command line", () => {
     [["serve", "--followers", "a:1,", "b:1"], "what has blanks in it stands in quotes"],
     [["WRITE_QUORUM=1"], "WRITE_QUORUM=1 stands before kvnode"],
     [["get", "a", "\u2014node", "b:1"], "begins with a long dash: write --node"],
-    [["get", "a", "--timeout", "soon"], "Allowed is a duration"],
+    [["get", "a", "--timeout", "soon"], "Expected a duration"],
     [["put", "a", "{broken"], "The value is not JSON"],
-    [["list", "--limit", "0"], "Allowed is a whole number from 1 to 1000"],
+    [["list", "--limit", "0"], "Expected a whole number from 1 to 1000"],
     [["serve", "--write-quorum", "2.5"], '--write-quorum "2.5" is not allowed'],
     [["--write-quorum", "-1"], '--write-quorum "-1" is not allowed'],
     [["serve", "--role", "worker"], "CONTROLLER is missing"],
-    [["cluster", "--followers", "31"], "Allowed is a whole number from 0 to 30"],
+    [["cluster", "--followers", "31"], "Expected a whole number from 0 to 30"],
     [["cluster", "--write-quorum", "6"], "is not allowed"],
     [["cluster", "--min-delay", "0.0001"], "write 0.1ms"],
   ])("refuses %p with one sentence and exit code 2", async (args, sentence) => {
@@ -116,7 +116,7 @@ describe("the command line", () => {
     const { code, stderr } = await runKvnode([], { env: { WRITE_QUORUM: "three" } });
     expect(code).toBe(2);
     expect(stderr).toBe(
-      'kvnode: WRITE_QUORUM="three" is not allowed: allowed is a whole number from 0 to 30.\n',
+      'kvnode: WRITE_QUORUM="three" is not allowed: expected a whole number from 0 to 30.\n',
     );
   });
 

@@ -92,6 +92,6 @@ describe("a controller", () => {
     await again.finished;
     truncateSync(join(directory, "kvnode.db"), 4_096);
     const damaged = await refusalIn(directory);
-    expectRefusal(damaged, "put the newest copy of its directory back");
+    expectRefusal(damaged, "restore the latest copy of its directory");
   });
 });

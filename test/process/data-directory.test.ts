@@ -88,7 +88,7 @@ test("a directory of another user is refused with what to do about it", () => {
   expect(refused?.exitCode).toBe(2);
   expect(said).toMatch(ONE_LINE);
   expect(said).toContain(
-    `${directory} can't be read and written (EACCES); kvnode runs as user ${user}`,
+    `${directory} is not readable and writable (EACCES); kvnode runs as user ${user}`,
   );
   expect(said).toContain(`${isRoot ? `chown -R ${user}` : "chmod -R u+rwX"} ${directory}`);
 });

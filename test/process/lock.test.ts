@@ -154,8 +154,8 @@ describe("kvnode lock", () => {
     [["a"], "missing required argument 'command'"],
     [["", "--", "true"], "The key is empty."],
     [["a", "ls", "-l"], "the command stands behind --"],
-    [["a", "--ttl", "10ms", "--", "true"], "Allowed is a duration from 1s"],
-    [["a", "--wait", "soon", "--", "true"], "Allowed is a duration"],
+    [["a", "--ttl", "10ms", "--", "true"], "Expected a duration from 1s"],
+    [["a", "--wait", "soon", "--", "true"], "Expected a duration"],
   ])("refuses %j with one sentence and exit code 2", async (args, sentence) => {
     const { code, stdout, stderr } = await lock(args).finished;
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });

@@ -132,7 +132,7 @@ describe("kvnode prove", () => {
     };
     expect(await refused("--kill", "kill {node}")).toMatch(/^2 .*--kill and --start belong/);
     expect(await refused("--kill", "kill 1", "--start", "x")).toMatch(/^2 .*which node/);
-    expect(await refused("--for", "long")).toMatch(/^2 .*allowed is a duration/i);
+    expect(await refused("--for", "long")).toMatch(/^2 .*expected a duration/i);
     expect(await refused("--report", newDirectory())).toMatch(/^2 .*it is a directory/);
   });
 

@@ -75,8 +75,8 @@ describe.skipIf(Bun.which("openssl") === null)("certificate chains", () => {
     using server = Bun.serve({ hostname: "127.0.0.1", port: 0, tls, fetch: () => new Response() });
     const [url, ca, signal] = [server.url.origin, pem(authority), AbortSignal.timeout(10_000)];
     const material = () => ({ authority: ca });
-    const dialler = new SecureDialler({ material, requiresTls: true, secrets: undefined, logger });
-    const asNode = dialler.open(url, (options) => connectTo(url, signal, options), signal);
+    const dialer = new SecureDialler({ material, requiresTls: true, secrets: undefined, logger });
+    const asNode = dialer.open(url, (options) => connectTo(url, signal, options), signal);
     const attempts = [
       asNode.then((socket) => socket.destroy()),
       new ClientTransport({ tls: { ca } }).send(url, { signal }),

@@ -52,11 +52,11 @@ test("flags win over variables, and a token may come from a file", async () => {
 });
 
 test.concurrent.each([
-  ["unknown authority", 3, { KVNODE_URL: misnamed.url }],
+  ["unknown CA", 3, { KVNODE_URL: misnamed.url }],
   ["not for the name", 3, { KVNODE_URL: misnamed.url, KVNODE_CA: theirs.tls.TLS_CA }],
-  ["wants a client certificate", 3, { KVNODE_CERT: "" }],
+  ["requires a client certificate", 3, { KVNODE_CERT: "" }],
   [
-    "TLS_CLIENT_CA has signed",
+    "signed by its TLS_CLIENT_CA",
     3,
     { KVNODE_CERT: theirs.tls.TLS_CERT, KVNODE_CERT_KEY: theirs.tls.TLS_KEY },
   ],
@@ -64,7 +64,7 @@ test.concurrent.each([
   ["write http://", 3, { KVNODE_URL: plain.url.replace("http", "https") }],
   ["unknown at this node", 1, { KVNODE_TOKEN: `${token}x` }],
   ["one token and nothing else", 2, { KVNODE_TOKEN: `${token}\nx` }],
-  ["not what is in it", 2, { KVNODE_TOKEN: "", KVNODE_TOKEN_FILE: token }],
+  ["not its contents", 2, { KVNODE_TOKEN: "", KVNODE_TOKEN_FILE: token }],
   ["the private key of KVNODE_CERT", 2, { KVNODE_CERT_KEY: theirs.tls.TLS_KEY }],
 ])("a write is told: %s", async (words, code, env) => {
   const end = await run("put a 1", env);

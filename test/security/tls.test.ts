@@ -67,7 +67,7 @@ test.skipIf(process.platform !== "linux")(
     stopped = true;
     await writers;
     expect(logged(leader, "follower.lost")).toEqual([]);
-    expect((await nodes.start(follower.env).finished).stderr).toContain("is taken");
+    expect((await nodes.start(follower.env).finished).stderr).toContain("is in use");
     follower.kill("SIGTERM");
     expect((await follower.finished).code).toBe(0);
   },
@@ -98,7 +98,7 @@ test("a node says why it does not trust another, and sends it nothing", async ()
   const others = {
     "has expired": { tls: credentials.issue(EXPIRED) },
     "is not for the name 127.0.0.1": { tls: credentials.issue({ hosts: ["db9"] }) },
-    "is signed by an unknown authority": { tls: new Credentials(makeDirectory()).issue() },
+    "is signed by an unknown CA": { tls: new Credentials(makeDirectory()).issue() },
     "speaks plain HTTP": {},
   };
   let requests = 0;
@@ -119,7 +119,7 @@ test("a leader and a worker without TLS say that the other one speaks it", async
   await untilLogged(other, "node.started");
   const { host } = new URL(other.url);
   for (const plain of [nodes.start({ FOLLOWERS: host }), nodes.start({ CONTROLLER: host })]) {
-    await untilLogged(plain, `${host} speaks TLS, and this node plain HTTP`);
+    await untilLogged(plain, `${host} uses TLS, but this node uses plain HTTP`);
   }
 });
 

@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
-import { trimAll, withoutQuotes } from "../../config/as-meant.ts";
+import { trimAll, withoutQuotes } from "../../config/clean-value.ts";
 import { parseFile } from "../../config/secret.ts";
 import { type Environment, NotAllowed } from "../../config/setting.ts";
 

@@ -1,5 +1,5 @@
 /** Passes a person's call on to another node, body and answer byte for byte. */
-import { tlsFor, Way } from "../../base/dial.ts";
+import { DialBackoff, tlsFor } from "../../base/dial.ts";
 import { KvError } from "../../base/errors.ts";
 import { NO_STORE } from "../response/answers.ts";
 
@@ -47,9 +47,9 @@ export function createProxy(
   forwardTimeoutMs: number,
   { bodyMsMax }: ProxyOptions = { bodyMsMax: BODY_MS_MAX },
 ): ProxyRequest {
-  const ways = new Map<string, Way>();
+  const ways = new Map<string, DialBackoff>();
   const locate = (address: string) => {
-    const way = ways.get(address) ?? new Way(address);
+    const way = ways.get(address) ?? new DialBackoff(address);
     ways.set(address, way);
     return way.locate(CONNECT_MS_MAX);
   };

@@ -2,7 +2,7 @@
  * TLS, tokens and the secret of a local cluster. The command that starts the nodes has all their
  * files, so it looks at them as one of them and needs no token.
  */
-import { connectTo, DialError, type Dialler } from "../../base/dial.ts";
+import { connectTo, DialError, type Dialer } from "../../base/dial.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { HttpConnection, requestTo } from "../../base/http-connection.ts";
 import { silentLogger as logger } from "../../base/log.ts";
@@ -20,7 +20,7 @@ export interface ClusterSecurity {
   /** Whether the nodes keep anybody out, or hide anything. */
   readonly guarded: boolean;
   readonly certificates: Certificates;
-  readonly dialler: Dialler;
+  readonly dialer: Dialer;
 }
 
 /** Holds for the rest of this process. Throws CommandError where the files can't be used. */
@@ -29,10 +29,10 @@ export function secureCluster(settings: SecuritySettings): ClusterSecurity {
   const certificates = openCertificates(settings);
   const secrets = peerSecrets ?? (tokensFile === undefined ? undefined : [""]);
   const material = () => certificates.material;
-  const dialler = new SecureDialler({ material, requiresTls, secrets, logger });
+  const dialer = new SecureDialler({ material, requiresTls, secrets, logger });
   const guarded = tls.TLS_CERT !== undefined || secrets !== undefined;
-  if (guarded) useTransport({ hasToken: false, send: (url, call) => send(dialler, url, call) });
-  return { guarded, certificates, dialler };
+  if (guarded) useTransport({ hasToken: false, send: (url, call) => send(dialer, url, call) });
+  return { guarded, certificates, dialer };
 }
 
 function openCertificates({ tls }: SecuritySettings): Certificates {
@@ -47,10 +47,10 @@ function openCertificates({ tls }: SecuritySettings): Certificates {
 }
 
 /** On a connection of its own, as a node; a body is JSON text. */
-async function send(dialler: Dialler, url: string, call: Call): Promise<Response> {
+async function send(dialer: Dialer, url: string, call: Call): Promise<Response> {
   const { method = "GET", body, signal } = call;
   const { origin, pathname, search } = new URL(withoutHttps(url));
-  const socket = await dialler
+  const socket = await dialer
     .open(origin, (tls) => connectTo(origin, signal, tls), signal)
     .catch((error: unknown) => {
       throw error instanceof DialError ? new UntrustedError(error.message) : error;

@@ -136,7 +136,7 @@ async function passOn(
   for (const name of HOP_HEADERS) headers.delete(name);
   const body = request.body === null ? null : await request.arrayBuffer();
   for (const { plan } of nodes.filter(({ running }) => running)) {
-    const tls = security.dialler.tlsFor(plan.address) as BunFetchRequestInitTLS | undefined;
+    const tls = security.dialer.tlsFor(plan.address) as BunFetchRequestInitTLS | undefined;
     try {
       const reply = await fetch(plan.address + path, {
         ...{ method: request.method, headers, body, redirect: "manual", signal: request.signal },

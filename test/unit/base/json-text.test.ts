@@ -85,14 +85,14 @@ describe("a value's text", () => {
       "[ 1e400 ]",
       '["1",9007199254740993,2]',
     ]) {
-      expect(findUnkeepable(text)).toContain("is lost in a 64-bit float");
+      expect(findUnkeepable(text)).toContain("does not fit a 64-bit float");
     }
   });
 
   test(`may nest ${MAX_NESTING} deep and no deeper`, () => {
     const nested = (depth: number) => "[".repeat(depth) + "]".repeat(depth);
     expect(findUnkeepable(nested(MAX_NESTING))).toBeUndefined();
-    expect(findUnkeepable(nested(MAX_NESTING + 1))).toContain("nests deeper");
+    expect(findUnkeepable(nested(MAX_NESTING + 1))).toContain("is nested more than");
     const wide = `[${Array.from({ length: 2000 }, () => '{"a":[]}').join(",")}]`;
     expect(findUnkeepable(wide)).toBeUndefined();
   });

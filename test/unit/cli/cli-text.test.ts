@@ -85,14 +85,14 @@ describe("a node's address on the command line", () => {
   });
 
   test.each([
-    ["ftp://leader:5000", "nodes speak http or https, not ftp"],
-    ["http://leader:5000/?x=1", 'leave out "?x=1"'],
-    ["http:/leader:5000", "http:// stands before the host"],
-    ["http//leader:5000", "http:// stands before the host"],
-    ["http://me:secret@leader:5000", "nodes know no users and passwords"],
-    ["::1:5000", "an IPv6 address stands in brackets: [::1]:5000"],
+    ["ftp://leader:5000", "nodes use http or https, not ftp"],
+    ["http://leader:5000/?x=1", 'remove "?x=1"'],
+    ["http:/leader:5000", "put http:// before the host"],
+    ["http//leader:5000", "put http:// before the host"],
+    ["http://me:secret@leader:5000", "an address can't contain a user name or password"],
+    ["::1:5000", "put an IPv6 address in brackets: [::1]:5000"],
     ["", ""],
-    ["two words", '"two words" is no host'],
+    ["two words", '"two words" is not a valid host'],
     ["leader:99999", ""],
   ])("%p is refused: %s", (text, reason) => {
     expect(() => read(text)).toThrow(

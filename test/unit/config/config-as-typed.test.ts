@@ -75,32 +75,32 @@ describe("a setting is understood as it was meant", () => {
 
 describe("a setting that is refused says what is in the way", () => {
   test.each<[SettingName, string, string]>([
-    ["WRITE_QUORUM", '"3', "a quote is left in it"],
-    ["WRITE_QUORUM", "\uff13", "the sign U+FF13 in it is no plain 3"],
-    ["WRITE_QUORUM", "\u20133", "the sign U+2013 in it"],
+    ["WRITE_QUORUM", '"3', "it contains a stray quote"],
+    ["WRITE_QUORUM", "\uff13", "the character U+FF13 is not an ASCII 3"],
+    ["WRITE_QUORUM", "\u20133", "the character U+2013"],
     ["WRITE_QUORUM", "\u200b", 'WRITE_QUORUM="\\u200b" is not allowed: it is empty'],
-    ["PORT", "5000/tcp", "write 5000 alone"],
-    ["PORT", "tcp://10.0.0.1:5000", "write 5000 alone"],
-    ["PORT", "5001:5000", "write 5000 alone"],
-    ["HOST", "0.0.0.0:5000", "the port is a setting of its own"],
-    ["HOST", "*", "every interface is 0.0.0.0"],
-    ["HOST", "fe80::1%eth0", "an address with a zone"],
-    ["MAX_DELAY", "0,1ms", "write a point"],
-    ["MAX_VALUE_BYTES", "1m", "M may be MiB (by 1024) or MB (by 1000)"],
-    ["ADDRESS", "::1", "stands in brackets"],
-    ["ADDRESS", "::1:5000", "stands in brackets"],
-    ["ADDRESS", "[fe80::1%eth0]:5000", "an address with a zone"],
-    ["ADDRESS", "http://a:5000/kv", 'leave out "/kv"'],
-    ["ADDRESS", "https://a:5000", "for https set TLS_CERT"],
-    ["ADDRESS", "http://u:p@a:5000", "nodes know no users and passwords"],
+    ["PORT", "5000/tcp", "write just 5000"],
+    ["PORT", "tcp://10.0.0.1:5000", "write just 5000"],
+    ["PORT", "5001:5000", "write just 5000"],
+    ["HOST", "0.0.0.0:5000", "set the port separately"],
+    ["HOST", "*", "use 0.0.0.0 for all interfaces"],
+    ["HOST", "fe80::1%eth0", "zone IDs"],
+    ["MAX_DELAY", "0,1ms", "use a decimal point"],
+    ["MAX_VALUE_BYTES", "1m", "write MiB (base 1024) or MB (base 1000)"],
+    ["ADDRESS", "::1", "in brackets"],
+    ["ADDRESS", "::1:5000", "in brackets"],
+    ["ADDRESS", "[fe80::1%eth0]:5000", "zone IDs"],
+    ["ADDRESS", "http://a:5000/kv", 'remove "/kv"'],
+    ["ADDRESS", "https://a:5000", "set TLS_CERT and TLS_KEY to use https"],
+    ["ADDRESS", "http://u:p@a:5000", "an address can't contain a user name or password"],
     ["ADDRESS", "5000", "write 127.0.0.1:5000"],
-    ["ADDRESS", "http:/a:5000", "http:// stands before the host"],
-    ["ADDRESS", "010.0.0.1:5000", "have no 0 in front"],
-    ["ADDRESS", "=a:5000", '"=a" is no host'],
-    ["FOLLOWERS", "5001:5000", '"5001" is no host'],
-    ["FOLLOWERS", "f\\1:5000", '"f\\\\1" is no host'],
-    ["FOLLOWERS", '"f1:5000,f2:5000', "a quote is left in it"],
-    ["NODE_ID", "caf\ufffd", "it is not UTF-8 text"],
+    ["ADDRESS", "http:/a:5000", "put http:// before the host"],
+    ["ADDRESS", "010.0.0.1:5000", "remove the leading zeros"],
+    ["ADDRESS", "=a:5000", '"=a" is not a valid host'],
+    ["FOLLOWERS", "5001:5000", '"5001" is not a valid host'],
+    ["FOLLOWERS", "f\\1:5000", '"f\\\\1" is not a valid host'],
+    ["FOLLOWERS", '"f1:5000,f2:5000', "it contains a stray quote"],
+    ["NODE_ID", "caf\ufffd", "it is not valid UTF-8"],
   ])("%s=%p: %s", (name, text, sentence) => {
     const refusal = refusalOf(name, text);
     expect(refusal).toContain(sentence);
@@ -128,22 +128,22 @@ describe("DATA_DIR as people type it", () => {
   });
 
   test.each([
-    ["/data # the fast disk", "nothing takes a comment away here"],
-    ["/data ; the fast disk", "nothing takes a comment away here"],
-    ["/data // the fast disk", "nothing takes a comment away here"],
-    ["$NOWHERE/kv", "nothing puts a value in place of the variable"],
-    ["$(pwd)/kv", "nothing puts a value in place of the variable"],
-    ["~ada/kv", "write the path in full"],
+    ["/data # the fast disk", "the comment would become part of the path"],
+    ["/data ; the fast disk", "the comment would become part of the path"],
+    ["/data // the fast disk", "the comment would become part of the path"],
+    ["$NOWHERE/kv", "a variable that can't be expanded"],
+    ["$(pwd)/kv", "a variable that can't be expanded"],
+    ["~ada/kv", "write the full path"],
     ['""', "it is empty"],
-    ['"/data', "a quote is left in it"],
-    ["'/data", "a quote is left in it"],
-    ["</data>", "a sign too many"],
-    ["/my\\ disk", "a backslash would be a part of the name"],
-    ["C:\\data", "it is a path of Windows"],
-    ["file:///data", "the path of a directory alone"],
-    ["./data:/data", "the path of a directory alone"],
-    ["none", "leave it out"],
-    ["/caf\ufffd", "it is not UTF-8 text"],
+    ['"/data', "it contains a stray quote"],
+    ["'/data", "it contains a stray quote"],
+    ["</data>", "a stray character"],
+    ["/my\\ disk", "the backslash would become part of the name"],
+    ["C:\\data", "it is a Windows path"],
+    ["file:///data", "a directory path, not a URL"],
+    ["./data:/data", "a directory path, not a URL"],
+    ["none", "leave it unset"],
+    ["/caf\ufffd", "it is not valid UTF-8"],
   ])("%p is refused: %s", (text, sentence) => {
     expect(refusalOf("DATA_DIR", text, env)).toContain(sentence);
   });
@@ -169,7 +169,7 @@ describe("a variable that is no setting", () => {
     ["DATADIR", "DATA_DIR"],
   ])("%s is named where %s may be meant", (variable, meant) => {
     expect(ignored({ [variable]: "x" })).toEqual([
-      `${variable} is no setting: write ${meant} if that is meant.`,
+      `${variable} is not a setting: did you mean ${meant}?`,
     ]);
   });
 
@@ -192,8 +192,9 @@ describe("an ADDRESS that leads others astray", () => {
 
   test("is named where others are on other machines", () => {
     expect(misleading({ FOLLOWERS: "follower1:5000", NODE_ID: "kv1" })).toBe(
-      "ADDRESS is http://127.0.0.1:5000, which means another machine to http://follower1:5000: " +
-        "set it to the URL under which others reach this node, such as http://kv1:5000.",
+      "ADDRESS is http://127.0.0.1:5000, which http://follower1:5000 can't use to reach " +
+        "this node: " +
+        "set it to a URL that other machines can reach, such as http://kv1:5000.",
     );
     expect(misleading({ CONTROLLER: "controller:8000" })).toContain("http://worker:5000");
     const controller = { ROLE: "controller", WORKERS: "worker1:8001" };

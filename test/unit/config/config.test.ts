@@ -26,19 +26,19 @@ function refusalOf(env: Texts, flags: Texts = {}): string {
   throw new Error(`nothing refuses ${JSON.stringify({ env, flags })}`);
 }
 
-const WHOLE_5 = "allowed is a whole number from 0 to 5, the number of followers in FOLLOWERS.";
-const WHOLE_30 = "is not allowed: allowed is a whole number from 0 to 30.";
-const PORT = "is not allowed: allowed is a whole number from 0 to 65535.";
-const DELAY = "allowed is a duration from 0ms to 60s";
-const TIMEOUT = "allowed is a duration from 1ms to 600s";
-const NAME = "allowed are 1 to 64 letters, digits, dots, hyphens and underscores.";
-const EMPTY = "is not allowed: it is empty: give it a value or leave it out";
-const ADDRESS = "allowed is host:port or http://host:port, such as";
+const WHOLE_5 = "expected a whole number from 0 to 5, the number of followers in FOLLOWERS.";
+const WHOLE_30 = "is not allowed: expected a whole number from 0 to 30.";
+const PORT = "is not allowed: expected a whole number from 0 to 65535.";
+const DELAY = "expected a duration from 0ms to 60s";
+const TIMEOUT = "expected a duration from 1ms to 600s";
+const NAME = "expected 1 to 64 letters, digits, dots, hyphens or underscores.";
+const EMPTY = "is not allowed: it is empty: give it a value or leave it unset";
+const ADDRESS = "expected host:port or http://host:port, such as";
 
 /** What is wrong, the environment, and the whole line or how it goes on behind the value. */
 const REFUSED: readonly (readonly [string, Texts, string])[] = [
   ["a quorum above the followers", { FOLLOWERS: FIVE, WRITE_QUORUM: "6" }, WHOLE_5],
-  ["a quorum of a leader alone", { WRITE_QUORUM: "1" }, "allowed is a whole number from 0 to 0"],
+  ["a quorum of a leader alone", { WRITE_QUORUM: "1" }, "expected a whole number from 0 to 0"],
   ["a negative quorum", { WRITE_QUORUM: "-1" }, `WRITE_QUORUM="-1" ${WHOLE_30}`],
   ["half a quorum", { WRITE_QUORUM: "2.5" }, `WRITE_QUORUM="2.5" ${WHOLE_30}`],
   ["a quorum in words", { WRITE_QUORUM: "three" }, `WRITE_QUORUM="three" ${WHOLE_30}`],
@@ -53,14 +53,14 @@ const REFUSED: readonly (readonly [string, Texts, string])[] = [
   [
     "an unknown role",
     { ROLE: "boss" },
-    'ROLE="boss" is not allowed: allowed are leader, follower, controller, worker.',
+    'ROLE="boss" is not allowed: expected one of leader, follower, controller, worker.',
   ],
   ["an unknown role by its alias", { NODE_TYPE: "slave" }, 'NODE_TYPE="slave" is not allowed: '],
   ["an empty data directory", { DATA_DIR: "" }, `DATA_DIR="" ${EMPTY}`],
-  ["a data directory with a zero byte", { DATA_DIR: "a\0b" }, "allowed is the path of a directory"],
+  ["a data directory with a zero byte", { DATA_DIR: "a\0b" }, "expected a directory path"],
   ["a name with a space", { NODE_ID: "my node" }, `NODE_ID="my node" is not allowed: ${NAME}`],
   ["a cluster's name too long", { CLUSTER: "x".repeat(65) }, NAME],
-  ["a host with a path", { HOST: "0.0.0.0/x" }, "allowed is a host name or an IP address"],
+  ["a host with a path", { HOST: "0.0.0.0/x" }, "expected a host name or an IP address"],
   ["an address without a port", { ADDRESS: "http://leader" }, "the port is missing"],
   ["an address with a path", { ADDRESS: "http://leader:5000/kv" }, ADDRESS],
   ["an address of another scheme", { ADDRESS: "ftp://leader:5000" }, ADDRESS],
@@ -70,10 +70,22 @@ const REFUSED: readonly (readonly [string, Texts, string])[] = [
   ["a follower with a space", { FOLLOWERS: "f1 :1" }, 'in "f1": the port is missing'],
   ["a follower of two lines", { FOLLOWERS: '["f1\\n:1"]' }, `in "f1\\n:1": ${ADDRESS}`],
   ["a follower with an escape", { FOLLOWERS: "f1\x9b:1" }, `in "f1\\u009b:1": ${ADDRESS}`],
-  ["one follower twice", { FOLLOWERS: "f1:1,http://f1:1/" }, "http://f1:1 stands there twice"],
-  ["a broken JSON array", { FOLLOWERS: '["f1:1"' }, "a list by commas or a JSON array of texts"],
-  ["a JSON array of numbers", { FOLLOWERS: "[5001]" }, "a list by commas or a JSON array of texts"],
-  ["the leader as its own follower", { FOLLOWERS: "localhost:5000" }, "is this leader itself"],
+  ["one follower twice", { FOLLOWERS: "f1:1,http://f1:1/" }, "http://f1:1 is listed twice"],
+  [
+    "a broken JSON array",
+    { FOLLOWERS: '["f1:1"' },
+    "a comma-separated list or a JSON array of strings",
+  ],
+  [
+    "a JSON array of numbers",
+    { FOLLOWERS: "[5001]" },
+    "a comma-separated list or a JSON array of strings",
+  ],
+  [
+    "the leader as its own follower",
+    { FOLLOWERS: "localhost:5000" },
+    "is this leader's own address",
+  ],
   ["a delay in words", { MIN_DELAY: "fast" }, DELAY],
   ["a negative delay", { MIN_DELAY: "-1ms" }, DELAY],
   ["a delay of an unknown unit", { MAX_DELAY: "1 fortnight" }, DELAY],
@@ -89,21 +101,26 @@ const REFUSED: readonly (readonly [string, Texts, string])[] = [
   ["a time-out of 0", { REPLICATION_TIMEOUT: "0" }, TIMEOUT],
   ["a time-out in words", { REPL_TIMEOUT: "soon" }, 'REPL_TIMEOUT="soon" is not allowed: '],
   ["a bare time-out in ms", { REQUEST_TIMEOUT: "2000" }, "a bare number is seconds: write 2000ms."],
-  ["a size in words", { MAX_VALUE_BYTES: "big" }, "allowed is a size from 1B to 64MiB"],
-  ["a size of an unknown unit", { MAX_VALUE_BYTES: "1MX" }, "allowed is a size from 1B to 64MiB"],
-  ["half a byte", { MAX_VALUE_BYTES: "1.5" }, "allowed is a size from 1B to 64MiB"],
-  ["a negative size", { LINK_QUEUE_BYTES: "-1MiB" }, "allowed is a size from 64KiB to 1GiB"],
-  ["a queue too small", { LINK_QUEUE_BYTES: "1KiB" }, "allowed is a size from 64KiB to 1GiB"],
-  ["too little for writes that wait", { PENDING_BYTES: "1" }, "is a size from 64KiB to 16GiB"],
+  ["a size in words", { MAX_VALUE_BYTES: "big" }, "expected a size from 1B to 64MiB"],
+  ["a size of an unknown unit", { MAX_VALUE_BYTES: "1MX" }, "expected a size from 1B to 64MiB"],
+  ["half a byte", { MAX_VALUE_BYTES: "1.5" }, "expected a size from 1B to 64MiB"],
+  ["a negative size", { LINK_QUEUE_BYTES: "-1MiB" }, "expected a size from 64KiB to 1GiB"],
+  ["a queue too small", { LINK_QUEUE_BYTES: "1KiB" }, "expected a size from 64KiB to 1GiB"],
+  [
+    "too little for writes that wait",
+    { PENDING_BYTES: "1" },
+    "expected a size from 64KiB to 16GiB",
+  ],
   ["no connections at all", { MAX_CONNECTIONS: "0" }, "a whole number from 1 to 1000000"],
-  ["an idle time too short", { IDLE_TIMEOUT: "100ms" }, "allowed is a duration from 1s to 255s"],
-  ["an idle time too long", { IDLE_TIMEOUT: "5m" }, "allowed is a duration from 1s to 255s"],
-  ["an unknown level", { LOG_LEVEL: "loud" }, "allowed are debug, info, warn, error, silent."],
-  ["an unknown format", { LOG_FORMAT: "xml" }, "allowed are pretty, json."],
+  ["an idle time too short", { IDLE_TIMEOUT: "100ms" }, "expected a duration from 1s to 255s"],
+  ["an idle time too long", { IDLE_TIMEOUT: "5m" }, "expected a duration from 1s to 255s"],
+  ["an unknown level", { LOG_LEVEL: "loud" }, "expected one of debug, info, warn, error, silent."],
+  ["an unknown format", { LOG_FORMAT: "xml" }, "expected one of pretty, json."],
   [
     "two aliases that differ",
     { ROLE: "leader", NODE_TYPE: "follower" },
-    'ROLE="leader" and NODE_TYPE="follower" mean the same setting and differ: give one.',
+    'ROLE="leader" and NODE_TYPE="follower" are the same setting ' +
+      "with different values: set only one.",
   ],
 ];
 
@@ -125,7 +142,7 @@ describe("a setting that is refused", () => {
 
   test("names 31 followers as too many", () => {
     const list = Array.from({ length: 31 }, (_, index) => `f${index}:5000`).join(",");
-    expect(refusalOf({ FOLLOWERS: list })).toContain("allowed are at most 30, and these are 31");
+    expect(refusalOf({ FOLLOWERS: list })).toContain("expected at most 30 addresses, but found 31");
   });
 });
 
@@ -188,7 +205,7 @@ describe("the settings", () => {
   test("bend the default quorum to fewer followers and say so, never one that was asked", () => {
     const two = readSettings({ env: { FOLLOWERS: "f1:1,f2:1" } });
     expect(settingsOf({ FOLLOWERS: "f1:1,f2:1" }).writeQuorum).toBe(2);
-    expect(two.described.WRITE_QUORUM).toStartWith("2 (the default 3 is more than");
+    expect(two.described.WRITE_QUORUM).toStartWith("2 (the default 3 exceeds");
     expect(settingsOf({ FOLLOWERS: FIVE }).writeQuorum).toBe(3);
     expect(settingsOf({ FOLLOWERS: FIVE, WRITE_QUORUM: "0" }).writeQuorum).toBe(0);
     expect(settingsOf({ FOLLOWERS: FIVE, WRITE_QUORUM: "5" }).writeQuorum).toBe(5);
@@ -238,7 +255,7 @@ describe("the settings", () => {
     const { minDelayMs, maxDelayMs } = settingsOf({ MIN_DELAY: "5ms" });
     expect([minDelayMs, maxDelayMs]).toEqual([5, 5]);
     const { described } = readSettings({ env: { MIN_DELAY: "5ms" } });
-    expect(described.MAX_DELAY).toContain("the same as MIN_DELAY");
+    expect(described.MAX_DELAY).toContain("defaults to MIN_DELAY");
   });
 
   test("prefer the flag to the environment, also across aliases", () => {

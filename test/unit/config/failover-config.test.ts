@@ -20,14 +20,14 @@ describe("nodes with one environment", () => {
 
   test("must each stand in the list", () => {
     expect(() => read({ PORT: "6203", MEMBERS, FAILOVER_TIMEOUT: "2s" })).toThrow(
-      "this one's ADDRESS, http://127.0.0.1:6203, is not among them",
+      "this node's ADDRESS, http://127.0.0.1:6203, is missing",
     );
   });
 });
 
 test("a time shorter than nodes need to hear one another is refused", () => {
   expect(() => read({ FAILOVER_TIMEOUT: "300ms" })).toThrow(
-    'FAILOVER_TIMEOUT="300ms" is not allowed: allowed is a duration from 1s to 600s',
+    'FAILOVER_TIMEOUT="300ms" is not allowed: expected a duration from 1s to 600s',
   );
 });
 
@@ -35,8 +35,6 @@ test("a worker and a controller are told that it means nothing to them", () => {
   const CONTROLLER = "http://127.0.0.1:8000";
   for (const env of [{ ROLE: "worker", CONTROLLER }, { ROLE: "controller" }]) {
     const { ignored } = read({ ...env, FAILOVER_TIMEOUT: "2s" });
-    expect(ignored).toEqual([
-      `FAILOVER_TIMEOUT="2s" means nothing to a ${env.ROLE}: leave it out.`,
-    ]);
+    expect(ignored).toEqual([`FAILOVER_TIMEOUT="2s" has no effect on a ${env.ROLE}: remove it.`]);
   }
 });

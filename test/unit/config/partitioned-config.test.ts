@@ -23,7 +23,7 @@ function refusalOf(env: Texts): string {
   throw new Error(`nothing refuses ${JSON.stringify(env)}`);
 }
 
-const QUORUM_3 = "allowed is a whole number from 1 to 3, the copies that REPLICAS says";
+const QUORUM_3 = "expected a whole number from 1 to 3, the value of REPLICAS";
 
 const REFUSED: readonly (readonly [string, Texts, string])[] = [
   ["a worker without a controller", { ROLE: "worker" }, "CONTROLLER is missing: a worker needs"],
@@ -33,9 +33,17 @@ const REFUSED: readonly (readonly [string, Texts, string])[] = [
     { ROLE: "leader", CONTROLLER: "c:8000" },
     'CONTROLLER="http://c:8000" is not allowed: a leader has no controller.',
   ],
-  ["a worker as its own controller", { CONTROLLER: "localhost:5000" }, "is this worker itself"],
+  [
+    "a worker as its own controller",
+    { CONTROLLER: "localhost:5000" },
+    "is this worker's own address",
+  ],
   ["a controller as a worker", { ...CONTROLLER, WORKERS: "localhost:5000" }, "is this controller"],
-  ["more copies asked for than there are", { ...WORKER, WRITE_QUORUM: "4" }, `${QUORUM_3}, by def`],
+  [
+    "more copies asked for than there are",
+    { ...WORKER, WRITE_QUORUM: "4" },
+    `${QUORUM_3} (3 by def`,
+  ],
   [
     "more copies asked for than a controller keeps",
     { ...CONTROLLER, WRITE_QUORUM: "4", REPLICAS: "3" },
@@ -48,11 +56,11 @@ const REFUSED: readonly (readonly [string, Texts, string])[] = [
   [
     "a time-out that no heartbeat meets",
     { ...CONTROLLER, HEARTBEAT_TIMEOUT: "1" },
-    'HEARTBEAT_TIMEOUT="1s" is not allowed: allowed is more than HEARTBEAT_INTERVAL, which is 1s',
+    'HEARTBEAT_TIMEOUT="1s" is not allowed: it must be longer than HEARTBEAT_INTERVAL, which is 1s',
   ],
   ["an interval of 0", { ...WORKER, HEARTBEAT_INTERVAL: "0" }, "a duration from 10ms to 60s"],
   ["a bare interval in ms", { ...CONTROLLER, CHECK_INTERVAL: "2000" }, "write 2000ms."],
-  ["a worker twice", { ...CONTROLLER, WORKERS: "a:1,http://a:1" }, "http://a:1 stands there twice"],
+  ["a worker twice", { ...CONTROLLER, WORKERS: "a:1,http://a:1" }, "http://a:1 is listed twice"],
   ["no partition at once", { ...CONTROLLER, REBALANCE_PARTITIONS: "0" }, "from 1 to 65536"],
   ["a rate too low", { ...WORKER, REBALANCE_RATE: "1" }, "a rate from 64KiB/s to 16GiB/s"],
 ];
@@ -110,7 +118,7 @@ describe("a worker's settings", () => {
   test("bend the default quorum to one copy and say so", () => {
     const { settings, described } = readSettings({ env: { ...WORKER, REPLICAS: "1" } });
     expect(settings).toMatchObject({ replicas: 1, writeQuorum: 1 });
-    expect(described.WRITE_QUORUM).toBe("1 (the default 2 is more than REPLICAS)");
+    expect(described.WRITE_QUORUM).toBe("1 (the default 2 exceeds REPLICAS)");
   });
 
   test.each([
@@ -128,8 +136,8 @@ describe("a worker's settings", () => {
       env: { ...WORKER, FOLLOWERS: "f1:1", CHECK_INTERVAL: "2" },
     });
     expect(ignored).toEqual([
-      'FOLLOWERS="f1:1" means nothing to a worker: leave it out.',
-      'CHECK_INTERVAL="2" means nothing to a worker: leave it out.',
+      'FOLLOWERS="f1:1" has no effect on a worker: remove it.',
+      'CHECK_INTERVAL="2" has no effect on a worker: remove it.',
     ]);
   });
 });
@@ -149,7 +157,7 @@ describe("a controller's settings", () => {
       dataDirectory: resolve("kvnode-data/controller"),
     });
     const { described } = readSettings({ env: CONTROLLER });
-    expect(described).toMatchObject({ REPLICAS: "as the first worker says", WORKERS: "none" });
+    expect(described).toMatchObject({ REPLICAS: "set by the first worker", WORKERS: "none" });
     expect(described.MIN_DELAY).toBeUndefined();
   });
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type Clock, systemClock } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
-import { whatIsOpen } from "../../../src/config/security.ts";
+import { securityWarnings } from "../../../src/config/security.ts";
 import { AuthFailures } from "../../../src/security/auth-failures.ts";
 import { isOwnAddress } from "../../../src/security/own-address.ts";
 import { derive, mac } from "../../../src/security/peer-proof.ts";
@@ -87,11 +87,11 @@ test.each([
 
 describe("settings", () => {
   test.each([
-    [{ PEER_SECRET: "hush,b,c" }, "two with a comma"],
+    [{ PEER_SECRET: "hush,b,c" }, "two secrets separated by a comma"],
     [{ PEER_SECRET: "," }, "with a secret"],
-    [{ PEER_SECRET: "hush", PEER_SECRET_FILE: "a" }, "give one"],
+    [{ PEER_SECRET: "hush", PEER_SECRET_FILE: "a" }, "set only one"],
     [{ PEER_SECRET_FILE: "hush" }, "can't be read"],
-    [{ TLS_KEY: "-----BEGIN PRIVATE KEY-----hush" }, "not what is in it"],
+    [{ TLS_KEY: "-----BEGIN PRIVATE KEY-----hush" }, "not its contents"],
     [{ TLS_CERT: "a" }, "TLS_KEY is missing"],
     [{ TLS_CLIENT_CA: "a" }, "TLS_CERT is missing"],
     [{ TLS_CERT: "a", TLS_KEY: "b", FOLLOWERS: "a:1" }, "TLS_CA is missing"],
@@ -109,8 +109,8 @@ describe("settings", () => {
   });
 
   test("leave a node open to all only beyond this machine", () => {
-    const open = (HOST: string) => whatIsOpen(readSettings({ env: { HOST } }).settings);
-    expect(open("0.0.0.0")).toEqual([expect.stringContaining("open to all")]);
+    const open = (HOST: string) => securityWarnings(readSettings({ env: { HOST } }).settings);
+    expect(open("0.0.0.0")).toEqual([expect.stringContaining("open to anyone")]);
     expect(open("127.0.0.1")).toEqual([]);
   });
 });

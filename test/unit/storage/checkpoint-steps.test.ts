@@ -12,7 +12,7 @@ function unfoldedOf(sides: ReadonlyMap<number, Iterable<string>>): CheckpointBac
   const backlog = new CheckpointBacklog();
   for (const [side, keys] of sides) {
     const nothing = { group: side, side, entries: [], record: undefined };
-    backlog.takeIn({ ...nothing, forgotten: [...keys] });
+    backlog.add({ ...nothing, forgotten: [...keys] });
   }
   return backlog;
 }
@@ -58,7 +58,7 @@ test("no step has much more text than one large value", () => {
   const entries = Array.from({ length: 300 }, (_, index) => ({
     ...{ key: `key${index}`, value: "x".repeat(50_000), epoch: 1, sequence: index + 1 },
   }));
-  backlog.takeIn({ group: 0, side: 1, forgotten: [], entries, record: undefined });
+  backlog.add({ group: 0, side: 1, forgotten: [], entries, record: undefined });
   const steps = [...checkpointSteps(backlog)];
   expect(Math.max(...steps.map((step) => step.keys.length))).toBe(3);
   expect(keysOf(steps, 1)).toHaveLength(300);

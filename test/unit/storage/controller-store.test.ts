@@ -146,7 +146,9 @@ describe("the file", () => {
     const large = "x".repeat(200_000);
     const changes: RecordChange[] = [worker("w1", 0), { kind: "event", id: "1", value: large }];
     expect(() => store.commit(changes)).toThrow(StorageError);
-    expect(() => store.commit(changes)).toThrow(/The disk of .* is full .*; make room on it\./);
+    expect(() => store.commit(changes)).toThrow(
+      /The disk that holds .* is full .*; free some space\./,
+    );
     expect(kept(store)).toEqual([]);
     store.commit([worker("w1", 0)]);
     store.close();
@@ -154,7 +156,7 @@ describe("the file", () => {
   });
 });
 
-const MEND = "put the newest copy of its directory back";
+const RECOVERY_ADVICE = "restore the latest copy of its directory";
 
 /** What is done to a directory with a few records, and what is said of it. */
 const REFUSED: readonly (readonly [string, (directory: string) => void, string])[] = [
@@ -165,7 +167,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
       database.run("UPDATE records SET value = replace(value, '5000', '5001') WHERE id = 'w2'");
       database.close();
     },
-    `is damaged (the worker w2 is not what was written); ${MEND}`,
+    `is damaged (the worker w2 failed verification); ${RECOVERY_ADVICE}`,
   ],
   [
     "a file without its end",
@@ -175,7 +177,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
   [
     "an empty file",
     (directory) => truncateSync(databaseIn(directory), 0),
-    `is empty, which kvnode never leaves behind; ${MEND}`,
+    `is empty, so it was truncated or replaced; ${RECOVERY_ADVICE}`,
   ],
 ];
 
@@ -196,12 +198,12 @@ describe("a controller does not start", () => {
     const ofNode = newDirectory();
     openSqliteStorage({ directory: ofNode, nodeId: "node" }).close();
     expect(() => open(ofNode)).toThrow(
-      "is the database of a node, and this is a controller; choose another DATA_DIR.",
+      "is the database of a node, but this is a controller; choose another DATA_DIR.",
     );
     const ofController = newDirectory();
     open(ofController).close();
     expect(() => openSqliteStorage({ directory: ofController, nodeId: "node" })).toThrow(
-      "is the database of a controller, and this is a node; choose another DATA_DIR.",
+      "is the database of a controller, but this is a node; choose another DATA_DIR.",
     );
   });
 

@@ -60,7 +60,7 @@ describe.if(disk !== undefined)("on a real disk that is full", () => {
     for (let attempt = 0; attempt < 3; attempt++) {
       const refusal = refusalOf(storage, second);
       expect(refusal).toMatch(
-        /^The disk of .*kvnode\.db is full \(SQLITE_FULL.*make room on it\.$/,
+        /^The disk that holds .*kvnode\.db is full \(SQLITE_FULL.*free some space\.$/,
       );
       expect(keptBy(storage.load())).toEqual(model.kept());
     }
@@ -85,7 +85,7 @@ describe.if(disk !== undefined)("on a real disk that is full", () => {
     const large = [changeOf(entriesOf("c", 2_000), 2_018)];
     for (let attempt = 0; attempt < 3; attempt++) {
       expect(refusalOf(storage, large)).toMatch(
-        /^The disk of .*kvnode\.db is full \(ENOSPC\); make/,
+        /^The disk that holds .*kvnode\.db is full \(ENOSPC\); free/,
       );
     }
     makeRoom();
@@ -116,7 +116,7 @@ describe.if(disk !== undefined)("on a real disk that is full", () => {
     const makeRoom = fillDisk(root);
     const start = () => openSqliteStorage({ directory, nodeId: "node" });
     expect(start).toThrow(StorageError);
-    expect(start).toThrow(/is full .*make room on it\.$/);
+    expect(start).toThrow(/is full .*free some space\.$/);
     makeRoom();
     start().close();
     expect(keptIn(directory)).toEqual([]);

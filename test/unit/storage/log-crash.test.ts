@@ -177,7 +177,7 @@ test("a bit that has flipped in the log is found, or hides no more than the last
         expect([states.at(-1), states.at(-2)]).toContainEqual(keptIn(copy));
       } catch (error) {
         if (!(error instanceof StorageError)) throw error;
-        expect(error.message).toContain("the log is not what was written");
+        expect(error.message).toContain("the log failed verification");
         refused += 1;
       }
       remove(copy);

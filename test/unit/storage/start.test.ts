@@ -53,14 +53,14 @@ function inSqlite(path: string, ...statements: string[]): void {
 }
 
 const COPY_BACK =
-  "move the directory away: the node then starts blank and gets everything from the others";
+  "move the directory away: the node then starts empty and gets its data from the rest";
 
 /** What is done to a used directory, and what is said of it. */
 const REFUSED: readonly (readonly [string, (directory: string) => void, string])[] = [
   [
     "an empty file",
     (directory) => truncateSync(databaseIn(directory), 0),
-    `kvnode.db is empty, which kvnode never leaves behind; ${COPY_BACK}`,
+    `kvnode.db is empty, so it was truncated or replaced; ${COPY_BACK}`,
   ],
   [
     "a file without its second half",
@@ -75,7 +75,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
   [
     "a file of another kind",
     (directory) => writeFileSync(databaseIn(directory), "key,value\n".repeat(1_000)),
-    `kvnode.db is not a database of kvnode, or its beginning is damaged; ${COPY_BACK}`,
+    `kvnode.db is not a kvnode database, or its header is damaged; ${COPY_BACK}`,
   ],
   [
     "a page of zeros in its middle",
@@ -86,13 +86,13 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     "a value that was changed by hand",
     (directory) =>
       inSqlite(databaseIn(directory), "UPDATE entries SET value = '1' WHERE key = 'key7'"),
-    'kvnode.db is damaged (the entry of the key "key7" is not what was written)',
+    'kvnode.db is damaged (the entry for the key "key7" failed verification)',
   ],
   [
     "a record that was changed by hand",
     (directory) =>
       inSqlite(databaseIn(directory), "UPDATE groups SET record = replace(record, '500', '501')"),
-    "kvnode.db is damaged (the record of group 0 is not what was written)",
+    "kvnode.db is damaged (the record of group 0 failed verification)",
   ],
   [
     "a table that is gone",
@@ -105,12 +105,13 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
       rmSync(databaseIn(directory));
       inSqlite(databaseIn(directory), "CREATE TABLE kv (key TEXT PRIMARY KEY, value TEXT)");
     },
-    "kvnode.db is the database of another program, or its beginning is damaged; move it away",
+    "kvnode.db is the database of another program, or its header is damaged; move it away",
   ],
   [
     "a file of a newer kvnode",
     (directory) => inSqlite(databaseIn(directory), "PRAGMA user_version = 99"),
-    "was written by a newer kvnode (its format is version 99, this kvnode knows up to 3); start",
+    "was written by a newer kvnode (its format is version 99, " +
+      "and this kvnode supports up to 3); use",
   ],
   [
     "a directory in the place of the file",
@@ -123,12 +124,12 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
   [
     "a WAL without its database",
     (directory) => renameSync(databaseIn(directory), walIn(directory)),
-    `kvnode.db-wal is there and ${"DIRECTORY"}/kvnode.db is missing; ${COPY_BACK}`,
+    `kvnode.db-wal exists, but ${"DIRECTORY"}/kvnode.db is missing; ${COPY_BACK}`,
   ],
   [
     "a log without its database",
     (directory) => renameSync(databaseIn(directory), join(directory, "kvnode.log-1")),
-    `kvnode.log-1 is there and ${"DIRECTORY"}/kvnode.db is missing; ${COPY_BACK}`,
+    `kvnode.log-1 exists, but ${"DIRECTORY"}/kvnode.db is missing; ${COPY_BACK}`,
   ],
   [
     "a log that lacks a file",
@@ -136,7 +137,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
       leaveLog(directory);
       rmSync(join(directory, "kvnode.log-1"));
     },
-    `kvnode.log-1 is missing, which has the newest of what is in DIRECTORY/kvnode.db; ${COPY_BACK}`,
+    `kvnode.log-1 is missing, and it holds the latest writes to DIRECTORY/kvnode.db; ${COPY_BACK}`,
   ],
   [
     "a log with a bit that has flipped in its middle",
@@ -144,7 +145,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
       leaveLog(directory);
       overwrite(join(directory, "kvnode.log-0"), 100, Uint8Array.of(1));
     },
-    "kvnode.db is damaged (the log is not what was written)",
+    "kvnode.db is damaged (the log failed verification)",
   ],
   [
     "the log of another database",
@@ -153,7 +154,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
       for (const each of [directory, other]) leaveLog(each);
       copyFileSync(join(other, "kvnode.log-0"), join(directory, "kvnode.log-0"));
     },
-    `kvnode.log-0 is of another moment than DIRECTORY/kvnode.db; ${COPY_BACK}`,
+    `kvnode.log-0 and DIRECTORY/kvnode.db are from different points in time; ${COPY_BACK}`,
   ],
   [
     "a log whose beginning was changed by hand",
@@ -161,12 +162,12 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
       leaveLog(directory);
       inSqlite(databaseIn(directory), "UPDATE log SET salt = salt + 1");
     },
-    "kvnode.db is damaged (the row of the log is not what was written)",
+    "kvnode.db is damaged (the row in the log table failed verification)",
   ],
   [
     "a lock that is none",
     (directory) => writeFileSync(join(directory, "kvnode.lock"), "locked!\n".repeat(1_000)),
-    "kvnode.lock is not the lock of a kvnode; remove it.",
+    "kvnode.lock is not a kvnode lock file; remove it.",
   ],
 ];
 
@@ -222,9 +223,9 @@ describe("a node does not start", () => {
   test("where the directory's path leads through a file", () => {
     const directory = newDirectory();
     writeFileSync(join(directory, "file"), "");
-    const beyond = "can't be made (ENOTDIR); a part of the path is a file";
+    const beyond = "can't be created (ENOTDIR); part of the path is a file";
     expect(refusalOf(join(directory, "file", "data"))).toContain(beyond);
-    expect(refusalOf(join(directory, "file"))).toContain("there is a file of that name");
+    expect(refusalOf(join(directory, "file"))).toContain("a file with that name exists");
   });
 
   test("where the directory can't be written", () => {
@@ -233,10 +234,10 @@ describe("a node does not start", () => {
     const directory = mounted.path;
     try {
       expect(refusalOf(directory)).toContain(
-        `${directory} can't be read and written (EROFS); it is mounted read-only`,
+        `${directory} is not readable and writable (EROFS); it is mounted read-only`,
       );
       const refusal = refusalOf(join(directory, "data"));
-      expect(refusal).toContain("can't be made (EROFS); it is mounted read-only");
+      expect(refusal).toContain("can't be created (EROFS); it is mounted read-only");
     } finally {
       mounted.unmount();
     }
@@ -289,7 +290,8 @@ describe("a node starts", () => {
 
 describe("a directory belongs to one node", () => {
   const holder = (node: string, pid: number | undefined) =>
-    `is in use by the node ${node} (process ${pid}); stop that node, or give this one a DATA_DIR`;
+    `is in use by the node ${node} (process ${pid}); ` +
+    "stop that node, or give this one its own DATA_DIR";
 
   test("of this process, until that one closes it", () => {
     const directory = newDirectory();

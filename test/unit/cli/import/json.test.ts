@@ -155,7 +155,7 @@ test.each([
   ['line 2: expected either the field "value"', '{"key":"b"}'],
   ['line 2: the field "value" appears twice', '{"key":"b","value":1,"value":2}'],
   ['line 2: the ttl "[30]" is not', '{"key":"b","value":1,"ttl":[30]}'],
-  ["is lost in a 64-bit float", '{"key":"b","value":12345678901234567890}'],
+  ["does not fit a 64-bit float", '{"key":"b","value":12345678901234567890}'],
 ])("JSON Lines are refused with: %s (%#)", async (message, line) => {
   expect(await refusal("a.jsonl", `{"key":"a","value":1}\n${line}`)).toContain(message);
 });

@@ -1,21 +1,21 @@
-/** Variables that are no settings and look as if they were meant as one. */
+/** Detects environment variables that look like misspelled settings. */
 import { quoteGiven } from "./setting.ts";
 import { SETTINGS, settingNames } from "./table.ts";
 
-/** All names of settings by their letters and digits alone, in small letters: `writequorum`. */
+/** All setting names, keyed by their lowercase letters and digits: `writequorum`. */
 const NAMES = new Map(
   settingNames().flatMap((name) =>
     [name, ...SETTINGS[name].aliases].map((each) => [bare(each), each] as const),
   ),
 );
 
-/** Shorter names are not compared: too many neighbours mean something else, as HOME and ROLE. */
+/** Shorter names are not compared, because unrelated ones are too similar, like HOME and ROLE. */
 const LETTERS_MIN = 6;
-/** From this length on a name with two slips can still mean only one setting. */
-const LETTERS_FOR_TWO_SLIPS = 9;
+/** From this length on, a name with two typos still matches only one setting. */
+const LETTERS_FOR_TWO_TYPOS = 9;
 
-/** A sentence for each, in the order of their names. */
-export function misspeltVariables(
+/** Returns one warning for each such variable, sorted by name. */
+export function misspelledVariables(
   env: Readonly<Record<string, string | undefined>>,
 ): readonly string[] {
   return Object.keys(env)
@@ -23,20 +23,20 @@ export function misspeltVariables(
     .flatMap((variable) => {
       const meant = env[variable] === undefined ? undefined : meantBy(variable, env[variable]);
       if (meant === undefined || env[meant] !== undefined) return [];
-      return [`${quoteName(variable)} is no setting: write ${meant} if that is meant.`];
+      return [`${quoteName(variable)} is not a setting: did you mean ${meant}?`];
     });
 }
 
 function meantBy(variable: string, text: string): string | undefined {
-  // Kubernetes sets KVNODE_PORT=tcp://… in every container beside a service named kvnode.
+  // Kubernetes sets KVNODE_PORT=tcp://… in every container if there is a service named kvnode.
   if ([...NAMES.values()].includes(variable) || /^tcp:/.test(text)) return undefined;
   const name = bare(variable);
   const same = NAMES.get(name);
   if (same !== undefined) return same;
   if (name.length < LETTERS_MIN) return undefined;
-  const slipsMax = name.length < LETTERS_FOR_TWO_SLIPS ? 1 : 2;
+  const typosMax = name.length < LETTERS_FOR_TWO_TYPOS ? 1 : 2;
   for (const [known, meant] of NAMES) {
-    if (known.length >= LETTERS_MIN && slips(name, known) <= slipsMax) return meant;
+    if (known.length >= LETTERS_MIN && editDistance(name, known) <= typosMax) return meant;
   }
   return undefined;
 }
@@ -52,8 +52,8 @@ function quoteName(variable: string): string {
   return /^\w+$/.test(variable) ? variable : quoteGiven(variable);
 }
 
-/** How many letters have to be left out, added, changed or swapped with the next one, at least. */
-function slips(one: string, other: string): number {
+/** The minimum number of insertions, deletions, substitutions and swaps of adjacent letters. */
+function editDistance(one: string, other: string): number {
   const rows: number[][] = [Array.from({ length: other.length + 1 }, (_, index) => index)];
   for (let i = 1; i <= one.length; i++) {
     const row = [i];

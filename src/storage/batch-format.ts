@@ -1,6 +1,6 @@
 /**
- * What the first release would misread in a file: batches, sealed values, keys of the group's own.
- * The commit that brings the first of them raises the file's version, so that it refuses the file.
+ * Detects data that the first release would misread: batches, sealed values and internal keys. The
+ * first commit with such data raises the file's version, so that release rejects the file.
  */
 import type { Database } from "bun:sqlite";
 import type { GroupChange } from "../api/storage.ts";
@@ -9,13 +9,13 @@ import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
 import { isSealed } from "../entries/sealed-value.ts";
 import { NODE_SCHEMA, raise, versionOf } from "./schema.ts";
 
-/** The first version of a file that may hold any of it. */
+/** The first file version that may contain such data. */
 const VERSION = 3;
 
-/** Of one connection to a database. */
-export class BeyondFirst {
+/** Tracks the file's version for one database connection. */
+export class BatchFormat {
   readonly #database: Database;
-  /** The file has that version, and a transaction that is over has given it. */
+  /** Whether a committed transaction has raised the file to that version. */
   #allowed: boolean;
 
   constructor(database: Database) {
@@ -23,30 +23,32 @@ export class BeyondFirst {
     this.#allowed = versionOf(database) >= VERSION;
   }
 
-  /** The file's version has to be raised for these changes, in their own transaction. */
-  isNews(changes: readonly GroupChange[]): boolean {
+  /** Whether these changes require raising the file's version in the same transaction. */
+  needsUpgrade(changes: readonly GroupChange[]): boolean {
     return (
       !this.#allowed &&
-      changes.some(({ entries, incoming }) => goesBeyond(entries) || goesBeyond(incoming))
+      changes.some(
+        ({ entries, incoming }) => needsBatchFormat(entries) || needsBatchFormat(incoming),
+      )
     );
   }
 
-  /** As a part of the transaction that is under way. */
+  /** Raises the version within the current transaction. */
   raise(): void {
     raise(this.#database, NODE_SCHEMA, VERSION);
   }
 
-  /** That transaction has come through. */
+  /** Records that the transaction that raised the version has committed. */
   raised(): void {
     this.#allowed = true;
   }
 }
 
-function goesBeyond(entries: readonly Entry[] = []): boolean {
+function needsBatchFormat(entries: readonly Entry[] = []): boolean {
   let last: Entry | undefined;
   for (const entry of entries) {
     const { key, value, epoch, sequence } = entry;
-    // Entries that were put in by hand have epoch 0, and many of them may have one sequence.
+    // Entries that were seeded directly have epoch 0, and many may share a sequence number.
     const isBatch =
       last?.sequence === sequence && last.epoch === epoch && epoch > 0 && last.key !== key;
     if (isBatch || isSealed(value) || key.startsWith(INTERNAL_PREFIX)) return true;
