@@ -1,17 +1,17 @@
 /**
- * The arrows of the house: who may import whom. They point inward,
+ * The import rules between folders. Dependencies point inward:
  *
- *   main → serving → http, worker → replication → api → entries     (base: everybody's)
+ *   main → serving → http, worker → replication → api → entries     (base is shared)
  *   controller, storage, transport → api                            (they implement its ports)
  *
- * A rule's comment is what its breach prints. `type-only` imports are gone when the code runs, so
- * some rules allow them: a shell may speak of what it doesn't hold.
+ * A rule's comment is printed when the rule is violated. Some rules allow `type-only` imports,
+ * because those create no dependency at run time.
  */
 
-/** A folder of src and nothing else. */
+/** A pattern that matches the files in these folders of src. */
 const inside = (...names) => `^src/(${names.join("|")})/`;
 
-/** Forbids one folder everything but what is listed. */
+/** Rules that allow `from` to import only `to`, and types from `toTypes`. */
 function only({ name, comment, from, to, toTypes = [] }) {
   const allowed = [...to, ...toTypes];
   const rules = [{ name, comment, severity: "error", from, to: { pathNot: allowed } }];
@@ -22,21 +22,21 @@ function only({ name, comment, from, to, toTypes = [] }) {
   return rules;
 }
 
-/** Lets a library in at one place, so that it could be replaced there. */
+/** A rule that confines a library to one place, so that it is easy to replace. */
 function library(name, path) {
   return {
     name: `${name}-in-one-place`,
-    comment: `${name} is known in one place only, so that nothing else depends on it`,
+    comment: `${name} may be imported only in its designated folders`,
     severity: "error",
     from: { path: "^src/", pathNot: path },
     to: { path: `^node_modules/${name}/` },
   };
 }
 
-/** What pure code may use: it asks for no time, no chance and no I/O. */
+/** The files of src/base that pure code may import: they use no clock, randomness or I/O. */
 const PURE_BASE = "^src/base/(arrays|deadline-heap|invariant|errors|hash|utf8|value-bytes)\\.ts$";
 
-/** The rules of replication: each decides from what it is told, so that one number repeats a run. */
+/** The core replication logic. It depends only on its inputs, so a seed reproduces a run. */
 const PURE_REPLICATION =
   "^src/replication/(" +
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
@@ -50,45 +50,45 @@ module.exports = {
   forbidden: [
     {
       name: "no-circular",
-      comment: "what imports each other in a circle is one thing in two files",
+      comment: "these files form an import cycle; merge them or extract the shared part",
       severity: "error",
       from: {},
       to: { circular: true },
     },
     {
       name: "no-orphans",
-      comment: "nobody imports this file, and nothing starts it",
+      comment: "this file is not imported and is not an entry point",
       severity: "error",
       from: { orphan: true, path: "^src/", pathNot: ["^src/main\\.ts$", "\\.d\\.ts$"] },
       to: {},
     },
     {
       name: "no-unresolvable",
-      comment: "this import leads nowhere",
+      comment: "this import cannot be resolved",
       severity: "error",
       from: {},
       to: { couldNotResolve: true, pathNot: "^bun(:|$)" },
     },
     {
       name: "nothing-imports-main",
-      comment: "main.ts wires the parts; a part that needs it has its arrow the wrong way round",
+      comment: "main.ts is the entry point and must not be imported",
       severity: "error",
       from: {},
       to: { path: "^src/main\\.ts$" },
     },
     {
       name: "src-knows-no-tests",
-      comment: "what runs in production does not know its tests, measurements and scripts",
+      comment: "production code must not import tests, benchmarks or scripts",
       severity: "error",
       from: { path: "^src/" },
       to: { path: "^(test|bench|scripts)/" },
     },
     {
       name: "no-dev-dependency-in-src",
-      comment: "a devDependency is not there where the program runs",
+      comment: "a devDependency is not installed in production",
       severity: "error",
       from: { path: "^src/" },
-      // Bun is: the executable contains it.
+      // Bun is the exception, because the executable contains it.
       to: {
         dependencyTypes: ["npm-dev"],
         dependencyTypesNot: ["type-only"],
@@ -97,7 +97,7 @@ module.exports = {
     },
     {
       name: "no-undeclared-dependency",
-      comment: "a package that package.json does not name is there by chance",
+      comment: "this package is not declared in package.json",
       severity: "error",
       from: { path: "^(src|test|bench|scripts)/" },
       to: { dependencyTypes: ["npm-no-pkg", "npm-unknown"] },
@@ -105,19 +105,19 @@ module.exports = {
 
     ...only({
       name: "base-knows-nothing-of-the-domain",
-      comment: "src/base has no word of the domain: it imports only itself",
+      comment: "src/base holds generic utilities and must not import other folders",
       from: { path: inside("base") },
       to: [inside("base"), ...OUTSIDE],
     }),
     ...only({
       name: "entries-are-pure",
-      comment: "src/entries is what a replica holds in memory: it imports itself and PURE_BASE",
+      comment: "src/entries holds a replica's in-memory data and may import only PURE_BASE",
       from: { path: inside("entries") },
       to: [inside("entries"), PURE_BASE],
     }),
     ...only({
-      name: "api-is-what-parts-ask-of-each-other",
-      comment: "src/api declares ports and the data that passes through them, and knows no part",
+      name: "api-declares-interfaces",
+      comment: "src/api declares interfaces and may import only entries and PURE_BASE",
       from: { path: inside("api") },
       to: [inside("api", "entries"), PURE_BASE],
     }),
@@ -129,93 +129,93 @@ module.exports = {
     }),
     ...only({
       name: "replication-knows-ports-not-parts",
-      comment: "src/replication is given its storage and its links by whoever makes a node",
+      comment: "src/replication may import only api, entries and base; inject storage and links",
       from: { path: inside("replication") },
       to: [inside("replication", "api", "entries", "base"), ...OUTSIDE],
     }),
     ...only({
       name: "storage-implements-a-port",
-      comment: "src/storage knows entries, api and base",
+      comment: "src/storage may import only api, entries and base",
       from: { path: inside("storage") },
       to: [inside("storage", "api", "entries", "base"), ...OUTSIDE],
     }),
     ...only({
       name: "transport-implements-ports",
-      comment: "src/transport knows entries, api and base, and as types what nodes say and expect",
+      comment: "src/transport may import only api, entries, base and types from replication",
       from: { path: inside("transport") },
       to: [inside("transport", "api", "entries", "base"), ...OUTSIDE],
       toTypes: [inside("replication")],
     }),
     ...only({
       name: "controller-knows-no-data",
-      comment: "src/controller decides from what workers say: it knows api, entries and base",
+      comment: "src/controller may import only api, entries and base",
       from: { path: inside("controller") },
       to: [inside("controller", "api", "entries", "base")],
     }),
     ...only({
       name: "worker-knows-ports-not-parts",
-      comment: "src/worker is many groups: controller, links and storage are given to it",
+      comment: "src/worker may import only replication, api, entries and base; inject the rest",
       from: { path: inside("worker") },
       to: [inside("worker", "replication", "api", "entries", "base")],
     }),
     ...only({
-      name: "security-knows-no-door",
-      comment: "src/security decides who gets in, by whichever door: it knows api and base",
+      name: "security-is-protocol-independent",
+      comment: "src/security serves both HTTP and Redis, and may import only api and base",
       from: { path: inside("security") },
       to: [inside("security", "api", "base"), ...OUTSIDE],
     }),
     ...only({
       name: "redis-knows-the-service",
-      comment: "src/redis is a door as src/http is: it knows the services of src/api, not the node",
+      comment: "src/redis must use the services of src/api, not their implementations",
       from: { path: inside("redis") },
       to: [inside("redis", "security", "api", "entries", "base"), ...OUTSIDE],
     }),
     ...only({
       name: "http-knows-the-service",
-      comment: "src/http puts the services of src/api on the network, whoever implements them",
+      comment: "src/http must use the services of src/api, not their implementations",
       from: { path: inside("http") },
       to: [
         inside("http", "security", "api", "entries", "base"),
-        // The page's styles go out as they are, and its script as a bundle (page-script.ts).
+        // The console's styles are served as they are, and its script as a bundle.
         "^src/ui/.+\\.(css|svg)$",
         ...OUTSIDE,
       ],
     }),
     ...only({
       name: "the-page-stands-alone",
-      comment: "src/ui runs in a browser and speaks HTTP: it knows itself and base, and no library",
+      comment: "src/ui runs in a browser and may import only the listed helpers, and no library",
       from: { path: inside("ui") },
       to: [
         inside("ui"),
         "^src/base/(arrays|json-text|words|duration|order-statistic)\\.ts$",
         "^src/api/quorum-risk\\.ts$",
       ],
-      // What an answer looks like.
+      // Response types.
       toTypes: [inside("api")],
     }),
     {
-      name: "dialects-are-known-by-the-app-alone",
-      comment: "the reports' dialects are a layer that can be taken away: only http/app.ts adds it",
+      name: "compat-is-imported-only-by-the-app",
+      comment: "the compatibility endpoints must stay removable: only http/app.ts may import them",
       severity: "error",
       from: { path: "^(src|bench)/", pathNot: ["^src/http/app\\.ts$", "^src/http/compat/"] },
       to: { path: "^src/http/compat/" },
     },
     ...only({
       name: "cli-is-a-client",
-      comment: "src/cli speaks to nodes over HTTP: it knows settings and base, not the node",
+      comment: "src/cli and src/lab reach nodes over HTTP and must not import server code",
       from: { path: inside("cli", "lab") },
       to: [
         inside("cli", "lab", "client", "base", "config", "linearizability"),
-        // Where a key belongs, how a worker is asked for itself alone, and how a backup is written.
+        // Pure helpers shared with the server, such as key placement and the backup format.
         "^src/api/(placement|forward-port|backup|idempotency-key|quorum-risk)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
         "^src/api/(keys|transaction)\\.ts$",
-        // How tokens are written, and how `kvnode cluster` reaches the nodes that it has started.
+        // The tokens file format, and secure connections to the nodes of `kvnode cluster`.
         "^src/security/(tokens-file|certificates|secure-dialler)\\.ts$",
         "^package\\.json$",
         ...OUTSIDE,
       ],
-      // What an answer looks like.
+      // Response types.
       toTypes: [inside("api")],
     }),
     {
@@ -227,21 +227,21 @@ module.exports = {
     },
     ...only({
       name: "the-checker-knows-no-store",
-      comment: "src/linearizability judges what clients saw: it knows nothing of what it judges",
+      comment: "src/linearizability must be independent of the store that it checks",
       from: { path: inside("linearizability") },
       to: [inside("linearizability")],
     }),
     ...only({
       name: "the-client-stands-alone",
-      comment: "src/client runs in other people's programs: it knows itself, and no library",
+      comment: "src/client runs in users' programs and must not import other folders or libraries",
       from: { path: inside("client") },
       to: [inside("client")],
-      // What an answer looks like.
+      // Response types.
       toTypes: [inside("api", "base")],
     }),
     ...only({
       name: "settings-stand-alone",
-      comment: "the table of settings knows base alone: it is read before anything starts",
+      comment: "src/config is loaded before anything starts and may import only base",
       from: { path: inside("config") },
       to: [inside("config", "base"), ...OUTSIDE],
     }),
@@ -254,7 +254,7 @@ module.exports = {
   ],
   options: {
     doNotFollow: { path: "node_modules" },
-    // Type-only imports are arrows too.
+    // Type-only imports count as dependencies too.
     tsPreCompilationDeps: true,
     tsConfig: { fileName: "tsconfig.json" },
     enhancedResolveOptions: {

@@ -1,8 +1,8 @@
-# The executable is built in the first stage and is all that the second one adds to its base.
+# The first stage builds the executable, and the second copies it into a minimal image.
 
 FROM oven/bun:1.4.5 AS build
 WORKDIR /build
-# The packages first: a change of the sources alone leaves this layer as it is.
+# Install the dependencies first, so that this layer stays cached when only the sources change.
 COPY package.json package-lock.json bunfig.toml ./
 RUN bun install --frozen-lockfile --production --omit=optional --ignore-scripts
 COPY scripts scripts
@@ -12,19 +12,19 @@ RUN mkdir /build/data
 
 FROM debian:bookworm-slim
 COPY --from=build /build/dist/kvnode /usr/local/bin/kvnode
-# For DATA_DIR=/data: a volume that is new takes its owner from here.
+# For DATA_DIR=/data. A new volume inherits its owner from this directory.
 COPY --from=build --chown=10001:10001 /build/data /data
 VOLUME /data
-# By number, so that nothing has to be added to the base for it.
+# A numeric ID needs no user account in the base image.
 USER 10001:10001
-# A container that starts again may get another's address: a remembered one leads to the wrong node.
+# Do not cache DNS results: a restarted container may get another container's old IP address.
 ENV BUN_CONFIG_DNS_TIME_TO_LIVE_SECONDS=0
-# Memory that was freed is about to be taken again: see src/base/runtime-environment.ts.
+# Keep freed memory in the process for reuse; see src/base/runtime-environment.ts.
 ENV MIMALLOC_PURGE_DELAY=-1
-# An idle node keeps its compiled code.
+# Let an idle node keep its compiled code.
 ENV BUN_IDLE_GC_SECONDS=10
 EXPOSE 5000
-# The start period covers the longest WARM_UP; it ends with the first answer.
+# The start period covers the longest WARM_UP; it ends with the first successful check.
 HEALTHCHECK --interval=5s --timeout=3s --retries=3 --start-period=70s \
   CMD ["/usr/local/bin/kvnode", "health"]
 ENTRYPOINT ["/usr/local/bin/kvnode"]

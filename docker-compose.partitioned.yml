@@ -1,19 +1,19 @@
-# A controller and four workers of one image:
+# A controller and four workers from one image:
 #   docker compose -f docker-compose.partitioned.yml up -d --build
-# The page: http://localhost:8000/ . Take a worker away and give it back:
+# The web console is at http://localhost:8000/. To stop a worker and start it again:
 #   docker compose -f docker-compose.partitioned.yml stop worker2
 #   docker compose -f docker-compose.partitioned.yml start worker2
-# What was written is there again after docker compose down and up.
-# Beside the stack of docker-compose.yml give this one a project of its own (-p kvnode-partitioned):
-# Compose names a project after the folder, and docker-compose 1 would refuse a `name:` in here.
+# The data survives docker compose down and up.
+# To run this alongside docker-compose.yml, add -p kvnode-partitioned. Compose names a project
+# after its directory, and docker-compose 1 does not accept a top-level `name:`.
 
 x-node: &node
   image: kvnode
-  # It is built here; no registry has it.
+  # The image is built locally and is not in any registry.
   pull_policy: never
   networks: [kvstore_partitioned]
   healthcheck:
-    # It asks the node on its own PORT.
+    # The command reads the node's PORT from the environment.
     test: ["CMD", "kvnode", "health"]
     interval: 3s
     timeout: 3s
@@ -21,17 +21,16 @@ x-node: &node
 
 x-worker: &worker
   <<: *node
-  # The controller's service builds the image, for all of them: several that build one tag at the
-  # same time get in each other's way.
+  # Only the controller's service builds the image, because concurrent builds of one tag conflict.
   depends_on: [controller]
 
 x-environment: &environment
   CONTROLLER: http://controller:8000
   REPLICAS: ${REPLICAS:-3}
-  # Copies behind an acknowledged write: one local, one remote.
+  # A write needs two replicas: the primary's and one other.
   WRITE_QUORUM: ${WRITE_QUORUM:-2}
   REQUEST_TIMEOUT: ${REQUEST_TIMEOUT:-2}
-  # In each container the place of a volume of its own.
+  # Each container mounts its own volume here.
   DATA_DIR: /data
 
 services:
@@ -45,7 +44,7 @@ services:
       ROLE: controller
       PORT: 8000
       ADDRESS: http://controller:8000
-      # Who is expected at the first start; others may come at any time.
+      # The workers to expect at the first start. Others can join at any time.
       WORKERS: http://worker1:8001,http://worker2:8002,http://worker3:8003,http://worker4:8004
       REPLICAS: ${REPLICAS:-3}
       WRITE_QUORUM: ${WRITE_QUORUM:-2}
@@ -101,7 +100,7 @@ networks:
   kvstore_partitioned:
     name: kvstore_partitioned
 
-# They outlive the containers; `docker compose down --volumes` removes them.
+# The volumes outlive the containers; `docker compose down --volumes` removes them.
 volumes:
   controller_data:
   worker1_data:

@@ -1,10 +1,10 @@
-# One leader and five followers of one image: docker compose up -d --build
-# With another write quorum: WRITE_QUORUM=1 docker compose up -d
-# What was written is there again after docker compose down and up.
+# One leader and five followers from one image: docker compose up -d --build
+# With a different write quorum: WRITE_QUORUM=1 docker compose up -d
+# The data survives docker compose down and up.
 
 x-node: &node
   image: kvnode
-  # It is built here; no registry has it.
+  # The image is built locally and is not in any registry.
   pull_policy: never
   networks: [kvstore_network]
   healthcheck:
@@ -15,12 +15,12 @@ x-node: &node
 
 x-follower: &follower
   <<: *node
-  # The leader's service builds the image, for all of them: several that build one tag at the same
-  # time get in each other's way, and who has no image must wait for it instead of looking elsewhere.
+  # Only the leader's service builds the image, because concurrent builds of one tag conflict.
+  # The followers wait for that build instead of trying to pull the image.
   depends_on: [leader]
 
 x-environment: &environment
-  # In each container the place of a volume of its own.
+  # Each container mounts its own volume here.
   DATA_DIR: /data
   WRITE_QUORUM: ${WRITE_QUORUM:-3}
   MIN_DELAY: ${MIN_DELAY:-0.1ms}
@@ -99,7 +99,7 @@ networks:
   kvstore_network:
     name: kvstore_network
 
-# They outlive the containers; `docker compose down --volumes` removes them.
+# The volumes outlive the containers; `docker compose down --volumes` removes them.
 volumes:
   leader_data:
   follower1_data:

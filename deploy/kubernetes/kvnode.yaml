@@ -1,6 +1,6 @@
 # Three nodes on three different machines: kubectl apply -f deploy/kubernetes/kvnode.yaml
 # After changing this file, apply it and run deploy/kubernetes/rollout.sh. Needs Kubernetes 1.28.
-# Clients in the cluster connect to http://kvnode:5000, which leads to any ready node.
+# Clients in the cluster connect to http://kvnode:5000, which routes to any ready node.
 
 apiVersion: v1
 kind: Service
@@ -60,7 +60,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: kvnode
-          # Replace with the name under which you pushed the image of the Dockerfile.
+          # Replace with the name of the image that you built from the Dockerfile and pushed.
           image: kvnode
           ports: [{ name: http, containerPort: 5000 }]
           env:
@@ -80,7 +80,7 @@ spec:
             capabilities: { drop: [ALL] }
           # Keep serving until the Service has stopped sending new connections to this pod.
           lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
-          # Restart only a process that hangs: a node that is not ready recovers by itself.
+          # Restart only a process that hangs: a node that is not ready recovers automatically.
           # With TLS all probes need `scheme: HTTPS`; they need no token.
           livenessProbe: { httpGet: { path: /health, port: http }, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /ready, port: http }, periodSeconds: 2 }

@@ -3,8 +3,8 @@
 groups:
   - name: kvnode
     rules:
-      # A first installation is in progress: not every node has been started yet. This excuses
-      # the missing nodes for one hour from the first scrape.
+      # A first installation is in progress: not every node has been started yet. This suppresses
+      # alerts about the missing nodes for one hour from the first scrape.
       - record: job:kvnode_installing
         expr: |
           group by (job) (
@@ -15,7 +15,7 @@ groups:
           and on (job) max_over_time(up[1h]) == 0
           unless on (job) last_over_time(process_start_time_seconds[1d] offset 1h)
 
-      # The first part covers a group that has been founded, the second a cluster that is all down.
+      # The first part covers a group that has been created, the second a cluster that is all down.
       - alert: KvnodeNobodyLeads
         expr: |
           (group by (job) (max_over_time(kvnode_members[1d]) > 0) unless on (job) kvnode_leader == 1)
@@ -44,7 +44,7 @@ groups:
         annotations:
           summary: "Writes to {{ $labels.job }} keep timing out or failing, with unknown outcome."
           action: Run `kvnode status` against any node, and check the followers' disks and network.
-      # A pending loss only says that the group was founded while members were absent. That is
+      # A pending loss only says that the group was created while members were absent. That is
       # normal on a first installation, but not if the node has held more writes before.
       - alert: KvnodePossibleLoss
         expr: |

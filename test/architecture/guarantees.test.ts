@@ -1,6 +1,4 @@
-/**
- * The page of guarantees: each sentence is held by a test, and each test that it names is there.
- */
+/** Checks that every guarantee in the docs cites a test, and that every cited test exists. */
 import { describe, expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,44 +8,45 @@ import { RULES } from "../simulation/truth/violation.ts";
 import { hasTest, testNamesIn } from "./test-names.ts";
 
 const ROOT = join(import.meta.dir, "../..");
-const PAGE = readFileSync(join(ROOT, "docs/guarantees.md"), "utf8");
-const INDEX = readFileSync(join(ROOT, "docs/guarantee-tests.md"), "utf8");
-/** What is promised: in short, and then with all limits. */
-const PROMISES = [
-  between("In short", "Not promised, in short"),
-  between("A write's answer", "What is not promised"),
-];
+const INDEX = readPage("guarantee-tests");
+const SUMMARY = readPage("guarantees");
+const DETAILS = ["group", "features", "partitioned"].map((name) => readPage(`guarantees-${name}`));
+const SUMMARY_LINES_MAX = 80;
 
-/** The text of the page between two of its headlines. */
-function between(first: string, last: string): string {
-  return PAGE.split(`\n## ${first}\n`)[1]?.split(`\n## ${last}\n`)[0] ?? "";
+function readPage(name: string): string {
+  return readFileSync(join(ROOT, `docs/${name}.md`), "utf8");
+}
+
+/** The part of a page that states guarantees: from its first section up to "Not guaranteed". */
+function guaranteesIn(page: string): string {
+  return page.slice(page.indexOf("\n## ")).split("\n## Not guaranteed\n")[0] ?? "";
 }
 
 const CITATION = /\[†\]\(guarantee-tests\.md#([a-z0-9-]+)\)/g;
-const NOTE = /^- <a id="([a-z0-9-]+)"><\/a>`([^`]+)` › (.+)$/;
-/** Of a simulator, which rule of its many, or which misfortune is survived. */
+const ENTRY = /^- <a id="([a-z0-9-]+)"><\/a>`([^`]+)` › (.+)$/;
+/** A citation of a simulator test also names the rule it checks or the fault it injects. */
 const WITH_PART = /^(.+), (?:rule|fault) `([a-zA-Z]+)`$/;
 
-/** The rules, and the misfortunes of a group or of a cluster, whichever this file is about. */
+/** The rule and fault names that a citation of this test file may use. */
 function partsOf(file: string): string[] {
   const misfortunes = file.includes("/partitioned/") ? CLUSTER_MISFORTUNES : MISFORTUNES;
   return [...Object.keys(RULES), ...Object.keys(misfortunes)];
 }
 
 interface Reference {
-  readonly note: string;
+  readonly id: string;
   readonly file: string;
   readonly name: string;
   readonly part: string | undefined;
 }
 
 const references = INDEX.split("\n").flatMap((line): Reference[] => {
-  const [, note = "", file = "", rest = ""] = NOTE.exec(line) ?? [];
+  const [, id = "", file = "", rest = ""] = ENTRY.exec(line) ?? [];
   const [, name = rest, part] = WITH_PART.exec(rest) ?? [];
-  return note === "" ? [] : [{ note, file, name, part }];
+  return id === "" ? [] : [{ id, file, name, part }];
 });
 
-/** Sentences with the notes behind them; what is in backticks or a table has no sentences. */
+/** Splits prose into sentences with their citations, ignoring headings, tables and inline code. */
 function sentencesOf(text: string): string[] {
   const items = text.split(/\n\n|\n(?=- )/).filter((item) => !/^\s*[#|]/.test(item));
   return items.flatMap((item) => {
@@ -60,34 +59,40 @@ function sentencesOf(text: string): string[] {
   });
 }
 
-describe("the page of guarantees", () => {
-  test("names tests that are there", () => {
+describe("the guarantees", () => {
+  test("have a summary that fits on two screens", () => {
+    expect(SUMMARY.split("\n").length).toBeLessThanOrEqual(SUMMARY_LINES_MAX);
+  });
+
+  test("cite only tests that exist", () => {
     expect(references.length).toBeGreaterThan(40);
     const missing = references.filter(({ file, name, part }) => {
       const path = join(ROOT, file);
-      const isThere = existsSync(path) && hasTest(readFileSync(path, "utf8"), name);
-      return !isThere || (part !== undefined && !partsOf(file).includes(part));
+      const exists = existsSync(path) && hasTest(readFileSync(path, "utf8"), name);
+      return !exists || (part !== undefined && !partsOf(file).includes(part));
     });
     expect(missing).toEqual([]);
   });
 
-  test("has a test behind each sentence of what is promised", () => {
-    const [inShort = [], withLimits = []] = PROMISES.map(sentencesOf);
-    expect(inShort.length).toBeGreaterThan(10);
-    expect(withLimits.length).toBeGreaterThan(40);
-    const sentences = [...inShort, ...withLimits];
+  test("cite a test at the end of every sentence", () => {
+    const summary = sentencesOf(guaranteesIn(SUMMARY));
+    const details = DETAILS.map(guaranteesIn).flatMap(sentencesOf);
+    expect(summary.length).toBeGreaterThan(10);
+    expect(details.length).toBeGreaterThan(40);
+    const sentences = [...summary, ...details];
     expect(sentences.filter((sentence) => !sentence.endsWith("†"))).toEqual([]);
   });
 
-  test("has each of its notes once, and uses it", () => {
-    const notes = references.map(({ note }) => note);
-    expect(notes).toEqual([...new Set(notes)]);
-    const used = [...PAGE.matchAll(CITATION)].map(([, note]) => note as string);
-    expect([...new Set(used)].toSorted()).toEqual(notes.toSorted());
+  test("use every entry of the index, which has no duplicates", () => {
+    const ids = references.map(({ id }) => id);
+    expect(ids).toEqual([...new Set(ids)]);
+    const pages = [SUMMARY, ...DETAILS, readPage("limitations")].join("\n");
+    const used = [...pages.matchAll(CITATION)].map(([, id]) => id as string);
+    expect([...new Set(used)].toSorted()).toEqual(ids.toSorted());
   });
 });
 
-describe("the names of tests", () => {
+describe("test names", () => {
   const source = [
     'const table = [["is closed twice"]];',
     'describe("a store", () => {',
@@ -98,7 +103,7 @@ describe("the names of tests", () => {
     "});",
   ].join("\n");
 
-  test("are read with what they stand in", () => {
+  test("include the names of the enclosing describe blocks", () => {
     expect(testNamesIn(source)).toEqual([
       "a store › keeps what it is given",
       `a store › keeps \${many} keys, %s`,
@@ -107,7 +112,7 @@ describe("the names of tests", () => {
     ]);
   });
 
-  test("are known as the source has them and as a run prints them, and no others", () => {
+  test("match only as written in the source or as printed by a run", () => {
     const known = ["keeps what it is given", "keeps 12 keys, twice", "is closed twice"];
     expect(known.filter((name) => !hasTest(source, `a store › ${name}`))).toEqual([]);
     const unknown = ["keeps 12 keys", "keeps", "is closed", "%s keeps more"];

@@ -1,12 +1,12 @@
-/** The names of the tests in a file of tests, read from its source without running it. */
+/** Extracts test names from a test file's source without running it. */
 import ts from "typescript";
 
-/** What stands for something that only the run knows: `${SEEDS}`, `%s`, `$name`. */
+/** A part of a name that is filled in at run time: `${SEEDS}`, `%s`, `$name`. */
 const PLACEHOLDER = /\$\{[^}]*\}|%[a-z#]|\$[a-zA-Z]\w*/g;
 
 const read = new Map<string, readonly string[]>();
 
-/** Each test's name behind those of what it stands in: `describe › test`, as the source has it. */
+/** Returns each test's full name as written in the source, in the form `describe › test`. */
 export function testNamesIn(source: string): readonly string[] {
   const known = read.get(source);
   if (known !== undefined) {
@@ -30,7 +30,7 @@ export function testNamesIn(source: string): readonly string[] {
   return names;
 }
 
-/** Has this source a test of that name, as it stands there or as a run prints it? */
+/** Whether the source has a test with this name, either as written or as a run prints it. */
 export function hasTest(source: string, name: string): boolean {
   return testNamesIn(source).some((pattern) => {
     const parts = pattern.split(PLACEHOLDER);
@@ -39,12 +39,12 @@ export function hasTest(source: string, name: string): boolean {
   });
 }
 
-/** False where the test's own part is nothing but a placeholder: that would be any name. */
+/** False if the test's own title is only a placeholder, which would match any name. */
 function hasWords(pattern: string): boolean {
   return /\w{3}/.test(lastOf(pattern).replaceAll(PLACEHOLDER, ""));
 }
 
-/** How the name stands in a table of cases. */
+/** The test's own title as a string literal, as it would appear in a table of cases. */
 function rowOf(name: string): string {
   return `"${lastOf(name)}"`;
 }
@@ -67,7 +67,9 @@ function titleOf(
   return ts.isTemplateExpression(first) ? { kind, title: first.getText().slice(1, -1) } : undefined;
 }
 
-/** `test` of `test(…)`, `test.each(…)(…)`, `test.concurrent.each(…)(…)`. */
+/**
+ * The leftmost identifier: `test` in `test(…)`, `test.each(…)(…)` or `test.concurrent.each(…)(…)`.
+ */
 function rootOf(expression: ts.Expression): string | undefined {
   if (ts.isIdentifier(expression)) {
     return expression.text;

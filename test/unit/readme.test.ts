@@ -1,4 +1,4 @@
-/** What the README and the pages behind it say must be what the code says. */
+/** Checks that the README and the docs agree with the code. */
 import { describe, expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -9,42 +9,44 @@ import { commandLine } from "../support/command-line.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 const README = read("README.md");
-/** The pages that people write; the folders beside them hold what a benchmark has measured. */
+/** The handwritten pages. The subdirectories of docs hold benchmark results. */
 const DOCS = readdirSync(join(ROOT, "docs"))
   .filter((name) => name.endsWith(".md"))
   .map((name) => `docs/${name}`);
-const PAGES = ["README.md", "CONTRIBUTING.md", ...DOCS];
+const PAGES = ["README.md", "CONTRIBUTING.md", "SECURITY.md", ...DOCS];
 const README_CHARACTERS = 5000;
 
 function read(file: string): string {
   return readFileSync(join(ROOT, file), "utf8");
 }
 
-/** Without blocks of code, in which a `#` begins a comment and no headline. */
+/** A page without its code blocks, where `#` starts a comment instead of a heading. */
 function proseOf(file: string): string {
   return read(file).replace(/^```[\s\S]*?^```/gm, "");
 }
 
-/** The anchors of a page, made of its headlines as GitHub does it. */
+/** A page's explicit anchors, and those that GitHub derives from its headings. */
 function anchorsOf(file: string): string[] {
-  const headlines = proseOf(file).matchAll(/^#+ (.+)$/gm);
-  return [...headlines].map(([, headline = ""]) =>
-    headline
+  const headings = proseOf(file).matchAll(/^#+ (.+)$/gm);
+  const explicit = [...proseOf(file).matchAll(/<a id="([^"]+)">/g)].map(([, id = ""]) => id);
+  const derived = [...headings].map(([, heading = ""]) =>
+    heading
       .toLowerCase()
       .replace(/[^\p{L}\p{N} _-]/gu, "")
       .replaceAll(" ", "-"),
   );
+  return [...explicit, ...derived];
 }
 
-/** What a page links to or shows, but for other sites. */
+/** The targets of a page's links and images, except external ones. */
 function linksOf(file: string): string[] {
   const links = [...proseOf(file).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = ""]) => link);
   return links.filter((link) => !/^https?:/.test(link));
 }
 
-/** The first two columns of the table of codes under a headline, without its head. */
-function rowsOf(page: string, headline: string): string[][] {
-  const section = read(page).split(`\n## ${headline}\n`)[1]?.split("\n## ")[0] ?? "";
+/** The first two columns of the table of codes under a heading, without the header row. */
+function rowsOf(page: string, heading: string): string[][] {
+  const section = read(page).split(`\n## ${heading}\n`)[1]?.split("\n## ")[0] ?? "";
   const rows = section.matchAll(/^\| `?([a-z_0-9]+)`? \| ([^|]+) \|/gm);
   return [...rows].slice(1).map(([, code = "", text = ""]) => [code, text]);
 }
@@ -54,7 +56,7 @@ describe("the README", () => {
     expect([...README].length).toBeLessThanOrEqual(README_CHARACTERS);
   });
 
-  test("has its first command by line 27, and breaks something before line 45", () => {
+  test("has its first command by line 27, and injects a fault before line 45", () => {
     const lines = README.split("\n");
     const firstCommand = lines.findIndex((line) => line.startsWith("```sh")) + 2;
     const firstFault = lines.findIndex((line) => line.startsWith("kill")) + 1;
@@ -71,15 +73,15 @@ describe("the README", () => {
     }
   });
 
-  test("names every page of docs in its table", () => {
-    const [, table = ""] = README.split("\n## Pages\n");
-    const named = [...table.matchAll(/^\| \[[^\]]+\]\((docs\/[^)]+)\)/gm)].map(([, page]) => page);
+  test("links to every page of the docs in its table", () => {
+    const [, table = ""] = README.split("\n## Documentation\n");
+    const named = [...table.matchAll(/\]\((docs\/[^)]+)\)/g)].map(([, page]) => page);
     expect(named.toSorted()).toEqual(DOCS.toSorted());
   });
 });
 
-describe("the pages", () => {
-  test("lead somewhere with every link and anchor", () => {
+describe("the docs", () => {
+  test("have no broken links or anchors", () => {
     for (const page of PAGES) {
       const lost = linksOf(page).filter((link) => {
         const [path = "", anchor] = link.split("#");
@@ -92,7 +94,7 @@ describe("the pages", () => {
     expect(PAGES.flatMap(linksOf).length).toBeGreaterThan(50);
   });
 
-  test("name files of the sources that are there", () => {
+  test("mention only source files that exist", () => {
     for (const page of PAGES) {
       const names = [
         ...proseOf(page).matchAll(/`((?:src|test|bench(?!\/out)|scripts)\/[\w./-]+)`/g),
@@ -102,12 +104,12 @@ describe("the pages", () => {
     }
   });
 
-  test("name scripts that package.json has, and CONTRIBUTING.md all of them", () => {
+  test("mention only existing npm scripts, and CONTRIBUTING.md lists them all", () => {
     const { scripts } = JSON.parse(read("package.json"));
     const named = (page: string) =>
       [...read(page).matchAll(/\bnpm run (?:-s )?([a-z:]+)/g)].map(([, name = ""]) => name);
     expect(PAGES.flatMap(named).filter((name) => !(name in scripts))).toEqual([]);
-    // These have commands of their own: `npm start`, `npm test`, `npm pack` and scripts/release.
+    // These are run as `npm start`, `npm test`, `npm pack` and scripts/release.
     const others = ["start", "test", "postpack", "release"];
     const expected = Object.keys(scripts).filter((name) => !others.includes(name));
     expect([...new Set(named("CONTRIBUTING.md"))].toSorted()).toEqual(expected.toSorted());
@@ -120,23 +122,23 @@ describe("the pages", () => {
     expect(rows.map(([, name]) => name)).toEqual(program.commands.map((each) => each.name()));
   });
 
-  test("have the table of settings that the settings make", () => {
+  test("contain the generated table of settings", () => {
     const table = read("docs/settings.md").split(/<!-- (?:settings:|end of settings).*-->/)[1];
     expect(table?.trim()).toBe(settingsTable().trim());
   });
 
-  test("have the exit codes that every command's help has", () => {
+  test("list the same exit codes as the help text", () => {
     const lines = [...EXIT_HELP.matchAll(/^ +(\d+) +(.+)$/gm)];
     expect(lines.length).toBeGreaterThan(3);
     const codes = lines.map(([, code = "", text = ""]) => [code, text]);
     expect(rowsOf("docs/settings.md", "Exit codes")).toEqual(codes);
   });
 
-  test("say of every error code which status it has", () => {
-    const said = rowsOf("docs/http-api.md", "Errors").map(([code, status = ""]) => [
+  test("give the HTTP status of every error code", () => {
+    const documented = rowsOf("docs/http-api.md", "Errors").map(([code, status = ""]) => [
       code,
       Number.parseInt(status, 10),
     ]);
-    expect(Object.fromEntries(said)).toEqual(ERROR_STATUS);
+    expect(Object.fromEntries(documented)).toEqual(ERROR_STATUS);
   });
 });

@@ -1,4 +1,4 @@
-/** The nightly backup: the commands of the systemd unit and of the crontab entry, really run. */
+/** Runs the nightly backup commands from the systemd unit and the documented crontab entry. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import * as fs from "node:fs";
 import { join, resolve } from "node:path";
@@ -26,7 +26,7 @@ function read(file: string): string {
   return fs.readFileSync(join(ROOT, file), "utf8").replaceAll("/usr/local/bin/kvnode", program);
 }
 
-/** A directory with these files, all of them years old. */
+/** Creates a directory with these files, all dated years ago. */
 function directoryWith(names: readonly string[]): string {
   const directory = newDirectory();
   for (const name of names) {
@@ -53,7 +53,7 @@ async function runUnit(names: readonly string[], settings: Record<string, string
   return { code, files: fs.readdirSync(env.STATE_DIRECTORY).sort() };
 }
 
-test("the unit keeps the newest backups and files that are not its own", async () => {
+test("the unit keeps the newest backups and unrelated files", async () => {
   const abandoned = `.${OLD[0]}.0123456789ab.part`;
   expect(await runUnit([...OLD, abandoned, "kv-manual.kvbackup.zst"], { KEEP: "2" })).toEqual({
     code: 0,
@@ -61,7 +61,7 @@ test("the unit keeps the newest backups and files that are not its own", async (
   });
 });
 
-test("the unit deletes nothing if the backup fails, or KEEP is wrong", async () => {
+test("the unit deletes nothing if the backup fails or KEEP is invalid", async () => {
   const broken = Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
@@ -87,10 +87,10 @@ test.skipIf(Bun.which("systemd-analyze") === null)("systemd accepts the unit and
     return join(directory, name);
   });
   const { exitCode, stderr } = Bun.spawnSync(["systemd-analyze", "verify", ...files]);
-  expect({ exitCode, said: stderr.toString() }).toEqual({ exitCode: 0, said: "" });
+  expect({ exitCode, output: stderr.toString() }).toEqual({ exitCode: 0, output: "" });
 });
 
-test("the crontab entry of the docs deletes old backups only after a new one", async () => {
+test("the documented crontab entry deletes old backups only after a successful one", async () => {
   const [, entry = ""] = /^0 3 \* \* \* (.*)$/m.exec(read("docs/backup.md")) ?? [];
   // cron ends the command at the first % that is not escaped.
   const [line = ""] = entry.split(/(?<!\\)%/);

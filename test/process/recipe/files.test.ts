@@ -1,4 +1,4 @@
-/** The files of `deploy/`: what they name is what the program, the image and the tools know. */
+/** Checks that the files in `deploy/` agree with the program, the image and each other. */
 
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { temporaryDirectories } from "../../support/temporary-directory.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
 const newDirectory = temporaryDirectories();
-/** Of the runtime; the Dockerfile sets them too. */
+/** Variables of the Bun runtime, which the Dockerfile also sets. */
 const RUNTIME = [...Object.keys(RUNTIME_ENVIRONMENT), "BUN_CONFIG_DNS_TIME_TO_LIVE_SECONDS"];
 const FILES = readdirSync(join(ROOT, "deploy"), { recursive: true, withFileTypes: true })
   .filter((entry) => entry.isFile())
@@ -51,15 +51,15 @@ const resources = Bun.YAML.parse(read("deploy/kubernetes/kvnode.yaml")) as reado
 const pod = resources.find(({ kind }) => kind === "StatefulSet")?.spec.template?.spec;
 const container = pod?.containers[0];
 
-/** The settings that the unit and its file give a node. */
+/** The environment that the systemd unit and kvnode.env give a node. */
 function unitSettings(): Record<string, string> {
   const unit = [...read("deploy/systemd/kvnode.service").matchAll(/^Environment=(\w+)=(.*)$/gm)];
   const shared = [...read("deploy/systemd/kvnode.env").matchAll(/^(\w+)=(.*)$/gm)];
   return Object.fromEntries([...unit, ...shared].map(([, name = "", value = ""]) => [name, value]));
 }
 
-describe("the files of deploy", () => {
-  test("are YAML and JSON where their names say so", () => {
+describe("the files in deploy", () => {
+  test("are valid YAML or JSON, according to their extension", () => {
     for (const file of FILES) {
       const text = readFileSync(file, "utf8");
       if (/\.ya?ml$/.test(file)) expect(Bun.YAML.parse(text)).toBeObject();
@@ -68,7 +68,7 @@ describe("the files of deploy", () => {
     expect(FILES.length).toBeGreaterThan(8);
   });
 
-  test("name settings that there are, and the same group everywhere", () => {
+  test("use only known settings and configure the same group", () => {
     const kubernetes = container?.env.map(({ name, value }) => [name, value]) ?? [];
     const environments: Record<string, unknown>[] = [
       unitSettings(),
@@ -108,7 +108,7 @@ describe("the files of deploy", () => {
   });
 });
 
-test.skipIf(Bun.which("systemd-analyze") === null)("systemd can read the unit", () => {
+test.skipIf(Bun.which("systemd-analyze") === null)("systemd accepts the unit", () => {
   const [program = ""] = KVNODE_COMMAND;
   const file = join(newDirectory(), "kvnode.service");
   writeFileSync(
@@ -116,5 +116,5 @@ test.skipIf(Bun.which("systemd-analyze") === null)("systemd can read the unit", 
     read("deploy/systemd/kvnode.service").replace("/usr/local/bin/kvnode", program),
   );
   const { exitCode, stderr } = Bun.spawnSync(["systemd-analyze", "verify", file]);
-  expect({ exitCode, said: stderr.toString() }).toEqual({ exitCode: 0, said: "" });
+  expect({ exitCode, output: stderr.toString() }).toEqual({ exitCode: 0, output: "" });
 });

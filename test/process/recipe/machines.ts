@@ -1,7 +1,8 @@
 /**
- * Machines as docs/operations.md speaks of them, on this one: each has a directory for what would
- * be its root, and an address of its own. The page's commands run as they stand there, but for the
- * names of machines and files; only `systemctl` is played here, by the unit of `deploy/`.
+ * Emulates the machines from the deployment, upgrade and recovery docs on this host. Each one has
+ * its own root directory and port. The documented commands run unchanged except for host names and
+ * paths; only `ssh`, `sudo` and `systemctl` are emulated, the last by reading the unit from
+ * `deploy/`.
  */
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
@@ -10,23 +11,25 @@ import { freePorts } from "../../support/free-port.ts";
 import { KVNODE_COMMAND, type KvnodeProcess, startKvnode } from "../../support/kvnode-process.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
-const PAGE = readFileSync(join(ROOT, "docs/operations.md"), "utf8");
+const PAGES = ["deploy", "upgrade", "recovery"].map((name) => {
+  return readFileSync(join(ROOT, `docs/${name}.md`), "utf8");
+});
 const UNIT = "/etc/systemd/system/kvnode.service";
-/** What stands below a machine's own root. */
+/** Matches the start of an absolute path that must be moved under a machine's root directory. */
 const OWN_PATH = /(?<![\w./])\/(?=(?:etc|usr\/local|var\/lib)\/)/g;
 
-/** The lines of the page's commands under a headline, block by block. */
-export function commandsUnder(headline: string): readonly (readonly string[])[] {
-  const [, rest = ""] = PAGE.split(`# ${headline}\n`);
+/** The shell blocks under a heading of the docs, each as a list of lines. */
+export function commandsUnder(heading: string): readonly (readonly string[])[] {
+  const [, rest = ""] = PAGES.join("\n## \n").split(`# ${heading}\n`);
   const section = rest.split(/^#{2,} /m)[0] ?? "";
   const blocks = [...section.matchAll(/^```sh\n([\s\S]*?)^```/gm)];
-  if (blocks.length === 0) throw new Error(`no commands under "${headline}"`);
+  if (blocks.length === 0) throw new Error(`no commands under "${heading}"`);
   return blocks.map(([, text = ""]) => text.trim().split("\n"));
 }
 
 export class Machines {
   readonly #directory: string;
-  /** By the address that the page gives it, as `db1:5000`. */
+  /** Ports by documented address, such as `db1:5000`. */
   readonly #ports: ReadonlyMap<string, number>;
   readonly #running = new Map<string, KvnodeProcess>();
 
@@ -48,7 +51,7 @@ export class Machines {
     return [...this.#ports.keys()].map((address) => address.split(":")[0] as string);
   }
 
-  /** Where what the page calls `db1:5000` is to be found. */
+  /** The real URL of a machine such as `db1`. */
   urlOf(name: string): string {
     return `http://127.0.0.1:${this.#portOf(name)}`;
   }
@@ -57,23 +60,23 @@ export class Machines {
     return join(this.#directory, name, path);
   }
 
-  /** Runs lines of the page one after the other, on this machine or where `ssh` leads. */
+  /** Runs documented commands in order, on the machine `here` or on the one that `ssh` names. */
   async run(lines: readonly string[], here = "db1"): Promise<string> {
-    let said = "";
+    let output = "";
     for (const line of lines) {
       const [command = ""] = line.split(/\s+#/);
       const [, there = here, words = ""] = /^(?:ssh (\w+) )?(?:sudo )?(.*)$/.exec(command) ?? [];
       const [, action] = /^systemctl (start|stop|restart|enable --now) kvnode$/.exec(words) ?? [];
-      if (action === undefined) said += await this.#shell(words, there);
+      if (action === undefined) output += await this.#shell(words, there);
       else {
         if (action === "stop" || action === "restart") await this.#end(there, "SIGTERM");
         if (action !== "stop") this.#start(there);
       }
     }
-    return said;
+    return output;
   }
 
-  /** Its power is cut. */
+  /** Kills a machine's node, as a power failure would. */
   async lose(name: string): Promise<void> {
     await this.#end(name, "SIGKILL");
   }
@@ -84,13 +87,13 @@ export class Machines {
 
   async #shell(words: string, name: string): Promise<string> {
     const line = this.#translate(words, name).replaceAll(" deploy/", ` ${ROOT}/deploy/`);
-    // The page's commands remove and overwrite things: never any of this machine's own.
+    // The commands delete and overwrite files, so they must never touch a real path on this host.
     const outside = [...line.matchAll(/(?<=[\s=])\/[^\s=]*/g)].map(([path]) => path);
     const isOurs = (path: string) => path.startsWith(`${this.#directory}/`);
     const isRead = (path: string) => path.startsWith(`${ROOT}/deploy/`);
     invariant(
       outside.every((path) => isOurs(path) || isRead(path)),
-      `${line} stays inside`,
+      `${line} stays inside the test directory`,
     );
     const PATH = [this.#directory, process.env.PATH].join(delimiter);
     const env = { ...process.env, PATH };

@@ -1,4 +1,4 @@
-/** The procedures of docs/operations.md, as they stand there, with real nodes. */
+/** Runs the documented deployment, upgrade and recovery procedures against real nodes. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { call } from "../../support/call.ts";
@@ -15,7 +15,7 @@ afterEach(async () => {
   await machines?.end();
 });
 
-/** Installed and started as the page says it. */
+/** Installs and starts three machines as docs/deploy.md describes. */
 async function threeMachines(): Promise<Machines> {
   const started = new Machines(newDirectory(), THREE);
   machines = started;
@@ -35,7 +35,7 @@ async function allReady(group: Machines): Promise<void> {
   await waitUntil(ready, { what: "all machines to be ready", timeoutMs: 30_000 });
 }
 
-/** Resolves when the key is written, however often that has to be tried. */
+/** Writes the key, retrying until it succeeds. */
 async function put(group: Machines, name: string, key: string): Promise<void> {
   const written = async () => {
     return (await call("PUT", `${group.urlOf(name)}/kv/${key}`, { value: key })).status === 200;
@@ -49,8 +49,8 @@ async function expectKeys(group: Machines, name: string, keys: readonly string[]
   }
 }
 
-describe("the recipe for three machines", () => {
-  test("makes a group that takes any call anywhere and survives the loss of any one", async () => {
+describe("the documented three-machine deployment", () => {
+  test("accepts writes at every node and survives the loss of any one machine", async () => {
     const group = await threeMachines();
     const [, commands = []] = commandsUnder("Three machines");
     expect(await group.run(commands)).toContain("synced");
@@ -65,7 +65,7 @@ describe("the recipe for three machines", () => {
     }
   }, 120_000);
 
-  test("upgrades one machine after the other", async () => {
+  test("supports a rolling upgrade", async () => {
     const group = await threeMachines();
     const [lines = []] = commandsUnder("Rolling upgrade");
     const keys: string[] = [];
@@ -77,18 +77,18 @@ describe("the recipe for three machines", () => {
     await expectKeys(group, "db1", keys);
   }, 120_000);
 
-  test("replaces a machine whose disk is lost, the first one too", async () => {
+  test("replaces a machine that lost its disk, even the first member", async () => {
     const group = await threeMachines();
     await put(group, "db1", "kept");
     await group.lose("db1");
     await put(group, "db2", "after");
     const [lines = []] = commandsUnder("A lost machine");
-    const said = await group.run(lines);
-    expect(said).toContain("no answer");
+    const output = await group.run(lines);
+    expect(output).toContain("no answer");
     await expectKeys(group, "db1", ["kept", "after"]);
   }, 120_000);
 
-  test("goes on with a copy of the controller's directory", async () => {
+  test("restores a controller from a copy of its directory", async () => {
     const workers = ["db1:5000", "db2:5000", "db3:5000"];
     const group = new Machines(newDirectory(), ["ctl:8000", ...workers]);
     machines = group;
@@ -119,7 +119,7 @@ const mounts = typeof probe !== "string";
 if (mounts) probe.unmount();
 
 test.skipIf(!mounts)(
-  "the recipe for a full disk names it, and it goes on",
+  "the documented procedure for a full disk identifies the node, which then recovers",
   async () => {
     const group = await threeMachines();
     const small = mountSmallDisk(64 * 1024);
@@ -135,7 +135,7 @@ test.skipIf(!mounts)(
       try {
         for (;;) appendFileSync(filling, block);
       } catch {
-        // It is full.
+        // The disk is now full.
       }
       const [lines = []] = commandsUnder("A full disk");
       const isVacuum = (line: string) => line.includes("journalctl");
@@ -143,9 +143,9 @@ test.skipIf(!mounts)(
         await put(group, "db1", "meanwhile");
         return (await group.run(lines.slice(0, 1))).includes("db2");
       };
-      await waitUntil(noticed, { what: "the full disk to be named", timeoutMs: 30_000 });
+      await waitUntil(noticed, { what: "the full disk to be reported", timeoutMs: 30_000 });
       await group.run(lines.slice(1).filter((line) => line.includes("df ")));
-      // What the page removes are logs of systemd.
+      // The documented command would delete the host's systemd journal, so it is not run.
       expect(lines.some(isVacuum)).toBe(true);
       rmSync(filling);
       await group.run(lines.slice(-1));

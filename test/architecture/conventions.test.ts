@@ -1,4 +1,4 @@
-/** The rules of the house that neither the linter nor the dependency checker can see. */
+/** Project conventions that neither the linter nor the dependency checker can enforce. */
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -7,7 +7,7 @@ import { RUNTIME_ENVIRONMENT } from "../../src/base/runtime-environment.ts";
 const ROOT = join(import.meta.dir, "../..");
 const COLUMNS = 100;
 
-/** What stands at the top; a new file there is a decision, and goes into this list. */
+/** The allowed top-level entries. Add a new one here only on purpose. */
 const TOP_LEVEL = [
   ...[".ci", ".github", ".vscode", "bench", "deploy", "docs", "scripts", "src", "test"],
   ...[".dependency-cruiser.cjs", ".dockerignore", ".editorconfig", ".gitignore", "biome.jsonc"],
@@ -16,7 +16,7 @@ const TOP_LEVEL = [
   ...["tsconfig.json", "CONTRIBUTING.md", "LICENSE", "README.md", "SECURITY.md"],
 ];
 
-/** Ways out of a pure function that are no name of their own, so that the linter lets them pass. */
+/** Impure constructs that the linter misses, because they are not plain globals. */
 const IMPURE = /\bMath\s*\.\s*random\b|\bimport\.meta\b|\bimport\s*\(|\brequire\s*\(/;
 
 function filesIn(folder: string, pattern = "**/*.{ts,mjs,cjs}"): string[] {
@@ -27,7 +27,7 @@ function read(file: string): string {
   return readFileSync(join(ROOT, file), "utf8");
 }
 
-/** Every `file:line: text` whose line the predicate picks, without comments where asked. */
+/** Returns `file:line: text` for each line that matches, optionally ignoring comments. */
 function linesWhere(files: string[], picks: (line: string) => boolean, withComments = true) {
   return files.flatMap((file) => {
     const text = withComments ? read(file) : withoutComments(read(file));
@@ -42,7 +42,7 @@ function withoutComments(text: string): string {
   return text.replace(/\/\*[\s\S]*?\*\//g, blank).replace(/(^|\s)\/\/.*/g, blank);
 }
 
-/** For each folder of src the others that its files import from. */
+/** Maps each folder of src to the other folders that it imports from. */
 function importsBetweenFolders(): Record<string, string[]> {
   const found = new Map<string, Set<string>>();
   for (const file of filesIn("src", "**/*.ts")) {
@@ -55,13 +55,13 @@ function importsBetweenFolders(): Record<string, string[]> {
   return Object.fromEntries([...found].map(([from, to]) => [from, [...to].sort()]));
 }
 
-/** `src/http/app.ts` belongs to http, and `src/main.ts` is a part of its own. */
+/** `src/http/app.ts` belongs to "http", and `src/main.ts` counts as "main". */
 function partOf(file: string): string | undefined {
   return /^src\/([a-z]+)/.exec(file)?.[1];
 }
 
-describe("the house", () => {
-  test("entries, api and replication take randomness as an argument and load nothing", () => {
+describe("project conventions", () => {
+  test("entries, api and replication use neither Math.random nor dynamic imports", () => {
     const files = ["src/entries", "src/api", "src/replication"].flatMap((dir) => filesIn(dir));
     expect(files.length).toBeGreaterThan(50);
     expect(linesWhere(files, (line) => IMPURE.test(line), false)).toEqual([]);
@@ -76,15 +76,17 @@ describe("the house", () => {
     expect(found).toEqual([]);
   });
 
-  test("every file of entries opens with what it is for", () => {
-    const silent = filesIn("src/entries").filter((file) => !read(file).startsWith("/**"));
-    expect(silent).toEqual([]);
+  test("every file in src/entries starts with a doc comment", () => {
+    const undocumented = filesIn("src/entries").filter((file) => !read(file).startsWith("/**"));
+    expect(undocumented).toEqual([]);
   });
 
-  test("is drawn in CONTRIBUTING.md as it is: who imports whom", () => {
+  test("the import diagram in CONTRIBUTING.md matches the code", () => {
     const drawn = [...read("CONTRIBUTING.md").matchAll(/^([a-z]+) +→ +([a-z ]+)$/gm)];
-    const said = Object.fromEntries(drawn.map(([, from, to]) => [from, to?.trim().split(/ +/)]));
-    expect(said).toEqual(importsBetweenFolders());
+    const documented = Object.fromEntries(
+      drawn.map(([, from, to]) => [from, to?.trim().split(/ +/)]),
+    );
+    expect(documented).toEqual(importsBetweenFolders());
   });
 
   test(`no line is longer than ${COLUMNS} columns`, () => {
@@ -93,14 +95,14 @@ describe("the house", () => {
     expect(linesWhere(files, (line) => [...line].length > COLUMNS)).toEqual([]);
   });
 
-  test("the linter is switched off nowhere without a reason", () => {
+  test("every lint suppression gives a reason", () => {
     const files = ["src", "test", "bench", "scripts"].flatMap((folder) => filesIn(folder));
     const unexplained = /(biome-ignore(?!.*: \S+ \S+)|@ts-(ignore|nocheck|expect-error))(?!\()/;
-    const others = files.filter((file) => !file.endsWith("house.test.ts"));
+    const others = files.filter((file) => !file.endsWith("conventions.test.ts"));
     expect(linesWhere(others, (line) => unexplained.test(line))).toEqual([]);
   });
 
-  test("the top level holds what belongs there and nothing else", () => {
+  test("the top level contains only the allowed entries", () => {
     const ignored = read(".gitignore").split("\n").filter(Boolean);
     const isIgnored = (name: string) =>
       name === ".git" || ignored.some((rule) => new Bun.Glob(rule.replace(/\/$/, "")).match(name));
@@ -108,18 +110,18 @@ describe("the house", () => {
     expect(found.filter((name) => !TOP_LEVEL.includes(name))).toEqual([]);
   });
 
-  test("the image is built with the Bun that package.json pins", () => {
+  test("the image is built with the Bun version that package.json pins", () => {
     const { devDependencies } = JSON.parse(read("package.json"));
     expect(read("Dockerfile")).toContain(`FROM oven/bun:${devDependencies.bun} `);
   });
 
-  test("the image sets what a node's allocator is to read", () => {
+  test("the image sets the runtime's environment variables", () => {
     for (const [name, text] of Object.entries(RUNTIME_ENVIRONMENT)) {
       expect(read("Dockerfile")).toContain(`\nENV ${name}=${text}\n`);
     }
   });
 
-  test("docker-compose 1 can read the Compose files: it refuses `name:`, for one", () => {
+  test("the Compose files avoid keys that docker-compose 1 rejects, such as `name:`", () => {
     for (const file of ["docker-compose.yml", "docker-compose.partitioned.yml"]) {
       const keys = Object.keys(Bun.YAML.parse(read(file)) as object);
       const known = ["services", "networks", "volumes"];
