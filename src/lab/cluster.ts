@@ -1,4 +1,4 @@
-/** `kvnode cluster`: a whole cluster on this machine, as child processes of this one. */
+/** `kvnode cluster`: runs a whole cluster on this machine, with each node as a child process. */
 import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -11,19 +11,13 @@ import { goOnUnheard } from "../cli/output.ts";
 import { readCluster } from "../cli/partitioned/cluster-status.ts";
 import { FOLLOWERS_MAX } from "../config/address.ts";
 import { PARTITIONS_MAX, REPLICAS_MAX, variablesOf } from "../config/table.ts";
+import { runAutoFailover } from "./cluster/auto-failover.ts";
 import { secureCluster } from "./cluster/cluster-security.ts";
-import { controllerScout } from "./cluster/controller-scout.ts";
+import { controllerLeaderFinder } from "./cluster/controller-leader.ts";
 import { FailoverWatch } from "./cluster/failover-watch.ts";
-import { runHealing } from "./cluster/healing-cluster.ts";
-import {
-  keptFollowers,
-  type StoredMembers,
-  sayKeptFollowers,
-  sayOtherKind,
-} from "./cluster/kept-data.ts";
 import { showPartitionedLine } from "./cluster/log-lines.ts";
 import { type ClusterPlan, planCluster } from "./cluster/plan.ts";
-import { hasController, planHealing } from "./cluster/plan-healing.ts";
+import { hasController, planAutoFailover } from "./cluster/plan-auto-failover.ts";
 import {
   LAB,
   LOCAL_WORKERS_MAX,
@@ -33,11 +27,17 @@ import {
 import { refuseTakenPorts } from "./cluster/ports.ts";
 import { refusalWatch } from "./cluster/refusal-watch.ts";
 import { RunningCluster } from "./cluster/running-cluster.ts";
+import {
+  noteOtherKind,
+  noteStoredFollowers,
+  type StoredMembers,
+  storedFollowers,
+} from "./cluster/stored-data.ts";
 import { welcomeToGroup, welcomeToLab, welcomeToPartitioned } from "./cluster/welcome.ts";
 import { ClusterLab } from "./faults/cluster-lab.ts";
 import { type LabPage, serveLab } from "./faults/serve-lab.ts";
 
-/** What the command itself looks at; the other flags are settings of the nodes. */
+/** The flags that the command itself reads. The others are passed to the nodes as settings. */
 interface ClusterFlags {
   readonly followers?: number;
   readonly partitioned?: boolean;
@@ -53,7 +53,7 @@ interface ClusterFlags {
   readonly verbose?: boolean;
 }
 
-/** What the command needs of the rest of the program. */
+/** The command's dependencies on the rest of the program. */
 export interface ClusterParts {
   readonly storedMembers: StoredMembers;
   readonly labPage: LabPage;
@@ -65,33 +65,32 @@ const LEADER_PORT = 5000;
 const CONTROLLER_PORT = 8000;
 const READY_TIMEOUT_MS = 15_000;
 
-/** Adds the command to the program. */
 export function addCluster(program: Command, parts: ClusterParts): void {
   const command = program
     .command("cluster")
-    .summary("a leader and its followers on this machine, or a controller and its workers")
+    .summary("run a local cluster: a leader and followers, or a controller and workers")
     .description(
-      "Starts a leader and its followers as processes of this machine, and stops them all at " +
-        "Ctrl-C. A node that you stop by hand stays stopped; the others go on. With --data-dir " +
-        "they keep what they hold on disk, and the same command starts them with it again.\n\n" +
-        "With --partitioned: a controller and workers, over which the keys are spread. With " +
-        "--auto-failover: a group of six that finds another leader by itself when the leader is " +
-        "gone; how long nobody could write is measured and printed. The first port leads to " +
-        "whoever leads, and any node takes any call. A --data-dir of such a cluster with a " +
-        "controller goes on with that.\n\n" +
-        "TLS_*, TOKENS_FILE and PEER_SECRET in the environment hold for all nodes.",
+      "Starts a leader and its followers as local processes, and stops them all on Ctrl-C. " +
+        "If you stop one node, it stays stopped and the others keep running. With --data-dir, " +
+        "the nodes store their data on disk, and the same command restarts them with " +
+        "it.\n\n--partitioned starts a controller and spreads the keys over several workers. " +
+        "--auto-failover starts a group of six nodes that elects a new leader when the leader " +
+        "fails, and prints how long writes were unavailable. Its first port forwards to the " +
+        "current leader, and any node accepts any request. If --data-dir holds data from a " +
+        "cluster with a controller, that kind of cluster is started instead.\n\nTLS_*, " +
+        "TOKENS_FILE and PEER_SECRET in the environment apply to all nodes.",
     )
-    .option("--partitioned", "a controller and its workers")
+    .option("--partitioned", "start a controller and workers")
     .addOption(
       new Option(
         "--auto-failover",
-        "a leader and five followers, one of which replaces it when it is gone",
+        "start a leader and five followers with automatic failover",
       ).conflicts(["partitioned", "followers", "workers", "replicas", "partitions"]),
     );
   addSizes(command);
   addSettings(command);
   command
-    .option("--verbose", "show every log line of the nodes, not only warnings and errors")
+    .option("--verbose", "show all log lines of the nodes, not only warnings and errors")
     .action((flags: ClusterFlags) => cluster(flags, parts));
   addExamples(command, [
     "kvnode cluster",
@@ -105,28 +104,28 @@ export function addCluster(program: Command, parts: ClusterParts): void {
 }
 
 function addSizes(command: Command): void {
-  const ports = `the leader's or controller's; the others take the next ones (default: \
-${LEADER_PORT}, of a controller ${CONTROLLER_PORT})`;
+  const ports = `first port; the other nodes use the following ports (default: \
+${LEADER_PORT}, or ${CONTROLLER_PORT} with --partitioned or --auto-failover)`;
   const counted = (flag: string, text: string, least: number, most: number): Option =>
     new Option(`${flag} <count>`, text).argParser(parseCount(least, most));
   command
     .addOption(
       counted(
         "--followers",
-        `how many followers (default: ${DEFAULT_FOLLOWERS})`,
+        `number of followers (default: ${DEFAULT_FOLLOWERS})`,
         0,
         FOLLOWERS_MAX,
       ).conflicts(["partitioned", "workers", "replicas", "partitions"]),
     )
     .addOption(
-      counted("--workers", `how many workers (default: ${DEFAULT_WORKERS})`, 1, LOCAL_WORKERS_MAX),
+      counted("--workers", `number of workers (default: ${DEFAULT_WORKERS})`, 1, LOCAL_WORKERS_MAX),
     )
-    .addOption(counted("--replicas", "copies of each key (default: 3)", 1, REPLICAS_MAX))
-    .addOption(counted("--partitions", "parts of the keys (default: 64)", 1, PARTITIONS_MAX))
+    .addOption(counted("--replicas", "replicas of each key (default: 3)", 1, REPLICAS_MAX))
+    .addOption(counted("--partitions", "number of partitions (default: 64)", 1, PARTITIONS_MAX))
     .addOption(new Option("--port <port>", ports).argParser(parseCount(1, 65_535)))
     .option(
       "--redis-port <port>",
-      "for clients of Redis, at the first node with keys; the others take the next ones",
+      "Redis port of the first node that stores keys; the others use the following ports",
       parseCount(1, 65_535),
     )
     .option("--host <host>", "the interface to listen on", "127.0.0.1");
@@ -136,24 +135,36 @@ function addSettings(command: Command): void {
   const options: readonly (readonly [string, string])[] = [
     [
       "--write-quorum <count>",
-      "followers that confirm a write (default: 3); partitioned: copies, the primary's included " +
-        "(default: 2; with --auto-failover 4)",
+      "followers that must confirm a write (default: 3); with --partitioned or " +
+        "--auto-failover, replicas including the leader (default: 2 and 4 respectively)",
     ],
-    ["--min-delay <duration>", "shortest network delay (default: 0.1ms; partitioned: 0ms)"],
-    ["--max-delay <duration>", "longest network delay (default: 1ms; partitioned: 0ms)"],
-    ["--replication-timeout <duration>", "then a write is indeterminate (default: 2s)"],
-    ["--heartbeat-interval <duration>", "partitioned: of each worker (default: 1s)"],
+    [
+      "--min-delay <duration>",
+      "minimum simulated network delay (default: 0.1ms; partitioned: 0ms)",
+    ],
+    ["--max-delay <duration>", "maximum simulated network delay (default: 1ms; partitioned: 0ms)"],
+    [
+      "--replication-timeout <duration>",
+      "how long a write waits for its quorum before it is indeterminate (default: 2s)",
+    ],
+    [
+      "--heartbeat-interval <duration>",
+      "with --partitioned, time between a worker's heartbeats (default: 1s)",
+    ],
     [
       "--heartbeat-timeout <duration>",
-      "partitioned: then a worker is down (default: 6s); with --auto-failover: then the leader " +
-        "is gone (default: 2s)",
+      "time without heartbeats before a worker is marked down (--partitioned; default: 6s) " +
+        "or the leader is replaced (--auto-failover; default: 2s)",
     ],
-    ["--check-interval <duration>", "partitioned: the controller's (default: 2s)"],
+    [
+      "--check-interval <duration>",
+      "with --partitioned, how often the controller checks the workers (default: 2s)",
+    ],
     [
       "--data-dir <directory>",
-      "where each node keeps its data, in a directory of its own (default: in memory)",
+      "store data here, in one subdirectory per node (default: in memory)",
     ],
-    ["--log-level <level>", "of the nodes (default: info)"],
+    ["--log-level <level>", "log level of the nodes (default: info)"],
   ];
   for (const [flag, text] of options) command.addOption(new Option(flag, text));
 }
@@ -161,7 +172,7 @@ function addSettings(command: Command): void {
 async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> {
   goOnUnheard();
   if (flags.autoFailover && !hasController(variablesOf(flags), process.env)) {
-    return healingCluster(flags, parts);
+    return autoFailoverCluster(flags, parts);
   }
   if (flags.partitioned || flags.autoFailover) return partitionedCluster(flags, parts);
   for (const flag of [
@@ -170,17 +181,17 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   ]) {
     if (flags[flag] === undefined) continue;
     const name = flag.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-    throw new CommandError(`--${name} needs --partitioned or --auto-failover.`, EXIT.usage);
+    throw new CommandError(`--${name} requires --partitioned or --auto-failover.`, EXIT.usage);
   }
   const { host } = flags;
   const plan = planGroup(flags, parts.storedMembers);
   const nodes = [plan.leader, ...plan.followers];
   refuseTakenPorts(nodes, host);
   const { guarded } = secureCluster(plan.settings.security);
-  sayOtherKind("leader", plan.leader);
+  noteOtherKind("leader", plan.leader);
   const running = new RunningCluster({
     nodes,
-    // A leader that finds its followers listening is ready a moment sooner.
+    // The leader is ready sooner if its followers are already listening.
     last: plan.leader,
     awaited: [plan.leader],
     breakable: !guarded,
@@ -201,29 +212,29 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   }
 }
 
-/** As many followers as were asked for, or as the data is of. */
+/** Plans the requested number of followers, unless the stored data has a different number. */
 function planGroup(flags: ClusterFlags, storedMembers: StoredMembers): ClusterPlan {
   const { host, port = LEADER_PORT, followers = DEFAULT_FOLLOWERS } = flags;
   const planOf = (amount: number): ClusterPlan =>
     planCluster({ followers: amount, port, host, settings: variablesOf(flags) }, process.env);
   const plan = planOf(followers);
-  const kept = keptFollowers([plan.leader, ...plan.followers], storedMembers) ?? followers;
+  const kept = storedFollowers([plan.leader, ...plan.followers], storedMembers) ?? followers;
   if (kept === followers) return plan;
-  sayKeptFollowers(plan.leader, kept);
+  noteStoredFollowers(plan.leader, kept);
   return planOf(kept);
 }
 
-async function healingCluster(flags: ClusterFlags, { labPage }: ClusterParts): Promise<void> {
+async function autoFailoverCluster(flags: ClusterFlags, { labPage }: ClusterParts): Promise<void> {
   const { host, port = CONTROLLER_PORT, verbose = false } = flags;
-  const plan = planHealing({ host, port, settings: labSettingsOf(flags) }, process.env);
+  const plan = planAutoFailover({ host, port, settings: labSettingsOf(flags) }, process.env);
   refuseTakenPorts([{ port }, ...plan.nodes], host);
-  await runHealing(plan, { labPage, verbose, readyTimeoutMs: READY_TIMEOUT_MS });
+  await runAutoFailover(plan, { labPage, verbose, readyTimeoutMs: READY_TIMEOUT_MS });
 }
 
 async function partitionedCluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> {
   const lab = flags.autoFailover ?? false;
   const { host, port = CONTROLLER_PORT, workers = lab ? LAB.workers : DEFAULT_WORKERS } = flags;
-  // Only where none is given: what a controller has decided must outlive it, not the cluster.
+  // Used without --data-dir. The controller's state must survive its restart, but not the cluster.
   const temporary = join(tmpdir(), `kvnode-cluster-${randomBytes(6).toString("hex")}`);
   const plan = planPartitioned(
     {
@@ -239,7 +250,7 @@ async function partitionedCluster(flags: ClusterFlags, parts: ClusterParts): Pro
   const nodes = [plan.controller, ...plan.workers];
   refuseTakenPorts(nodes, host);
   const { guarded } = secureCluster(plan.settings.security);
-  if (!lab) sayOtherKind("controller", plan.workers[0] ?? plan.controller);
+  if (!lab) noteOtherKind("controller", plan.workers[0] ?? plan.controller);
   const refusal = refusalWatch(plan);
   const running: RunningCluster = new RunningCluster({
     nodes,
@@ -247,9 +258,11 @@ async function partitionedCluster(flags: ClusterFlags, parts: ClusterParts): Pro
     breakable: !guarded,
     readyTimeoutMs: READY_TIMEOUT_MS + plan.settings.heartbeatTimeoutMs,
     showLine: showPartitionedLine,
-    hopeless: async () => {
+    fatalReason: async () => {
       const controller = running.nodes.find((node) => node.plan === plan.controller);
-      return controller?.running ? refusal() : "The controller has ended, so nobody can begin.";
+      return controller?.running
+        ? refusal()
+        : "The controller has exited, so the cluster can't start.";
     },
     verbose: flags.verbose ?? false,
   });
@@ -286,7 +299,7 @@ async function runLab(
   faults: string | undefined,
 ): Promise<void> {
   const watch = new FailoverWatch({
-    scout: controllerScout(plan.controller.address, plan.worker.heartbeatIntervalMs),
+    findLeader: controllerLeaderFinder(plan.controller.address, plan.worker.heartbeatIntervalMs),
     nodes: () => running.nodes.filter((node) => node.plan !== plan.controller),
     stopped: () => running.stopping,
   });
@@ -298,7 +311,7 @@ async function runLab(
   });
 }
 
-/** One group of six whatever the environment says; its quorum may be turned. */
+/** Forces one group of six, regardless of the environment. Only the quorum can be overridden. */
 function labSettingsOf(flags: ClusterFlags): Record<string, string> {
   return {
     WRITE_QUORUM: String(LAB.writeQuorum),

@@ -1,4 +1,4 @@
-/** `kvnode prove`: load, faults, and the linearizability checker judges what clients saw. */
+/** `kvnode prove`: runs load and faults against a cluster, then checks for linearizability. */
 import { type Command, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { CommandEnd, CommandError, EXIT } from "../base/exit-code.ts";
@@ -18,72 +18,72 @@ import { parseNode } from "../cli/node-url.ts";
 import { goOnUnheard, printLine, printNote, printTable } from "../cli/output.ts";
 import { refuseUnwritable, saveAs } from "../cli/transfer/save-as.ts";
 import { parseTimeout } from "../config/setting.ts";
-import { type FaultCommands, handOf } from "./prove/fault-commands.ts";
-import type { Hand } from "./prove/faults.ts";
+import { commandInjectorOf, type FaultCommands } from "./prove/fault-commands.ts";
+import type { FaultInjector } from "./prove/faults.ts";
 import { figuresOf, longestGap } from "./prove/figures.ts";
-import { labHandOf } from "./prove/lab-hand.ts";
+import { missingOf } from "./prove/health.ts";
+import { labInjectorOf } from "./prove/lab-injector.ts";
 import { reportOf } from "./prove/report/report.ts";
 import { findNodes, type TestedNodes } from "./prove/tested-nodes.ts";
 import { runTrial, type Trial } from "./prove/trial.ts";
-import { missingOf } from "./prove/whole.ts";
 import { incidentText, judgementOf } from "./prove/words.ts";
 
 interface ProveOptions extends ClientOptions, FaultCommands {
-  /** In ms. */
+  /** The duration of the run in ms. */
   readonly for: number;
-  /** A path. */
+  /** The path of the HTML report. */
   readonly report?: string;
-  /** URL. */
+  /** The URL of a local cluster's faults page. */
   readonly lab?: string;
 }
 
 const FOR_MS = 20_000;
 const FOR_MS_MAX = 600_000;
-/** Of the clients, which go on to another node then. */
+/** The timeout of the load clients, which then try another node. */
 const TIMEOUT_MS = 1_000;
-/** Of everything else: it has to succeed. */
-const PATIENCE_MS = 10_000;
-/** A node may take its time to start. */
+/** The timeout of all other requests, which must succeed. */
+const REQUEST_TIMEOUT_MS = 10_000;
+/** The timeout of requests to the faults page. Starting a node can take a while. */
 const LAB_MS = 30_000;
 
 const COMMANDS = `
-Faults happen only where you say how. --lab takes the address that kvnode cluster prints under
-"Break it by hand". Elsewhere name commands. Each runs in a shell (sh -c), without a
-terminal, as often as it is needed: {node} is the node's id, {host} and {port} its address.
-What is put there consists of letters, digits and ._:- and needs no quotes.
+Faults are injected only if you specify how. For a local cluster, pass --lab the
+URL that kvnode cluster prints after "Break it by hand". For any other cluster,
+provide commands. Each runs in a shell (sh -c) without a terminal, as often as
+needed. {node} is replaced by the node's ID, and {host} and {port} by its address.
+These values contain only letters, digits and ._:- so they need no quotes.
 
-One node at a time is broken, and the next one only when all are up to date again.
-A node in memory is killed only where the write quorum can spare what it held. Where the
-leader of a group without a controller is gone, this command promotes another one;
-where nodes have tokens, that needs the role admin.
+Only one node has a fault at a time, and the next fault waits until all nodes are
+up to date. An in-memory node is killed only if the write quorum tolerates losing
+its data. When the leader of a group without a controller is down, this command
+promotes another node. If the nodes use tokens, that requires the admin role.
 
-The exit code is 1 where a promise was broken or a node could not be mended, and 4 where
-nothing could be shown.`;
+The exit code is 1 if a guarantee was violated or a node could not be restored,
+and 4 if the run was inconclusive.`;
 
-/** Adds the command to the program. */
 export function addProve(program: Command): void {
   const command = program
     .command("prove")
-    .summary("test whether a cluster keeps its promises")
+    .summary("test whether a cluster keeps its guarantees")
     .description(
-      "Twelve clients write, read and delete keys of their own. Then a checker looks for an " +
-        "order that explains all answers: without one, a promise was broken. In the end every " +
-        "node runs and the keys are gone, also after Ctrl-C.",
+      "Twelve clients write, read and delete a set of test keys. A checker then verifies " +
+        "that the results are linearizable; if they are not, a guarantee was violated. " +
+        "Afterward, even after Ctrl-C, all nodes are restored and the test keys are deleted.",
     )
-    .option("--report <file>", "write what was seen as a page of HTML")
+    .option("--report <file>", "write an HTML report to this file")
     .addOption(
-      new Option("--lab <url>", "break a local kvnode cluster by its page").argParser(
+      new Option("--lab <url>", "inject faults via kvnode cluster's faults page").argParser(
         asOption(parseNode),
       ),
     )
-    .option("--kill <command>", "ends a node's process")
-    .option("--start <command>", "starts it again")
-    .option("--freeze <command>", "stops a node without ending it (kill -STOP)")
-    .option("--thaw <command>", "lets it go on (kill -CONT)")
+    .option("--kill <command>", "command that kills a node's process")
+    .option("--start <command>", "command that restarts a killed node")
+    .option("--freeze <command>", "command that suspends a node (kill -STOP)")
+    .option("--thaw <command>", "command that resumes a frozen node (kill -CONT)")
     .action(prove);
   command
     .addOption(
-      new Option("--for <duration>", "how long load and faults go on")
+      new Option("--for <duration>", "how long to run load and faults")
         .argParser(asOption(parseTimeout(1_000, FOR_MS_MAX)))
         .default(FOR_MS, formatDuration(FOR_MS)),
     )
@@ -98,21 +98,22 @@ export function addProve(program: Command): void {
 }
 
 async function prove(options: ProveOptions): Promise<void> {
-  const hand = await handFor(options);
-  const nodes = await findNodes(clientOf(options).within(PATIENCE_MS));
+  const injector = await injectorFor(options);
+  const nodes = await findNodes(clientOf(options).within(REQUEST_TIMEOUT_MS));
   await refuseReadOnly(nodes);
-  for (const node of nodes.all) hand?.check(node);
-  const missing = hand === undefined ? undefined : await missingOf(nodes);
+  for (const node of nodes.all) injector?.check(node);
+  const missing = injector === undefined ? undefined : await missingOf(nodes);
   if (missing !== undefined) {
-    throw new CommandError(`No fault is made where something is amiss. ${missing}`, EXIT.no);
+    throw new CommandError(`Faults are only injected into a healthy cluster. ${missing}`, EXIT.no);
   }
   if (options.report !== undefined) refuseUnwritable(options.report);
-  // Whoever reads its output may go; nodes have to be mended and keys removed all the same.
+  // Restore the nodes and delete the keys even if the output pipe is closed.
   goOnUnheard();
   const stopped = new AbortController();
   for (const signal of stopSignals()) {
     process.on(signal, () => {
-      if (!stopped.signal.aborted) printNote("Stopping: first everything is mended and removed.");
+      if (!stopped.signal.aborted)
+        printNote("Stopping after restoring the nodes and deleting the keys.");
       stopped.abort(signal);
     });
   }
@@ -123,7 +124,7 @@ async function prove(options: ProveOptions): Promise<void> {
       nodes,
       forMs: options.for,
       timeoutMs: options.timeout,
-      hand,
+      injector,
       onIncident: (incident, sinceMs) => {
         printNote(`${duration(sinceMs).padStart(8)}  ${incidentText(incident)}`);
       },
@@ -135,14 +136,18 @@ async function prove(options: ProveOptions): Promise<void> {
   conclude(trial, stopped.signal);
 }
 
-async function handFor(options: ProveOptions): Promise<Hand | undefined> {
-  const byCommands = handOf(options);
+async function injectorFor(options: ProveOptions): Promise<FaultInjector | undefined> {
+  const byCommands = commandInjectorOf(options);
   if (options.lab === undefined) return byCommands;
-  if (byCommands === undefined) return labHandOf(clientOf(options).at(options.lab).within(LAB_MS));
-  throw new CommandError("--lab makes all faults itself: leave out the commands.", EXIT.usage);
+  if (byCommands === undefined)
+    return labInjectorOf(clientOf(options).at(options.lab).within(LAB_MS));
+  throw new CommandError(
+    "--lab can't be combined with --kill, --start, --freeze or --thaw.",
+    EXIT.usage,
+  );
 }
 
-/** An empty batch changes nothing, and a node looks at the token before it looks at the body. */
+/** An empty batch changes nothing, and a node checks the token before it validates the body. */
 async function refuseReadOnly({ all: [node] }: TestedNodes): Promise<void> {
   if (node === undefined || !transport().hasToken) return;
   const reply = await node.client.request({ method: "POST", path: "/batch", body: "{}" });
@@ -160,7 +165,7 @@ function show(trial: Trial): void {
       ...times.map(duration),
     ];
   });
-  printTable(["", "DONE", "REFUSED", "UNKNOWN", "HALF WITHIN", "99 % WITHIN", "ALL WITHIN"], rows);
+  printTable(["", "OK", "REFUSED", "UNKNOWN", "MEDIAN", "P99", "MAX"], rows);
   const gap = longestGap(history, { fromMs, untilMs });
   printLine(`Longest time without a write: ${duration(gap.untilMs - gap.fromMs)}.`);
   if (verdict.linearizable === false) printLine(verdict.explanation);

@@ -1,20 +1,20 @@
-/** Calls the node that served the page. */
+/** Sends requests to the node that served the page. */
 import type { Ask } from "./reply.ts";
 
-/** How long the page waits for an answer; a write inside may take its own time-out first. */
-const PATIENCE_MS = 15_000;
+/** The request timeout. It is long because a write may first run into the node's own timeout. */
+const TIMEOUT_MS = 15_000;
 
-/** Asks the page's own server; never rejects. */
+/** Sends a request to the page's own server. Never rejects. */
 export const ask: Ask = async ({ method = "GET", path, body }) => {
   const startedAt = performance.now();
   try {
-    // A bare path would inherit a password in the page's address, which `fetch` refuses.
+    // A relative path would inherit a password from the page's URL, which `fetch` rejects.
     const response = await fetch(location.origin + path, {
       method,
       cache: "no-store",
-      signal: AbortSignal.timeout(PATIENCE_MS),
+      signal: AbortSignal.timeout(TIMEOUT_MS),
       headers: {
-        // Only a page of this node can send it, see src/http/server/cross-site.ts.
+        // Only a same-origin page can send this header; see src/http/server/cross-site.ts.
         "x-kvnode-page": "1",
         ...(body === undefined ? {} : { "content-type": "application/json" }),
       },

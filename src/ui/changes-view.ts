@@ -1,13 +1,13 @@
-/** Changes as they come: how they look. What is heard: changes.ts. */
+/** Renders the live list of changes. Its state is in changes.ts. */
 import { clockTime, count } from "../base/words.ts";
 import { type Change, type ChangeRow, type Changes, ROWS_MAX } from "./changes.ts";
 import { shorten, timeLeft } from "./keys.ts";
 import { button, card, field } from "./parts.ts";
 import { h, type TreeElement } from "./tree.ts";
 
-const HEADINGS = ["Time", "Key", "Value", "Time left", "Version"];
+const HEADINGS = ["Time", "Key", "Value", "TTL", "Version"];
 
-/** The newest changes, a filter, and a way to hold them still; `refusal` is why none come. */
+/** The newest changes, with a filter and a pause button. `refusal` explains a rejected watch. */
 export function changesCard(changes: Changes, refusal?: string): TreeElement {
   const { rows, paused } = changes;
   const prefix = { id: "changes-prefix", name: "prefix", type: "text", autocapitalize: "none" };
@@ -19,7 +19,7 @@ export function changesCard(changes: Changes, refusal?: string): TreeElement {
       { "data-do": "filter-changes", autocomplete: "off" },
       field(
         "changes-prefix",
-        "Begin with",
+        "Prefix",
         h(
           "div",
           { class: "joined changes-form" },
@@ -35,7 +35,7 @@ export function changesCard(changes: Changes, refusal?: string): TreeElement {
     rows.length > 0 &&
       h(
         "div",
-        { class: "changes", tabindex: "0", role: "group", "aria-label": "The newest first" },
+        { class: "changes", tabindex: "0", role: "group", "aria-label": "Changes, newest first" },
         h(
           "table",
           {},
@@ -52,19 +52,21 @@ export function changesCard(changes: Changes, refusal?: string): TreeElement {
         ),
       ),
     changes.count > ROWS_MAX &&
-      h("p", { class: "hint" }, `The newest ${ROWS_MAX} of ${count(changes.count, "change")}.`),
+      h(
+        "p",
+        { class: "hint" },
+        `Showing the newest ${ROWS_MAX} of ${count(changes.count, "change")}.`,
+      ),
   );
 }
 
-function stateOf({ paused, stands, catchingUp }: Changes): string {
-  if (paused) return "Paused: what changes meanwhile comes when you resume.";
-  if (stands && catchingUp) return "Catching up: missed writes may be shown merged.";
-  return stands
-    ? "Each write stands here as it is committed."
-    : "Not connected; it is tried again.";
+function stateOf({ paused, connected, catchingUp }: Changes): string {
+  if (paused) return "Paused. Changes made in the meantime appear when you resume.";
+  if (connected && catchingUp) return "Catching up. Missed writes may be shown merged.";
+  return connected ? "Writes appear here as they commit." : "Not connected. Retrying …";
 }
 
-/** A row is made once: what stands in it does not change. */
+/** Rows are immutable, so each is rendered only once. */
 const made = new WeakMap<ChangeRow, TreeElement>();
 
 function rowsOf(row: ChangeRow): TreeElement {
@@ -73,10 +75,10 @@ function rowsOf(row: ChangeRow): TreeElement {
   return known;
 }
 
-/** What was written together stands together. */
+/** Renders the changes of one write or batch as one `tbody`. */
 function group({ number, at, changes, count: all }: ChangeRow): TreeElement {
   const [first] = changes;
-  const time = at === undefined ? "before" : clockTime(at);
+  const time = at === undefined ? "earlier" : clockTime(at);
   if (first === undefined) {
     const missing = "Some changes are missing here.";
     return h("tbody", { key: number }, h("tr", {}, h("td", { colspan: "5" }, missing)));
@@ -101,13 +103,13 @@ function group({ number, at, changes, count: all }: ChangeRow): TreeElement {
 }
 
 function cellsOf({ key, value, ttl }: Change): TreeElement[] {
-  const stands =
+  const connected =
     value === undefined
-      ? h("span", { class: "removed" }, "removed")
+      ? h("span", { class: "removed" }, "deleted")
       : h("code", {}, shorten(value, 200));
   return [
     h("th", { class: "change-key", scope: "row", title: shorten(key, 1_000) }, shorten(key, 200)),
-    h("td", { class: "change-value", title: value && shorten(value, 1_000) }, stands),
+    h("td", { class: "change-value", title: value && shorten(value, 1_000) }, connected),
     h("td", { class: "change-ttl" }, ttl === undefined ? "" : timeLeft(ttl)),
   ];
 }

@@ -1,60 +1,60 @@
-/** Changes as they come: what the page hears of `/watch`. How they look: changes-view.ts. */
+/** Collects changes from `/watch` for the live list. changes-view.ts renders them. */
 import { elementTexts, memberTexts } from "../base/json-text.ts";
-import type { HeardEvent, Listen } from "./hearing.ts";
+import type { Listen, StreamEvent } from "./event-stream.ts";
 import { itemOf, type ListItem } from "./keys.ts";
 import type { Fields } from "./page.ts";
 
-/** One key; the value is undefined where it was removed. */
+/** A change to one key. The value is undefined for a delete. */
 export type Change = Omit<ListItem, "value"> & { readonly value: string | undefined };
 
-/** What was written together. */
+/** The changes of one write or batch. */
 export interface ChangeRow {
-  /** Later ones have higher numbers. */
+  /** Increases with each row. */
   readonly number: number;
-  /** When it was heard, ms since 1970; undefined: it happened while nobody listened here. */
+  /** When it was received, in Unix ms. Undefined if it happened while the page was not watching. */
   readonly at: number | undefined;
-  /** The first of them; none where an unknown number of changes is missing here. */
+  /** The first few changes. Empty if the row marks a gap of unknown size. */
   readonly changes: readonly Change[];
-  /** How many there were. */
+  /** The total number of changes in the write. */
   readonly count: number;
 }
 
 export interface ChangesParts {
   readonly listen: Listen;
   readonly redraw: () => void;
-  /** Time of day, ms since 1970. */
+  /** The wall-clock time in Unix ms. */
   readonly now: () => number;
 }
 
 export const ROWS_MAX = 100;
 const KEYS_OF_BATCH_MAX = 5;
-/** So that a stream of many changes leaves the browser its time. */
+/** Throttles redraws, so that a busy stream does not freeze the browser. */
 const DRAW_AFTER_MS = 100;
 
 const TYPES = ["put", "delete", "batch", "catching-up", "caught-up", "reset"];
 
-interface Unread extends HeardEvent {
+interface Unread extends StreamEvent {
   readonly number: number;
   readonly at: number | undefined;
 }
 
 export class Changes {
   readonly #parts: ChangesParts;
-  /** Begins where the last stream has ended. */
+  /** The position at which the next stream resumes. */
   #after = "now";
   #end: (() => void) | undefined;
   #wanted = false;
   #paused = false;
   #hidden = false;
   #prefix = "";
-  #stands = false;
-  /** What comes happens now; before, it is what has changed since the last stream. */
+  #connected = false;
+  /** True once events are live. Before that, they are changes missed since the last stream. */
   #caughtUp = false;
-  /** What comes is the whole state and no change. */
+  /** True while the events are a full snapshot, which the list does not show. */
   #isState = false;
   #inGap = false;
   #count = 0;
-  /** The newest last. */
+  /** Oldest first. */
   #unread: Unread[] = [];
   #rows: readonly ChangeRow[] = [];
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -71,22 +71,22 @@ export class Changes {
     return this.#prefix;
   }
 
-  /** Whether changes would be heard, if there were any. */
-  get stands(): boolean {
-    return this.#stands;
+  /** Whether the stream is open. */
+  get connected(): boolean {
+    return this.#connected;
   }
 
-  /** The node is sending what was missed, and may merge writes. */
+  /** Whether the node is sending missed changes, in which writes may be merged. */
   get catchingUp(): boolean {
     return this.#inGap;
   }
 
-  /** How many were heard, those included that are no longer shown. */
+  /** How many rows were received, including those no longer shown. */
   get count(): number {
     return this.#count;
   }
 
-  /** The newest first. */
+  /** Newest first. */
   get rows(): readonly ChangeRow[] {
     if (this.#unread.length > 0) {
       const read = this.#unread.map(rowOf).reverse();
@@ -96,19 +96,19 @@ export class Changes {
     return this.#rows;
   }
 
-  /** Listens from now on. */
+  /** Starts watching. */
   start(): void {
     this.#wanted = true;
     this.#listen();
   }
 
-  /** Listens no more until it is started again. */
+  /** Stops watching until the next `start`. */
   end(): void {
     this.#wanted = false;
     this.#listen();
   }
 
-  /** A page that nobody sees hears nothing: a browser has few connections to a node. */
+  /** A hidden page closes its stream, because a browser allows few connections per node. */
   setHidden(hidden: boolean): void {
     this.#hidden = hidden;
     this.#listen();
@@ -131,16 +131,16 @@ export class Changes {
     );
   }
 
-  /** Begins or ends the stream, as it should be now. */
+  /** Opens or closes the stream to match the current state. */
   #listen(): void {
-    const shall = this.#wanted && !this.#paused && !this.#hidden;
-    if (!shall) this.#stop();
-    if (!shall || this.#end !== undefined) return;
+    const shouldListen = this.#wanted && !this.#paused && !this.#hidden;
+    if (!shouldListen) this.#stop();
+    if (!shouldListen || this.#end !== undefined) return;
     const query = new URLSearchParams({ prefix: this.#prefix, after: this.#after });
     this.#end = this.#parts.listen(`/watch?${query}`, TYPES, {
-      onEvent: (event) => this.#hear(event),
-      onState: (stands) => {
-        this.#stands = stands;
+      onEvent: (event) => this.#receive(event),
+      onState: (connected) => {
+        this.#connected = connected;
         this.#caughtUp = false;
         this.#parts.redraw();
       },
@@ -150,12 +150,12 @@ export class Changes {
   #stop(): void {
     this.#end?.();
     this.#end = undefined;
-    this.#stands = false;
+    this.#connected = false;
     this.#caughtUp = false;
   }
 
-  #hear(event: HeardEvent): void {
-    // It has no id, so it does not move the position.
+  #receive(event: StreamEvent): void {
+    // This event has no ID, so it does not move the position.
     if (event.type === "catching-up") {
       this.#caughtUp = false;
       this.#inGap = true;

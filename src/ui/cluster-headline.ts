@@ -1,4 +1,4 @@
-/** One sentence on how a cluster is, the first thing that the page says. */
+/** The one-line summary of a cluster's health at the top of the page. */
 
 import { count, list } from "../base/words.ts";
 import type { ControllerStatus } from "./controller-status.ts";
@@ -6,19 +6,19 @@ import type { ControllerStatus } from "./controller-status.ts";
 export interface Headline {
   readonly tone: "ok" | "warn" | "bad";
   readonly title: string;
-  /** What it means, or what to do; may be empty. */
+  /** What the title means or what to do. May be empty. */
   readonly sentence: string;
 }
 
-/** What stands out, the worst first. */
+/** Reports the most serious condition. */
 export function clusterHeadline(status: ControllerStatus): Headline {
   const { workers, partitions, problem, refused } = status;
   if (problem !== undefined) {
-    return { tone: "bad", title: "The controller can't decide anything.", sentence: problem };
+    return { tone: "bad", title: "The controller can't make decisions.", sentence: problem };
   }
   const [refusal] = refused;
   if (workers.length === 0 && refusal !== undefined) {
-    const title = refused.length === 1 ? "A worker is refused." : "Workers are refused.";
+    const title = refused.length === 1 ? "A worker was rejected." : "Workers were rejected.";
     return { tone: "bad", title, sentence: refusal.message };
   }
   if (workers.length === 0) {
@@ -32,37 +32,38 @@ export function clusterHeadline(status: ControllerStatus): Headline {
   if (stuck.length > 0) {
     return {
       tone: "bad",
-      title: `${count(stuck.length, "partition")} can't be written.`,
-      sentence: `More copies are missing than the write quorum covers. ${status.advice}`.trim(),
+      title: `${count(stuck.length, "partition")} can't accept writes.`,
+      sentence:
+        `More replicas are missing than the write quorum tolerates. ${status.advice}`.trim(),
     };
   }
   const down = workers.filter((worker) => worker.status === "down").map((worker) => worker.id);
   const away = down.length === 0 ? "" : `${list(down)} ${down.length === 1 ? "is" : "are"} down.`;
   const work = statesInWords(status);
   if (away !== "" || work !== "") {
-    const served = `Others have taken over: ${copiesInWords(status)}.`;
+    const served = `Failover is complete: ${replicasInWords(status)}.`;
     const sentence = work === "" ? served : work;
-    return { tone: "warn", title: away === "" ? "At work." : away, sentence };
+    return { tone: "warn", title: away === "" ? "Changes in progress." : away, sentence };
   }
   if (partitions.length === 0) {
-    const wait = `${count(workers.length, "worker")} registered; partitions are placed soon.`;
+    const wait = `${count(workers.length, "worker")} registered. Partitions are assigned next.`;
     return { tone: "warn", title: "Starting.", sentence: wait };
   }
-  return { tone: "ok", title: "All is well.", sentence: `${capital(copiesInWords(status))}.` };
+  return { tone: "ok", title: "Healthy.", sentence: `${capital(replicasInWords(status))}.` };
 }
 
-/** `all 64 partitions have 3 copies, on 4 workers`. */
-function copiesInWords({ partitions, cluster, workers }: ControllerStatus): string {
+/** For example, `all 64 partitions have 3 replicas on 4 workers`. */
+function replicasInWords({ partitions, cluster, workers }: ControllerStatus): string {
   const up = workers.filter((worker) => worker.status !== "down").length;
-  const copies = count(Math.min(cluster.replicas, up), "copy", "copies");
-  return `all ${count(partitions.length, "partition")} have ${copies}, on ${count(up, "worker")}`;
+  const copies = count(Math.min(cluster.replicas, up), "replica");
+  return `all ${count(partitions.length, "partition")} have ${copies} on ${count(up, "worker")}`;
 }
 
 function capital(text: string): string {
   return text.slice(0, 1).toUpperCase() + text.slice(1);
 }
 
-/** `16 partitions taking over, 3 catching up.`, in the order of urgency; empty: all ok. */
+/** For example, `16 partitions taking over, 3 partitions moving.`, most urgent first, or "". */
 function statesInWords({ partitions }: ControllerStatus): string {
   const numbers = new Map<string, number>();
   for (const { state } of partitions) {

@@ -1,4 +1,4 @@
-/** The controller's page: a partitioned cluster. */
+/** The controller's page, which shows a partitioned cluster. */
 
 import { count } from "../base/words.ts";
 import { clusterHeadline } from "./cluster-headline.ts";
@@ -15,8 +15,8 @@ import { layoutStrip, partitionAt } from "./partition-map.ts";
 import { answerArea, failureNote, type Note } from "./parts.ts";
 import { h, type Tree } from "./tree.ts";
 
-const WHILE_SILENT =
-  "Reads and writes at the workers go on without the controller; only failover waits for it.";
+const WHEN_UNRESPONSIVE =
+  "Workers keep serving reads and writes without the controller, but failover is unavailable.";
 
 export class ClusterPage implements Page {
   readonly live: Live;
@@ -83,11 +83,15 @@ export class ClusterPage implements Page {
   title(): string {
     if (this.#denial !== undefined) return `kvnode ${this.#denial.node}`;
     const { tone, title } = clusterHeadline(this.#status);
-    return `${tone === "ok" ? "" : `${title} `}kvnode ${this.#status.cluster.name}`;
+    return `${tone === "ok" ? "" : `${title} `}kvnode ${this.#status.node}`;
   }
 
   view(): readonly Tree[] {
-    const shared = { whileSilent: WHILE_SILENT, live: this.live, confirmation: this.#confirmation };
+    const shared = {
+      whenUnresponsive: WHEN_UNRESPONSIVE,
+      live: this.live,
+      confirmation: this.#confirmation,
+    };
     if (this.#denial !== undefined) {
       return deniedFrame(this.#denial, { ...shared, doing: [], seeing: [] });
     }
@@ -104,8 +108,8 @@ export class ClusterPage implements Page {
       facts: [
         "controller",
         `cluster ${cluster.name}`,
-        `${count(cluster.partitions, "partition")} × ${count(cluster.replicas, "copy", "copies")}`,
-        `a write needs ${count(cluster.writeQuorum, "copy", "copies")}`,
+        `${count(cluster.partitions, "partition")} × ${count(cluster.replicas, "replica")}`,
+        `writes need ${count(cluster.writeQuorum, "replica")}`,
       ],
       headline: clusterHeadline(this.#status),
       ...shared,
@@ -122,8 +126,8 @@ export class ClusterPage implements Page {
     const wanted = await this.#confirmation.ask({
       title: `Drain ${worker}?`,
       text:
-        `All of its partitions move to other workers while reads and writes go on. It stays ` +
-        `empty until you stop draining it.`,
+        "Its partitions move to other workers while reads and writes continue. It stays " +
+        "empty until you stop draining it.",
       yes: `Drain ${worker}`,
     });
     if (wanted) await this.#setDraining(worker, true);
@@ -133,8 +137,8 @@ export class ClusterPage implements Page {
     const body = JSON.stringify(draining ? { worker } : { worker, undo: true });
     const reply = await this.#parts.ask({ method: "POST", path: "/admin/drain", body });
     if (reply.ok) {
-      const title = draining ? `${worker} is drained.` : `${worker} takes partitions again.`;
-      this.#note = { tone: "ok", title, sentence: "Watch it in the map." };
+      const title = draining ? `Draining ${worker}.` : `${worker} accepts partitions again.`;
+      this.#note = { tone: "ok", title, sentence: "The map shows the progress." };
     } else {
       this.#note = failureNote(reply, { isWrite: false });
     }

@@ -1,14 +1,14 @@
-/** System Status of a partitioned cluster: workers, the map, what moves, what happened. */
+/** Renders the status of a partitioned cluster: workers, partition map, moves and events. */
 
 import type { PartitionView, WorkerView } from "../api/status.ts";
 import { ago, anyOf, clockTime, count, duration } from "../base/words.ts";
 import type { ClusterEvent, ControllerStatus } from "./controller-status.ts";
 import {
-  COPY_KINDS,
-  type CopyIndex,
-  indexCopies,
+  indexReplicas,
   KIND_NAMES,
   layoutStrip,
+  REPLICA_KINDS,
+  type ReplicaIndex,
   type StripLayout,
   strip,
 } from "./partition-map.ts";
@@ -17,21 +17,21 @@ import { h, type TreeElement } from "./tree.ts";
 
 export interface ClusterViewState {
   readonly status: ControllerStatus;
-  /** Room for a strip, in CSS pixels. */
+  /** The width available for a strip, in CSS pixels. */
   readonly width: number;
-  /** The partition that is looked at, by number or through a key. */
+  /** The selected partition. */
   readonly look: number | undefined;
-  /** The key that led to it. */
+  /** The key by which the partition was selected, if any. */
   readonly lookKey: string | undefined;
-  /** Time of day, ms since 1970. */
+  /** The wall-clock time in Unix ms. */
   readonly now: number;
 }
 
-/** Every worker with its strip, and the partition that is looked at. */
+/** Shows each worker with its strip, and the details of the selected partition. */
 export function workersCard(state: ClusterViewState): TreeElement {
   const { status, width } = state;
   const layout = layoutStrip(status.cluster.partitions, width);
-  const copies = indexCopies(status);
+  const copies = indexReplicas(status);
   const lags = lagsOf(status);
   return card(
     "System Status",
@@ -44,7 +44,8 @@ export function workersCard(state: ClusterViewState): TreeElement {
         workerRow(worker, lags.get(worker.id) ?? 0, { layout, copies, look: state.look }),
       ),
     ),
-    status.workers.length === 0 && h("p", { class: "quiet" }, "Workers appear as they register."),
+    status.workers.length === 0 &&
+      h("p", { class: "quiet" }, "Workers appear here as they register."),
     status.refused.length > 0 && refusals(status),
     status.partitions.length > 0 && lookForm(state),
   );
@@ -53,9 +54,9 @@ export function workersCard(state: ClusterViewState): TreeElement {
 function refusals({ refused }: ControllerStatus): TreeElement {
   return h(
     "ul",
-    { key: "refused", class: "refused", "aria-label": "Refused heartbeats" },
+    { key: "refused", class: "refused", "aria-label": "Rejected heartbeats" },
     refused.map(({ id, address, message }) =>
-      h("li", { key: `${id} ${address}` }, h("strong", {}, `${id} is refused.`), ` ${message}`),
+      h("li", { key: `${id} ${address}` }, h("strong", {}, `${id} was rejected.`), ` ${message}`),
     ),
   );
 }
@@ -63,8 +64,8 @@ function refusals({ refused }: ControllerStatus): TreeElement {
 function legend(): TreeElement {
   return h(
     "ul",
-    { class: "legend", "aria-label": "Legend of the map" },
-    COPY_KINDS.map((kind) =>
+    { class: "legend", "aria-label": "Map legend" },
+    REPLICA_KINDS.map((kind) =>
       h(
         "li",
         {},
@@ -92,13 +93,13 @@ function workerRow(
   lag: number,
   map: {
     readonly layout: StripLayout;
-    readonly copies: CopyIndex;
+    readonly copies: ReplicaIndex;
     readonly look: number | undefined;
   },
 ): TreeElement {
   const { id, status, heartbeatAgeMs } = worker;
   const tone = status === "up" ? "ok" : status === "down" ? "bad" : "warn";
-  const heard = heartbeatAgeMs === null ? "never heard" : `heard ${ago(heartbeatAgeMs)}`;
+  const heard = heartbeatAgeMs === null ? "no heartbeat yet" : `heartbeat ${ago(heartbeatAgeMs)}`;
   return h(
     "li",
     { key: id, class: `worker worker-${status}`, "data-worker-row": id },
@@ -108,7 +109,7 @@ function workerRow(
       h("h3", {}, id),
       pill(tone, status),
       h("span", { class: "quiet heard" }, heard),
-      h("span", { class: "numbers" }, primariesAndCopies(worker)),
+      h("span", { class: "numbers" }, replicaCounts(worker)),
       lag > 0 &&
         h("span", { key: "lag", class: "lag" }, `${count(lag, "entry", "entries")} behind`),
       h("span", { class: "quiet address" }, worker.address),
@@ -118,10 +119,7 @@ function workerRow(
   );
 }
 
-/**
- * By worker, how many entries its replicas are behind their primaries in all; those that are down
- * are left out.
- */
+/** Sums the lag of each worker's replicas, in entries. Replicas that are down are left out. */
 function lagsOf({ partitions }: ControllerStatus): ReadonlyMap<string, number> {
   const lags = new Map<string, number>();
   for (const { id, state, lagEntries } of partitions.flatMap((each) => each.members)) {
@@ -130,8 +128,8 @@ function lagsOf({ partitions }: ControllerStatus): ReadonlyMap<string, number> {
   return lags;
 }
 
-function primariesAndCopies({ primaries, partitions }: WorkerView): string {
-  return `${count(primaries, "primary", "primaries")} of ${count(partitions, "copy", "copies")}`;
+function replicaCounts({ primaries, partitions }: WorkerView): string {
+  return `${count(partitions, "replica")}, ${count(primaries, "primary", "primaries")}`;
 }
 
 function drainButton({ id, status }: WorkerView): TreeElement {
@@ -151,13 +149,13 @@ function lookForm({ status, look, lookKey }: ClusterViewState): TreeElement {
     h(
       "form",
       { "data-do": "look", class: "look-form", autocomplete: "off", novalidate: true },
-      h("label", { for: "look-what" }, "Look at partition, or the one of a key"),
+      h("label", { for: "look-what" }, "Find a partition by number or key"),
       h(
         "div",
         { class: "joined" },
         h("input", { id: "look-what", name: "what", type: "text", placeholder: "12, or a key" }),
-        h("button", { class: "plain" }, "Look"),
-        button("look-back", "‹", { "aria-label": "Partition before" }),
+        h("button", { class: "plain" }, "Find"),
+        button("look-back", "‹", { "aria-label": "Previous partition" }),
         button("look-on", "›", { "aria-label": "Next partition" }),
       ),
     ),
@@ -165,7 +163,7 @@ function lookForm({ status, look, lookKey }: ClusterViewState): TreeElement {
       "div",
       { class: "looked", role: "status", "aria-live": "polite" },
       partition === undefined
-        ? h("p", { class: "hint" }, "Or point at a place in a strip.")
+        ? h("p", { class: "hint" }, "Or hover over a square.")
         : partitionDetail(partition, lookKey),
     ),
   );
@@ -181,10 +179,10 @@ function partitionDetail(partition: PartitionView, key: string | undefined): Tre
       "p",
       {},
       h("strong", {}, `Partition ${partition.partition}`),
-      key !== undefined && ` (of the key ${key})`,
+      key !== undefined && ` (for key ${key})`,
       ` in generation ${generation} `,
       pill(tone, state),
-      needed > 0 && ` It can't be written: bring ${anyOf(missing, needed)} back.`,
+      needed > 0 && ` It can't accept writes. Restart ${anyOf(missing, needed)}.`,
     ),
     h(
       "ul",
@@ -199,14 +197,14 @@ function partitionDetail(partition: PartitionView, key: string | undefined): Tre
 function memberInWords({ role, state, lagEntries }: PartitionView["members"][number]): string {
   const lag = lagEntries ?? 0;
   const behind = lag > 0 ? `, ${count(lag, "entry", "entries")} behind` : "";
-  const name = role === "learner" ? "new copy" : role;
+  const name = role === "learner" ? "learner" : role;
   const redundant = role === "primary" && state === "synced";
   return redundant ? name : `${name}, ${state}${behind}`;
 }
 
 const MOVES_SHOWN = 8;
 
-/** What is on its way from worker to worker. */
+/** Lists the partitions that are moving between workers. */
 export function movingCard({ status, now }: ClusterViewState): TreeElement {
   const { moving } = status;
   const more = moving.length - MOVES_SHOWN;
@@ -214,7 +212,7 @@ export function movingCard({ status, now }: ClusterViewState): TreeElement {
     "Moving",
     {},
     moving.length === 0
-      ? h("p", { class: "quiet" }, "Nothing moves.")
+      ? h("p", { class: "quiet" }, "No partitions are moving.")
       : h(
           "ul",
           { class: "moves" },
@@ -234,17 +232,17 @@ export function movingCard({ status, now }: ClusterViewState): TreeElement {
   );
 }
 
-/** What happened, the newest first. */
+/** Lists the cluster's events, newest first. */
 export function eventsCard({ status }: ClusterViewState): TreeElement {
   const events = status.events.toReversed();
   return card(
     "Events",
     {},
     events.length === 0
-      ? h("p", { class: "quiet" }, "Nothing has happened yet.")
+      ? h("p", { class: "quiet" }, "No events yet.")
       : h(
           "ol",
-          { class: "events", tabindex: "0", "aria-label": "Events, the newest first" },
+          { class: "events", tabindex: "0", "aria-label": "Events, newest first" },
           keysOf(events).map(([event, key]) =>
             h(
               "li",
@@ -257,7 +255,7 @@ export function eventsCard({ status }: ClusterViewState): TreeElement {
   );
 }
 
-/** Each event with a name of its own, also where two say the same at the same time. */
+/** Gives each event a unique, stable key, even if two have the same time and message. */
 function keysOf(events: readonly ClusterEvent[]): [ClusterEvent, string][] {
   const seen = new Map<string, number>();
   const oldestFirst = events.toReversed().map((event): [ClusterEvent, string] => {

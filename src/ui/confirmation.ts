@@ -1,15 +1,18 @@
-/** Asks before something is done that others notice; the browser's own dialog keeps the focus. */
+/**
+ * Asks for confirmation before an action that affects other clients. It uses the browser's modal
+ * dialog, which handles the focus.
+ */
 import type { Fields } from "./page.ts";
 import { h, type TreeElement } from "./tree.ts";
 
 export interface Question {
   readonly title: string;
   readonly text: string;
-  /** On the button that does it. */
+  /** The label of the confirm button. */
   readonly yes: string;
 }
 
-/** At most one question at a time. */
+/** Shows at most one question at a time. */
 export class Confirmation {
   readonly #redraw: () => void;
   #open: { readonly question: Question; readonly answer: (yes: boolean) => void } | undefined;
@@ -18,7 +21,9 @@ export class Confirmation {
     this.#redraw = redraw;
   }
 
-  /** Resolves to whether the person wants it; false too where another question takes its place. */
+  /**
+   * Resolves to true if the user confirms, and to false on cancel or if a new question replaces it.
+   */
   ask(question: Question): Promise<boolean> {
     this.#open?.answer(false);
     return new Promise((resolve) => {
@@ -27,7 +32,7 @@ export class Confirmation {
     });
   }
 
-  /** `answered`, with what stood on the button: the dialog is closed already. */
+  /** Handles `answered`, which carries the pressed button's value. The dialog is already closed. */
   act(name: string, fields: Fields): void {
     if (name !== "answered") return;
     const open = this.#open;

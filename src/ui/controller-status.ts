@@ -1,38 +1,38 @@
-/** What the controller's `/status` says, as the page reads it: sorted, times as numbers. */
+/** Parses the controller's `/status` for the page: lists are sorted and times become numbers. */
 import type { ClusterIdentity } from "../api/assignment.ts";
 import type { EventView, MoveView, PartitionView, RefusalView, WorkerView } from "../api/status.ts";
 
 export interface ControllerStatus {
   readonly node: string;
   readonly cluster: Omit<ClusterIdentity, "id">;
-  /** By name. */
+  /** Sorted by ID. */
   readonly workers: readonly WorkerView[];
-  /** By number. */
+  /** Sorted by partition number. */
   readonly partitions: readonly PartitionView[];
   readonly moving: readonly Move[];
   /** Oldest first. */
   readonly events: readonly ClusterEvent[];
-  /** Heartbeats that were refused lately. */
+  /** Recently rejected heartbeats. */
   readonly refused: readonly RefusalView[];
-  /** Why nothing can be decided at the moment. */
+  /** Why the controller can't make decisions right now. */
   readonly problem: string | undefined;
-  /** Whom to start so that all partitions can be written. */
+  /** Which workers to start so that all partitions accept writes. */
   readonly advice: string;
 }
 
 export interface Move extends Omit<MoveView, "since"> {
-  /** Time of day, ms since 1970. */
+  /** Unix time in ms. */
   readonly since: number;
 }
 
 export interface ClusterEvent extends Omit<EventView, "at"> {
-  /** Time of day, ms since 1970. */
+  /** Unix time in ms. */
   readonly at: number;
 }
 
 type Body = Readonly<Record<string, unknown>>;
 
-/** Reads an answer; what is not there yet (a cluster before its first worker) is empty. */
+/** Parses the response. Fields that are absent before the first worker registers become empty. */
 export function toControllerStatus(body: Body): ControllerStatus {
   const cluster = (body.cluster ?? {}) as Body;
   const partitions = rows<PartitionView>(body.partitions);
@@ -61,7 +61,7 @@ export function toControllerStatus(body: Body): ControllerStatus {
   };
 }
 
-/** `worker2` before `worker10`. */
+/** Sorts `worker2` before `worker10`. */
 function byName(one: string, other: string): number {
   return one.localeCompare(other, "en", { numeric: true });
 }

@@ -1,4 +1,4 @@
-/** What stands around every page: who this is, how it is, and that the page is alive. */
+/** The layout that all pages share: the node's name, a headline and the refresh controls. */
 
 import { duration } from "../base/words.ts";
 import type { Headline } from "./cluster-headline.ts";
@@ -8,21 +8,21 @@ import type { Live } from "./live.ts";
 import { type Child, flatten, h, type Tree } from "./tree.ts";
 
 export interface FrameOptions {
-  /** The node's id. */
+  /** The node's ID. */
   readonly name: string;
-  /** What it is, in a few words each. */
+  /** Short descriptions shown next to the name, such as the role. */
   readonly facts: readonly string[];
   readonly headline: Headline;
-  /** What goes on although this page's server is silent. */
-  readonly whileSilent: string;
+  /** The sentence to show while the page's server does not respond. */
+  readonly whenUnresponsive: string;
   readonly live: Live;
   readonly confirmation: Confirmation;
-  /** The cards beside one another: what one does, and what one sees. */
+  /** The cards of the two columns: forms on the left, status on the right. */
   readonly doing: readonly Child[];
   readonly seeing: readonly Child[];
 }
 
-/** The page of a person who may not see the status. */
+/** Renders the page for a user who is not allowed to see the status. */
 export function deniedFrame(
   { node, role, headline, hasKeys }: Denial,
   options: Omit<FrameOptions, "name" | "facts" | "headline">,
@@ -31,13 +31,17 @@ export function deniedFrame(
   return frame({ ...options, ...cards, name: node, facts: [role], headline });
 }
 
-/** The whole page. */
+/** Renders the whole page. */
 export function frame(options: FrameOptions): Tree[] {
   const { silentMs } = options.live;
   const headline: Headline =
     silentMs === undefined
       ? options.headline
-      : { tone: "bad", title: `${options.name} does not answer.`, sentence: options.whileSilent };
+      : {
+          tone: "bad",
+          title: `${options.name} is not responding.`,
+          sentence: options.whenUnresponsive,
+        };
   return flatten([
     h(
       "header",
@@ -50,7 +54,7 @@ export function frame(options: FrameOptions): Tree[] {
           "p",
           { class: "facts" },
           options.facts.map((fact) => h("span", {}, fact)),
-          h("a", { href: "/stories" }, "Stories of replication"),
+          h("a", { href: "/stories" }, "Replication stories"),
         ),
       ),
       options.live.view(),
@@ -62,7 +66,7 @@ export function frame(options: FrameOptions): Tree[] {
       headline.sentence !== "" && ` ${headline.sentence}`,
     ),
     silentMs !== undefined &&
-      h("p", { key: "stale", class: "stale" }, `Below is what was so ${duration(silentMs)} ago.`),
+      h("p", { key: "stale", class: "stale" }, `The data below is from ${duration(silentMs)} ago.`),
     h(
       "main",
       { class: silentMs === undefined ? "" : "is-stale" },

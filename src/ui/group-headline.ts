@@ -1,15 +1,15 @@
-/** One sentence on how a group is, as one of its nodes sees it. */
+/** The one-line summary of a group's health, as one of its nodes sees it. */
 import { count, list } from "../base/words.ts";
 import type { Headline } from "./cluster-headline.ts";
 import { type NodeStatus, riskOf } from "./node-status.ts";
 
 const FOLLOWING: Headline = {
   tone: "ok",
-  title: "All is well.",
-  sentence: "It follows its leader.",
+  title: "Healthy.",
+  sentence: "This node is following its leader.",
 };
 
-/** What stands out, the worst first. */
+/** Reports the most serious condition. */
 export function groupHeadline(status: NodeStatus): Headline {
   const { role, ready, reason, possibleLoss } = status;
   if (!ready) return { ...notReady(status), sentence: reason ?? "" };
@@ -24,13 +24,13 @@ export function groupHeadline(status: NodeStatus): Headline {
   return { tone: "warn", title, sentence: risk };
 }
 
-/** The node itself says why. */
+/** Chooses only the title and tone, because the node's status supplies the reason. */
 function notReady(status: NodeStatus): Pick<Headline, "tone" | "title"> {
   const { role, synced, controllerState } = status;
   if (role === "leader") return { tone: "bad", title: "Writes are refused." };
-  if (role === "candidate") return { tone: "warn", title: "It does not lead yet." };
+  if (role === "candidate") return { tone: "warn", title: "This node is not the leader yet." };
   if (controllerState === "refused") {
-    return { tone: "bad", title: "The controller refuses this worker." };
+    return { tone: "bad", title: "The controller rejects this worker." };
   }
   return { tone: synced ? "bad" : "warn", title: "Not ready." };
 }
@@ -39,17 +39,18 @@ function leaderHeadline({ followers, writeQuorum }: NodeStatus): Headline {
   const missing = followers.filter(({ connected, synced }) => !(connected && synced));
   const all = count(followers.length, "follower");
   const sentence = `A write waits for ${writeQuorum ?? 0} of ${all}.`;
-  if (missing.length === 0) return { tone: "ok", title: "All is well.", sentence };
+  if (missing.length === 0) return { tone: "ok", title: "Healthy.", sentence };
   const [verb, names] = [missing.length === 1 ? "is" : "are", missing.map(({ node }) => node)];
-  return { tone: "warn", title: `${list(names)} ${verb} not there.`, sentence };
+  return { tone: "warn", title: `${list(names)} ${verb} down or catching up.`, sentence };
 }
 
 function workerHeadline({ controllerState, controllerReason }: NodeStatus): Headline {
   if (controllerState === "heard") {
-    const sentence = "Any key can be written and read here; the right worker is asked.";
-    return { tone: "ok", title: "All is well.", sentence };
+    const sentence =
+      "You can read and write any key here. Requests are forwarded to the right worker.";
+    return { tone: "ok", title: "Healthy.", sentence };
   }
   const why = controllerReason ?? "";
-  const sentence = `Reads and writes go on without it; only failover waits. ${why}`.trim();
-  return { tone: "warn", title: "The controller is not heard.", sentence };
+  const sentence = `Reads and writes continue without failover. ${why}`.trim();
+  return { tone: "warn", title: "The controller is unreachable.", sentence };
 }

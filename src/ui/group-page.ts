@@ -1,4 +1,4 @@
-/** The page of a node in a leader/follower group. */
+/** The page of a group member or a worker. */
 import { Changes } from "./changes.ts";
 import { changesCard } from "./changes-view.ts";
 import { Confirmation } from "./confirmation.ts";
@@ -19,10 +19,10 @@ import { h, type Tree } from "./tree.ts";
 import { WriteTracePoller } from "./write-trace.ts";
 import { writeTraceCard } from "./write-trace-view.ts";
 
-/** What to do about a node that does not answer, by what it was. */
-const WHILE_SILENT: Readonly<Record<string, string>> = {
-  leader: "Start it again, or run kvnode status against another node to see how to replace it.",
-  worker: "Start it again; other workers take over what it led.",
+/** Advice for a node that stops responding, by its last known role. */
+const WHEN_UNRESPONSIVE: Readonly<Record<string, string>> = {
+  leader: "Restart it, or run kvnode status against another node to see how to replace it.",
+  worker: "Restart it. Its partitions fail over to other workers.",
 };
 
 export class GroupPage implements Page {
@@ -30,16 +30,16 @@ export class GroupPage implements Page {
   readonly #parts: PageParts;
   readonly #forms: KeyForms;
   readonly #lab: Lab;
-  readonly #microscope: WriteTracePoller;
+  readonly #tracer: WriteTracePoller;
   readonly #changes: Changes;
   readonly #confirmation: Confirmation;
   #status: NodeStatus = UNKNOWN_NODE;
   #denial: Denial | undefined;
-  /** Why the token may not hear the changes that the filter asks for. */
+  /** Why the token is not allowed to watch the filter's prefix. */
   #changesRefusal: string | undefined;
   #width = 320;
   #promoteNote: Note | undefined;
-  /** The last promotion was refused, and would not be if it were forced. */
+  /** Whether the last promotion was rejected but would succeed if forced. */
   #mayForce = false;
 
   constructor(parts: PageParts) {
@@ -48,7 +48,7 @@ export class GroupPage implements Page {
     this.#confirmation = new Confirmation(redraw);
     this.live = new Live({ refresh: () => this.refresh(), redraw, now });
     this.#changes = new Changes(parts);
-    this.#microscope = new WriteTracePoller(parts);
+    this.#tracer = new WriteTracePoller(parts);
     this.#lab = new Lab({
       ask,
       redraw,
@@ -81,7 +81,7 @@ export class GroupPage implements Page {
     this.#status = toNodeStatus(reply.body);
     this.#changes.start();
     if (this.#status.role === "leader") {
-      await this.#microscope.observe();
+      await this.#tracer.observe();
       if (!this.#lab.busy) await this.#lab.observe();
     }
     return true;
@@ -90,16 +90,16 @@ export class GroupPage implements Page {
   async #refreshDenied({ node, role, hasKeys }: Denial): Promise<void> {
     this.#status = toNodeStatus({ node, role });
     if (!hasKeys) {
-      // Each further call would have the browser ask for a password again.
+      // Each further request would make the browser prompt for a password again.
       this.live.pause();
       this.#changes.end();
       return;
     }
     this.#changes.start();
-    // A browser does not tell why a stream was refused; a list of the same keys does.
-    const { stands, prefix } = this.#changes;
+    // `EventSource` does not report why a stream was rejected, so list the same prefix to find out.
+    const { connected, prefix } = this.#changes;
     const path = `/kv?${new URLSearchParams({ prefix, limit: "1" })}`;
-    const body = stands ? {} : (await this.#parts.ask({ path })).body;
+    const body = connected ? {} : (await this.#parts.ask({ path })).body;
     this.#changesRefusal = body.error === "forbidden" ? String(body.message) : undefined;
   }
 
@@ -115,7 +115,7 @@ export class GroupPage implements Page {
     if (name === "resize") this.#resize(Number(fields.width));
     if (name === "promote") await this.#promote(false);
     if (name === "promote-anyway") await this.#promote(true);
-    if (name === "look") await this.#microscope.write();
+    if (name === "look") await this.#tracer.write();
     const question = questionBefore(name, fields, this.#status);
     if (question !== undefined && !(await this.#confirmation.ask(question))) return;
     await this.#lab.act(name, fields);
@@ -138,8 +138,9 @@ export class GroupPage implements Page {
     const { node, role, epoch, writeQuorum } = status;
     const quorum = writeQuorum === null ? [] : [`write quorum ${writeQuorum}`];
     const shared = {
-      whileSilent:
-        WHILE_SILENT[role] ?? "Start it again; kvnode status at another node shows the group.",
+      whenUnresponsive:
+        WHEN_UNRESPONSIVE[role] ??
+        "Restart it, or run kvnode status against another node to see the group.",
       live: this.live,
       confirmation: this.#confirmation,
       doing: keyFormsView(this.#forms),
@@ -163,7 +164,7 @@ export class GroupPage implements Page {
     if (status.role !== "leader") return [followerCard(status, this.#promotion()), changes];
     return [
       labCard(this.#lab, status, this.#width),
-      writeTraceCard(this.#microscope, this.#width),
+      writeTraceCard(this.#tracer, this.#width),
       followersCard(status),
       changes,
     ];
@@ -177,7 +178,7 @@ export class GroupPage implements Page {
         "div",
         { class: "buttons" },
         button("promote", "Promote …"),
-        this.#mayForce && button("promote-anyway", "Promote all the same …", { key: "anyway" }),
+        this.#mayForce && button("promote-anyway", "Force promotion …", { key: "anyway" }),
       ),
       answerArea("promote-answer", this.#promoteNote),
     );
@@ -188,18 +189,22 @@ export class GroupPage implements Page {
     const wanted = await this.#confirmation.ask(
       force
         ? {
-            title: `Promote ${node} all the same?`,
-            text: "Acknowledged writes that only the missing nodes hold are lost for ever.",
+            title: `Force the promotion of ${node}?`,
+            text:
+              "Acknowledged writes that are stored only on the missing nodes will be lost " +
+              "permanently.",
             yes: "Promote and accept the loss",
           }
         : {
             title: `Promote ${node}?`,
-            text: `It takes over in a new epoch; the leader, where it lives, becomes a follower.`,
+            text:
+              "It becomes the leader in a new epoch. The current leader, if it is running, " +
+              "becomes a follower.",
             yes: `Promote ${node}`,
           },
     );
     if (!wanted) return;
-    this.#promoteNote = { tone: "busy", title: "Taking over …", sentence: "" };
+    this.#promoteNote = { tone: "busy", title: "Promoting …", sentence: "" };
     this.#parts.redraw();
     const body = JSON.stringify({ force });
     const reply = await this.#parts.ask({ method: "POST", path: "/admin/promote", body });

@@ -1,4 +1,4 @@
-/** The status of a leader/follower group, as one of its nodes sees it. */
+/** Renders the status of a group, as one of its nodes sees it. */
 
 import type { FollowerStatus } from "../api/status.ts";
 import { count, duration } from "../base/words.ts";
@@ -6,7 +6,7 @@ import type { NodeStatus } from "./node-status.ts";
 import { card, pill, table } from "./parts.ts";
 import { type Child, h, type TreeElement } from "./tree.ts";
 
-/** The followers as their leader sees them. */
+/** Shows the followers as their leader sees them. */
 export function followersCard(status: NodeStatus): TreeElement {
   const { followers } = status;
   return card(
@@ -18,7 +18,7 @@ export function followersCard(status: NodeStatus): TreeElement {
       : table(
           { class: "followers" },
           h("caption", { class: "unseen" }, "Followers"),
-          ["Follower", "State", "Holds up to", "Behind", "Waiting for it"],
+          ["Follower", "State", "Applied up to", "Lag", "Send queue"],
           followers.map(followerRow),
         ),
   );
@@ -27,17 +27,17 @@ export function followersCard(status: NodeStatus): TreeElement {
 function followerRow(follower: FollowerStatus): TreeElement {
   const { node, address, connected, synced, watermark, lagEntries, lagMs, queueBytes } = follower;
   const behind =
-    lagEntries === 0 ? "nothing" : `${count(lagEntries, "entry", "entries")}, ${duration(lagMs)}`;
-  // What one that is away holds by now, nobody knows.
+    lagEntries === 0 ? "0" : `${count(lagEntries, "entry", "entries")}, ${duration(lagMs)}`;
+  // The leader does not know the current state of a disconnected follower.
   const ifThere = (text: string) => (connected ? text : "unknown");
   return h(
     "tr",
     { key: address },
     h("th", { scope: "row" }, h("a", { href: address }, node)),
     cell("State", stateOf(connected, synced)),
-    cell("Holds up to", ifThere(watermark.toLocaleString("en"))),
-    cell("Behind", ifThere(behind)),
-    cell("Waiting for it", queueBytes === 0 ? "nothing" : count(queueBytes, "byte")),
+    cell("Applied up to", ifThere(watermark.toLocaleString("en"))),
+    cell("Lag", ifThere(behind)),
+    cell("Send queue", `${number(queueBytes)} B`),
   );
 }
 
@@ -50,7 +50,7 @@ function stateOf(connected: boolean, synced: boolean): TreeElement {
   return synced ? pill("ok", "synced") : pill("warn", "catching up");
 }
 
-/** A follower's own state, and the way to make it the leader. */
+/** Shows a follower's own state, followed by `more` (the controls to promote it). */
 export function followerCard(status: NodeStatus, more: Child): TreeElement {
   const { leader } = status;
   return card(
@@ -61,15 +61,15 @@ export function followerCard(status: NodeStatus, more: Child): TreeElement {
       h(
         "p",
         {},
-        "Writes are passed on to the leader, as far as this node knows ",
+        "This node serves reads itself. The page sends writes to its last known leader, ",
         h("a", { href: leader }, leader),
-        "; it answers reads itself.",
+        ".",
       ),
     more,
   );
 }
 
-/** A worker's own numbers, and the way to the page that shows the whole cluster. */
+/** Shows a worker's own numbers and a link to the controller's page. */
 export function workerCard(status: NodeStatus): TreeElement {
   const { controller, primaries, partitions, keys, durable } = status;
   return card(
@@ -77,9 +77,9 @@ export function workerCard(status: NodeStatus): TreeElement {
     {},
     factList([
       ["Keys", number(keys)],
-      ["Copies of partitions", number(partitions.length)],
-      ["Primary of", number(primaries)],
-      ["Kept", durable ? "on disk" : "in memory"],
+      ["Replicas", number(partitions.length)],
+      ["Primaries", number(primaries)],
+      ["Storage", durable ? "on disk" : "in memory"],
     ]),
     controller !== null &&
       h(
@@ -96,9 +96,9 @@ function nodeFacts(status: NodeStatus): TreeElement {
   const { watermark, commitWatermark, keys, durable, blank, role } = status;
   return factList([
     ["Keys", keys.toLocaleString("en")],
-    ["Holds everything up to", watermark.toLocaleString("en")],
-    [role === "leader" ? "Committed up to" : "Heard of committed", number(commitWatermark)],
-    ["Kept", blank ? "nothing yet" : durable ? "on disk" : "in memory"],
+    ["Applied up to", watermark.toLocaleString("en")],
+    [role === "leader" ? "Committed up to" : "Known committed up to", number(commitWatermark)],
+    ["Storage", blank ? "empty" : durable ? "on disk" : "in memory"],
   ]);
 }
 

@@ -1,4 +1,4 @@
-/** Write Key, Read Key and List Keys: how the forms look. What they do: key-forms.ts. */
+/** Renders the Write Key, Read Key and List Keys forms. Their logic is in key-forms.ts. */
 
 import { count, duration } from "../base/words.ts";
 import { ANY, EVERY, type KeyForms, type ListShown, type ReadAnswer } from "./key-forms.ts";
@@ -6,7 +6,6 @@ import { describeValue, shorten, takeValue, timeLeft } from "./keys.ts";
 import { answerArea, button, type Choice, card, field, select, table } from "./parts.ts";
 import { h, type TreeElement } from "./tree.ts";
 
-/** The three cards. */
 export function keyFormsView(forms: KeyForms): TreeElement[] {
   return [writeCard(forms), readCard(forms), listCard(forms)];
 }
@@ -35,11 +34,11 @@ function writeCard(forms: KeyForms): TreeElement {
       h(
         "div",
         { class: "pair" },
-        field("write-as", "Taken as", takenAsSelect()),
+        field("write-as", "Type", takenAsSelect()),
         field(
           "write-ttl",
-          "Time to live",
-          h("input", { ...inputOf("write-ttl", "ttl"), placeholder: "no end, or 30s" }),
+          "TTL",
+          h("input", { ...inputOf("write-ttl", "ttl"), placeholder: "e.g. 30s (optional)" }),
         ),
       ),
       workerField("write-worker", "Send to", forms, []),
@@ -53,21 +52,21 @@ function takenAsSelect(): TreeElement {
   return h(
     "select",
     { id: "write-as", name: "as", "data-input": "typed" },
-    h("option", { value: "auto" }, "JSON, else text"),
-    h("option", { value: "text" }, "Text"),
+    h("option", { value: "auto" }, "JSON or string"),
+    h("option", { value: "text" }, "String"),
     h("option", { value: "json" }, "JSON only"),
   );
 }
 
 function takenHint({ typed }: KeyForms): string {
   if (typed.value === "" && typed.as !== "text")
-    return "7, true and {…} are JSON, hello is a text.";
+    return "7, true and {…} are stored as JSON, hello as a string.";
   const taken = takeValue(typed.value, typed.as);
   return "problem" in taken ? taken.problem : `Stored as ${describeValue(taken)}.`;
 }
 
 const LEVEL_HINT =
-  "Linearizable: the newest committed value. Local: what is held there, perhaps an older one.";
+  "A linearizable read returns the latest committed value. A local read may be stale.";
 
 function readCard(forms: KeyForms): TreeElement {
   const everyone = { value: EVERY, label: "every worker" };
@@ -82,7 +81,7 @@ function readCard(forms: KeyForms): TreeElement {
       h(
         "div",
         { class: "pair" },
-        workerField("read-worker", "Worker to ask", forms, [everyone]),
+        workerField("read-worker", "Send to", forms, [everyone]),
         field(
           "read-level",
           "Level",
@@ -91,7 +90,7 @@ function readCard(forms: KeyForms): TreeElement {
             name: "level",
             choices: [
               { value: "linearizable", label: "linearizable" },
-              { value: "local", label: "local copy" },
+              { value: "local", label: "local" },
             ],
             chosen: defaultLevel(),
             describedBy: "read-level-hint",
@@ -122,7 +121,7 @@ function readAnswers(reads: readonly ReadAnswer[]): TreeElement | false {
         "p",
         { class: "hint" },
         `Version ${first.version}, from ${first.by}, ${duration(first.ms)}.`,
-        first.ttl !== undefined && ` ${timeLeft(first.ttl)} to live.`,
+        first.ttl !== undefined && ` Expires in ${timeLeft(first.ttl)}.`,
       ),
     );
   }
@@ -140,18 +139,18 @@ function readAnswers(reads: readonly ReadAnswer[]): TreeElement | false {
           ],
     ),
   );
-  const headings = ["Asked", "Value", "Version", "From"];
+  const headings = ["Sent to", "Value", "Version", "From"];
   return table({ key: "all" }, h("caption", {}, verdict(reads)), headings, rows);
 }
 
-/** Says whether all who answered say the same. */
+/** Summarizes whether all workers that responded returned the same version. */
 function verdict(reads: readonly ReadAnswer[]): string {
   const answered = reads.filter((read) => read.value !== undefined);
   const versions = new Set(answered.map((read) => read.version));
-  if (versions.size > 1) return "They differ: some are behind.";
-  if (answered.length === 0) return "No worker gave a value.";
-  const number = count(answered.length, "worker");
-  return `${number} of ${reads.length} answered, all with the same version.`;
+  if (versions.size > 1) return "The versions differ: some replicas are behind.";
+  if (answered.length === 0) return "No worker returned a value.";
+  const workers = count(reads.length, "worker");
+  return `${answered.length} of ${workers} responded, all with the same version.`;
 }
 
 function listCard(forms: KeyForms): TreeElement {
@@ -165,8 +164,8 @@ function listCard(forms: KeyForms): TreeElement {
       h(
         "div",
         { class: "pair" },
-        field("list-prefix", "Begin with", h("input", inputOf("list-prefix", "prefix"))),
-        workerField("list-worker", "Worker to ask", forms, []),
+        field("list-prefix", "Prefix", h("input", inputOf("list-prefix", "prefix"))),
+        workerField("list-worker", "Send to", forms, []),
       ),
       h("div", { class: "buttons" }, h("button", { class: "strong" }, "List")),
     ),

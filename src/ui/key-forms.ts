@@ -1,4 +1,4 @@
-/** Write Key, Read Key and List Keys: what the forms do. How they look: key-forms-view.ts. */
+/** The logic of the Write Key, Read Key and List Keys forms. key-forms-view.ts renders them. */
 
 import { count, duration } from "../base/words.ts";
 import type { Confirmation } from "./confirmation.ts";
@@ -16,14 +16,11 @@ import type { Fields } from "./page.ts";
 import { failureNote, type Note } from "./parts.ts";
 import type { Ask, Reply } from "./reply.ts";
 
-/**
- * Choices beside the workers' names: any worker that is up, or every worker, each from its own
- * replica.
- */
+/** Choices besides the worker IDs: any worker that is up, or a local read at every worker. */
 export const ANY = "";
 export const EVERY = "*";
 
-/** A worker that can be asked through the controller. */
+/** A worker that the page can reach through the controller. */
 export interface Target {
   readonly id: string;
   readonly up: boolean;
@@ -33,27 +30,27 @@ export interface KeyFormsParts {
   readonly ask: Ask;
   readonly redraw: () => void;
   readonly confirmation: Confirmation;
-  /** Undefined: the page's own node is the only one to ask. */
+  /** Undefined if all requests go to the page's own node. */
   readonly targets: (() => readonly Target[]) | undefined;
-  /** Below which path the page's own node takes writes; default: where it takes reads. */
+  /** The path prefix for writes. By default, it is the same as for reads. */
   readonly writesBelow?: () => string;
-  /** Where a read's level is not chosen. */
+  /** The read level that is selected at first. */
   readonly defaultLevel: () => "local" | "linearizable";
-  /** What a confirmation comes from: `replica` or `follower`. */
+  /** What to call the nodes that confirm a write. */
   readonly confirmedBy: () => "replica" | "follower";
-  /** Hears of each key that was written, read or removed. */
+  /** Called for each key that is written, read or deleted. */
   readonly onKey?: (key: string) => void;
-  /** Hears of each write that was confirmed. */
+  /** Called for each acknowledged write. */
   readonly onWrite?: () => void;
 }
 
-/** What one node answered to a read. */
+/** One node's response to a read. */
 export interface ReadAnswer {
   readonly asked: string;
-  /** JSON text; undefined: see `note`. */
+  /** The value as JSON. If it is undefined, `note` explains why. */
   readonly value: string | undefined;
   readonly version: string;
-  /** The time to live that was left, such as `30s`. */
+  /** The remaining TTL, such as `30s`. */
   readonly ttl: string | undefined;
   readonly by: string;
   readonly ms: number;
@@ -65,12 +62,12 @@ export interface ListShown {
   readonly worker: string;
   readonly items: readonly ListItem[];
   readonly next: string | null;
-  /** How many keys stand on the pages before. */
+  /** The number of keys on the previous pages. */
   readonly before: number;
 }
 
 const PAGE_SIZE = 20;
-const BUSY: Note = { tone: "busy", title: "Waiting for the answer …", sentence: "" };
+const BUSY: Note = { tone: "busy", title: "Waiting for the response …", sentence: "" };
 
 export class KeyForms {
   readonly parts: KeyFormsParts;
@@ -79,7 +76,7 @@ export class KeyForms {
   reads: readonly ReadAnswer[] = [];
   listNote: Note | undefined;
   list: ListShown | undefined;
-  /** As typed; shown is how it will be taken. */
+  /** The current input, from which the form previews how the value will be stored. */
   typed: { value: string; as: TakenAs } = { value: "", as: "auto" };
 
   constructor(parts: KeyFormsParts) {
@@ -103,7 +100,7 @@ export class KeyForms {
     const problem = problemOfKey(key) ?? ("problem" in taken ? taken.problem : undefined);
     const base = this.#baseOfWrite(fields.worker);
     if (problem !== undefined || base === undefined || "problem" in taken) {
-      this.writeNote = problem === undefined ? NOBODY_UP : notSent(problem);
+      this.writeNote = problem === undefined ? NO_WORKER_UP : notSent(problem);
       return;
     }
     this.#show("writeNote", BUSY);
@@ -132,7 +129,7 @@ export class KeyForms {
       this.readNote = undefined;
       this.parts.onKey?.(key);
     } else if (base === undefined || everyone !== undefined) {
-      this.readNote = NOBODY_UP;
+      this.readNote = NO_WORKER_UP;
     } else {
       this.#show("readNote", BUSY);
       const level = fields.level === "local" ? "local" : "linearizable";
@@ -158,13 +155,13 @@ export class KeyForms {
     const problem = problemOfKey(key);
     const base = this.#baseOfWrite(fields.worker === EVERY ? ANY : fields.worker);
     if (problem !== undefined || base === undefined) {
-      this.readNote = problem === undefined ? NOBODY_UP : notSent(problem);
+      this.readNote = problem === undefined ? NO_WORKER_UP : notSent(problem);
       this.reads = [];
       return;
     }
     const wanted = await this.parts.confirmation.ask({
       title: `Delete ${shorten(key, 60)}?`,
-      text: "The key and its value are removed on every copy.",
+      text: "The key and its value will be removed from every replica.",
       yes: "Delete",
     });
     if (!wanted) return;
@@ -190,7 +187,7 @@ export class KeyForms {
     const { prefix = "", worker = ANY, after } = fields;
     const base = this.#baseOf(worker);
     if (base === undefined) {
-      this.listNote = NOBODY_UP;
+      this.listNote = NO_WORKER_UP;
       return;
     }
     const query = new URLSearchParams({ limit: String(PAGE_SIZE) });
@@ -207,7 +204,7 @@ export class KeyForms {
     this.listNote = this.list.items.length === 0 ? noKeys(prefix) : undefined;
   }
 
-  /** Below which path a worker's calls are; undefined where there is nobody to ask. */
+  /** The path prefix for requests to a worker, or undefined if no worker is up. */
   #baseOf(worker: string | undefined): string | undefined {
     if (this.parts.targets === undefined) return "";
     if (worker !== undefined && worker !== ANY && worker !== EVERY) return viaBase(worker);
@@ -223,8 +220,8 @@ export class KeyForms {
     const { acks, required, version, node } = reply.body;
     const by = count(Number(acks), this.parts.confirmedBy());
     return (
-      `${shorten(key, 60)} is version ${version}, confirmed by ${by} (${required} required), ` +
-      `answered by ${node} in ${duration(reply.ms)}.`
+      `${shorten(key, 60)} is at version ${version}, confirmed by ${by} (${required} ` +
+      `required) and acknowledged by ${node} in ${duration(reply.ms)}.`
     );
   }
 
@@ -234,10 +231,10 @@ export class KeyForms {
   }
 }
 
-const NOBODY_UP: Note = {
+const NO_WORKER_UP: Note = {
   tone: "failed",
-  title: "Nobody to ask.",
-  sentence: "No worker is up: start one, or bring one back.",
+  title: "No worker is up.",
+  sentence: "Start a worker and try again.",
 };
 
 function viaBase(worker: string): string {
@@ -253,6 +250,6 @@ function notSent(problem: string): Note {
 }
 
 function noKeys(prefix: string): Note {
-  const which = prefix === "" ? "There are no keys yet." : `No key begins with ${prefix}.`;
+  const which = prefix === "" ? "There are no keys yet." : `No key starts with ${prefix}.`;
   return { tone: "ok", title: which, sentence: "" };
 }

@@ -1,9 +1,12 @@
-/** What the page asks before an experiment changes a group that people may depend on. */
+/** Confirmations for experiments that would affect a group in real use. */
 import type { Question } from "./confirmation.ts";
 import { type NodeStatus, riskOf } from "./node-status.ts";
 import type { Fields } from "./page.ts";
 
-/** Undefined for a harmless action, and in a lab: a group without disks and automatic failover. */
+/**
+ * Returns undefined for a harmless action, and for a throwaway group: one that has neither durable
+ * storage nor automatic failover.
+ */
 export function questionBefore(
   action: string,
   { quorum }: Fields,

@@ -1,4 +1,4 @@
-/** The lab at a leader: how it looks. What it does: lab.ts. */
+/** Renders the Quorum and Latency card on a leader's page. Its logic is in lab.ts. */
 
 import { duration } from "../base/words.ts";
 import { type Lab, network } from "./lab.ts";
@@ -8,20 +8,20 @@ import { answerArea, button, card, field, table } from "./parts.ts";
 import { quantile, toRuns } from "./samples.ts";
 import { h, type TreeElement } from "./tree.ts";
 
-/** Networks to try, from none to one that a person feels. */
+/** Presets for the simulated network delay. */
 const NETWORKS = [
   ["0ms", "0ms", "no delay"],
-  ["0.1ms", "1ms", "0.1–1 ms, one house"],
-  ["1ms", "10ms", "1–10 ms, one town"],
-  ["10ms", "100ms", "10–100 ms, one world"],
+  ["0.1ms", "1ms", "0.1–1 ms, same data center"],
+  ["1ms", "10ms", "1–10 ms, same region"],
+  ["10ms", "100ms", "10–100 ms, intercontinental"],
 ] as const;
 
-/** Quorum, network, writes, and what they cost. */
+/** Shows the controls for the quorum and the delay, and the resulting write latency. */
 export function labCard(lab: Lab, status: NodeStatus, width: number): TreeElement {
   return card(
     "Quorum and Latency",
     { class: "lab" },
-    h("div", { class: "knobs" }, quorumKnob(status), networkKnob(status)),
+    h("div", { class: "knobs" }, quorumControl(status), networkControl(status)),
     h(
       "div",
       { class: "buttons" },
@@ -39,20 +39,20 @@ export function labCard(lab: Lab, status: NodeStatus, width: number): TreeElemen
     h(
       "p",
       { class: "hint" },
-      "A write answers at the k-th confirmation: the fewer it waits for, the sooner, and the " +
-        "fewer copies are behind it. Times are the leader's own, from the request to the " +
-        "answer. Writes of other clients show too, as one dot a refresh. The lab writes the key " +
+      "A write returns once k followers confirm it. A lower k is faster, but fewer replicas " +
+        "have the data. Latency is measured at the leader, from request to response. Writes " +
+        "from other clients appear as one dot per refresh. The buttons write the key " +
         "lab/latency.",
     ),
   );
 }
 
-function quorumKnob({ writeQuorum, followers }: NodeStatus): TreeElement {
+function quorumControl({ writeQuorum, followers }: NodeStatus): TreeElement {
   const choices = Array.from({ length: followers.length + 1 }, (_, quorum) => quorum);
   return h(
     "fieldset",
     { class: "quorum" },
-    h("legend", {}, "Followers that must confirm a write"),
+    h("legend", {}, "Followers that must confirm a write (k)"),
     h(
       "div",
       { class: "segments" },
@@ -66,11 +66,11 @@ function quorumKnob({ writeQuorum, followers }: NodeStatus): TreeElement {
   );
 }
 
-function networkKnob({ minDelay, maxDelay }: NodeStatus): TreeElement {
+function networkControl({ minDelay, maxDelay }: NodeStatus): TreeElement {
   return h(
     "fieldset",
     { class: "network" },
-    h("legend", {}, `Simulated network, now ${network(minDelay, maxDelay)}`),
+    h("legend", {}, `Simulated network: ${network(minDelay, maxDelay)}`),
     h(
       "div",
       { class: "segments" },
@@ -84,7 +84,7 @@ function networkKnob({ minDelay, maxDelay }: NodeStatus): TreeElement {
     h(
       "details",
       {},
-      h("summary", {}, "Other delays"),
+      h("summary", {}, "Custom delay"),
       h(
         "form",
         { "data-do": "turn", class: "pair", autocomplete: "off", novalidate: true },
@@ -114,6 +114,6 @@ function runTable({ samples }: Lab): TreeElement {
         h("td", {}, duration(quantile(ms, 0.95))),
       ),
     );
-  const headings = ["Quorum", "Network", "Writes", "Median", "Slowest 5 %"];
-  return table({ class: "runs" }, h("caption", {}, "The same in numbers"), headings, rows);
+  const headings = ["Quorum", "Network", "Writes", "Median", "p95"];
+  return table({ class: "runs" }, h("caption", {}, "Latency by run"), headings, rows);
 }

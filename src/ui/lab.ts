@@ -1,6 +1,6 @@
 /**
- * The lab at a leader: turn the write quorum and the simulated network, write, and see the latency.
- * How it looks: lab-view.ts.
+ * The logic of the Quorum and Latency card: sets the write quorum and the simulated delay, sends
+ * writes, and records their latency. lab-view.ts renders it.
  */
 import { count } from "../base/words.ts";
 import type { NodeStatus } from "./node-status.ts";
@@ -14,11 +14,11 @@ export interface LabParts {
   readonly ask: Ask;
   readonly redraw: () => void;
   readonly status: () => NodeStatus;
-  /** Brings the newest status after a change. */
+  /** Reloads the status after a change. */
   readonly refresh: () => Promise<void>;
 }
 
-/** Enough for a median, and soon over. */
+/** Enough writes for a median, but few enough to finish quickly. */
 const WRITES_PER_RUN = 40;
 
 const KEY_PATH = "/kv/lab%2Flatency";
@@ -27,7 +27,7 @@ export class Lab {
   readonly #parts: LabParts;
   samples: readonly Sample[] = [];
   note: Note | undefined;
-  /** Writes are on their way, or quorums are tried. */
+  /** Whether a burst of writes or a sweep is running. */
   busy = false;
   #stopAsked = false;
   #clock: WriteClock | undefined;
@@ -42,13 +42,13 @@ export class Lab {
       this.samples = [];
       this.#parts.redraw();
     }
-    if (name === "turn") await this.#turn(changeOf(fields));
+    if (name === "turn") await this.#update(changeOf(fields));
     if (this.busy) return;
     if (name === "burst") await this.#whileBusy(() => this.#burst());
     if (name === "sweep") await this.#whileBusy(() => this.#sweep());
   }
 
-  /** Takes in the writes since the last call, whoever made them. */
+  /** Records all writes since the last call, including those of other clients. */
   async observe(): Promise<void> {
     const clock = await readWriteClock(this.#parts.ask);
     const between = writesBetween(this.#clock, clock);
@@ -61,15 +61,15 @@ export class Lab {
     this.#parts.redraw();
   }
 
-  async #turn(change: Readonly<Record<string, unknown>>): Promise<boolean> {
+  async #update(change: Readonly<Record<string, unknown>>): Promise<boolean> {
     const body = JSON.stringify(change);
     const reply = await this.#parts.ask({ method: "PATCH", path: "/config", body });
     if (reply.ok) {
       const { writeQuorum, minDelay, maxDelay } = reply.body;
       const delay = network(String(minDelay), String(maxDelay));
       const quorum = count(Number(writeQuorum), "follower");
-      const sentence = `A write waits for ${quorum}; the network adds ${delay}.`;
-      this.note = { tone: "ok", title: "Turned.", sentence };
+      const sentence = `A write waits for ${quorum}, and the network adds ${delay}.`;
+      this.note = { tone: "ok", title: "Updated.", sentence };
       await this.#parts.refresh();
     } else {
       this.note = failureNote(reply, { isWrite: false });
@@ -91,16 +91,16 @@ export class Lab {
     return true;
   }
 
-  /** Every quorum from 1 to all followers, and back to the one that held. */
+  /** Measures each quorum from 1 to all followers, then restores the original one. */
   async #sweep(): Promise<void> {
     const { writeQuorum, followers } = this.#parts.status();
     this.samples = [];
     for (let quorum = 1; quorum <= followers.length && !this.#stopAsked; quorum++) {
-      const turned = await this.#turn({ writeQuorum: quorum });
-      if (!turned || !(await this.#burst())) break;
+      const updated = await this.#update({ writeQuorum: quorum });
+      if (!updated || !(await this.#burst())) break;
     }
     const trouble = this.note?.tone === "ok" ? undefined : this.note;
-    if (writeQuorum !== null) await this.#turn({ writeQuorum });
+    if (writeQuorum !== null) await this.#update({ writeQuorum });
     if (trouble !== undefined) this.note = trouble;
   }
 
@@ -115,13 +115,13 @@ export class Lab {
   }
 }
 
-/** `none`, `5ms`, `0.1ms–1ms`. */
+/** Formats a delay range: `no delay`, `5ms` or `0.1ms–1ms`. */
 export function network(minDelay: string, maxDelay: string): string {
   if (minDelay === maxDelay) return minDelay === "0ms" ? "no delay" : minDelay;
   return `${minDelay}–${maxDelay}`;
 }
 
-/** Only what is there, so that what is left empty stays as it is. */
+/** Includes only the given fields, so that the other settings stay unchanged. */
 function changeOf(fields: Fields): Record<string, unknown> {
   const { quorum, minDelay, maxDelay } = fields;
   return {

@@ -1,4 +1,4 @@
-/** The latencies of the last writes as a chart: a dot a write, a line at each run's median. */
+/** Charts the latency of recent writes: a dot for each write and a line at each run's median. */
 
 import { duration } from "../base/words.ts";
 import { quantile, type Run, SAMPLES_MAX, type Sample, toRuns } from "./samples.ts";
@@ -9,12 +9,12 @@ const LEFT = 52;
 const RIGHT = 8;
 const TOP = 26;
 const BOTTOM = 8;
-/** The chart has room for at least this many writes, so that the first ones do not fill it. */
+/** The x-axis spans at least this many writes, so that the first few do not fill the chart. */
 const ROOM_MIN = 60;
-/** A run narrower than this has no room for its words. */
+/** A run narrower than this many pixels gets no label. */
 const LABEL_WIDTH_MIN = 26;
 
-/** The chart, `width` CSS pixels wide. */
+/** Renders the chart `width` CSS pixels wide. */
 export function latencyChart(samples: readonly Sample[], width: number): TreeElement {
   const runs = toRuns(samples);
   const top = niceMax(
@@ -44,7 +44,7 @@ export function latencyChart(samples: readonly Sample[], width: number): TreeEle
       h(
         "text",
         { x: width / 2, y: HEIGHT / 2, class: "chart-empty", "text-anchor": "middle" },
-        "Each write is a dot here.",
+        "Each write appears here as a dot.",
       ),
   );
 }
@@ -77,7 +77,7 @@ function runMarks(
   const end = (x(run.from + run.ms.length - 1) + x(run.from + run.ms.length)) / 2;
   const median = y(quantile(run.ms, 0.5));
   const hue = `quorum-${Math.min(run.required, 6)}`;
-  // One path for all dots: a line of no length with round ends is a dot.
+  // One path draws all dots, because a zero-length line with round caps is a dot.
   const dots = run.ms.map((ms, index) => `M${x(run.from + index)} ${y(ms)}h0`).join("");
   return h(
     "g",
@@ -86,19 +86,19 @@ function runMarks(
     h("path", { class: "chart-dots", d: dots }),
     h("line", { class: "chart-median", x1: start, x2: end, y1: median, y2: median }),
     end - start >= LABEL_WIDTH_MIN &&
-      h("text", { class: "chart-run", x: start + 4, y: TOP - 10 }, `W ${run.required}`),
+      h("text", { class: "chart-run", x: start + 4, y: TOP - 10 }, `k=${run.required}`),
   );
 }
 
 function describe(runs: readonly Run[]): string {
-  if (runs.length === 0) return "Latency of the last writes: none yet.";
+  if (runs.length === 0) return "Latency of recent writes: none yet.";
   const parts = runs.map(({ required, ms }) => {
     return `quorum ${required}: median ${duration(quantile(ms, 0.5))}`;
   });
-  return `Latency of the last writes. ${parts.join("; ")}.`;
+  return `Latency of recent writes. ${parts.join("; ")}.`;
 }
 
-/** The next 1, 2 or 5 followed by zeros. */
+/** Rounds up to 1, 2 or 5 times a power of ten. */
 export function niceMax(ms: number): number {
   if (ms <= 0) return 1;
   const power = 10 ** Math.floor(Math.log10(ms));

@@ -1,9 +1,9 @@
-/** Hears server-sent events of the node that served the page. */
+/** Receives server-sent events from the node that served the page. */
 
-import type { Listen } from "./hearing.ts";
+import type { Listen } from "./event-stream.ts";
 
-/** A browser begins a broken stream anew by itself, but not one that was refused. */
-const AGAIN_MS = 3_000;
+/** The retry delay for a rejected stream. The browser itself only reconnects a broken one. */
+const RETRY_MS = 3_000;
 
 export const listen: Listen = (path, types, { onEvent, onState }) => {
   let source: EventSource;
@@ -13,7 +13,7 @@ export const listen: Listen = (path, types, { onEvent, onState }) => {
     source.addEventListener("open", () => onState(true));
     source.addEventListener("error", () => {
       onState(false);
-      if (source.readyState === EventSource.CLOSED) timer = setTimeout(begin, AGAIN_MS);
+      if (source.readyState === EventSource.CLOSED) timer = setTimeout(begin, RETRY_MS);
     });
     for (const type of types) {
       source.addEventListener(type, ({ data, lastEventId }: MessageEvent<string>) =>

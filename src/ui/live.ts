@@ -1,4 +1,4 @@
-/** How the page refreshes itself: every second or two, until somebody pauses it. */
+/** Refreshes the page periodically until the user pauses it. */
 import type { Fields } from "./page.ts";
 import { button } from "./parts.ts";
 import { h, type TreeElement } from "./tree.ts";
@@ -6,16 +6,16 @@ import { h, type TreeElement } from "./tree.ts";
 const INTERVALS_MS = [1_000, 2_000, 5_000, 10_000];
 
 export interface LiveOptions {
-  /** Resolves to whether an answer came; does not reject. */
+  /** Resolves to whether the server responded. Never rejects. */
   readonly refresh: () => Promise<boolean>;
   readonly redraw: () => void;
-  /** Time of day, ms since 1970. */
+  /** The wall-clock time in Unix ms. */
   readonly now: () => number;
   /** Default: 1 s. */
   readonly intervalMs?: number;
 }
 
-/** Calls `refresh` again and again; each call begins an interval after the last one's end. */
+/** Calls `refresh` repeatedly. Each call starts one interval after the previous one ends. */
 export class Live {
   readonly #options: LiveOptions;
   #intervalMs: number;
@@ -23,7 +23,7 @@ export class Live {
   #hidden = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #asking = false;
-  /** When the first of the refreshes without an answer began. */
+  /** When the first of the consecutive failed refreshes started. */
   #silentSince: number | undefined;
 
   constructor(options: LiveOptions) {
@@ -31,12 +31,12 @@ export class Live {
     this.#intervalMs = options.intervalMs ?? INTERVALS_MS[0] ?? 1_000;
   }
 
-  /** How long no answer has come, in ms; undefined while answers come. */
+  /** How long the server has been unresponsive, in ms. Undefined while it responds. */
   get silentMs(): number | undefined {
     return this.#silentSince === undefined ? undefined : this.#options.now() - this.#silentSince;
   }
 
-  /** Refreshes now, and from now on. */
+  /** Refreshes now and schedules the next refresh. */
   async refreshNow(): Promise<void> {
     if (this.#asking) return;
     clearTimeout(this.#timer);
@@ -50,7 +50,7 @@ export class Live {
     this.#schedule();
   }
 
-  /** A page that nobody sees asks nothing. */
+  /** A hidden page sends no requests. */
   setHidden(hidden: boolean): void {
     if (hidden === this.#hidden) return;
     this.#hidden = hidden;
@@ -58,7 +58,7 @@ export class Live {
     else if (!this.#paused) void this.refreshNow();
   }
 
-  /** Asks no more until the person resumes. */
+  /** Stops refreshing until the user resumes. */
   pause(): void {
     if (!this.#paused) this.act("pause", {});
   }

@@ -1,4 +1,4 @@
-/** Starts the page of a node in the browser. */
+/** The browser entry point of a node's page. */
 import { ClusterPage } from "./cluster-page.ts";
 import { GroupPage } from "./group-page.ts";
 import { run } from "./run.ts";

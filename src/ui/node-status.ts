@@ -1,8 +1,8 @@
-/** What `/status` says of a node of a group or of a worker, as the page reads it. */
+/** Parses the `/status` of a group member or a worker for the page. */
 import { quorumRisk } from "../api/quorum-risk.ts";
 import type { StatusAnswer, WorkerStatus } from "../api/status.ts";
 
-/** Both in one; what the other kind of node has alone is as in UNKNOWN_NODE. */
+/** The fields of both kinds of node. Those that do not apply have their UNKNOWN_NODE values. */
 export interface NodeStatus
   extends Omit<StatusAnswer, "role" | "promised">,
     Pick<WorkerStatus, "controllerReason" | "primaries" | "partitions"> {
@@ -11,7 +11,7 @@ export interface NodeStatus
   readonly controllerState: WorkerStatus["controllerState"] | null;
 }
 
-/** Before the first answer. */
+/** The status before the first response. */
 export const UNKNOWN_NODE: NodeStatus = {
   node: "node",
   address: null,
@@ -32,7 +32,7 @@ export const UNKNOWN_NODE: NodeStatus = {
   possibleLoss: [],
   automaticFailover: false,
   ready: false,
-  reason: "It has not answered yet.",
+  reason: "Waiting for the node to respond.",
   controller: null,
   controllerState: null,
   controllerReason: null,
@@ -47,10 +47,10 @@ export function riskOf(status: NodeStatus, writeQuorum: number | null): string |
   return quorumRisk({ nodes: members.length, writeQuorum, automaticFailover });
 }
 
-/** Reads an answer; what a node of another role leaves out is as before the first answer. */
+/** Parses a response. Fields that the node's role omits keep their defaults. */
 export function toNodeStatus(body: Readonly<Record<string, unknown>>): NodeStatus {
   const fields = Object.keys(UNKNOWN_NODE) as (keyof NodeStatus)[];
-  const said = fields.filter((name) => body[name] !== undefined);
-  const known = Object.fromEntries(said.map((name) => [name, body[name]]));
+  const label = fields.filter((name) => body[name] !== undefined);
+  const known = Object.fromEntries(label.map((name) => [name, body[name]]));
   return { ...UNKNOWN_NODE, ...(known as Partial<NodeStatus>) };
 }

@@ -1,21 +1,21 @@
-/** What a page is to the document that shows it, and what it is given. */
-import type { Listen } from "./hearing.ts";
+/** The interface between a page and the browser code that runs it. */
+import type { Listen } from "./event-stream.ts";
 import type { Ask } from "./reply.ts";
 import type { Tree } from "./tree.ts";
 
 export interface Page {
-  /** All that the page shows now. */
+  /** Renders the page's current state. */
   view(): readonly Tree[];
   /**
-   * Something that a person did, by the name in `data-do`, with the fields of its form or the
-   * `data-` attributes of its button.
+   * Handles a user action. `name` comes from `data-do`, and `fields` are the form's fields or the
+   * button's `data-` attributes.
    */
   act(name: string, fields: Fields): void | Promise<void>;
-  /** Of the browser's tab. */
+  /** The title of the browser tab. */
   title(): string;
-  /** Asks for the newest status and shows it; false where no answer came. */
+  /** Fetches the latest status. Resolves to false if the server did not respond. */
   refresh(): Promise<boolean>;
-  /** Whether somebody may be looking: a page that nobody sees asks nothing. */
+  /** Reports whether the tab is hidden. A hidden page sends no requests. */
   setHidden(hidden: boolean): void;
 }
 
@@ -24,8 +24,8 @@ export type Fields = Readonly<Record<string, string | undefined>>;
 export interface PageParts {
   readonly ask: Ask;
   readonly listen: Listen;
-  /** Shows soon what `view` gives by then; cheap to call often. */
+  /** Schedules a redraw. It is cheap to call often. */
   readonly redraw: () => void;
-  /** Time of day, ms since 1970. */
+  /** The wall-clock time in Unix ms. */
   readonly now: () => number;
 }

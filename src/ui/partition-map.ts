@@ -1,9 +1,9 @@
 /**
- * The partition map: for every worker a strip with one place for each partition, in the same order
- * everywhere, so that a partition that moves changes strips and keeps its place.
+ * The partition map. Each worker has a strip with one cell per partition. The order is the same in
+ * all strips, so a partition that moves changes its strip but keeps its position.
  *
- * A strip is one SVG path for each kind of replica, however many partitions there are: a big square
- * is a primary and a small one a replica, so that the map also reads without its colours.
+ * A strip has one SVG path for each kind of replica, regardless of the number of partitions. A
+ * primary is a large square and another replica a small one, so the map is readable without color.
  */
 
 import type { MemberView, PartitionView } from "../api/status.ts";
@@ -11,12 +11,12 @@ import { count } from "../base/words.ts";
 import type { ControllerStatus } from "./controller-status.ts";
 import { h, type TreeElement } from "./tree.ts";
 
-/** The kinds of replicas that the map tells apart, in the order of the legend. */
-export const COPY_KINDS = ["primary", "opening", "replica", "learner", "gone"] as const;
+/** The kinds of replicas that the map distinguishes, in the order of the legend. */
+export const REPLICA_KINDS = ["primary", "opening", "replica", "learner", "gone"] as const;
 
-export type CopyKind = (typeof COPY_KINDS)[number];
+export type ReplicaKind = (typeof REPLICA_KINDS)[number];
 
-export const KIND_NAMES: Readonly<Record<CopyKind, string>> = {
+export const KIND_NAMES: Readonly<Record<ReplicaKind, string>> = {
   primary: "primary",
   opening: "primary, taking over",
   replica: "replica",
@@ -24,11 +24,11 @@ export const KIND_NAMES: Readonly<Record<CopyKind, string>> = {
   gone: "away or down",
 };
 
-/** Where the places of a strip lie, in CSS pixels. */
+/** The geometry of a strip, in CSS pixels. */
 export interface StripLayout {
   readonly partitions: number;
   readonly columns: number;
-  /** Side of one place, the gap included. */
+  /** The side of one cell, including the gap. */
   readonly cell: number;
   readonly width: number;
   readonly height: number;
@@ -37,7 +37,7 @@ export interface StripLayout {
 const CELL_MAX = 14;
 const CELL_MIN = 2;
 
-/** How small a place may be: the more there are, the smaller, or the strips fill the screen. */
+/** The minimum cell size by partition count. Cells shrink so that strips do not fill the screen. */
 const LEGIBLE = [
   { upTo: 128, cell: 9 },
   { upTo: 512, cell: 7 },
@@ -45,7 +45,7 @@ const LEGIBLE = [
   { upTo: 16_384, cell: 3 },
 ];
 
-/** Fills the width with as few rows as stay legible; 2ⁿ or 3·2ⁿ places stand in a row. */
+/** Fills the width with as few rows as remain legible. A wrapped row has 2ⁿ or 3·2ⁿ cells. */
 export function layoutStrip(partitions: number, width: number): StripLayout {
   const legible = LEGIBLE.find(({ upTo }) => partitions <= upTo)?.cell ?? CELL_MIN;
   let columns = Math.max(1, partitions);
@@ -59,7 +59,7 @@ export function layoutStrip(partitions: number, width: number): StripLayout {
   return { partitions, columns, cell, width: columns * cell, height: rows * cell };
 }
 
-/** The partition at a point of a strip, or undefined beside it. */
+/** Returns the partition at a point of a strip, or undefined if the point is outside. */
 export function partitionAt(layout: StripLayout, x: number, y: number): number | undefined {
   const column = Math.floor(x / layout.cell);
   const row = Math.floor(y / layout.cell);
@@ -68,15 +68,15 @@ export function partitionAt(layout: StripLayout, x: number, y: number): number |
   return partition < layout.partitions ? partition : undefined;
 }
 
-/** Which replicas each worker has, by worker and kind; the partitions of each in order. */
-export type CopyIndex = ReadonlyMap<string, ReadonlyMap<CopyKind, readonly number[]>>;
+/** The partition numbers of all replicas, in order, by worker and kind. */
+export type ReplicaIndex = ReadonlyMap<string, ReadonlyMap<ReplicaKind, readonly number[]>>;
 
-/** Sorts all replicas once, for all strips. */
-export function indexCopies(status: ControllerStatus): CopyIndex {
-  const index = new Map<string, Map<CopyKind, number[]>>();
+/** Groups the replicas once for all strips. */
+export function indexReplicas(status: ControllerStatus): ReplicaIndex {
+  const index = new Map<string, Map<ReplicaKind, number[]>>();
   for (const partition of status.partitions) {
     for (const member of partition.members) {
-      const kinds = index.get(member.id) ?? new Map<CopyKind, number[]>();
+      const kinds = index.get(member.id) ?? new Map<ReplicaKind, number[]>();
       index.set(member.id, kinds);
       const kind = kindOf(partition, member);
       const partitions = kinds.get(kind) ?? [];
@@ -87,36 +87,36 @@ export function indexCopies(status: ControllerStatus): CopyIndex {
   return index;
 }
 
-function kindOf(partition: PartitionView, member: MemberView): CopyKind {
+function kindOf(partition: PartitionView, member: MemberView): ReplicaKind {
   if (member.state === "down" || member.role === "away") return "gone";
   if (member.role === "primary") return partition.state === "taking over" ? "opening" : "primary";
   if (member.role === "learner" || member.state === "catching up") return "learner";
   return "replica";
 }
 
-/** One worker's strip; `look` is the partition that is looked at. */
+/** Renders one worker's strip. `look` is the selected partition. */
 export function strip(options: {
   readonly worker: string;
   readonly layout: StripLayout;
-  readonly copies: CopyIndex;
+  readonly copies: ReplicaIndex;
   readonly look: number | undefined;
 }): TreeElement {
   const { worker, layout, look } = options;
-  const kinds = options.copies.get(worker) ?? new Map<CopyKind, readonly number[]>();
+  const kinds = options.copies.get(worker) ?? new Map<ReplicaKind, readonly number[]>();
   const { width, height, cell } = layout;
   return h(
     "svg",
     {
       class: "strip",
       role: "img",
-      "aria-label": `${worker}: ${describeCopies(kinds)}`,
+      "aria-label": `${worker}: ${describeReplicas(kinds)}`,
       "data-strip": worker,
       viewBox: `0 0 ${width} ${height}`,
       width,
       height,
     },
     h("rect", { class: "strip-track", width, height, rx: Math.min(3, cell / 3) }),
-    COPY_KINDS.map((kind) => {
+    REPLICA_KINDS.map((kind) => {
       const path = squares(layout, kind, kinds.get(kind) ?? []);
       return path !== "" && h("path", { key: kind, class: `copy copy-${kind}`, d: path });
     }),
@@ -124,17 +124,17 @@ export function strip(options: {
   );
 }
 
-/** `primary of 16 partitions, replica of 32`, for those who do not see the strip. */
-export function describeCopies(kinds: ReadonlyMap<CopyKind, readonly number[]>): string {
-  const parts = COPY_KINDS.flatMap((kind) => {
+/** Describes a strip for screen readers: `primary: 16 partitions, replica: 32 partitions`. */
+export function describeReplicas(kinds: ReadonlyMap<ReplicaKind, readonly number[]>): string {
+  const parts = REPLICA_KINDS.flatMap((kind) => {
     const number = kinds.get(kind)?.length ?? 0;
     return number === 0 ? [] : [`${KIND_NAMES[kind]}: ${count(number, "partition")}`];
   });
-  return parts.length === 0 ? "no copies" : parts.join(", ");
+  return parts.length === 0 ? "no replicas" : parts.join(", ");
 }
 
-/** Share of a place that a kind's square fills. */
-const SIDE: Readonly<Record<CopyKind, number>> = {
+/** The side of each kind's square, as a fraction of the cell. */
+const SIDE: Readonly<Record<ReplicaKind, number>> = {
   primary: 1,
   opening: 1,
   replica: 0.5,
@@ -142,7 +142,7 @@ const SIDE: Readonly<Record<CopyKind, number>> = {
   gone: 0.5,
 };
 
-function squares(layout: StripLayout, kind: CopyKind, partitions: readonly number[]): string {
+function squares(layout: StripLayout, kind: ReplicaKind, partitions: readonly number[]): string {
   const { columns, cell } = layout;
   const gap = cell >= 8 ? 2 : 1;
   const side = tenth(Math.max(1.5, (cell - gap) * SIDE[kind]));

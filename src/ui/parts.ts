@@ -1,15 +1,15 @@
-/** Small parts that several views are made of. */
+/** Small components that several views share. */
 import { explain, type Failure, type Reply } from "./reply.ts";
 import { type Child, h, type TreeElement } from "./tree.ts";
 
-/** A short answer to what a person did. */
+/** Short feedback on a user action. */
 export interface Note {
   readonly tone: "ok" | "busy" | Failure["kind"];
   readonly title: string;
   readonly sentence: string;
 }
 
-/** Says why a call did not succeed. */
+/** Explains why a request failed. */
 export function failureNote(reply: Reply, { isWrite }: { readonly isWrite: boolean }): Note {
   const { kind, title, sentence } = explain(reply, { isWrite });
   return { tone: kind, title: `${title}.`, sentence };
@@ -30,7 +30,7 @@ export function card(
   );
 }
 
-/** A labelled control; the control has the id that the label names. */
+/** A labeled control. The control must have the given `id`. */
 export function field(id: string, label: string, control: TreeElement, hint?: Child): TreeElement {
   return h("div", { class: "field" }, h("label", { for: id }, label), control, hint);
 }
@@ -40,13 +40,13 @@ export interface Choice {
   readonly label: string;
 }
 
-/** A drop-down; `chosen` is only what it shows at first. */
+/** A drop-down. `chosen` only sets the initial selection. */
 export function select(options: {
   readonly id: string;
   readonly name: string;
   readonly choices: readonly Choice[];
   readonly chosen?: string;
-  /** Id of what explains the choices. */
+  /** The ID of the element that explains the choices. */
   readonly describedBy?: string;
 }): TreeElement {
   const { id, name, choices, chosen, describedBy } = options;
@@ -59,7 +59,7 @@ export function select(options: {
   );
 }
 
-/** A button that does what `name` says; see `data-do` in main.ts. */
+/** A button that triggers the action `name`; see `data-do` in run.ts. */
 export function button(
   name: string,
   text: string,
@@ -80,7 +80,9 @@ export function table(
   return h("table", attributes, caption, head, h("tbody", {}, rows));
 }
 
-/** A place for what comes of an action; it is always there, so that it is read out when filled. */
+/**
+ * The area for an action's result. It is always rendered so that screen readers announce changes.
+ */
 export function answerArea(key: string, note: Note | undefined, ...more: readonly Child[]) {
   return h(
     "div",
@@ -96,7 +98,7 @@ export function answerArea(key: string, note: Note | undefined, ...more: readonl
   );
 }
 
-/** A word with a colour and a dot; the word says it all. */
+/** A colored status badge. The text must be clear without the color. */
 export function pill(tone: "ok" | "warn" | "bad" | "quiet", text: string): TreeElement {
   return h("span", { class: `pill pill-${tone}` }, text);
 }

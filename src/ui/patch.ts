@@ -1,15 +1,15 @@
 /**
- * Brings the document to a tree and touches nothing that is as it should be: what a person typed,
- * opened or focused stays, also while the page refreshes itself every second.
+ * Updates the DOM to match a tree and changes only what differs. The user's input, open sections
+ * and focus therefore survive each refresh.
  */
 import type { Tree, TreeElement } from "./tree.ts";
 
 const SVG = "http://www.w3.org/2000/svg";
 
-/** What each element was brought to last; what a person changed since is not in here. */
+/** The tree that each element was last patched to. It does not reflect the user's changes. */
 const shown = new WeakMap<Element, TreeElement>();
 
-/** Makes these trees the children of the element. */
+/** Makes these trees the children of `parent`. */
 export function patch(parent: Element, trees: readonly Tree[]): void {
   const nodes = reuse(parent, trees);
   const wanted = new Set<Node>(nodes);
@@ -17,12 +17,12 @@ export function patch(parent: Element, trees: readonly Tree[]): void {
     if (!wanted.has(node)) node.remove();
   }
   for (const [index, node] of nodes.entries()) {
-    const standing = parent.childNodes[index] ?? null;
-    if (standing !== node) parent.insertBefore(node, standing);
+    const current = parent.childNodes[index] ?? null;
+    if (current !== node) parent.insertBefore(node, current);
   }
 }
 
-/** For each tree its node: one that stands there already, or a new one. */
+/** Returns a DOM node for each tree, reusing existing nodes where possible. */
 function reuse(parent: Element, trees: readonly Tree[]): Node[] {
   const keyed = new Map<string, Element>();
   const others: Node[] = [];

@@ -1,53 +1,56 @@
-/** What came of a call to the node that served the page, and what to say of it. */
+/** The result of a request to the page's node, and how to explain a failure to the user. */
 
-/** What came of a call; status 0: no answer came. */
+/** The result of a request. Status 0 means that there was no response. */
 export interface Reply {
   readonly status: number;
   readonly ok: boolean;
-  /** As it came; empty where no answer came. */
+  /** The raw body. Empty if there was no response. */
   readonly text: string;
-  /** The JSON object in it; empty where there is none. */
+  /** The parsed body. Empty unless it is a JSON object. */
   readonly body: Readonly<Record<string, unknown>>;
-  /** From the request to the whole answer. */
+  /** The time from sending the request to receiving the whole response. */
   readonly ms: number;
 }
 
 export interface Call {
   readonly method?: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
   readonly path: string;
-  /** JSON text. */
+  /** The body as JSON. */
   readonly body?: string;
 }
 
 export type Ask = (call: Call) => Promise<Reply>;
 
-/** How a failure looks to a person: certainly nothing happened, or nobody knows. */
+/** A failure as shown to the user. Only an `uncertain` one may have changed something. */
 export interface Failure {
   readonly kind: "refused" | "uncertain" | "failed";
-  /** `Refused`, `Not certain` … */
+  /** For example, `Refused` or `Outcome unknown`. */
   readonly title: string;
-  /** A sentence that says what to do. */
+  /** What went wrong and what to do. */
   readonly sentence: string;
 }
 
-/** Says in plain words why a call did not succeed. */
+/** Explains in plain words why a request failed. */
 export function explain(reply: Reply, { isWrite }: { readonly isWrite: boolean }): Failure {
   const { message, outcome, error } = reply.body;
   if (reply.status === 0) {
-    const nobody = "No answer came: is this page's server still running?";
+    const nobody = "Check that this page's server is still running.";
     return isWrite
-      ? uncertain(`${nobody} The write may or may not have been applied; read the key to see.`)
-      : { kind: "failed", title: "No answer", sentence: nobody };
+      ? uncertain(
+          `There was no response, so the write may or may not have been applied. ${nobody} Then ` +
+            "read the key to find out.",
+        )
+      : { kind: "failed", title: "No response", sentence: nobody };
   }
   const sentence =
-    typeof message === "string" ? message : `The server answered with status ${reply.status}.`;
+    typeof message === "string" ? message : `The server responded with status ${reply.status}.`;
   if (outcome === "indeterminate") return uncertain(sentence);
   if (error === "forbidden") return { kind: "refused", title: "Not allowed", sentence };
   if (error === "not_found") return { kind: "failed", title: "Not found", sentence };
   if (isWrite && outcome === "refused") return { kind: "refused", title: "Refused", sentence };
-  return { kind: "failed", title: "It did not work", sentence };
+  return { kind: "failed", title: "Request failed", sentence };
 }
 
 function uncertain(sentence: string): Failure {
-  return { kind: "uncertain", title: "Not certain", sentence };
+  return { kind: "uncertain", title: "Outcome unknown", sentence };
 }

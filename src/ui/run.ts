@@ -1,4 +1,4 @@
-/** Runs a page in the browser: shows what its views say, and passes on what a person does. */
+/** Runs a page in the browser: renders its views and passes user events to it. */
 import { ask } from "./ask.ts";
 import { listen } from "./listen.ts";
 import type { Live } from "./live.ts";
@@ -10,16 +10,16 @@ const root = document.body;
 let page: Page;
 let drawing = false;
 
-/** Once for each document. */
+/** Call this once per document. */
 export function run(create: (parts: PageParts) => Page & { readonly live: Live }): void {
   const created = create({ ask, listen, redraw, now: () => Date.now() });
   page = created;
-  listenToPerson();
+  listenToUser();
   redraw();
   void created.live.refreshNow();
 }
 
-/** Once a frame at most, and at once where nobody looks. */
+/** Redraws at most once per frame. A hidden tab gets no frames, so it uses a timer. */
 function redraw(): void {
   if (drawing) return;
   drawing = true;
@@ -38,12 +38,12 @@ function act(name: string | undefined, fields: Fields): void {
   if (name !== undefined) void page.act(name, fields);
 }
 
-/** Dialogs that have not said yet how they were closed. */
+/** The dialogs whose `close` event has not fired yet. */
 const asking = new WeakSet<HTMLDialogElement>();
 
 /**
- * A dialog that is closed by Escape or a button says so once. It stands in the document for a
- * moment after that; a redraw in that moment must not open it again, or the focus would be lost.
+ * Opens each new dialog once. A closed dialog stays in the document until its `close` event is
+ * handled. A redraw in between must not reopen it, or the focus would be lost.
  */
 function openDialogs(): void {
   for (const dialog of document.querySelectorAll<HTMLDialogElement>("dialog[data-modal]")) {
@@ -72,7 +72,7 @@ function observeWidth(): void {
   if (element !== null) observer.observe(element);
 }
 
-function listenToPerson(): void {
+function listenToUser(): void {
   document.addEventListener("submit", (event) => {
     const form = event.target as HTMLFormElement;
     if (form.method === "dialog") return;
@@ -102,7 +102,7 @@ function listenToPerson(): void {
   document.addEventListener("visibilitychange", () => page.setHidden(document.hidden));
 }
 
-/** Only over a strip, in its own coordinates, which are CSS pixels. */
+/** Reports the pointer's position over a strip, in CSS pixels relative to that strip. */
 function pointAt(event: PointerEvent): void {
   const strip = (event.target as Element).closest("[data-strip]");
   if (strip === null) return;

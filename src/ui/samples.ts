@@ -1,38 +1,38 @@
-/** The latencies of the last writes, and the runs of writes under the same conditions. */
+/** Latency samples of recent writes, grouped into runs with the same settings. */
 
-/** What held while a write was on its way. */
+/** The settings that were in effect during a write. */
 export interface Conditions {
   /** The write quorum, in followers. */
   readonly required: number;
-  /** The simulated network, as in `0.1ms–1ms`. */
+  /** The simulated delay, such as `0.1ms–1ms`. */
   readonly network: string;
 }
 
 export interface Sample extends Conditions {
-  /** From the request to the answer, at the leader; of several writes the mean. */
+  /** The time from request to response at the leader. For several writes, it is their mean. */
   readonly ms: number;
-  /** How many writes it stands for. */
+  /** The number of writes that the sample represents. */
   readonly writes: number;
 }
 
-/** Writes one after another under equal conditions. */
+/** Consecutive samples with the same settings. */
 export interface Run extends Conditions {
-  /** Index of the first one among the samples. */
+  /** The index of the run's first sample. */
   readonly from: number;
   readonly ms: readonly number[];
-  /** How many writes they stand for. */
+  /** The number of writes that the samples represent. */
   readonly writes: number;
 }
 
 /** How many samples are kept. */
 export const SAMPLES_MAX = 240;
 
-/** The samples with one more, without the oldest where there are too many. */
+/** Appends a sample, and drops the oldest if there are too many. */
 export function addSample(samples: readonly Sample[], sample: Sample): readonly Sample[] {
   return [...samples, sample].slice(-SAMPLES_MAX);
 }
 
-/** Samples in their order, cut where the conditions change. */
+/** Splits the samples wherever the settings change. */
 export function toRuns(samples: readonly Sample[]): Run[] {
   const runs: (Conditions & { from: number; ms: number[]; writes: number })[] = [];
   for (const [index, { required, network, ms, writes }] of samples.entries()) {
@@ -47,7 +47,7 @@ export function toRuns(samples: readonly Sample[]): Run[] {
   return runs;
 }
 
-/** The value below which a share of the numbers lies; 0 where there are none. */
+/** Returns the quantile for `share` (0 to 1), or 0 if there are no numbers. */
 export function quantile(numbers: readonly number[], share: number): number {
   const sorted = numbers.toSorted((one, other) => one - other);
   const index = Math.min(sorted.length - 1, Math.floor(share * sorted.length));

@@ -1,9 +1,9 @@
 /**
- * What the page shows, as plain data: elements with attributes and children. Views make it without
- * a browser, `patch` (patch.ts) brings a document to it. A text is always a text and never markup.
+ * A minimal virtual DOM. Views build trees without a browser, and `patch` (patch.ts) applies them
+ * to the document. Strings are always text, never markup.
  */
 
-/** One element; equal keys among brothers mean the same thing at another time. */
+/** An element. Among siblings, `key` identifies the same element across redraws. */
 export interface TreeElement {
   readonly tag: string;
   readonly key: string | undefined;
@@ -13,12 +13,12 @@ export interface TreeElement {
 
 export type Tree = TreeElement | string;
 
-/** What may stand where a child does; `false` and `undefined` stand for nothing. */
+/** Anything that can be passed as a child. `false` and `undefined` render nothing. */
 export type Child = Tree | number | false | undefined | readonly Child[];
 
 type AttributeValue = string | number | boolean | undefined;
 
-/** Makes an element; attributes that are `false` or `undefined` are left out. */
+/** Creates an element. Attributes that are `false` or `undefined` are omitted. */
 export function h(
   tag: string,
   attributes: Readonly<Record<string, AttributeValue>> = {},
@@ -38,7 +38,7 @@ export function h(
   };
 }
 
-/** Children without those that stand for nothing, and without nesting. */
+/** Flattens nested children and drops the empty ones. */
 export function flatten(children: readonly Child[]): Tree[] {
   return children.flatMap((child): Tree[] => {
     if (child === false || child === undefined) return [];
@@ -49,7 +49,7 @@ export function flatten(children: readonly Child[]): Tree[] {
   });
 }
 
-/** All text in a tree, as a reader would hear it; parts of different elements get a space. */
+/** Returns all text in a tree, with a space between the text of different elements. */
 export function textOf(tree: Tree | readonly Tree[]): string {
   if (typeof tree === "string") return tree;
   const parts = "tag" in tree ? tree.children : tree;
@@ -60,7 +60,7 @@ export function textOf(tree: Tree | readonly Tree[]): string {
     .trim();
 }
 
-/** Every element of a tree, itself included, for which the predicate holds. */
+/** Returns every element of a tree, including its root, that matches the predicate. */
 export function findAll(
   tree: Tree | readonly Tree[],
   predicate: (element: TreeElement) => boolean,

@@ -1,23 +1,23 @@
-/** The waterfall of one write: a bar for the leader's storage and for each copy, over one time. */
+/** The waterfall chart of one write: a bar for the leader's storage and one for each follower. */
 
 import type { SeenWrite } from "../api/write-trace.ts";
 import { maxOf } from "../base/arrays.ts";
 import { duration } from "../base/words.ts";
 import { niceMax } from "./latency-chart.ts";
-import { type PlacedCopy, placedCopies, wasAway } from "./placed-copies.ts";
+import { type RankedReplica, rankedReplicas, wasDisconnected } from "./ranked-replicas.ts";
 import { type Child, h, type TreeElement } from "./tree.ts";
 
 const TOP = 22;
 const ROW = 34;
 const BAR = 9;
 const BOTTOM = 22;
-/** Room for half of the last number on the axis. */
+/** Room for half of the last axis label. */
 const RIGHT = 22;
-/** A card that is just being put away measures 0. */
+/** The minimum width. A card that is being removed measures 0. */
 const WIDTH_LEAST = 240;
-/** What takes this many times as long as the rest is cut off, and its number says how long. */
+/** A bar this many times longer than the rest is clipped. Its label still gives the full time. */
 const CUT_AT = 3;
-/** A part that is shorter than this could not be seen. */
+/** The minimum width at which a segment is still visible. */
 const PART_WIDTH_MIN = 1.5;
 
 interface Scale {
@@ -25,10 +25,10 @@ interface Scale {
   readonly x: (ms: number) => number;
 }
 
-/** The chart, about `given` CSS pixels wide. */
+/** Renders the chart about `given` CSS pixels wide. */
 export function waterfall(write: SeenWrite, given: number): TreeElement {
   const width = Math.max(WIDTH_LEAST, given);
-  const copies = placedCopies(write);
+  const copies = rankedReplicas(write);
   const { answeredMs, storedMs } = write;
   const endMs = endOf(write, copies);
   const x = (ms: number) => round((Math.min(ms, endMs) / endMs) * (width - RIGHT));
@@ -42,8 +42,8 @@ export function waterfall(write: SeenWrite, given: number): TreeElement {
     },
     axis(endMs, height, scale),
     row({
-      ...{ place: 0, name: "the leader's own storage", width },
-      said: timeOf(storedMs, "stored"),
+      ...{ place: 0, name: "leader's storage", width },
+      label: timeOf(storedMs, "stored"),
       parts: part("node", 0, storedMs ?? endMs, scale),
     }),
     copies.map((copy, index) => copyRow(copy, index + 1, write, scale)),
@@ -51,8 +51,8 @@ export function waterfall(write: SeenWrite, given: number): TreeElement {
   );
 }
 
-/** How much time the chart shows. */
-function endOf({ answeredMs, storedMs }: SeenWrite, copies: readonly PlacedCopy[]): number {
+/** The time span of the chart, in ms. */
+function endOf({ answeredMs, storedMs }: SeenWrite, copies: readonly RankedReplica[]): number {
   const usual = copies.map(({ theoryMs }) => theoryMs ?? 0);
   const enough = maxOf(usual, Math.max(answeredMs ?? 0, storedMs ?? 0, 0.1));
   const all = copies.map(({ confirmedMs }) => confirmedMs ?? 0);
@@ -76,17 +76,17 @@ function axis(endMs: number, height: number, { x, width }: Scale): TreeElement {
   );
 }
 
-function copyRow(copy: PlacedCopy, place: number, write: SeenWrite, scale: Scale): TreeElement {
+function copyRow(copy: RankedReplica, place: number, write: SeenWrite, scale: Scale): TreeElement {
   const { node, leftMs, arrivedMs, heldMs, confirmedMs, theoryMs } = copy;
   const { answeredMs, releasedBy } = write;
   const end = confirmedMs ?? Number.POSITIVE_INFINITY;
   const isLate = answeredMs !== null && end > answeredMs;
   const releases = node === releasedBy;
-  if (wasAway(copy)) {
-    const said = confirmedMs === null ? "was not connected" : timeOf(confirmedMs, "caught up");
-    return row({ place, name: node, said, parts: false, width: scale.width });
+  if (wasDisconnected(copy)) {
+    const label = confirmedMs === null ? "was not connected" : timeOf(confirmedMs, "caught up");
+    return row({ place, name: node, label, parts: false, width: scale.width });
   }
-  const said = timeOf(confirmedMs, releases ? "releases the answer" : "confirmed");
+  const label = timeOf(confirmedMs, releases ? "completed the quorum" : "confirmed");
   const parts = [
     part("delay", 0, leftMs ?? end, scale),
     ...(arrivedMs === null || heldMs === null
@@ -95,24 +95,24 @@ function copyRow(copy: PlacedCopy, place: number, write: SeenWrite, scale: Scale
     theoryMs !== undefined && theoryMark(theoryMs, scale),
   ];
   const tone = releases ? "releases" : isLate ? "late" : "counts";
-  return h("g", { class: tone }, row({ place, name: node, said, parts, width: scale.width }));
+  return h("g", { class: tone }, row({ place, name: node, label, parts, width: scale.width }));
 }
 
 function row(options: {
-  /** From the top, the first is 0. */
+  /** The row's index from the top, starting at 0. */
   readonly place: number;
   readonly name: string;
-  readonly said: string;
+  readonly label: string;
   readonly parts: Child;
   readonly width: number;
 }): TreeElement {
-  const { place, name, said, parts, width } = options;
+  const { place, name, label, parts, width } = options;
   const y = TOP + place * ROW;
   return h(
     "g",
     { transform: `translate(0 ${y})` },
     h("text", { class: "row-name", x: 0, y: 13 }, name),
-    h("text", { class: "row-said", x: width - RIGHT, y: 13, "text-anchor": "end" }, said),
+    h("text", { class: "row-said", x: width - RIGHT, y: 13, "text-anchor": "end" }, label),
     h("rect", { class: "track", x: 0, y: 19, width: width - RIGHT, height: BAR, rx: 2 }),
     parts,
   );
@@ -137,7 +137,7 @@ function answer(ms: number, height: number, { x, width }: Scale): TreeElement {
     h(
       "text",
       { x: x(ms) + (end ? -6 : 6), y: 14, "text-anchor": end ? "end" : "start" },
-      `answered: ${duration(ms)}`,
+      `acknowledged: ${duration(ms)}`,
     ),
   );
 }
@@ -146,9 +146,11 @@ function timeOf(ms: number | null, what: string): string {
   return ms === null ? "not yet" : `${what} ${duration(ms)}`;
 }
 
-function describe(copies: readonly PlacedCopy[]): string {
-  const said = copies.map(({ node, confirmedMs }) => `${node} ${timeOf(confirmedMs, "confirmed")}`);
-  return `Each copy of the write: ${said.join("; ")}.`;
+function describe(copies: readonly RankedReplica[]): string {
+  const label = copies.map(
+    ({ node, confirmedMs }) => `${node} ${timeOf(confirmedMs, "confirmed")}`,
+  );
+  return `The write at each follower: ${label.join("; ")}.`;
 }
 
 function round(number: number): number {

@@ -1,13 +1,15 @@
-/** How long writes took at the node itself, out of its metrics: a browser's own clock sees more. */
+/**
+ * Reads write latency from the node's metrics. Timing in the browser would add its own overhead.
+ */
 import type { Ask } from "./reply.ts";
 
-/** All acknowledged or uncertain writes of a node since its start. */
+/** Totals over all acknowledged and indeterminate writes since the node started. */
 export interface WriteClock {
   readonly writes: number;
   readonly totalMs: number;
 }
 
-/** Asks the page's node; undefined where it does not say. */
+/** Reads the totals from the page's node. Undefined if the metrics are unavailable. */
 export async function readWriteClock(ask: Ask): Promise<WriteClock | undefined> {
   const reply = await ask({ path: "/metrics" });
   const seconds = metricIn(reply.text, "kvnode_write_duration_seconds_sum");
@@ -16,7 +18,7 @@ export async function readWriteClock(ask: Ask): Promise<WriteClock | undefined> 
   return { writes, totalMs: seconds * 1_000 };
 }
 
-/** What came between two readings; undefined: nothing, or the node was started anew. */
+/** The writes between two readings. Undefined if there were none or the node restarted. */
 export function writesBetween(
   before: WriteClock | undefined,
   after: WriteClock | undefined,

@@ -1,19 +1,19 @@
-/** One write under the microscope, in words and as a waterfall. What it does: microscope.ts. */
+/** Renders the trace of one write as a summary and a waterfall. write-trace.ts fetches it. */
 import type { SeenWrite } from "../api/write-trace.ts";
 import { count, duration } from "../base/words.ts";
 import { network } from "./lab.ts";
 import { answerArea, button, card } from "./parts.ts";
-import { delayedCount, theoryMs } from "./placed-copies.ts";
+import { delayedCount, theoryMs } from "./ranked-replicas.ts";
 import { h, type TreeElement } from "./tree.ts";
 import { waterfall } from "./waterfall.ts";
 import type { WriteTracePoller } from "./write-trace.ts";
 
-/** The card at a leader. */
-export function writeTraceCard(microscope: WriteTracePoller, width: number): TreeElement {
-  const { seen, busy, note } = microscope;
+/** The card on a leader's page. */
+export function writeTraceCard(tracer: WriteTracePoller, width: number): TreeElement {
+  const { seen, busy, note } = tracer;
   return card(
-    "One Write under the Microscope",
-    { class: "microscope" },
+    "Write Trace",
+    { class: "write-trace" },
     h(
       "div",
       { class: "buttons" },
@@ -21,12 +21,16 @@ export function writeTraceCard(microscope: WriteTracePoller, width: number): Tre
     ),
     answerArea("look-answer", note),
     seen === undefined
-      ? h("p", { class: "quiet" }, "Write a key, here or anywhere, to see each copy of it.")
-      : h("div", { key: "seen" }, told(seen), waterfall(seen, width), legend(seen)),
+      ? h(
+          "p",
+          { class: "quiet" },
+          "Write a key, here or from any client, to see how it reaches each follower.",
+        )
+      : h("div", { key: "seen" }, summary(seen), waterfall(seen, width), legend(seen)),
   );
 }
 
-function told(write: SeenWrite): TreeElement {
+function summary(write: SeenWrite): TreeElement {
   const { key, version, required, answeredMs, minDelay, maxDelay } = write;
   const mean = theoryMs(write, required);
   return h(
@@ -35,12 +39,12 @@ function told(write: SeenWrite): TreeElement {
     h(
       "strong",
       {},
-      answeredMs === null ? "Not answered." : `Answered after ${duration(answeredMs)}.`,
+      answeredMs === null ? "Not acknowledged." : `Acknowledged after ${duration(answeredMs)}.`,
     ),
     ` ${why(write)}`,
     mean !== undefined &&
-      ` In theory the ${ordinal(required)} of ${delayedCount(write)} delays of ` +
-        `${network(minDelay, maxDelay)} is ${duration(mean)} on average.`,
+      ` In theory, the ${ordinal(required)} fastest of ${delayedCount(write)} delays of ` +
+        `${network(minDelay, maxDelay)} averages ${duration(mean)}.`,
     h("span", { class: "quiet" }, ` Key ${key}, version ${version}.`),
   );
 }
@@ -48,17 +52,17 @@ function told(write: SeenWrite): TreeElement {
 function why({ releasedBy, required, copies, answeredMs }: SeenWrite): string {
   const confirmed = copies.filter(({ confirmedMs }) => confirmedMs !== null).length;
   if (answeredMs === null) {
-    return `${count(confirmed, "follower")} confirmed it so far, and ${required} must.`;
+    return `Confirmed by ${count(confirmed, "follower")} so far (${required} required).`;
   }
-  if (required === 0) return "It waited for no follower, only for the leader's own storage.";
+  if (required === 0) return "It waited only for the leader's own storage, not for any follower.";
   if (copies.some(({ node }) => node === releasedBy)) {
     const confirmations = count(required, "confirmation");
-    return `It waited for ${confirmations}; the last of them was ${releasedBy}'s.`;
+    return `It waited for ${confirmations}, and the last came from ${releasedBy}.`;
   }
-  return `${count(required, "follower")} had confirmed it before the leader's own disk had it.`;
+  return `${count(required, "follower")} confirmed it before the leader's own disk write ended.`;
 }
 
-/** `1st`, `2nd`, `3rd`, `4th`; there are at most 30 followers. */
+/** `1st`, `2nd`, `3rd`, `4th`. Correct up to 30, the maximum number of followers. */
 function ordinal(number: number): string {
   const ending = [11, 12, 13].includes(number) ? "th" : ["th", "st", "nd", "rd"][number % 10];
   return `${number}${ending ?? "th"}`;
@@ -75,17 +79,17 @@ function legend(write: SeenWrite): TreeElement {
     h(
       "ul",
       { class: "legend" },
-      item("delay", delayed ? "held back by the simulated network" : "still at the leader"),
-      item("way", "on the way, there and back"),
-      item("node", "taken in and stored"),
-      delayed && item("theory", "where theory has it on average"),
+      item("delay", delayed ? "simulated delay" : "queued at the leader"),
+      item("way", "network round trip"),
+      item("node", "applying and storing"),
+      delayed && item("theory", "theoretical mean"),
     ),
     h(
       "p",
       { class: "hint" },
-      "Times are the leader's, from the moment at which it took the write. When a copy arrived " +
-        "is estimated: half of the link's round trip after it left. The first write after each " +
-        "refresh is looked at, whoever makes it.",
+      "Times are measured at the leader, from when it received the write. The arrival at a " +
+        "follower is estimated as half of the link's round trip. The first write after each " +
+        "refresh is traced, whichever client sends it.",
     ),
   );
 }

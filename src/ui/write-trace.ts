@@ -1,20 +1,20 @@
-/** One write under the microscope: asks the leader for it. How it looks: microscope-view.ts. */
+/** Fetches write traces from the leader. write-trace-view.ts renders them. */
 import type { SeenWrite } from "../api/write-trace.ts";
 import type { PageParts } from "./page.ts";
 import { failureNote, type Note } from "./parts.ts";
-import { wasAway } from "./placed-copies.ts";
+import { wasDisconnected } from "./ranked-replicas.ts";
 
 const KEY_PATH = "/kv/lab%2Fwrite";
-/** How often it asks again for copies that are still on their way; then the page's refresh does. */
+/** How many times to poll for outstanding confirmations. After that, the page's refresh does it. */
 const LOOKS_MAX = 10;
 const LOOK_AGAIN_MS = 100;
 
 export class WriteTracePoller {
   readonly #parts: Pick<PageParts, "ask" | "redraw">;
-  /** The last one that was seen, whoever wrote it. */
+  /** The most recent traced write, from any client. */
   seen: SeenWrite | undefined;
   note: Note | undefined;
-  /** Its own write is on its way. */
+  /** Whether the card's own write is in progress. */
   busy = false;
   #count = 0;
 
@@ -22,14 +22,14 @@ export class WriteTracePoller {
     this.#parts = parts;
   }
 
-  /** Asks for the last write, which also has the next one looked at. */
+  /** Fetches the last trace. The request also makes the leader trace the next write. */
   async observe(): Promise<void> {
     const { body } = await this.#parts.ask({ path: "/lab/write" });
     this.seen = (body.write as SeenWrite | null | undefined) ?? this.seen;
     this.#parts.redraw();
   }
 
-  /** Writes once, and looks until every copy that left is confirmed. */
+  /** Writes once, then polls until every connected follower has confirmed the write. */
   async write(): Promise<void> {
     if (this.busy) return;
     this.busy = true;
@@ -40,7 +40,7 @@ export class WriteTracePoller {
     this.note = reply.ok ? undefined : failureNote(reply, { isWrite: true });
     for (let looks = 0; looks < LOOKS_MAX; looks++) {
       await this.observe();
-      if (this.seen?.copies.every((copy) => wasAway(copy) || copy.confirmedMs !== null)) {
+      if (this.seen?.copies.every((copy) => wasDisconnected(copy) || copy.confirmedMs !== null)) {
         break;
       }
       await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));

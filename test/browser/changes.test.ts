@@ -1,4 +1,4 @@
-/** Changes as they come, on the pages of a leader and of a follower, in a real browser. */
+/** The live list of changes on a leader's and a follower's page, in a real browser. */
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, Locator } from "playwright-core";
 import { hasBrowser, openPage, startBrowser, type WatchedPage } from "../support/browser.ts";
@@ -30,18 +30,18 @@ afterAll(async () => {
   await group?.stop();
 });
 
-/** The card with the changes, once it hears of them. */
+/** Opens the Changes card and waits until its stream is connected. */
 async function openCard(url: string): Promise<Locator> {
   opened = await openPage(browser, url);
   const card = opened.page.getByRole("region", { name: "Changes" });
-  await card.getByText("Each write stands here as it is committed.").waitFor();
+  await card.getByText("Writes appear here as they commit.").waitFor();
   return card;
 }
 
 const put = (key: string, value: unknown, more = {}) =>
   call("PUT", `${group.leader.url}/kv/${encodeURIComponent(key)}`, { value, ...more });
 
-/** What stands there, the newest first: each write with the texts of its cells but the time. */
+/** The text of each row without its time, newest first. */
 async function shown(card: Locator): Promise<string[]> {
   const writes = await card.locator("tbody").all();
   return Promise.all(
@@ -64,11 +64,11 @@ async function untilShown(card: Locator, rows: readonly string[]): Promise<void>
 const NODES = { leader: () => group.leader, follower: () => group.followers[0]! };
 
 test.skipIf(!hasBrowser).each(Object.keys(NODES) as (keyof typeof NODES)[])(
-  "the page of a %s shows each write, a batch as one",
+  "a %s's page shows each write, and a batch as one row",
   async (kind) => {
     const card = await openCard(NODES[kind]().url);
     const first = await put("price", 1, { ttl: "1h" });
-    // A watcher may miss a value that is followed by the next one at once.
+    // A watcher may miss a value that is overwritten immediately.
     await untilShown(card, [`price 1 60 min ${first.body.version}`]);
     const removed = await call("DELETE", `${group.leader.url}/kv/price`);
     const changes = Array.from({ length: 7 }, (_, index) => ({
@@ -78,13 +78,13 @@ test.skipIf(!hasBrowser).each(Object.keys(NODES) as (keyof typeof NODES)[])(
     const batch = await call("POST", `${group.leader.url}/batch`, { do: changes });
     await untilShown(card, [
       `many/0 0 ${batch.body.version} many/1 1 many/2 2 many/3 3 many/4 4 and 2 more`,
-      `price removed ${removed.body.version}`,
+      `price deleted ${removed.body.version}`,
       `price 1 60 min ${first.body.version}`,
     ]);
   },
 );
 
-test.skipIf(!hasBrowser)("changes are filtered, held still, and made up for", async () => {
+test.skipIf(!hasBrowser)("changes can be filtered, paused and resumed", async () => {
   const card = await openCard(group.followers[0]!.url);
   const versions = new Map<string, string>();
   const write = async (key: string) => {
@@ -93,7 +93,7 @@ test.skipIf(!hasBrowser)("changes are filtered, held still, and made up for", as
   const rows = (...keys: string[]) => keys.map((key) => `${key} "x" ${versions.get(key)}`);
   for (const key of ["a/1", "b/1"]) await write(key);
   await untilShown(card, rows("b/1", "a/1"));
-  await card.getByLabel("Begin with").fill("a/");
+  await card.getByLabel("Prefix").fill("a/");
   await untilShown(card, rows("a/1"));
   for (const key of ["b/2", "a/2"]) await write(key);
   await untilShown(card, rows("a/2", "a/1"));
@@ -104,13 +104,13 @@ test.skipIf(!hasBrowser)("changes are filtered, held still, and made up for", as
   expect(await shown(card)).toEqual(rows("a/2", "a/1"));
   await card.getByRole("button", { name: "Resume changes" }).click();
   await untilShown(card, rows("a/3", "a/2", "a/1"));
-  expect(await card.locator(".change-time").first().textContent()).toBe("before");
+  expect(await card.locator(".change-time").first().textContent()).toBe("earlier");
 });
 
-test.skipIf(!hasBrowser)("of many changes the newest 100 are shown", async () => {
+test.skipIf(!hasBrowser)("only the newest 100 changes are shown", async () => {
   const card = await openCard(group.leader.url);
   for (let number = 0; number < 120; number++) await put(`counter/${number}`, number);
-  await card.getByText("The newest 100 of 120 changes.").waitFor();
+  await card.getByText("Showing the newest 100 of 120 changes.").waitFor();
   const rows = await shown(card);
   expect(rows).toHaveLength(100);
   expect(rows[0]).toStartWith("counter/119 ");

@@ -1,4 +1,4 @@
-/** Gives the page in which it runs the client, as `connect`. */
+/** Exposes the client to the page as the global `connect`. */
 import { connect } from "../../src/client/connect.ts";
 
 Object.assign(globalThis, { connect });

@@ -1,4 +1,4 @@
-/** The client in a page that a node has served: it speaks to that node, and needs no address. */
+/** The client in a page served by a node. It connects to that node without an address. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import type { Browser } from "playwright-core";
@@ -17,7 +17,7 @@ async function clientScript(): Promise<string> {
   return (await outputs[0]?.text()) ?? "";
 }
 
-/** What the script gives, in the page of that node. */
+/** Runs the script in that node's page and returns its result. */
 async function runAt(node: string, script: string): Promise<unknown> {
   const { page, faults, close } = await openPage(browser, node);
   await page.evaluate(await clientScript());
@@ -54,7 +54,7 @@ describe.skipIf(!hasBrowser)("the client in a browser", () => {
     expect(result).toEqual([2, "hello", "hello"]);
   });
 
-  test("reads the new time to live after a renewal", async () => {
+  test("reads the new TTL after a renewal", async () => {
     const result = await runAt(
       group.leader.url,
       `const kv = connect();
@@ -66,13 +66,13 @@ describe.skipIf(!hasBrowser)("the client in a browser", () => {
     expect(result).toMatch(/^(1h|359\ds)$/);
   });
 
-  test("counts once when the browser resends, in a page without https or localhost", async () => {
+  test("applies a resent request once, even outside a secure context", async () => {
     const proxy = await startLosingProxy(group.leader.url, (call, before) =>
       call === "POST /batch" && before === 0 ? "lose-answer" : undefined,
     );
     const page = await browser.newPage();
     await page.goto(`${proxy.url}/health`);
-    // Such a page lacks this function.
+    // Browsers provide this function only over HTTPS or on localhost.
     await page.evaluate("delete Crypto.prototype.randomUUID");
     await page.evaluate(await clientScript());
     const added = await page.evaluate(`connect().add("resent", 1, { idempotencyKey: null })`);
@@ -81,7 +81,7 @@ describe.skipIf(!hasBrowser)("the client in a browser", () => {
     expect(added).toMatchObject({ value: 1 });
   });
 
-  test("is told at once who leads, where a page may not ask that node", async () => {
+  test("fails at once with the leader's address if the page can't reach the leader", async () => {
     const result = await runAt(
       group.followers[0]!.url,
       `const kv = connect(undefined, { timeout: "1h" });

@@ -1,4 +1,4 @@
-/** The controller's page, in a real browser, at a real cluster whose workers end and come back. */
+/** The controller's page in a real browser, on a real cluster whose workers fail and restart. */
 import {
   afterAll,
   afterEach,
@@ -23,7 +23,7 @@ import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { type Cluster, startCluster } from "./cluster-processes.ts";
 
-// A browser and several nodes on a machine that may have other work.
+// The tests run a browser and several nodes, and the machine may be busy.
 setDefaultTimeout(60_000);
 const PARTITIONS = 32;
 
@@ -42,7 +42,7 @@ const inCard = (page: Page, name: string) => page.getByRole("region", { name });
 
 const rowOf = (page: Page, worker: string) => page.locator(`[data-worker-row=${worker}]`);
 
-/** How many partitions a worker is the primary of, as its strip says to a screen reader. */
+/** Reads a worker's number of primaries from its strip's screen reader label. */
 async function primariesOf(page: Page, worker: string): Promise<number> {
   const label = (await rowOf(page, worker).locator("svg").getAttribute("aria-label")) ?? "";
   return Number(/primary: (\d+) partition/.exec(label)?.[1] ?? 0);
@@ -56,7 +56,7 @@ async function write(page: Page, key: string, value: string): Promise<void> {
   await card.getByText("Written.").waitFor();
 }
 
-describe.skipIf(!hasBrowser)("the page at a controller", () => {
+describe.skipIf(!hasBrowser)("a controller's page", () => {
   beforeAll(async () => {
     const options = { workers: 4, partitions: PARTITIONS, makeDirectory };
     [browser, cluster] = await Promise.all([startBrowser(), startCluster(options)]);
@@ -76,33 +76,33 @@ describe.skipIf(!hasBrowser)("the page at a controller", () => {
 
   test("writes a key, reads it from each worker, and shows its partition", async () => {
     const page = await open();
-    await page.getByText(`All ${PARTITIONS} partitions have 3 copies, on 4 workers.`).waitFor();
+    await page.getByText(`All ${PARTITIONS} partitions have 3 replicas on 4 workers.`).waitFor();
     await write(page, "demo-key", "demo-value");
     const { partition } = (await call("GET", `${cluster.url}/map?key=demo-key`)).body;
-    await page.getByText(`Partition ${partition} (of the key demo-key)`).waitFor();
+    await page.getByText(`Partition ${partition} (for key demo-key)`).waitFor();
 
     const read = inCard(page, "Read Key");
     await read.getByLabel("Key", { exact: true }).fill("demo-key");
     for (const worker of cluster.ids) {
-      await read.getByLabel("Worker to ask").selectOption(worker);
+      await read.getByLabel("Send to").selectOption(worker);
       await read.getByRole("button", { name: "Read" }).click();
       await read.getByText('"demo-value"').waitFor();
       await read.getByText(/^Version \d+\.1, from worker\d/).waitFor();
     }
-    await read.getByLabel("Worker to ask").selectOption("every worker");
+    await read.getByLabel("Send to").selectOption("every worker");
     await read.getByRole("button", { name: "Read" }).click();
-    await read.getByText("4 workers of 4 answered, all with the same version.").waitFor();
+    await read.getByText("4 of 4 workers responded, all with the same version.").waitFor();
 
     const list = inCard(page, "List Keys");
     await list.getByRole("button", { name: "List" }).click();
     await list.getByRole("rowheader", { name: "demo-key" }).waitFor();
   });
 
-  test("any partition can be looked at, by its number, its place or a key", async () => {
+  test("finds a partition by number or by hovering over the map", async () => {
     const page = await open();
     const map = inCard(page, "System Status");
-    await map.getByLabel("Look at partition, or the one of a key").fill("7");
-    await map.getByRole("button", { name: "Look" }).click();
+    await map.getByLabel("Find a partition by number or key").fill("7");
+    await map.getByRole("button", { name: "Find" }).click();
     await map.getByText("Partition 7 in generation").waitFor();
     await map.getByRole("button", { name: "Next partition" }).click();
     await map.getByText("Partition 8 in generation").waitFor();
@@ -114,45 +114,45 @@ describe.skipIf(!hasBrowser)("the page at a controller", () => {
     expect(await map.locator(".strip-ring").count()).toBe(4);
   });
 
-  test("a worker that is killed goes down, its partitions move, and it comes back", async () => {
+  test("shows a killed worker going down, its partitions moving, and its return", async () => {
     const page = await open();
     await write(page, "before", "1");
     await waitUntil(async () => (await primariesOf(page, "worker2")) > 0, {
-      what: "worker2 to be the primary of something",
+      what: "worker2 to become a primary",
     });
     await cluster.kill("worker2");
     await rowOf(page, "worker2").getByText("down").waitFor();
     await page.getByText("worker2 is down.").waitFor();
     await inCard(page, "Events").getByText("worker2 is silent: it is taken for down.").waitFor();
-    await page.getByText(`all ${PARTITIONS} partitions have 3 copies, on 3 workers.`).waitFor();
+    await page.getByText(`all ${PARTITIONS} partitions have 3 replicas on 3 workers.`).waitFor();
     expect(await primariesOf(page, "worker2")).toBe(0);
     const others = ["worker1", "worker3", "worker4"];
     const primaries = await Promise.all(others.map((worker) => primariesOf(page, worker)));
     expect(primaries.reduce((sum, each) => sum + each)).toBe(PARTITIONS);
 
-    // Reads and writes go on; who is down is said in plain words.
+    // Reads and writes continue, and a request to the dead worker gets a clear error.
     await write(page, "meanwhile", "2");
     const read = inCard(page, "Read Key");
     await read.getByLabel("Key", { exact: true }).fill("before");
-    await read.getByLabel("Worker to ask").selectOption("worker2 (down)");
+    await read.getByLabel("Send to").selectOption("worker2 (down)");
     await read.getByRole("button", { name: "Read" }).click();
     await read.getByText("did not answer; is it running?").waitFor();
 
     cluster.restart("worker2");
     await rowOf(page, "worker2").getByText("up", { exact: true }).waitFor();
-    await page.getByText("All is well.").waitFor();
+    await page.getByText("Healthy.").waitFor();
     await waitUntil(async () => (await primariesOf(page, "worker2")) > 0, {
-      what: "worker2 to have its share again",
+      what: "worker2 to get primaries again",
       timeoutMs: 20_000,
     });
     await cluster.allWell();
-    await read.getByLabel("Level").selectOption("local copy");
-    await read.getByLabel("Worker to ask").selectOption("worker2");
+    await read.getByLabel("Level").selectOption("local");
+    await read.getByLabel("Send to").selectOption("worker2");
     await read.getByRole("button", { name: "Read" }).click();
     await read.getByText(/^Version \d+\.\d+, from worker\d/).waitFor();
   });
 
-  test("a worker is drained after a question, and takes its share again", async () => {
+  test("drains a worker after a confirmation, and undrains it", async () => {
     const page = await open();
     const { keyboard } = page;
     await page.getByRole("button", { name: "Drain worker3 …" }).focus();
@@ -167,21 +167,21 @@ describe.skipIf(!hasBrowser)("the page at a controller", () => {
     await keyboard.press("Tab");
     await keyboard.press("Enter");
     await rowOf(page, "worker3").getByText("draining", { exact: true }).waitFor();
-    await rowOf(page, "worker3").getByText("0 primaries of 0 copies").waitFor();
+    await rowOf(page, "worker3").getByText("0 replicas, 0 primaries").waitFor();
     await page.getByRole("button", { name: "Stop draining worker3" }).click();
     await waitUntil(async () => (await primariesOf(page, "worker3")) > 0, {
-      what: "worker3 to have its share again",
+      what: "worker3 to get primaries again",
       timeoutMs: 20_000,
     });
   });
 
-  test("a question that is closed while the page draws itself gives the focus back", async () => {
+  test("a dialog that closes during a redraw restores the focus", async () => {
     const page = await open();
     await page.getByRole("button", { name: "Drain worker3 …" }).focus();
     await page.keyboard.press("Enter");
     const question = page.getByRole("dialog", { name: "Drain worker3?" });
     await question.waitFor();
-    // Both in one frame, the drawing second: it meets a dialog that has not said that it is closed.
+    // Close and then redraw in one frame, so that the redraw runs before the `close` event.
     await page.evaluate(`
       const redraw = document.createElement("button");
       Object.assign(redraw.dataset, { do: "resize", width: "600" });
@@ -194,14 +194,14 @@ describe.skipIf(!hasBrowser)("the page at a controller", () => {
     expect(await focused()).toBe("Drain worker3 …");
   });
 
-  test("fits a phone, in the dark, with a name for every control", async () => {
+  test("fits a phone in dark mode and labels every control", async () => {
     const page = await open({ ...PHONE, colorScheme: "dark" });
     await rowOf(page, "worker4").waitFor();
     expect(await sidewaysScroll(page)).toBe(0);
     expect(await namelessControls(page)).toEqual([]);
   });
 
-  test("a worker's own page serves keys and leads to the controller's", async () => {
+  test("a worker's own page serves keys and links to the controller's", async () => {
     const { workers } = (await call("GET", `${cluster.url}/workers`)).body;
     opened = await openPage(browser, workers[0].address);
     const { page } = opened;
@@ -214,12 +214,12 @@ describe.skipIf(!hasBrowser)("the page at a controller", () => {
     await read.getByLabel("Value").getByText("7").waitFor();
   });
 
-  test("says that the controller is gone, and goes on when it is back", async () => {
+  test("reports that the controller is down, and recovers when it returns", async () => {
     const page = await open();
     await cluster.kill("controller");
-    await page.getByText("controller does not answer.").waitFor();
-    await page.getByText("only failover waits for it").waitFor();
+    await page.getByText("controller is not responding.").waitFor();
+    await page.getByText("failover is unavailable").waitFor();
     cluster.restart("controller");
-    await page.getByText("All is well.").waitFor();
+    await page.getByText("Healthy.").waitFor();
   });
 });

@@ -1,4 +1,4 @@
-/** A partitioned cluster as processes of their own, which end and come back one by one. */
+/** A partitioned cluster of separate processes, which can be killed and restarted one by one. */
 import { freePorts } from "../support/free-port.ts";
 import { type GroupNode, startNode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -6,18 +6,18 @@ import { waitUntil } from "../support/wait-until.ts";
 export interface Cluster {
   /** URL of the controller. */
   readonly url: string;
-  /** Ids of the workers. */
+  /** The workers' IDs. */
   readonly ids: readonly string[];
-  /** Ends a node at once, as a power cut does; resolves when it is gone. */
+  /** Kills a node with SIGKILL and resolves when it has exited. */
   kill(id: string): Promise<void>;
-  /** Starts it again, with its settings and what is in its directory. */
+  /** Restarts a node with the same settings and data directory. */
   restart(id: string): void;
-  /** Resolves when every partition is served with all its copies. */
+  /** Resolves when every partition has all its replicas. */
   allWell(): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** So that who is gone is missed within two seconds. */
+/** Short timers, so that a failure is detected within two seconds. */
 const FAST = {
   HEARTBEAT_INTERVAL: "250ms",
   HEARTBEAT_TIMEOUT: "1500ms",

@@ -1,4 +1,4 @@
-/** The page of a leader/follower group, in a real browser, at real nodes. */
+/** The page of a group member in a real browser, on real nodes. */
 import {
   afterAll,
   afterEach,
@@ -22,7 +22,7 @@ import { call } from "../support/call.ts";
 import { type Group, startGroup } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-// A browser and several nodes on a machine that may have other work.
+// The tests run a browser and several nodes, and the machine may be busy.
 setDefaultTimeout(30_000);
 
 const FOCUSED_TEXT = "document.activeElement.textContent";
@@ -45,7 +45,7 @@ async function write(page: Page, key: string, value: string): Promise<void> {
   await card.getByRole("button", { name: "Write" }).click();
 }
 
-describe.skipIf(!hasBrowser)("the page at a leader", () => {
+describe.skipIf(!hasBrowser)("a leader's page", () => {
   beforeAll(async () => {
     [browser, group] = await Promise.all([
       startBrowser(),
@@ -65,7 +65,7 @@ describe.skipIf(!hasBrowser)("the page at a leader", () => {
     await group?.stop();
   });
 
-  test("writes, reads, lists and deletes a key, its value digit by digit", async () => {
+  test("writes, reads, lists and deletes a key, and preserves its JSON exactly", async () => {
     const page = await open(group.leader.url);
     await write(page, "price/€ 1.. %2F", '{"b":1.10,"a":2.50}');
     await page.getByText("Stored as an object.").waitFor();
@@ -79,7 +79,7 @@ describe.skipIf(!hasBrowser)("the page at a leader", () => {
     await read.getByText('{"b":1.10,"a":2.50}').waitFor();
 
     const list = inCard(page, "List Keys");
-    await list.getByLabel("Begin with").fill("price/");
+    await list.getByLabel("Prefix").fill("price/");
     await list.getByRole("button", { name: "List" }).click();
     await list.getByRole("rowheader", { name: "price/€ 1.. %2F" }).waitFor();
 
@@ -90,29 +90,29 @@ describe.skipIf(!hasBrowser)("the page at a leader", () => {
     await read.getByText("Not found. There is no such key.").waitFor();
   });
 
-  test("a key with a time to live says what is left of it", async () => {
+  test("shows a key's remaining TTL", async () => {
     const page = await open(group.leader.url);
     const card = inCard(page, "Write Key");
-    await card.getByLabel("Time to live").fill("2 days");
+    await card.getByLabel("TTL").fill("2 days");
     await write(page, "session", "Ada");
     await card.getByText("The ttl 2 days is no duration").waitFor();
-    await card.getByLabel("Time to live").fill("72h");
+    await card.getByLabel("TTL").fill("72h");
     await write(page, "session", "Ada");
     await card.getByText("Written.").waitFor();
     await inCard(page, "Read Key").getByLabel("Key", { exact: true }).fill("session");
     await inCard(page, "Read Key").getByRole("button", { name: "Read" }).click();
-    await page.getByText("3 days to live.").waitFor();
+    await page.getByText("Expires in 3 days.").waitFor();
     await inCard(page, "List Keys").getByRole("button", { name: "List" }).click();
     await inCard(page, "List Keys").getByText("3 days left").waitFor();
   });
 
-  test("a list of many keys comes in pages", async () => {
+  test("paginates a long list of keys", async () => {
     for (let number = 100; number < 125; number++) {
       await call("PUT", `${group.leader.url}/kv/many%2F${number}`, { value: number });
     }
     const page = await open(group.leader.url);
     const list = inCard(page, "List Keys");
-    await list.getByLabel("Begin with").fill("many/");
+    await list.getByLabel("Prefix").fill("many/");
     await list.getByRole("button", { name: "List" }).click();
     await list.getByText("Keys 1 to 20, in key order").waitFor();
     await list.getByRole("button", { name: "Next page" }).click();
@@ -121,33 +121,33 @@ describe.skipIf(!hasBrowser)("the page at a leader", () => {
     expect(await list.getByRole("button", { name: "Next page" }).count()).toBe(0);
   });
 
-  test("a value that is no JSON is not sent, unless it is to be a text", async () => {
+  test("does not send invalid JSON unless the type is String", async () => {
     const page = await open(group.leader.url);
     await write(page, "odd", '{"a":');
     await inCard(page, "Write Key").getByText("Not sent.").waitFor();
     expect((await call("GET", `${group.leader.url}/kv/odd`)).status).toBe(404);
-    await inCard(page, "Write Key").getByLabel("Taken as").selectOption("text");
+    await inCard(page, "Write Key").getByLabel("Type").selectOption("text");
     await inCard(page, "Write Key").getByRole("button", { name: "Write" }).click();
     await inCard(page, "Write Key").getByText("Written.").waitFor();
     expect((await call("GET", `${group.leader.url}/kv/odd`)).body.value).toBe('{"a":');
   });
 
-  test("markup in a value is shown and never becomes a part of the page", async () => {
+  test("shows markup in a value as text", async () => {
     const page = await open(group.leader.url);
     await write(page, "<b>bold</b>", '<img src="x" onerror="document.title=1">');
     const list = inCard(page, "List Keys");
-    await list.getByLabel("Begin with").fill("<");
+    await list.getByLabel("Prefix").fill("<");
     await list.getByRole("button", { name: "List" }).click();
     await list.getByRole("rowheader", { name: "<b>bold</b>" }).waitFor();
     expect(await page.locator("main b, main img").count()).toBe(0);
   });
 
-  test("shows what the quorum costs: more confirmations, later answers", async () => {
+  test("shows that latency rises with the write quorum", async () => {
     const page = await open(group.leader.url);
     const lab = inCard(page, "Quorum and Latency");
-    // Long ones, beside which a busy machine's own delays are short.
-    await lab.getByRole("button", { name: "10–100 ms, one world" }).click();
-    await lab.getByText("Simulated network, now 10ms–100ms").waitFor();
+    // Use long delays, so that they outweigh the noise of a busy machine.
+    await lab.getByRole("button", { name: "10–100 ms, intercontinental" }).click();
+    await lab.getByText("Simulated network: 10ms–100ms").waitFor();
     await lab.getByRole("button", { name: "Try every quorum" }).click();
     await lab.getByRole("button", { name: "Stop" }).waitFor();
     await lab.getByRole("button", { name: "Clear" }).waitFor({ timeout: 60_000 });
@@ -157,47 +157,47 @@ describe.skipIf(!hasBrowser)("the page at a leader", () => {
     const medians = [...label.matchAll(/median ([\d.]+) ms/g)].map((match) => Number(match[1]));
     expect(medians).toHaveLength(3);
     expect(medians[2]).toBeGreaterThan(medians[0] ?? Number.POSITIVE_INFINITY);
-    // It leaves the quorum as it was.
+    // The sweep restores the original quorum.
     const { body } = await call("GET", `${group.leader.url}/config`);
     expect(body).toEqual({ writeQuorum: 2, minDelay: "10ms", maxDelay: "100ms" });
     const pressed = lab.getByRole("group").first().locator("[aria-pressed=true]");
     expect(await pressed.textContent()).toBe("2");
     await lab.getByRole("button", { name: "no delay" }).click();
-    await lab.getByText("Simulated network, now no delay").waitFor();
+    await lab.getByText("Simulated network: no delay").waitFor();
   });
 
-  test("shows one write under the microscope, whoever made it", async () => {
+  test("traces a write from the page or from another client", async () => {
     const page = await open(group.leader.url);
-    const card = inCard(page, "One Write under the Microscope");
+    const card = inCard(page, "Write Trace");
     const lab = inCard(page, "Quorum and Latency");
-    await lab.getByRole("button", { name: "10–100 ms, one world" }).click();
-    await lab.getByText("Simulated network, now 10ms–100ms").waitFor();
+    await lab.getByRole("button", { name: "10–100 ms, intercontinental" }).click();
+    await lab.getByText("Simulated network: 10ms–100ms").waitFor();
     await card.getByRole("button", { name: "Write once" }).click();
-    await card.getByText("Answered after").waitFor();
-    await card.getByText("In theory the 2nd of 3 delays of 10ms–100ms is 55 ms").waitFor();
-    await card.getByText("releases the answer").waitFor();
+    await card.getByText("Acknowledged after").waitFor();
+    await card.getByText("the 2nd fastest of 3 delays of 10ms–100ms averages 55 ms").waitFor();
+    await card.getByText("completed the quorum").waitFor();
     await waitUntil(async () => (await card.getByText(/^confirmed [\d.]+ ms$/).count()) === 2, {
       what: "the other confirmations",
     });
     await call("PUT", `${group.leader.url}/kv/by-somebody-else`, { value: 1 });
     await card.getByText("Key by-somebody-else").waitFor();
     await lab.getByRole("button", { name: "no delay" }).click();
-    await lab.getByText("Simulated network, now no delay").waitFor();
+    await lab.getByText("Simulated network: no delay").waitFor();
   });
 
-  test("other delays are set by hand, and a wrong one is explained", async () => {
+  test("sets a custom delay and explains an invalid one", async () => {
     const page = await open(group.leader.url);
     const lab = inCard(page, "Quorum and Latency");
-    await lab.getByText("Other delays").click();
+    await lab.getByText("Custom delay").click();
     await lab.getByLabel("From").fill("soon");
     await lab.getByLabel("To").fill("2");
     await lab.getByRole("button", { name: "Set" }).click();
     await lab.getByText('minDelay must be a duration such as "0.1ms"').waitFor();
     await lab.getByLabel("From").fill("0.5ms");
     await lab.getByRole("button", { name: "Set" }).click();
-    await lab.getByText("Simulated network, now 0.5ms–2ms").waitFor();
+    await lab.getByText("Simulated network: 0.5ms–2ms").waitFor();
     await lab.getByRole("button", { name: "no delay" }).click();
-    await lab.getByText("Simulated network, now no delay").waitFor();
+    await lab.getByText("Simulated network: no delay").waitFor();
   });
 
   test("works with the keyboard alone", async () => {
@@ -217,7 +217,7 @@ describe.skipIf(!hasBrowser)("the page at a leader", () => {
     await keyboard.press("Enter");
     await page.getByLabel("Value", { exact: true }).getByText("42").waitFor();
 
-    // A question takes the focus, Escape answers no, and the focus is where it was.
+    // The dialog takes the focus. Escape cancels it and restores the focus.
     const remove = inCard(page, "Read Key").getByRole("button", { name: "Delete …" });
     await remove.focus();
     await keyboard.press("Enter");
@@ -229,7 +229,7 @@ describe.skipIf(!hasBrowser)("the page at a leader", () => {
     expect((await call("GET", `${group.leader.url}/kv/typed`)).status).toBe(200);
   });
 
-  test("keeps what is typed and chosen while it refreshes itself", async () => {
+  test("keeps input and selections across refreshes", async () => {
     const page = await open(group.leader.url);
     await inCard(page, "Write Key").getByLabel("Value").fill("half a sen");
     await inCard(page, "Read Key").getByLabel("Level").selectOption("linearizable");
@@ -243,7 +243,7 @@ describe.skipIf(!hasBrowser)("the page at a leader", () => {
     expect(asked).toBeLessThan(10);
   });
 
-  test("asks no more while it is paused, and again when it goes on", async () => {
+  test("sends no requests while paused, and refreshes on resume", async () => {
     const page = await open(group.leader.url);
     await page.clock.install();
     await page.reload();
@@ -262,7 +262,7 @@ describe.skipIf(!hasBrowser)("the page at a leader", () => {
     await waitUntil(() => asked > before, { what: "a refresh after the pause" });
   });
 
-  test("fits a phone, in the dark, with a name for every control", async () => {
+  test("fits a phone in dark mode and labels every control", async () => {
     const page = await open(group.leader.url, { ...PHONE, colorScheme: "dark" });
     await write(page, "phone", "1");
     await inCard(page, "Write Key").getByText("Written.").waitFor();
@@ -278,28 +278,28 @@ describe.skipIf(!hasBrowser)("the page at a leader", () => {
     expect(Math.min(...heights)).toBeGreaterThanOrEqual(40);
   });
 
-  test("a follower's page writes at the leader, and takes over from it", async () => {
+  test("a follower's page forwards writes to the leader and can promote the follower", async () => {
     const [follower] = group.followers;
     const page = await open(follower!.url);
     await page.getByRole("link", { name: group.leader.url }).waitFor();
     await write(page, "k", "0");
-    await inCard(page, "Write Key").getByText("answered by leader").waitFor();
+    await inCard(page, "Write Key").getByText("acknowledged by leader").waitFor();
     group.leader.kill("SIGKILL");
     await group.leader.finished;
     await write(page, "k", "1");
     await inCard(page, "Write Key").getByText(`The leader at ${group.leader.url}`).waitFor();
-    // What /ready says, the page says.
+    // The page shows the same reason as /ready.
     await page.getByText(`Its leader ${group.leader.url} is not heard`).waitFor();
     await page.getByRole("button", { name: "Promote …" }).click();
     await page.getByRole("dialog").getByRole("button", { name: "Promote follower1" }).click();
     await inCard(page, "Quorum and Latency").waitFor();
     await page.getByText("epoch 2").waitFor();
-    // Its follower has come to it: writes are taken.
+    // The followers have connected to the new leader, so it accepts writes.
     await page.getByText("A write waits for").waitFor();
     await write(page, "k", "1");
     await inCard(page, "Write Key").getByText("Written.").waitFor();
 
-    // One more is gone: the quorum of 2 can't be reached, and the page says so beforehand.
+    // With another node down, the quorum of 2 is unreachable. The page warns before a write.
     group.followers[1]!.kill("SIGKILL");
     await group.followers[1]!.finished;
     await page.getByText("Writes are refused.").waitFor();
@@ -308,8 +308,8 @@ describe.skipIf(!hasBrowser)("the page at a leader", () => {
 
     follower!.kill("SIGKILL");
     await follower!.finished;
-    await page.getByText("follower1 does not answer.").waitFor();
+    await page.getByText("follower1 is not responding.").waitFor();
     await write(page, "k", "3");
-    await inCard(page, "Write Key").getByText("Not certain.").waitFor();
+    await inCard(page, "Write Key").getByText("Outcome unknown.").waitFor();
   });
 });

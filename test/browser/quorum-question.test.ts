@@ -1,4 +1,4 @@
-/** The page of a group that keeps data asks before it changes the write quorum. */
+/** The page of a durable group asks for confirmation before it changes the write quorum. */
 import { expect, test } from "bun:test";
 import { hasBrowser, openPage, startBrowser } from "../support/browser.ts";
 import { call } from "../support/call.ts";
@@ -9,7 +9,7 @@ import { temporaryDirectories } from "../support/temporary-directory.ts";
 const makeDirectory = temporaryDirectories();
 
 test.skipIf(!hasBrowser)(
-  "quorum 0 needs a confirmation, and the page warns while it holds",
+  "quorum 0 needs a confirmation, and the page warns while it is set",
   async () => {
     await using nodes = new GuardedNodes(new Credentials(makeDirectory()));
     await using browser = await startBrowser();

@@ -1,4 +1,4 @@
-/** The pages over TLS, for people with one token or another, and for a page of another origin. */
+/** The pages over TLS, with different tokens and against a page from another origin. */
 import {
   afterAll,
   afterEach,
@@ -27,7 +27,7 @@ let follower: GroupNode;
 let controller: GroupNode;
 let workers: GroupNode[];
 
-/** The password goes into the browser's own cache, as if it had been typed. */
+/** Opens a page with the token in the browser's credential cache, as if the user had typed it. */
 async function open({ url }: GroupNode, holder: Holder): Promise<Page> {
   const page = await browser.newPage({ ignoreHTTPSErrors: true });
   page.setDefaultTimeout(15_000);
@@ -64,7 +64,7 @@ describe.skipIf(!hasBrowser)("pages with TLS and tokens", () => {
   test.each([
     ["admin", "Written."],
     ["read", "Not allowed. The token read has the role read"],
-  ] as const)("%s sees group and cluster, and a write says: %s", async (holder, answer) => {
+  ] as const)("%s sees both pages, and a write returns: %s", async (holder, answer) => {
     for (const node of [leader, controller]) {
       const page = await open(node, holder);
       await says(page, node === leader ? "write quorum 1" : "6 partitions");
@@ -72,10 +72,10 @@ describe.skipIf(!hasBrowser)("pages with TLS and tokens", () => {
     }
   });
 
-  test("a token with a prefix gets its keys, and is told what it does not get", async () => {
+  test("a token with a prefix can use its keys and gets a clear error for others", async () => {
     const page = await open(follower, "app");
     await says(page, ONLY_APP);
-    await says(page, "Each write stands here");
+    await says(page, "Writes appear here");
     await write(page, "app/a", "Written.");
     await says(page, "app/a", "Changes");
     await page.press("#list-prefix", "Enter");
@@ -87,23 +87,23 @@ describe.skipIf(!hasBrowser)("pages with TLS and tokens", () => {
     await write(await open(workers[0]!, "app"), "app/a", "Written.");
   });
 
-  test("/swagger opens with the least of tokens", async () => {
+  test("/swagger opens with the most restricted token", async () => {
     const page = await open(leader, "app");
     await page.goto(`${leader.url}/swagger`);
     await says(page, "/kv/{key}");
   });
 
-  test("a revoked token is not taken for a silent node", async () => {
+  test("a revoked token is not reported as an unresponsive node", async () => {
     // Playwright answers the password dialog once, and then cancels it.
     const httpCredentials = { username: "me", password: credentials.tokens.write };
     const page = await browser.newPage({ ignoreHTTPSErrors: true, httpCredentials });
     await page.goto(leader.url);
     await says(page, "write quorum 1");
     credentials.admit(HOLDER_NAMES.filter((name) => name !== "write"));
-    await says(page, "Your token is not valid any more.");
+    await says(page, "Your token is no longer valid.");
   });
 
-  test("a page of another origin neither writes nor reads with the person's password", async () => {
+  test("a page from another origin can't read or write with the user's credentials", async () => {
     await nodes.ask(leader, "PUT /kv/mine", { as: "admin", body: { value: "private" } });
     const fetch = () => new Response("<p>other</p>", { headers: { "content-type": "text/html" } });
     using other = Bun.serve({ hostname: "127.0.0.1", port: 0, tls: credentials.issue(), fetch });

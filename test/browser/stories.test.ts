@@ -1,8 +1,8 @@
-/** The page of stories, in a real browser: at a node, and as files. */
+/** The stories page in a real browser. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
-import { type Kept, unpack } from "../../src/ui/stories/kept.ts";
-import type { Classic, Story, Telling } from "../../src/ui/stories/story.ts";
+import { type Packed, unpack } from "../../src/ui/stories/packed.ts";
+import type { Classic, Story, StoryRun } from "../../src/ui/stories/story.ts";
 import told from "../../src/ui/stories/told.json";
 import {
   hasBrowser,
@@ -16,17 +16,17 @@ import { type Group, startGroup } from "../support/kvnode-process.ts";
 
 setDefaultTimeout(60_000);
 
-const ALL = (told as unknown as readonly Kept[]).map(unpack);
-const STORIES = ALL.filter((each): each is Story => each.withMistake !== undefined);
-const CLASSICS = ALL.filter((each): each is Classic => each.withMistake === undefined);
-const { name: FIRST, withoutMistake: FIRST_TOLD } = ALL[0] as Classic;
+const ALL = (told as unknown as readonly Packed[]).map(unpack);
+const STORIES = ALL.filter((each): each is Story => each.withBug !== undefined);
+const CLASSICS = ALL.filter((each): each is Classic => each.withBug === undefined);
+const { name: FIRST, withoutBug: FIRST_TOLD } = ALL[0] as Classic;
 
 let browser: Browser;
 let group: Group;
 
 const sentence = (page: Page) => page.getByRole("status");
-/** The slider is as long as the story only when that one is shown. */
-async function toLast(page: Page, { steps }: Telling): Promise<void> {
+/** Jumps to the last step. It first waits for the run, which sets the slider's range. */
+async function toLast(page: Page, { steps }: StoryRun): Promise<void> {
   await page.getByText(new RegExp(`^\\d+ of ${steps.length}$`)).waitFor();
   await page.getByRole("slider").fill(String(steps.length - 1));
 }
@@ -42,49 +42,49 @@ describe.skipIf(!hasBrowser)("the stories", () => {
     await Promise.all([browser.close(), group.stop()]);
   });
 
-  test("are told to their end, each with the mistake and without it", async () => {
+  test("play to the end with and without the bug", async () => {
     const { page, faults, close } = await openPage(browser, `${group.leader.url}/stories`);
-    for (const { name, title, withMistake, withoutMistake } of STORIES) {
+    for (const { name, title, withBug, withoutBug } of STORIES) {
       await page.getByRole("button", { name: title, exact: true }).click();
-      await toLast(page, withMistake);
+      await toLast(page, withBug);
       await sentence(page)
-        .getByText(withMistake.steps.at(-1)?.text ?? "")
+        .getByText(withBug.steps.at(-1)?.text ?? "")
         .waitFor();
-      await sentence(page).getByRole("button", { name: "See how kvnode does it" }).click();
-      await toLast(page, withoutMistake);
+      await sentence(page).getByRole("button", { name: "Replay without the bug" }).click();
+      await toLast(page, withoutBug);
       await sentence(page)
-        .getByText(withoutMistake.steps.at(-1)?.text ?? "")
+        .getByText(withoutBug.steps.at(-1)?.text ?? "")
         .waitFor();
-      expect(placeOf(page)).toBe(`#${name}/correct/${withoutMistake.steps.length}`);
+      expect(placeOf(page)).toBe(`#${name}/correct/${withoutBug.steps.length}`);
     }
     expect(faults).toEqual([]);
     await close();
   }, 180_000);
 
-  test("of classic situations end with what they teach", async () => {
+  test("end with a takeaway if they are textbook scenarios", async () => {
     const { page, faults, close } = await openPage(browser, `${group.leader.url}/stories`);
-    for (const { title, cure, withoutMistake } of CLASSICS) {
+    for (const { title, takeaway, withoutBug } of CLASSICS) {
       await page.getByRole("button", { name: title, exact: true }).click();
-      await toLast(page, withoutMistake);
-      await sentence(page).getByText(cure).waitFor();
+      await toLast(page, withoutBug);
+      await sentence(page).getByText(takeaway).waitFor();
     }
     expect(faults).toEqual([]);
     await close();
   });
 
-  test("lead from the broken promise to the mistake, and open by its name", async () => {
+  test("open by bug ID and link from the violation back to the bug", async () => {
     const { page, faults, close } = await openPage(browser, `${group.leader.url}/stories#no-fence`);
-    const story = STORIES.find(({ mistake }) => mistake === "no-fence") as Story;
-    await toLast(page, story.withMistake);
+    const story = STORIES.find(({ bug }) => bug === "no-fence") as Story;
+    await toLast(page, story.withBug);
     await sentence(page)
-      .getByRole("button", { name: /^Back to the mistake/ })
+      .getByRole("button", { name: /^Back to the bug/ })
       .click();
     await sentence(page).getByText(story.slip).waitFor();
     expect(faults).toEqual([]);
     await close();
   });
 
-  test("play by themselves, and follow the keyboard", async () => {
+  test("play automatically and respond to the keyboard", async () => {
     const { page, faults, close } = await openPage(browser, `${group.leader.url}/stories`);
     await page.getByLabel("Speed").selectOption("4");
     await page.getByRole("button", { name: "Play" }).click();
@@ -106,12 +106,12 @@ describe.skipIf(!hasBrowser)("the stories", () => {
     await close();
   });
 
-  test("open at the place that the address names, also on a phone", async () => {
+  test("open at the step in the URL, also on a phone", async () => {
     const story = STORIES.at(-1) as Story;
     const url = `${group.leader.url}/stories#${story.name}/correct/5`;
     const { page, faults, close } = await openPage(browser, url, PHONE);
     await sentence(page)
-      .getByText(story.withoutMistake.steps[4]?.text ?? "")
+      .getByText(story.withoutBug.steps[4]?.text ?? "")
       .waitFor();
     expect(await sidewaysScroll(page)).toBe(0);
     expect(await namelessControls(page)).toEqual([]);

@@ -1,6 +1,6 @@
 /**
- * The lesson of docs/teaching.md, played as it is written: whatever stands there in italics, a
- * teacher has to find on the page of that part.
+ * Follows the class plan in docs/teaching.md. Every label that it sets in italics must appear on
+ * the page used in that part.
  */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
@@ -12,10 +12,10 @@ setDefaultTimeout(120_000);
 
 const LESSON = readFileSync(new URL("../../docs/teaching.md", import.meta.url), "utf8");
 
-/** The parts of the lesson, by the page that its table names for them. */
+/** The parts of the class, each with its page, from the schedule table. */
 const PARTS = [...LESSON.matchAll(/^\| [\d–]+ \| \[(.+?)\]\(.+?\) \| (\w+) \|$/gm)];
 
-/** What a part has in italics; the lines of the text may break within it. */
+/** The italic labels in a part. A label may span a line break. */
 function labelsOf(part: string): readonly string[] {
   const [, text = ""] = LESSON.split(`\n## ${part}\n`);
   const [own = ""] = text.split("\n## ");
@@ -40,7 +40,7 @@ async function note(page: Page, seen: Set<string>): Promise<void> {
 let browser: Browser;
 let lab: LabCluster;
 
-describe.skipIf(!hasBrowser)("the lesson of 90 minutes", () => {
+describe.skipIf(!hasBrowser)("docs/teaching.md", () => {
   beforeAll(async () => {
     [browser, lab] = await Promise.all([
       startBrowser(),
@@ -50,7 +50,7 @@ describe.skipIf(!hasBrowser)("the lesson of 90 minutes", () => {
 
   afterAll(() => Promise.all([browser.close(), lab.stop()]));
 
-  /** Every part that plays at this page finds its words there. */
+  /** Checks that the page showed the labels of every part that uses it. */
   function compare(where: string, seen: ReadonlySet<string>): void {
     const parts = PARTS.filter(([, , page]) => page === where);
     expect(parts.length).toBeGreaterThan(0);
@@ -64,7 +64,7 @@ describe.skipIf(!hasBrowser)("the lesson of 90 minutes", () => {
     }
   }
 
-  test("names what the leader's page shows", async () => {
+  test("uses the labels of the leader's page", async () => {
     const { page, close } = await openPage(browser, (await lab.see()).leader?.url ?? "");
     const seen = new Set<string>();
     await page.getByRole("link", { name: "follower2" }).waitFor();
@@ -73,40 +73,40 @@ describe.skipIf(!hasBrowser)("the lesson of 90 minutes", () => {
     await close();
   });
 
-  test("names what the stories show", async () => {
+  test("uses the labels of the stories page", async () => {
     const { page, close } = await openPage(browser, (await lab.see()).leader?.url ?? "");
     const seen = new Set<string>();
     await note(page, seen);
-    await page.getByRole("link", { name: "Stories of replication" }).click();
+    await page.getByRole("link", { name: "Replication stories" }).click();
     await page.getByRole("button", { name: "A failover that loses a write", exact: true }).click();
     await page.getByRole("button", { name: "Play" }).waitFor();
     await note(page, seen);
     await page.keyboard.press("End");
-    await page.getByRole("button", { name: "See how kvnode does it" }).waitFor();
+    await page.getByRole("button", { name: "Replay without the bug" }).waitFor();
     await note(page, seen);
     compare("stories", seen);
     await close();
   });
 
-  test("names what the laboratory shows while it is broken", async () => {
+  test("uses the labels of the faults page", async () => {
     const { page, close } = await openPage(browser, lab.url);
     const seen = new Set<string>();
     const click = (name: string) => page.getByRole("button", { name, exact: true }).click();
     const answer = (text: string) => page.getByText(text, { exact: true }).waitFor();
     for (const follower of [5, 4, 3]) await click(`Freeze follower${follower}`);
     await click("Write");
-    await answer("Not certain.");
+    await answer("Outcome unknown.");
     await note(page, seen);
     await page.getByText("Writes are refused.").waitFor();
     await click("Write");
     await answer("Refused.");
     await note(page, seen);
-    await click("Heal all");
-    await page.getByText("All is well.").waitFor();
+    await click("Repair all");
+    await page.getByText("Healthy.").waitFor();
     await click("Kill leader");
-    await page.getByRole("button", { name: "Let it lead follower1" }).waitFor();
+    await page.getByRole("button", { name: "Promote follower1" }).waitFor();
     await note(page, seen);
-    compare("laboratory", seen);
+    compare("faults", seen);
     await close();
   });
 });

@@ -25,8 +25,8 @@ describe("a cluster with --auto-failover", () => {
 
   test("shows six nodes on the ports of before, and no controller", () => {
     const said = cluster.process.stdout();
-    expect(said).toContain("one leader, 5 followers");
-    expect(said).toContain(`The page: ${cluster.url}/\n`);
+    expect(said).toContain("one leader and 5 followers");
+    expect(said).toContain(`Web console: ${cluster.url}/\n`);
     expect(said.match(/^worker\d +http\S+ +\d+ +(leader|follower)$/gm)).toHaveLength(6);
     expect(said).not.toMatch(/^controller /m);
   });
@@ -81,13 +81,13 @@ describe("a cluster with --auto-failover", () => {
     const other = cluster.worker(leader === "worker1" ? 2 : 1);
     expect((await call("PUT", `${other}/kv/kept`, { value: 1 })).status).toBe(200);
     process.kill(cluster.pidOf(leader), "SIGKILL");
-    const said = () => /^(worker\d) leads now .*: [\d.]+ s without writes.*$/m;
+    const said = () => /^(worker\d) is now the leader .*: [\d.]+ s without writes.*$/m;
     const line = await waitUntil(() => said().exec(cluster.process.stdout()) ?? undefined, {
       what: "the time without writes",
       timeoutMs: 30_000,
     });
     expect(line[1]).not.toBe(leader);
-    expect(line[0]).toContain(`from the end of ${leader}'s process`);
+    expect(line[0]).toContain(`from the exit of ${leader}`);
     expect((await call("GET", `${other}/kv/kept`)).body.value).toBe(1);
     // The first port leads to whoever leads.
     expect((await call("PUT", `${cluster.url}/kv/kept`, { value: 2 })).body.node).toBe(line[1]);

@@ -480,8 +480,8 @@ describe("kvnode cluster", () => {
   test("says which node ended and how to start it again, and goes on", async () => {
     const { cluster, port, url, pids } = await startCluster(["--write-quorum", "1"]);
     process.kill(pids[1]!, "SIGKILL");
-    await waitUntil(() => cluster.stderr().includes("has ended by SIGKILL"), { what: "the line" });
-    expect(cluster.stderr()).toContain(`follower1 (process ${pids[1]}) has ended`);
+    await waitUntil(() => cluster.stderr().includes("exited on SIGKILL"), { what: "the line" });
+    expect(cluster.stderr()).toContain(`follower1 (process ${pids[1]}) exited`);
     expect(cluster.stderr()).toContain("NODE_ID=follower1");
     // So that `pkill -f` finds it again by its name.
     expect(cluster.stderr()).toContain("serve --node-id follower1\n");
@@ -508,7 +508,7 @@ describe("kvnode cluster", () => {
     other.stop(true);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(REFUSED);
-    expect(stderr).toContain(`port ${port + 2} already`);
+    expect(stderr).toContain(`already listening on port ${port + 2}.`);
   });
 
   test("says which process has its port", async () => {
@@ -525,7 +525,7 @@ describe("kvnode cluster", () => {
   test("says at its end what was started by hand and goes on", async () => {
     const { cluster, port, pids } = await startCluster();
     process.kill(pids[2]!, "SIGKILL");
-    await waitUntil(() => cluster.stderr().includes("has ended by SIGKILL"), { what: "the line" });
+    await waitUntil(() => cluster.stderr().includes("exited on SIGKILL"), { what: "the line" });
     const env = { HOST: "127.0.0.1", PORT: String(port + 2), ROLE: "follower", NODE_ID: "again" };
     const again = startNode(env);
     await waitUntil(async () => (await fetch(`${again.url}/health`)).ok, { what: "it to listen" });
@@ -533,7 +533,7 @@ describe("kvnode cluster", () => {
     const { stderr } = await cluster.finished;
     expect(stderr).not.toContain("all nodes are stopped");
     expect(stderr).toContain(`process ${again.pid} (`);
-    expect(stderr).toContain(`on port ${port + 2}. To end that too: kill ${again.pid}\n`);
+    expect(stderr).toContain(`on port ${port + 2}. To stop it too: kill ${again.pid}\n`);
     again.kill("SIGTERM");
     await again.finished;
   });
@@ -551,7 +551,7 @@ describe("kvnode cluster", () => {
     expect((await runKvnode(["put", "b", "2", "--node", node])).code).toBe(0);
     expect((await runKvnode(["get", "a", "--node", node])).stdout).toBe("1\n");
     expect(pidsOf(again)).toHaveLength(3);
-    expect(again.stderr()).toContain("is of a leader and 2 followers");
+    expect(again.stderr()).toContain("starting a leader and 2 followers");
     expect(again.stderr()).not.toContain("warn");
     again.kill("SIGTERM");
     await again.finished;
@@ -562,7 +562,7 @@ describe("kvnode cluster", () => {
     for (const pid of pids) process.kill(pid, "SIGKILL");
     const { code, stderr } = await cluster.finished;
     expect(code).toBe(1);
-    expect(stderr).toEndWith("kvnode: Every node has ended.\n");
+    expect(stderr).toEndWith("kvnode: All nodes have exited.\n");
   });
 
   test("shows every log line only when asked", async () => {

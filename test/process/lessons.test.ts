@@ -75,19 +75,19 @@ describe("a lesson", () => {
   test("on a failover loses an acknowledged write, and keeps one with a quorum of 1", async () => {
     const told = await play("lost-write");
     expect(told).toMatch(/Write "order 1" with a quorum of 0: 200/);
-    expect(told).toMatch(/bad follower1: Read the key at the new leader: "no order"/);
-    expect(told).toMatch(/follower3: Promote it: it leads\ngood follower3: .* "order 2"/);
+    expect(told).toMatch(/bad follower1: Read the key from the new leader: "no order"/);
+    expect(told).toMatch(/follower3: Promote it: it is the leader\ngood follower3: .* "order 2"/);
   });
 
   test("on split brain has the old leader acknowledge nothing", async () => {
     const told = await play("split-brain");
     expect(told).toMatch(/follower1: Ann writes .*: 200 .*\ngood leader: Bob writes .*: 50[34]/);
-    expect(told).toMatch(/good leader: Mend the network: .*Ann/);
+    expect(told).toMatch(/good leader: Restore the network: .*Ann/);
   });
 
   test("on a stale leader reads an old value there, but none that is linearizable", async () => {
     const told = await play("stale-leader");
-    expect(told).toMatch(/bad leader: A local read .*: 100,.*\ngood leader: A linear.*: 50[34]/);
+    expect(told).toMatch(/bad leader: Local read .*: 100,.*\ngood leader: Linear.*: 50[34]/);
     expect(told).toMatch(/good follower3: .*: 20,/);
   });
 
@@ -96,7 +96,7 @@ describe("a lesson", () => {
     await runUntil(cluster.url, ({ steps }) => steps.some(({ deed }) => deed === "Kill it"));
     const second = await askLessons(cluster.url, "run", { lesson: "lag" });
     expect(second.status).toBe(400);
-    expect(second.body.message).toStartWith("A lesson is under way");
+    expect(second.body.message).toStartWith("A lesson is already running");
     const { body } = await askLessons(cluster.url, "stop");
     expect(body.run).toMatchObject({ state: "stopped", problem: null, answer: null });
     // The leader was killed with what only it had, and the nodes say so.

@@ -94,8 +94,8 @@ describe("the commands with a partitioned cluster of four", () => {
 
   test("the cluster says where its page is, and what to try", () => {
     const said = cluster.process.stdout();
-    expect(said).toContain("16 partitions of 3 copies on 4 workers, a write is answered with 2");
-    expect(said).toContain(`The page: ${cluster.controller}/`);
+    expect(said).toContain("16 partitions with 3 replicas each on 4 workers, write quorum 2");
+    expect(said).toContain(`Web console: ${cluster.controller}/`);
     expect(said).toMatch(/^controller +http/m);
     expect(said).toMatch(/^worker4 +http/m);
   });
@@ -229,7 +229,7 @@ describe("kvnode cluster --partitioned", () => {
         2,
       );
       expect(ours().filter((name) => !before.has(name)).length).toBeGreaterThan(0);
-      expect(cluster.process.stdout()).toContain("a write is answered with 1 of them");
+      expect(cluster.process.stdout()).toContain("write quorum 1,");
       const pids = [cluster.pidOf("controller"), cluster.pidOf("worker1")];
       expect(await cluster.stop()).toBe(0);
       expect(pids.map(isGone)).toEqual([true, true]);
@@ -270,7 +270,7 @@ describe("kvnode cluster --partitioned", () => {
       const again = await startCluster(args, 3);
       const got = await runKvnode(["get", "kept", "--node", again.worker(2)]);
       expect(got).toMatchObject({ code: 0, stdout: "1\n" });
-      expect(again.process.stderr()).toContain("the data is of a start on other ports");
+      expect(again.process.stderr()).toContain("the data comes from a run on different ports");
       expect(await again.stop()).toBe(0);
     },
     MINUTE,

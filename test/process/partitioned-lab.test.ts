@@ -97,6 +97,6 @@ describe("the laboratory of a partitioned cluster", () => {
   test("has no lessons, and says why", async () => {
     const { status, body } = await askLessons(lab.url, "run", { lesson: "lag" });
     expect(status).toBe(400);
-    expect(body.message).toContain("need one leader");
+    expect(body.message).toContain("need a single group");
   });
 });

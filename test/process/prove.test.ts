@@ -28,7 +28,7 @@ describe("kvnode prove, with faults", () => {
     const options = ["--node", group.leader.url, "--for", "4s", "--report", report];
     const { code, stdout, stderr } = await runKvnode(["prove", ...options, ...desk.flags]);
     expect({ code, stderr }).toEqual({ code: 0, stderr: expect.stringContaining("promoted") });
-    expect(stdout).toContain("Every promise was kept");
+    expect(stdout).toContain("All guarantees held");
     expect(desk.done.slice(0, 2)).toEqual(["kill leader", "start leader"]);
     expect(desk.done.filter((deed) => deed.startsWith("kill")).length * 2).toBe(desk.done.length);
     expect(readFileSync(report, "utf8")).toContain("leader killed, up to date again after");
@@ -117,7 +117,8 @@ describe("kvnode prove", () => {
     const options = ["--node", node, "--for", "1s", "--report", report];
     const { code, stdout } = await runKvnode(["prove", ...options]);
     await forgetful.stop(true);
-    const [, key = ""] = /no order explains what clients saw of (\S+)\.\n$/.exec(stdout) ?? [];
+    const [, key = ""] =
+      /violated: the results for (\S+) are not linearizable\.\n$/.exec(stdout) ?? [];
     expect({ code, key }).toEqual({ code: 1, key: expect.stringMatching(/^kvnode-prove\//) });
     const page = readFileSync(report, "utf8");
     expect(page).toContain(`<code>${key}</code>`);
@@ -130,8 +131,8 @@ describe("kvnode prove", () => {
       const { code, stderr } = await runKvnode(["prove", "--node", group.leader.url, ...args]);
       return `${code} ${stderr}`;
     };
-    expect(await refused("--kill", "kill {node}")).toMatch(/^2 .*--kill and --start belong/);
-    expect(await refused("--kill", "kill 1", "--start", "x")).toMatch(/^2 .*which node/);
+    expect(await refused("--kill", "kill {node}")).toMatch(/^2 .*--kill and --start must be used/);
+    expect(await refused("--kill", "kill 1", "--start", "x")).toMatch(/^2 .*identify the node/);
     expect(await refused("--for", "long")).toMatch(/^2 .*expected a duration/i);
     expect(await refused("--report", newDirectory())).toMatch(/^2 .*it is a directory/);
   });

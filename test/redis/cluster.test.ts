@@ -1,7 +1,7 @@
 /** `kvnode cluster --redis-port`. */
 import { expect, test } from "bun:test";
 import { planCluster } from "../../src/lab/cluster/plan.ts";
-import { planHealing } from "../../src/lab/cluster/plan-healing.ts";
+import { planAutoFailover } from "../../src/lab/cluster/plan-auto-failover.ts";
 import { planPartitioned } from "../../src/lab/cluster/plan-partitioned.ts";
 import { refuseTakenPorts } from "../../src/lab/cluster/ports.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
@@ -16,7 +16,11 @@ function plannedPorts(settings: Record<string, string>) {
   const env = { REDIS_PORT: "7000" };
   const { leader, followers } = planCluster(options, env);
   const { controller, workers } = planPartitioned({ ...options, controllerDirectory: "c" }, env);
-  const kinds = [[leader, ...followers], [controller, ...workers], planHealing(options, env).nodes];
+  const kinds = [
+    [leader, ...followers],
+    [controller, ...workers],
+    planAutoFailover(options, env).nodes,
+  ];
   return kinds.map((nodes) => nodes.map((node) => node.env.REDIS_PORT ?? "-").join(" "));
 }
 

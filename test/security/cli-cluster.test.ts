@@ -45,7 +45,7 @@ test.each(["--followers 1", "--partitioned --workers 2 --replicas 2 --partitions
     expect(await cluster.status("GET /status", "read")).toBe(200);
     process.kill(Number(/kill (?:-9 )?(\d+)/.exec(cluster.said())?.[1]), "SIGKILL");
     await cluster.until("To start it again");
-    expect(cluster.said()).toContain("the page of faults is off");
+    expect(cluster.said()).toContain("the faults page is disabled");
     expect(cluster.said()).not.toContain("http://");
     expect(cluster.said()).not.toContain(credentials.access.PEER_SECRET);
   },
@@ -66,5 +66,5 @@ test("the first port of --auto-failover admits only whom its nodes admit", async
   const holders = [undefined, "write", "appAdmin", "admin"] as const;
   const drains = holders.map((as) => status("POST /admin/drain", as, order));
   expect(await Promise.all(drains)).toEqual([401, 403, 403, 200]);
-  await until("leads now");
+  await until("is now the leader");
 });

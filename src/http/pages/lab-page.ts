@@ -22,7 +22,7 @@ import { documentOf, PAGE_HEADERS, type PagePart, part, SCRIPT_TYPE, STYLE_TYPE 
 
 const THIS_MACHINE = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/i;
 
-const DOCUMENT = documentOf({ part: "lab", title: "Break it by hand – kvnode", kind: "lab" });
+const DOCUMENT = documentOf({ part: "lab", title: "Fault injection – kvnode", kind: "lab" });
 
 const PARTS: Readonly<Record<string, PagePart>> = {
   "/ui/lab.js": { text: () => pageScript("lab"), type: SCRIPT_TYPE },

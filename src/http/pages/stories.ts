@@ -28,7 +28,7 @@ export function stories() {
       {
         detail: describeRoute({
           tag: "operation",
-          summary: "Stories of replication",
+          summary: "Replication stories",
           description:
             "A page for a browser. It shows, message by message, how replication behaves, how " +
             "each of the mistakes that the simulator knows breaks a promise, and what prevents it.",
@@ -56,7 +56,7 @@ export function storiesDocument(where: { readonly parts: string; readonly home?:
     <meta charset="utf-8">
     <meta name="viewport" content="width=device-width, initial-scale=1">
     <meta name="color-scheme" content="light dark">
-    <title>Stories of replication – kvnode</title>
+    <title>Replication stories – kvnode</title>
     <link rel="icon" href="${parts}icon.svg" type="image/svg+xml">
     <link rel="stylesheet" href="${parts}stories.css">
     <script defer src="${parts}stories.js"></script>

@@ -7,9 +7,9 @@ import forms from "../../ui/styles/forms.css" with { type: "text" };
 import frame from "../../ui/styles/frame.css" with { type: "text" };
 import lab from "../../ui/styles/lab.css" with { type: "text" };
 import map from "../../ui/styles/map.css" with { type: "text" };
-import microscope from "../../ui/styles/microscope.css" with { type: "text" };
 import phone from "../../ui/styles/phone.css" with { type: "text" };
 import tables from "../../ui/styles/tables.css" with { type: "text" };
+import writeTrace from "../../ui/styles/write-trace.css" with { type: "text" };
 import { tagOf, unchanged } from "../request/entity-tags.ts";
 import { REVALIDATE } from "../response/answers.ts";
 import { pageScript } from "./page-script.ts";
@@ -43,7 +43,7 @@ export const PAGE_HEADERS = {
 };
 
 /** In the order in which they may overrule one another. */
-const STYLES = [base, forms, frame, tables, map, lab, microscope, changes, phone].join("\n");
+const STYLES = [base, forms, frame, tables, map, lab, writeTrace, changes, phone].join("\n");
 
 /** What a page is made of beside its document. */
 export interface PagePart {

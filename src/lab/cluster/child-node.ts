@@ -7,51 +7,53 @@ import { selfCommand } from "../../cli/self-command.ts";
 import { forEachLine } from "./log-lines.ts";
 import type { NodePlan } from "./node-plan.ts";
 
-/** How a child ended. */
+/** How a child process exited. */
 export interface ChildEnd {
   readonly code: number | null;
   readonly signal: string | null;
 }
 
-/** A running node; its log lines go to `takeLine` until it ends. */
+/** A running node. Its log lines are passed to `takeLine` until it exits. */
 export class ChildNode {
   readonly plan: NodePlan;
   readonly pid: number;
-  /** Resolves when the process has ended and its last line was taken. */
+  /** Resolves when the process has exited and its last line has been handled. */
   readonly ended: Promise<ChildEnd>;
   #running = true;
   #frozen = false;
   readonly #kill: (signal: NodeJS.Signals) => void;
-  readonly #say: (line: string) => void;
-  /** Called in order, one for each time that it says that its rules hold. */
-  readonly #rulesHold: (() => void)[] = [];
+  readonly #sendLine: (line: string) => void;
+  /** Pending `setLinkRules` calls, resolved in order as the node acknowledges each set of rules. */
+  readonly #pendingRules: (() => void)[] = [];
 
-  /** `rules` are those of its links from its start; without them these can't get any. */
+  /**
+   * `rules` are the node's initial link faults. If omitted, its links can't be given faults later.
+   */
   constructor(
     plan: NodePlan,
     takeLine: (node: string, line: string) => void,
     rules?: readonly LinkRule[],
   ) {
     const faults = rules === undefined ? {} : { [LINK_RULES]: JSON.stringify(rules) };
-    // Its name stands in the list of processes, too, for people who look for one node.
+    // `--node-id` puts the name on the command line, so that the node is easy to find with `ps`.
     const child = Bun.spawn([...selfCommand(), "serve", "--node-id", plan.id], {
       env: { ...RUNTIME_ENVIRONMENT, ...plan.env, ...faults, [STOP_WITH_STDIN]: "1" },
       stdin: "pipe",
       stdout: "pipe",
       stderr: "pipe",
-      // In a process group of its own: Ctrl-C reaches the parent alone, and that stops the nodes in
+      // With its own process group, the node does not get Ctrl-C. The parent stops the nodes in
       // order.
       detached: true,
     });
     this.plan = plan;
     this.pid = child.pid;
     this.#kill = (signal) => child.kill(signal);
-    this.#say = (line) => {
+    this.#sendLine = (line) => {
       child.stdin.write(`${line}\n`);
       child.stdin.flush();
     };
     const take = (line: string): void => {
-      if (line === RULES_HOLD) this.#rulesHold.shift()?.();
+      if (line === RULES_HOLD) this.#pendingRules.shift()?.();
       else takeLine(plan.id, line);
     };
     const lines = [forEachLine(child.stdout, take), forEachLine(child.stderr, take)];
@@ -67,16 +69,19 @@ export class ChildNode {
     return this.#running;
   }
 
-  /** Whether it neither runs nor ends until it is thawed. */
+  /** Whether the process is suspended with SIGSTOP. */
   get frozen(): boolean {
     return this.#running && this.#frozen;
   }
 
-  /** Resolves when they hold; at once where it is frozen, since they hold before it says a word. */
+  /**
+   * Resolves when the rules are in effect. For a frozen node it resolves at once, because the node
+   * applies them before it sends anything.
+   */
   async setLinkRules(rules: readonly LinkRule[]): Promise<void> {
     if (!this.#running) return;
-    const held = new Promise<void>((resolve) => this.#rulesHold.push(resolve));
-    this.#say(JSON.stringify(rules));
+    const held = new Promise<void>((resolve) => this.#pendingRules.push(resolve));
+    this.#sendLine(JSON.stringify(rules));
     if (!this.#frozen) await Promise.race([held, this.ended]);
   }
 
@@ -89,7 +94,7 @@ export class ChildNode {
     this.#frozen = true;
   }
 
-  /** Does nothing to one that is not frozen. */
+  /** Resumes a frozen node. Does nothing otherwise. */
   thaw(): void {
     if (this.frozen) this.signal("SIGCONT");
     this.#frozen = false;

@@ -1,6 +1,6 @@
 /**
- * TLS, tokens and the secret of a local cluster. The command that starts the nodes has all their
- * files, so it looks at them as one of them and needs no token.
+ * TLS, tokens and the peer secret of a local cluster. The command has access to all of the nodes'
+ * files, so it connects to them as a peer and needs no token.
  */
 import { connectTo, DialError, type Dialer } from "../../base/dial.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
@@ -13,17 +13,19 @@ import type { SecuritySettings } from "../../config/settings.ts";
 import { CertificateError, Certificates } from "../../security/certificates.ts";
 import { SecureDialler } from "../../security/secure-dialler.ts";
 
-/** Callers give up sooner, by their signal. */
+/** An upper limit only. Callers time out sooner through their signal. */
 const ANSWER_MS_MAX = 60_000;
 
 export interface ClusterSecurity {
-  /** Whether the nodes keep anybody out, or hide anything. */
+  /** Whether the nodes use TLS, tokens or a peer secret. */
   readonly guarded: boolean;
   readonly certificates: Certificates;
   readonly dialer: Dialer;
 }
 
-/** Holds for the rest of this process. Throws CommandError where the files can't be used. */
+/**
+ * Configures the transport for the whole process. Throws CommandError if the files are unusable.
+ */
 export function secureCluster(settings: SecuritySettings): ClusterSecurity {
   const { tls, requiresTls, tokensFile, peerSecrets } = settings;
   const certificates = openCertificates(settings);
@@ -37,7 +39,7 @@ export function secureCluster(settings: SecuritySettings): ClusterSecurity {
 
 function openCertificates({ tls }: SecuritySettings): Certificates {
   if (tls.TLS_CERT !== undefined && tls.TLS_CA === undefined) {
-    throw new CommandError("TLS_CA is missing: name the authority of TLS_CERT.", EXIT.usage);
+    throw new CommandError("Set TLS_CA to the CA certificate that signed TLS_CERT.", EXIT.usage);
   }
   try {
     return new Certificates(tls, logger);
@@ -46,7 +48,7 @@ function openCertificates({ tls }: SecuritySettings): Certificates {
   }
 }
 
-/** On a connection of its own, as a node; a body is JSON text. */
+/** Sends one request as a peer, on a new connection. The body must be a JSON string. */
 async function send(dialer: Dialer, url: string, call: Call): Promise<Response> {
   const { method = "GET", body, signal } = call;
   const { origin, pathname, search } = new URL(withoutHttps(url));

@@ -1,25 +1,27 @@
-/** Measures how long nobody can write: it tries one key again and again until one try succeeds. */
+/**
+ * Measures how long writes are unavailable, by writing one key repeatedly until a write succeeds.
+ */
 import { transport } from "../../cli/access/transport.ts";
 
-/** How often the probe tries. */
+/** The time between attempts. */
 export const PROBE_EVERY_MS = 20;
 
-/** The key that it writes. */
+/** The key that the probe writes. */
 export const PROBE_KEY = "kvnode-failover-probe";
 
 const TRY_TIMEOUT_MS = 5_000;
 
 export interface Probed {
-  /** From the call until the first acknowledgement. */
+  /** The time from the start of the probe to the first acknowledgment. */
   readonly ms: number;
   readonly tries: number;
-  /** The worker through which a write was acknowledged; undefined where the probe was stopped. */
+  /** The worker that acknowledged a write. Undefined if the probe was stopped first. */
   readonly through: string | undefined;
 }
 
 /**
- * Writes a key every 20 ms through the worker that `via` names at that moment, without waiting for
- * the tries before, and resolves with the first that is acknowledged.
+ * Writes a key every 20 ms through the worker that `via` currently returns, without waiting for
+ * earlier attempts. Resolves with the first attempt that is acknowledged.
  */
 export async function probeWrites(
   via: () => { readonly id: string; readonly address: string } | undefined,

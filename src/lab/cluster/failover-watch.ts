@@ -1,51 +1,51 @@
-/** Watches the lab's one group: says who leads, and how long nobody could write. */
+/** Watches a local group, and reports each new leader and how long writes were unavailable. */
 import { colors, printLine } from "../../cli/output.ts";
 import type { ChildNode } from "./child-node.ts";
 import { PROBE_EVERY_MS, type Probed, probeWrites } from "./failover-probe.ts";
 
 const POLL_MS = 100;
 
-/** Who leads, as far as it can be seen. */
-export interface Sight {
-  /** The id of who leads and takes writes. */
+/** One observation of the group's leadership. */
+export interface Leadership {
+  /** The ID of the leader, if it accepts writes. */
   readonly leader: string | undefined;
-  /** The id of who is to lead, ready or not. */
+  /** The ID of the designated leader, even if it is not ready yet. */
   readonly named: string | undefined;
   readonly generation: number | undefined;
-  /** Of the known leader: since when it has not been heard as it should, in words. */
+  /** If the known leader is unresponsive, a phrase for when that started. */
   readonly silentSince: string | undefined;
-  /** Why the known leader leads no more, in words. */
+  /** A phrase that explains why the known leader was replaced. */
   readonly why: string;
 }
 
-/** Looks who leads; `known` is the last leader's id. Undefined where nobody could say. */
-export type Scout = (known: string | undefined) => Promise<Sight | undefined>;
+/** Observes the leadership. `known` is the last leader's ID. Undefined if nothing responded. */
+export type LeaderFinder = (known: string | undefined) => Promise<Leadership | undefined>;
 
 export interface FailoverWatchOptions {
-  readonly scout: Scout;
-  /** The newest process of each node that may lead. */
+  readonly findLeader: LeaderFinder;
+  /** The current process of each node that can become leader. */
   readonly nodes: () => readonly ChildNode[];
   readonly stopped: () => boolean;
 }
 
 export class FailoverWatch {
   readonly #options: FailoverWatchOptions;
-  /** The id of the last leader. */
+  /** The ID of the last known leader. */
   #leader: string | undefined;
   #probing = false;
-  /** Processes whose end it waits for. */
+  /** The processes that are being watched for an exit. */
   readonly #watched = new Set<ChildNode>();
 
   constructor(options: FailoverWatchOptions) {
     this.#options = options;
   }
 
-  /** The id of who led last, as far as this has seen. */
+  /** The ID of the last known leader. */
   get leader(): string | undefined {
     return this.#leader;
   }
 
-  /** Resolves with the id of whoever leads first, and goes on watching. */
+  /** Resolves with the ID of the first leader, and keeps watching in the background. */
   async start(): Promise<string | undefined> {
     while (this.#leader === undefined && !this.#options.stopped()) {
       this.#leader = (await this.#look())?.leader;
@@ -61,7 +61,9 @@ export class FailoverWatch {
       if (this.#probing || now === undefined || this.#leader === undefined) continue;
       const { leader = this.#leader, silentSince, why } = now;
       if (leader !== this.#leader) {
-        printLine(`${colors.green(leader)} leads now${this.#whereabouts(leader, now)}: ${why}.`);
+        printLine(
+          `${colors.green(leader)} is now the leader${this.#describeLeader(leader, now)}: ${why}.`,
+        );
         this.#leader = leader;
       } else if (silentSince !== undefined) {
         await this.#measure(this.#leader, silentSince);
@@ -69,41 +71,40 @@ export class FailoverWatch {
     }
   }
 
-  /** The end of a process is seen at once, long before anybody misses it. */
+  /** A process exit is visible here at once, long before the other nodes detect it. */
   async #watchEnd(node: ChildNode): Promise<void> {
     await node.ended;
     this.#watched.delete(node);
     const { id } = node.plan;
     if (this.#options.stopped() || id !== this.#leader || this.#probing) return;
-    await this.#measure(id, `the end of ${id}'s process`);
+    await this.#measure(id, `the exit of ${id}`);
   }
 
-  /** Measures from now on, and says what came of it. */
+  /** Measures the outage from now on and prints the result. */
   async #measure(before: string, since: string): Promise<void> {
     this.#probing = true;
-    const probed = await probeWrites(() => this.#someoneElse(before), this.#options.stopped);
+    const probed = await probeWrites(() => this.#otherNode(before), this.#options.stopped);
     if (!this.#options.stopped()) await this.#announce(before, since, probed);
     this.#probing = false;
   }
 
   async #announce(before: string, since: string, { ms, tries, through }: Probed): Promise<void> {
-    let now: Sight | undefined;
+    let now: Leadership | undefined;
     while (now === undefined && !this.#options.stopped()) now = await this.#look();
-    // Who has acknowledged leads by now, even if that was not heard yet.
+    // A write was acknowledged, so the designated node leads even if the status lags behind.
     const leader = now?.named;
-    // It had only been silent for a while, or was started again before it was missed.
+    // The leader was only briefly unresponsive, or restarted before a failover.
     if (leader === undefined || leader === before) return;
     this.#leader = leader;
     printLine(
-      `${colors.green(leader)} leads now${this.#whereabouts(leader, now)}: ` +
+      `${colors.green(leader)} is now the leader${this.#describeLeader(leader, now)}: ` +
         `${colors.bold(`${(ms / 1000).toFixed(2)} s without writes`)}, from ${since} until ` +
-        `${through} had a write acknowledged; one was tried every ${PROBE_EVERY_MS} ms, ` +
-        `${tries} in all.`,
+        `${through} acknowledged a write (${tries} attempts, one every ${PROBE_EVERY_MS} ms).`,
     );
   }
 
-  /** Process and generation, as far as they are known. */
-  #whereabouts(leader: string, now: Sight | undefined): string {
+  /** Formats the leader's process ID and generation, if they are known. */
+  #describeLeader(leader: string, now: Leadership | undefined): string {
     const child = this.#options.nodes().find(({ plan }) => plan.id === leader);
     const parts = [
       ...(child?.running ? [`process ${child.pid}`] : []),
@@ -112,18 +113,18 @@ export class FailoverWatch {
     return parts.length === 0 ? "" : ` (${parts.join(", ")})`;
   }
 
-  #someoneElse(leader: string): { id: string; address: string } | undefined {
+  #otherNode(leader: string): { id: string; address: string } | undefined {
     const others = this.#options.nodes().filter(({ plan }) => plan.id !== leader);
     return others.find(({ running, frozen }) => running && !frozen)?.plan;
   }
 
-  /** Nodes may have been started again since the last look. */
-  #look(): Promise<Sight | undefined> {
+  /** Also starts watching any process that was restarted since the last call. */
+  #look(): Promise<Leadership | undefined> {
     for (const node of this.#options.nodes()) {
       if (this.#watched.has(node) || !node.running) continue;
       this.#watched.add(node);
       void this.#watchEnd(node);
     }
-    return this.#options.scout(this.#leader);
+    return this.#options.findLeader(this.#leader);
   }
 }

@@ -1,4 +1,4 @@
-/** The nodes' log lines, as the cluster's command shows them: whose it is, and short. */
+/** Formats the nodes' log lines for the terminal: shortened, and prefixed with the node's name. */
 import { showField } from "../../base/log-output.ts";
 import { colors, printable } from "../../cli/output.ts";
 
@@ -11,7 +11,7 @@ const LEVELS: Readonly<Record<number, string>> = {
   60: "fatal",
 };
 
-/** Which lines a person sees; a line that is no record (a crash, a refusal) is always one. */
+/** Which lines are shown. A line that is not JSON, such as a crash message, is always shown. */
 export type Shown = "everything" | "warnings" | "errors";
 
 const SHOWN: Readonly<Record<Exclude<Shown, "everything">, ReadonlySet<string>>> = {
@@ -19,7 +19,7 @@ const SHOWN: Readonly<Record<Exclude<Shown, "everything">, ReadonlySet<string>>>
   errors: new Set(["error", "fatal"]),
 };
 
-/** Fields that say nothing beside the node's name. */
+/** Fields that are redundant or shown elsewhere in the line. */
 const LEFT_OUT = new Set([
   "level",
   "severity",
@@ -32,7 +32,7 @@ const LEFT_OUT = new Set([
   "v",
 ]);
 
-/** One line for people, or undefined for one that is not shown. */
+/** Formats one line, or returns undefined if it is filtered out. */
 export function showLogLine(node: string, line: string, shown: Shown): string | undefined {
   if (line.trim() === "") return undefined;
   const name = colors.dim(`${node} |`);
@@ -44,27 +44,27 @@ export function showLogLine(node: string, line: string, shown: Shown): string | 
     .filter(([field]) => !LEFT_OUT.has(field))
     .map(([field, value]) => `${field}=${showField(value)}`);
   const what = String(record.event ?? record.msg ?? "");
-  // Only what the node says is made harmless: the colours are ours.
+  // Sanitize only the node's text, so that our own color codes survive.
   return `${name} ${paint(level)} ${printable([what, ...fields].join(" "))}`;
 }
 
-/** What a person wants to see as it happens; each move of each partition is too much. */
-const NEWS = /^cluster\.(worker_\w+|drain\w*|undrain\w*|takeover|lost|found)$/;
+/** The controller events worth showing. Individual partition moves would be too noisy. */
+const NOTABLE_EVENTS = /^cluster\.(worker_\w+|drain\w*|undrain\w*|takeover|lost|found)$/;
 
-/** A lead that moves is the controller's decision, and it is the controller that tells of it. */
+/** These are hidden because the controller decides and reports leadership changes itself. */
 const PLANNED = new Set(["leader.lost", "leader.deposed"]);
 
-/** As showLogLine, with what the controller decides. */
+/** Like showLogLine, but also shows the controller's decisions. */
 export function showPartitionedLine(node: string, line: string, shown: Shown): string | undefined {
   if (shown === "everything") return showLogLine(node, line, shown);
   const record = parseRecord(line);
   const event = String(record?.event ?? record?.msg ?? "");
   if (PLANNED.has(event)) return undefined;
-  if (shown === "errors" || !NEWS.test(event)) return showLogLine(node, line, shown);
+  if (shown === "errors" || !NOTABLE_EVENTS.test(event)) return showLogLine(node, line, shown);
   return `${colors.dim(`${node} |`)} ${printable(String(record?.message ?? event))}`;
 }
 
-/** Splits a stream into lines and gives each to `take` as it comes. */
+/** Splits a stream into lines and passes each to `take` as it arrives. */
 export async function forEachLine(
   stream: ReadableStream<Uint8Array>,
   take: (line: string) => void,
@@ -79,7 +79,7 @@ export async function forEachLine(
   if (rest !== "") take(rest);
 }
 
-/** The fields of a line that is a record; undefined for any other. */
+/** Parses a JSON log line. Returns undefined for any other line. */
 function parseRecord(line: string): Record<string, unknown> | undefined {
   if (!line.startsWith("{")) return undefined;
   try {

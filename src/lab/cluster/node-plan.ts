@@ -1,4 +1,4 @@
-/** What one process of a local cluster gets: a name, an address and its environment. */
+/** The plan for one process of a local cluster: its name, address and environment. */
 import { join } from "node:path";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { invariant } from "../../base/invariant.ts";
@@ -13,21 +13,21 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export interface NodePlan {
   readonly id: string;
   readonly address: string;
-  /** Where it listens. */
+  /** The interface that it listens on. */
   readonly host: string;
   readonly port: number;
   readonly redisPort?: number;
-  /** The whole environment of its process. */
+  /** The complete environment of its process. */
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** Settings that tell nodes apart: never taken from the environment of the command. */
+/** Per-node settings, which are never inherited from the command's environment. */
 const OWN: readonly SettingName[] = [
   ...(["ROLE", "NODE_ID", "HOST", "PORT", "ADDRESS", "FOLLOWERS"] as const),
   ...(["MEMBERS", "CONTROLLER", "WORKERS", "REDIS_PORT"] as const),
 ];
 
-/** A node's plan; `common` is for every node, its DATA_DIR the cluster's own directory. */
+/** Plans one node. `common` applies to all nodes, and its DATA_DIR is the cluster's directory. */
 export function planNode(
   id: string,
   place: { host: string; port: number; role: Role },
@@ -36,20 +36,20 @@ export function planNode(
   const { host, port, role } = place;
   const own = { ROLE: role, NODE_ID: id, HOST: host, PORT: String(port) };
   const { DATA_DIR: directory } = common;
-  // An empty one is left for the settings to refuse.
+  // An empty DATA_DIR is passed on unchanged, so that settings validation rejects it.
   const data = directory?.trim() ? { DATA_DIR: join(readDirectory(directory, common), id) } : {};
   const env = { ...common, ...own, ...data };
   return { id, host, port, address: addressOf(place, common), env };
 }
 
-/** These nodes with a Redis port each, upwards from the one among the flags, if there is one. */
+/** Gives the nodes consecutive Redis ports, starting at `--redis-port` if that is set. */
 export function withRedisPorts(nodes: readonly NodePlan[], flags: Environment): NodePlan[] {
   if (flags.REDIS_PORT === undefined) return [...nodes];
   const first = Number(flags.REDIS_PORT);
   refusePortsOutside(
     first,
     nodes.length - 1,
-    `${nodes.length} nodes from --redis-port ${first} on`,
+    `${nodes.length} nodes starting at --redis-port ${first}`,
   );
   return nodes.map((node, index) => {
     const redisPort = first + index;
@@ -57,15 +57,15 @@ export function withRedisPorts(nodes: readonly NodePlan[], flags: Environment): 
   });
 }
 
-/** The URL by which clients call a port of a cluster with this environment. */
+/** The URL of a port for clients. It uses https if the environment enables TLS. */
 export function addressOf(place: { host: string; port: number }, env: Environment): string {
   const address = defaultAddress(place.host, place.port);
   return env.TLS_CERT === undefined ? address : withHttps(address);
 }
 
 /**
- * The environment without what tells nodes apart, under each setting's first name; `settings` are
- * those of the command's flags.
+ * Returns the environment without the per-node settings. `settings` come from the command's flags,
+ * and override variables of the same name or an alias.
  */
 export function sharedEnvironment(
   settings: Environment,
@@ -84,14 +84,14 @@ export function sharedEnvironment(
     }
     if (flag !== undefined) shared[name] = flag;
   }
-  // A client's own: no node needs them.
+  // These are client credentials, which no node needs.
   delete shared.KVNODE_TOKEN;
   delete shared.KVNODE_TOKEN_FILE;
   shared.LOG_FORMAT = "json";
   return shared;
 }
 
-/** A node's settings as it will understand them; throws SettingError for a wrong one. */
+/** Parses a node's settings as the node will. Throws SettingError for an invalid one. */
 export function readPlanned<R extends Role>(
   env: Environment,
   roles: readonly R[],
@@ -111,23 +111,23 @@ export function warmUpMsOf({ env }: NodePlan): number {
   return settings.role === "controller" ? 0 : (settings.warmUpMs ?? 0);
 }
 
-/** Throws CommandError where the first port and `others` behind it are not all ports. */
+/** Throws CommandError unless `port` and the next `others` ports are all valid port numbers. */
 export function refusePortsOutside(port: number, others: number, what: string): void {
   if (port >= 1 && port + others <= 65_535) return;
-  throw new CommandError(`${what} need ports from 1 to 65535.`, EXIT.usage);
+  throw new CommandError(`${what} do not fit in the port range 1 to 65535.`, EXIT.usage);
 }
 
-/** The settings that a person needs to start one of the nodes again by hand. */
+/** The variable assignments needed to restart a node by hand. */
 export function settingsOf({ env }: NodePlan): string {
   const names = ["ROLE", "NODE_ID", "HOST", "PORT", "FOLLOWERS", "CONTROLLER"];
-  // The node keeps by itself where the others are, unless it is one of a list.
+  // A node stores its members' addresses, so it needs MEMBERS only with automatic failover.
   const isListed = env.FAILOVER_TIMEOUT !== undefined;
   const needless: readonly SettingName[] = isListed ? ["LOG_FORMAT"] : ["MEMBERS", "LOG_FORMAT"];
   const others = settingNames().filter((name) => ![...names, ...needless].includes(name));
   return [...names, ...others]
     .filter((name) => env[name] !== undefined && env[name] !== "")
     .map((name) => {
-      // The shell that has started the cluster knows the secret.
+      // Do not print the secret. The shell that started the cluster already has it.
       return `${name}=${name === "PEER_SECRET" ? `"$${name}"` : quoteForShell(env[name] ?? "")}`;
     })
     .join(" ");

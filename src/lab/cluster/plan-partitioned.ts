@@ -1,6 +1,6 @@
 /**
- * What a local partitioned cluster consists of: a controller and its workers. Every node's settings
- * are checked here, before the first process starts.
+ * Plans a local partitioned cluster: a controller and its workers. All settings are validated here,
+ * before any process starts.
  */
 
 import { CommandError, EXIT } from "../../base/exit-code.ts";
@@ -17,45 +17,47 @@ import {
 } from "./node-plan.ts";
 import { withDelays } from "./plan.ts";
 
-/** More processes than this on one machine show nothing new. */
+/** More workers than this on one machine demonstrate nothing new. */
 export const LOCAL_WORKERS_MAX = 30;
 
-/** The lab's group: one leader and five followers, three of which confirm a write. */
+/**
+ * The `--auto-failover` group: a leader and five followers, three of which must confirm a write.
+ */
 export const LAB = { workers: 6, partitions: 1, replicas: 6, writeQuorum: 4 } as const;
 
 export interface PartitionedOptions {
   readonly workers: number;
-  /** The controller's port; the workers take the next ones. */
+  /** The controller's port. The workers use the following ports. */
   readonly port: number;
   readonly host: string;
-  /** Where the controller keeps its decisions when the settings name no directory. */
+  /** The controller's data directory if DATA_DIR is not set. */
   readonly controllerDirectory: string;
-  /** The lab's network, unless other delays are given; else none. */
+  /** Whether to apply the default simulated delays. Explicit delays apply either way. */
   readonly lab: boolean;
-  /** As ClusterOptions. */
+  /** As in ClusterOptions. */
   readonly settings: Environment;
 }
 
 export interface PartitionedPlan {
   readonly controller: NodePlan;
   readonly workers: readonly NodePlan[];
-  /** The first worker's settings and the controller's, as they will understand them. */
+  /** The parsed settings of the first worker and of the controller. */
   readonly worker: WorkerSettings;
   readonly settings: ControllerSettings;
 }
 
-/** Plans a cluster; throws SettingError or CommandError for what can't work. */
+/** Plans a cluster. Throws SettingError or CommandError if the options are invalid. */
 export function planPartitioned(
   options: PartitionedOptions,
   environment: Environment,
 ): PartitionedPlan {
   const { host, port, workers: amount } = options;
-  refusePortsOutside(port, amount, `A controller on ${port} and ${amount} workers behind it`);
+  refusePortsOutside(port, amount, `A controller on port ${port} and ${amount} workers after it`);
   if (amount < 1 || amount > LOCAL_WORKERS_MAX) {
-    throw new CommandError(`Allowed are 1 to ${LOCAL_WORKERS_MAX} workers.`, EXIT.usage);
+    throw new CommandError(`--workers must be from 1 to ${LOCAL_WORKERS_MAX}.`, EXIT.usage);
   }
   const shared = sharedEnvironment(options.settings, environment);
-  // A worker alone is a cluster too, but the default quorum would never be there.
+  // A single worker could never reach the default quorum.
   if (amount === 1) shared.WRITE_QUORUM ??= "1";
   const common = options.lab ? withDelays(shared) : shared;
   const place = { host, port, role: "controller" } as const;
@@ -77,15 +79,15 @@ export function planPartitioned(
   invariant(worker !== undefined, "there is a worker");
   if (worker.writeQuorum > amount) {
     throw new CommandError(
-      `WRITE_QUORUM is ${worker.writeQuorum}, so at least as many workers are needed: ` +
-        `--workers ${worker.writeQuorum}.`,
+      `WRITE_QUORUM is ${worker.writeQuorum}, which requires at least that many workers. ` +
+        `Use --workers ${worker.writeQuorum}.`,
       EXIT.usage,
     );
   }
   return { controller, workers, worker, settings: readPlanned(controller.env, ["controller"]) };
 }
 
-/** Settings of one role alone: the other would warn about them. */
+/** Settings for only one of the roles. The other role would warn about them. */
 const CONTROLLERS_OWN = ["CHECK_INTERVAL", "REBALANCE_PARTITIONS"];
 const WORKERS_OWN = ["MIN_DELAY", "MAX_DELAY", "LINK_QUEUE_BYTES", "REBALANCE_RATE"];
 

@@ -1,6 +1,6 @@
 /**
- * What a local cluster of a leader and its followers consists of. Every node's settings are checked
- * here, before the first process starts.
+ * Plans a local group: a leader and its followers. All settings are validated here, before any
+ * process starts.
  */
 import { formatDuration } from "../../base/duration.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
@@ -18,12 +18,12 @@ import {
 
 export interface ClusterOptions {
   readonly followers: number;
-  /** The leader's port; the followers take the next ones. */
+  /** The leader's port. The followers use the following ports. */
   readonly port: number;
   readonly host: string;
   /**
-   * Settings for every node by variable, from the command's flags. DATA_DIR is the cluster's own
-   * directory: each node gets one of its own in it.
+   * Settings for all nodes from the command's flags, by variable name. DATA_DIR is the cluster's
+   * directory, in which each node gets a subdirectory.
    */
   readonly settings: Environment;
 }
@@ -31,25 +31,29 @@ export interface ClusterOptions {
 export interface ClusterPlan {
   readonly leader: NodePlan;
   readonly followers: readonly NodePlan[];
-  /** The leader's settings as it will understand them. */
+  /** The leader's parsed settings. */
   readonly settings: GroupNodeSettings;
 }
 
 const DEFAULT_MIN_MS = 0.1;
 const DEFAULT_MAX_MS = 1;
 
-/** Plans a cluster; throws SettingError or CommandError for what can't work. */
+/** Plans a cluster. Throws SettingError or CommandError if the options are invalid. */
 export function planCluster(options: ClusterOptions, environment: Environment): ClusterPlan {
   const { host, port, followers } = options;
-  refusePortsOutside(port, followers, `A leader on ${port} and ${followers} followers behind it`);
+  refusePortsOutside(
+    port,
+    followers,
+    `A leader on port ${port} and ${followers} followers after it`,
+  );
   if (followers > FOLLOWERS_MAX) {
-    throw new CommandError(`Allowed are at most ${FOLLOWERS_MAX} followers.`, EXIT.usage);
+    throw new CommandError(`--followers must be at most ${FOLLOWERS_MAX}.`, EXIT.usage);
   }
   const addresses = Array.from({ length: followers + 1 }, (_, index) =>
     defaultAddress(host, port + index),
   );
   const shared = withDelays(sharedEnvironment(options.settings, environment));
-  // The data may be of a start on other ports.
+  // The stored data may come from a run on different ports.
   const common = shared.DATA_DIR ? { ...shared, MEMBERS: addresses.join(",") } : shared;
   const follower = (index: number): NodePlan =>
     planNode(`follower${index + 1}`, { host, port: port + 1 + index, role: "follower" }, common);
@@ -67,7 +71,7 @@ export function planCluster(options: ClusterOptions, environment: Environment): 
   return { leader, followers: others, settings: readPlanned(leader.env, GROUP_ROLES) };
 }
 
-/** The lab's default delays, which bend to the one that was given. */
+/** Fills in the default delays. If only one limit is set, the other is adjusted to fit it. */
 export function withDelays(shared: Record<string, string>): Record<string, string> {
   const { MIN_DELAY: min, MAX_DELAY: max } = shared;
   if (min !== undefined && max !== undefined) return shared;

@@ -1,4 +1,4 @@
-/** Whether the ports of a local cluster are free, and which processes hold them where not. */
+/** Checks that a local cluster's ports are free, and finds the processes that hold those in use. */
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { count } from "../../cli/output.ts";
@@ -6,14 +6,14 @@ import type { NodePlan } from "./node-plan.ts";
 
 export interface PortHolder {
   readonly pid: number;
-  /** Its arguments as one line. */
+  /** Its command line. */
   readonly command: string;
 }
 
-/** In `/proc/net/tcp`. */
+/** The LISTEN state in `/proc/net/tcp`. */
 const LISTENS = "0A";
 
-/** Throws CommandError where somebody listens on a port of these nodes already. */
+/** Throws CommandError if any port of these nodes is already in use. */
 export function refuseTakenPorts(
   nodes: readonly Pick<NodePlan, "port" | "redisPort">[],
   host: string,
@@ -23,7 +23,7 @@ export function refuseTakenPorts(
   const twice = redisPorts.find((port) => ports.includes(port));
   if (twice !== undefined) {
     throw new CommandError(
-      `Port ${twice} would serve both HTTP and Redis: set --port and --redis-port further apart.`,
+      `Port ${twice} would serve both HTTP and Redis. Set --port and --redis-port further apart.`,
       EXIT.usage,
     );
   }
@@ -40,17 +40,17 @@ function refuseTaken(wanted: readonly number[], host: string, flag: string): voi
   }
   const ports = taken.map(({ port }) => port);
   const [holder, ...others] = holdersOf(ports);
-  const who = holder === undefined ? "Something" : showHolder(holder);
+  const who = holder === undefined ? "Another process" : showHolder(holder);
   const alone = others.length === 0;
-  const listen = alone ? "listens" : `and ${count(others.length, "other")} listen`;
+  const listen = alone ? "is" : `and ${count(others.length, "other")} are`;
   throw new CommandError(
-    `${who} ${listen} on port ${ports.join(", ")} already: stop ${alone ? "it" : "them"}, ` +
-      `or take other ports with ${flag} ${(wanted[0] ?? 0) + 1000}.`,
+    `${who} ${listen} already listening on port ${ports.join(", ")}. Stop ` +
+      `${alone ? "it" : "them"}, or use other ports with ${flag} ${(wanted[0] ?? 0) + 1000}.`,
     EXIT.usage,
   );
 }
 
-/** The ports on which this host can't listen, each with the reason. */
+/** Returns the ports that can't be bound on this host, each with the error code. */
 export function findTakenPorts(
   host: string,
   ports: readonly number[],
@@ -72,8 +72,8 @@ function whyTaken(host: string, port: number): string | undefined {
 }
 
 /**
- * The processes that hold these ports, each once; without those of other users, and none where the
- * system does not tell.
+ * Returns each process that holds one of these ports. Other users' processes are omitted, and the
+ * result is empty if the system does not provide this information.
  */
 export function holdersOf(ports: readonly number[]): readonly PortHolder[] {
   const holders = new Map<number, PortHolder>();
@@ -84,7 +84,7 @@ export function holdersOf(ports: readonly number[]): readonly PortHolder[] {
   return [...holders.values()];
 }
 
-/** `process 123 (kvnode serve)`. */
+/** For example, `process 123 (kvnode serve)`. */
 export function showHolder({ pid, command }: PortHolder): string {
   return `process ${pid} (${command})`;
 }
@@ -102,7 +102,7 @@ function holderInProc(port: number): PortHolder | undefined {
   return { pid: Number(pid), command: showCommand(textOf(`/proc/${pid}/cmdline`)) };
 }
 
-/** As the links in a process's `fd` name them. */
+/** The sockets that listen on a port, named as in the symlinks under `/proc/PID/fd`. */
 function listeningSockets(table: string, port: number): string[] {
   const hex = port.toString(16).toUpperCase().padStart(4, "0");
   return textOf(table)
@@ -132,7 +132,7 @@ const entriesOf = (path: string) => orElse<readonly string[]>([], () => readdirS
 const linkOf = (path: string) => orElse("", () => readlinkSync(path));
 const textOf = (path: string) => orElse("", () => readFileSync(path, "utf8"));
 
-/** Another user's processes can't be read, and any may end meanwhile. */
+/** Reading `/proc` can fail: a process may belong to another user, or exit at any time. */
 function orElse<T>(other: T, read: () => T): T {
   try {
     return read();

@@ -1,4 +1,4 @@
-/** Notices that a controller does not take its own cluster's workers, and never will. */
+/** Detects that a controller permanently rejects the workers of its own cluster. */
 import { formatDuration } from "../../base/duration.ts";
 import { CommandError } from "../../base/exit-code.ts";
 import { NodeClient } from "../../cli/node-client.ts";
@@ -7,16 +7,16 @@ import { readCluster } from "../../cli/partitioned/cluster-status.ts";
 import type { PartitionedPlan } from "./plan-partitioned.ts";
 
 const ASK_TIMEOUT_MS = 1_000;
-/** How long a refusal has to last: a short one may be about a process that is gone. */
-const STANDS_MS = 1_500;
-/** For a busy machine. */
+/** How long a rejection must persist. A brief one may concern a process that has already exited. */
+const PERSISTS_MS = 1_500;
+/** Extra time for a busy machine. */
 const MARGIN_MS = 5_000;
 
-/** Gives a function to be called now and then, which gives the refusal once that will not pass. */
+/** Returns a function to poll, which resolves to the rejection once it is clearly permanent. */
 export function refusalWatch(plan: PartitionedPlan): () => Promise<string | undefined> {
   const controller = new NodeClient(plan.controller.address, ASK_TIMEOUT_MS);
   const addresses = new Set(plan.workers.map(({ address }) => address));
-  // After this time a worker that is silent at its old address counts as moved.
+  // After this long without heartbeats from its old address, a worker counts as moved.
   const movedMs = plan.settings.heartbeatTimeoutMs + plan.settings.checkIntervalMs;
   let sinceMs: number | undefined;
   return async () => {
@@ -28,18 +28,18 @@ export function refusalWatch(plan: PartitionedPlan): () => Promise<string | unde
     const hasMoved = refused.error === "id_taken";
     if (hasMoved && sinceMs === undefined) {
       printNote(
-        "kvnode cluster: the data is of a start on other ports; in about " +
-          `${formatDuration(movedMs)} the controller takes its workers for moved.`,
+        "kvnode cluster: the data comes from a run on different ports. The controller will " +
+          `accept the workers' new addresses in about ${formatDuration(movedMs)}.`,
       );
     }
     sinceMs ??= performance.now();
-    const patienceMs = hasMoved ? movedMs + MARGIN_MS : STANDS_MS;
-    if (performance.now() - sinceMs < patienceMs) return undefined;
-    return `The controller refuses ${refused.id}: ${refused.message}`;
+    const timeoutMs = hasMoved ? movedMs + MARGIN_MS : PERSISTS_MS;
+    if (performance.now() - sinceMs < timeoutMs) return undefined;
+    return `The controller rejects ${refused.id}: ${refused.message}`;
   };
 }
 
-/** None as long as the controller does not answer. */
+/** Returns an empty list while the controller is not responding. */
 async function refusals(controller: NodeClient) {
   try {
     return (await readCluster(controller)).status.refused;

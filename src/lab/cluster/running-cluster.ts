@@ -1,4 +1,4 @@
-/** The life of a local cluster: all nodes start, and it ends with the last of them. */
+/** The lifecycle of a local cluster: starts all nodes and runs until the last one exits. */
 
 import type { LinkRule } from "../../api/link-rules.ts";
 import { maxOf } from "../../base/arrays.ts";
@@ -19,36 +19,36 @@ const READY_POLL_MS = 20;
 const ASK_TIMEOUT_MS = 1_000;
 const STOP_TIMEOUT_MS = 5_000;
 const HOPELESS_POLL_MS = 500;
-const BEFORE_ALL_ARE_THERE = [
+const STARTUP_NOISE = [
   /"msg":"(controller\.(lost|refuses)|heartbeat\.refused|follower\.unreachable)"/,
   /"partition":\d.*"msg":"takeover\.waits"/,
 ];
 
 export interface RunningClusterOptions {
-  /** In the order in which people see them. */
+  /** In display order. */
   readonly nodes: readonly NodePlan[];
-  /** The node that starts last, since it looks for the others at once. */
+  /** The node to start last, because it connects to the others immediately. */
   readonly last?: NodePlan;
-  /** The nodes whose /ready says that the cluster can be used. */
+  /** The cluster is usable once `/ready` succeeds on all of these nodes. */
   readonly awaited: readonly NodePlan[];
   readonly readyTimeoutMs: number;
-  /** Every log line of the nodes, not only warnings and errors. */
+  /** Whether to show all log lines of the nodes, not only warnings and errors. */
   readonly verbose: boolean;
-  /** Whether links between the nodes may get faults. */
+  /** Whether faults can be injected into the links between the nodes. */
   readonly breakable?: boolean;
-  /** Why it will never be ready, if that is so; asked now and then until it is. */
-  readonly hopeless?: () => Promise<string | undefined>;
-  /** How the nodes' log lines are shown once the cluster is ready; default: showLogLine. */
+  /** Polled until the cluster is ready. Returns a reason if it can never become ready. */
+  readonly fatalReason?: () => Promise<string | undefined>;
+  /** Formats the nodes' log lines once the cluster is ready. The default is showLogLine. */
   readonly showLine?: typeof showLogLine;
 }
 
-/** Starts the nodes when it is made. */
+/** The constructor starts the nodes. */
 export class RunningCluster {
   readonly #options: RunningClusterOptions;
-  /** The newest process of each node. */
+  /** The current process of each node. */
   readonly #children = new Map<NodePlan, ChildNode>();
   readonly #takeLine: (node: string, line: string) => void;
-  /** Nodes that were ended on purpose, and may be started again. */
+  /** Nodes that were stopped on purpose and may be restarted. */
   readonly #kept = new Set<NodePlan>();
   readonly #allEnded = Promise.withResolvers<void>();
   readonly #stopAsked: Promise<void>;
@@ -59,11 +59,10 @@ export class RunningCluster {
     this.#options = options;
     this.#stopAsked = this.#catchSignals();
     this.#takeLine = (node, line) => {
-      // While all nodes stop, they lose one another: that is no news.
+      // During shutdown, warnings about lost connections are expected.
       const shown = options.verbose ? "everything" : this.#stopping ? "errors" : "warnings";
-      // Nor is it that workers look for others before these are there, or where they were last
-      // time.
-      if (!this.#ready && !options.verbose && BEFORE_ALL_ARE_THERE.some((one) => one.test(line))) {
+      // During startup, so are warnings about nodes that are not up yet or that have moved.
+      if (!this.#ready && !options.verbose && STARTUP_NOISE.some((one) => one.test(line))) {
         return;
       }
       const show = (this.#ready ? options.showLine : undefined) ?? showLogLine;
@@ -75,21 +74,21 @@ export class RunningCluster {
     for (const plan of order) this.#start(plan);
   }
 
-  /** The newest process of each node, in the order in which people see them. */
+  /** The current process of each node, in display order. */
   get nodes(): readonly ChildNode[] {
     return this.#options.nodes.flatMap((plan) => this.#children.get(plan) ?? []);
   }
 
-  /** Starts a node that has ended again, as it was started first but for the rules of its links. */
+  /** Restarts an exited node with its original settings and the given link rules. */
   startAgain({ plan, running }: ChildNode, rules: readonly LinkRule[]): ChildNode {
-    invariant(!running && !this.#stopping, "only a node that has ended is started again");
+    invariant(!running && !this.#stopping, "only a node that has exited is restarted");
     this.#kept.delete(plan);
     return this.#start(plan, rules);
   }
 
   /**
-   * Ends a node on purpose; resolves when it has ended. The cluster goes on even without any node,
-   * since this one can be started again.
+   * Stops a node on purpose and resolves when it has exited. The cluster keeps running even if this
+   * was its last node, because the node can be restarted.
    */
   async end(node: ChildNode, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     this.#kept.add(node.plan);
@@ -106,15 +105,15 @@ export class RunningCluster {
     return child;
   }
 
-  /** Whether somebody has asked it to end. */
+  /** Whether a shutdown has been requested. */
   get stopping(): boolean {
     return this.#stopping;
   }
 
   /**
-   * Resolves when every node has been stopped as asked; rejects when all ended by themselves, and
-   * where it can't ever be ready.
-   * `whenReady` is called once; it may fail where the cluster ends meanwhile.
+   * Resolves when all nodes have shut down on request. Rejects if they all exit by themselves or
+   * the cluster can never become ready. `whenReady` is called once, and its errors are ignored
+   * during shutdown.
    */
   async run(whenReady: () => void | Promise<void>): Promise<void> {
     void this.#awaitReady()
@@ -123,25 +122,24 @@ export class RunningCluster {
     const first = await Promise.race([
       this.#stopAsked.then(() => ({ why: "stop" }) as const),
       this.#allEnded.promise.then(() => ({ why: "ended" }) as const),
-      this.#despair().then((reason) => ({ why: "hopeless", reason }) as const),
+      this.#awaitFatal().then((reason) => ({ why: "hopeless", reason }) as const),
     ]);
-    if (first.why === "ended") throw new CommandError("Every node has ended.", EXIT.no);
+    if (first.why === "ended") throw new CommandError("All nodes have exited.", EXIT.no);
     this.#stopping = true;
     const killer = setTimeout(() => this.#signalAll("SIGKILL"), STOP_TIMEOUT_MS);
     this.#signalAll("SIGTERM");
-    // One that is frozen hears nothing.
+    // A frozen process can't handle SIGTERM.
     for (const node of this.nodes) node.thaw();
     await Promise.all(this.nodes.map(({ ended }) => ended));
     clearTimeout(killer);
     if (first.why === "hopeless") throw new CommandError(first.reason, EXIT.usage);
-    this.#sayWhatIsLeft();
+    this.#reportLeftovers();
   }
 
   /**
-   * Says which ports are still in use: a node that was started again by hand is no child of this
-   * process.
+   * Reports ports that are still in use. A node that was restarted by hand is not a child process.
    */
-  #sayWhatIsLeft(): void {
+  #reportLeftovers(): void {
     const held = this.nodes.flatMap(({ plan: { host, port } }) => findTakenPorts(host, [port]));
     const ports = held.map(({ port }) => port);
     if (ports.length === 0) {
@@ -149,29 +147,31 @@ export class RunningCluster {
       return;
     }
     const holders = holdersOf(ports);
-    const who = holders.map(showHolder).join(", ") || "somebody";
+    const who = holders.map(showHolder).join(", ") || "an unknown process";
     const end =
       holders.length === 0
         ? ""
-        : ` To end that too: kill ${holders.map(({ pid }) => pid).join(" ")}`;
+        : ` To stop it too: kill ${holders.map(({ pid }) => pid).join(" ")}`;
     printNote(
-      "kvnode cluster: all nodes that it started are stopped. What was started by hand goes on: " +
-        `${who} on port ${ports.join(", ")}.${end}`,
+      "kvnode cluster: all nodes that it started are stopped. Started by hand and still " +
+        `running: ${who} on port ${ports.join(", ")}.${end}`,
     );
   }
 
-  /** Resolves with why it will never be ready; never, where it is or may be. */
-  async #despair(): Promise<string> {
-    const { hopeless } = this.#options;
-    while (hopeless !== undefined && !this.#ready && !this.#stopping) {
+  /**
+   * Resolves with the reason if the cluster can never become ready. Otherwise it never resolves.
+   */
+  async #awaitFatal(): Promise<string> {
+    const { fatalReason } = this.#options;
+    while (fatalReason !== undefined && !this.#ready && !this.#stopping) {
       await Bun.sleep(HOPELESS_POLL_MS);
-      const reason = await hopeless();
+      const reason = await fatalReason();
       if (reason !== undefined && !this.#ready) return reason;
     }
     return new Promise(() => {});
   }
 
-  /** The first signal asks the nodes to finish, a second one does not wait for them. */
+  /** The first signal shuts the nodes down gracefully, and a second one kills them. */
   #catchSignals(): Promise<void> {
     return new Promise((resolve) => {
       const stop = (): void => {
@@ -187,11 +187,13 @@ export class RunningCluster {
     for (const node of this.nodes) node.signal(signal);
   }
 
-  /** False where it ended before it was ready. */
+  /** Resolves to false if a node exits or a shutdown starts before the cluster is ready. */
   async #awaitReady(): Promise<boolean> {
     const warmUpMs = maxOf(this.#options.awaited.map(warmUpMsOf), 0);
     if (warmUpMs > 0) {
-      printNote(`kvnode cluster: the nodes warm up for ${formatDuration(warmUpMs)} (WARM_UP).`);
+      printNote(
+        `kvnode cluster: the nodes are warming up for ${formatDuration(warmUpMs)} (WARM_UP).`,
+      );
     }
     const deadline = performance.now() + warmUpMs + this.#options.readyTimeoutMs;
     let told = false;
@@ -205,7 +207,7 @@ export class RunningCluster {
       if (!told && performance.now() > deadline) {
         told = true;
         const { id } = this.#options.awaited[late] ?? { id: "a node" };
-        printNote(`kvnode cluster: ${id} is not ready yet (${reasons[late]}); it goes on trying.`);
+        printNote(`kvnode cluster: ${id} is not ready yet (${reasons[late]}). Still waiting.`);
       }
       await Bun.sleep(READY_POLL_MS);
     }
@@ -224,23 +226,23 @@ export class RunningCluster {
     if (this.#stopping) return;
     const name = `${colors.yellow(node.plan.id)} (process ${node.pid})`;
     if (this.#kept.has(node.plan)) {
-      printNote(`${name} has ended ${showEnd(end)}, as its page was asked.`);
+      printNote(`${name} exited ${showEnd(end)}, as requested on the faults page.`);
       return;
     }
-    const others = this.#ready ? " The others go on." : "";
+    const others = this.#ready ? " The other nodes keep running." : "";
     const again = `${nameForPeople()} serve --node-id ${node.plan.id}`;
     printNote(
-      `${name} has ended ${showEnd(end)}.${others} ` +
-        `To start it again: ${settingsOf(node.plan)} ${again}`,
+      `${name} exited ${showEnd(end)}.${others} To start it again: ${settingsOf(node.plan)} ` +
+        `${again}`,
     );
   }
 }
 
 function showEnd({ code, signal }: ChildEnd): string {
-  return signal === null ? `with exit code ${code}` : `by ${signal}`;
+  return signal === null ? `with code ${code}` : `on ${signal}`;
 }
 
-/** Why a node is not ready, undefined where it is. */
+/** Returns why a node is not ready, or undefined if it is. */
 async function whyNotReady({ address }: NodePlan): Promise<string | undefined> {
   try {
     const signal = AbortSignal.timeout(ASK_TIMEOUT_MS);
@@ -248,6 +250,6 @@ async function whyNotReady({ address }: NodePlan): Promise<string | undefined> {
     if (reply.ok) return undefined;
     return String(((await reply.json()) as { reason?: unknown }).reason ?? reply.status);
   } catch (error) {
-    return error instanceof UntrustedError ? error.message : "it does not answer";
+    return error instanceof UntrustedError ? error.message : "it is not responding";
   }
 }

@@ -1,4 +1,4 @@
-/** What the cluster's command says when everybody is ready. */
+/** The summary that `kvnode cluster` prints once all nodes are ready. */
 
 import { dirname } from "node:path";
 import type { ControllerStatus } from "../../api/status.ts";
@@ -9,17 +9,17 @@ import type { CommonSettings, ControllerSettings } from "../../config/settings.t
 import type { ChildNode } from "./child-node.ts";
 import { addressOf } from "./node-plan.ts";
 import type { ClusterPlan } from "./plan.ts";
-import type { HealingPlan } from "./plan-healing.ts";
+import type { AutoFailoverPlan } from "./plan-auto-failover.ts";
 import type { PartitionedPlan } from "./plan-partitioned.ts";
 
 interface Started {
-  /** What the controller says of the cluster. */
+  /** The cluster's settings as the controller reports them. */
   readonly cluster: NonNullable<ControllerStatus["cluster"]>;
-  /** URL of the page of faults; undefined where there is none. */
+  /** The URL of the faults page, if it is served. */
   readonly faults: string | undefined;
 }
 
-/** Of a leader and its followers. */
+/** Prints the summary for a leader and its followers. */
 export function welcomeToGroup(
   plan: ClusterPlan,
   nodes: readonly ChildNode[],
@@ -42,15 +42,15 @@ Try from another terminal${clientNeeds(settings)}:
   ${put} -d '{"value":"hello"}'
   ${curl} ${other?.plan.address}/kv/greeting
   ${program} status${at}
-  kill ${other?.pid}    # stops ${other?.plan.id}; the others go on
+  kill ${other?.pid}    # stops ${other?.plan.id}; the others keep running
   ${program} check${at}
-The page: ${leader.address}/
+Web console: ${leader.address}/
 ${showFaults(lab)}\
-Every call, described: ${leader.address}/swagger
+API reference: ${leader.address}/swagger
 Ctrl-C stops all nodes.`);
 }
 
-/** Of a controller and its workers. */
+/** Prints the summary for a controller and its workers. */
 export function welcomeToPartitioned(
   plan: PartitionedPlan,
   nodes: readonly ChildNode[],
@@ -60,29 +60,29 @@ export function welcomeToPartitioned(
   const program = nameForPeople();
   const [first, second, last] = [workers[0], workers[1] ?? workers[0], workers.at(-1)];
   printLine(
-    `${colors.bold("kvnode cluster")}: ${count(partitions, "partition")} of ` +
-      `${count(replicas, "copy", "copies")} on ${count(workers.length, "worker")}, a write is ` +
-      `answered with ${writeQuorum} of them, ${keptIn(worker.dataDirectory)}\n`,
+    `${colors.bold("kvnode cluster")}: ${count(partitions, "partition")} with ` +
+      `${count(replicas, "replica")} each on ${count(workers.length, "worker")}, write quorum ` +
+      `${writeQuorum}, ${keptIn(worker.dataDirectory)}\n`,
   );
   printNodes(nodes);
   const victim = nodes.find((node) => node.plan === second);
   const at = ` --node ${controller.address}`;
   printLine(`
-The page: ${colors.bold(`${controller.address}/`)}
+Web console: ${colors.bold(`${controller.address}/`)}
 ${showFaults(faults)}\
 Try from another terminal${clientNeeds(settings)}:
   ${program} put greeting hello --node ${first?.address}
-  ${program} get greeting --node ${last?.address}    # any worker takes any key
+  ${program} get greeting --node ${last?.address}    # any worker serves any key
   ${program} status${at}
-  kill -9 ${victim?.pid}    # ${second?.id} is gone; after ${downAfter(settings)} others do its work
+  kill -9 ${victim?.pid}    # kills ${second?.id}; failover takes ${downAfter(settings)}
   ${program} check${at}
-Every call, described: ${first?.address}/swagger
+API reference: ${first?.address}/swagger
 Ctrl-C stops all nodes.`);
 }
 
-/** Of a group that finds its next leader by itself; `leader` is the id of who leads. */
-export function welcomeToHealing(
-  plan: HealingPlan,
+/** Prints the summary for a group with automatic failover. `leader` is the leader's ID. */
+export function welcomeToAutoFailover(
+  plan: AutoFailoverPlan,
   nodes: readonly ChildNode[],
   { leader, lab }: { readonly leader: string; readonly lab: string | undefined },
 ): void {
@@ -90,9 +90,10 @@ export function welcomeToHealing(
   const program = nameForPeople();
   const { writeQuorum, minDelayMs, maxDelayMs, failoverMs = 0, followers } = settings;
   printLine(
-    `${colors.bold("kvnode cluster")}: one leader, ${count(followers.length, "follower")}, and ` +
-      `no controller: another one leads when it is gone; ${writeQuorum} followers confirm a ` +
-      `write, delay ${formatDuration(minDelayMs)} to ${formatDuration(maxDelayMs)}, ` +
+    `${colors.bold("kvnode cluster")}: one leader and ` +
+      `${count(followers.length, "follower")} with automatic failover and no controller; ` +
+      `${writeQuorum} followers confirm a write, delay ${formatDuration(minDelayMs)} to ` +
+      `${formatDuration(maxDelayMs)}, ` +
       `${directory === undefined ? "in memory" : `data in ${directory}`}\n`,
   );
   printNodes(nodes, (id) => (id === leader ? colors.green("leader") : "follower"));
@@ -100,17 +101,17 @@ export function welcomeToHealing(
   const other = nodes.find(({ plan: { id } }) => id !== leader)?.plan;
   const after = `${formatDuration(failoverMs)} to ${formatDuration(failoverMs * 1.5)}`;
   printLine(`
-The page: ${colors.bold(`${addressOf(plan, settings.security.tls)}/`)}
+Web console: ${colors.bold(`${addressOf(plan, settings.security.tls)}/`)}
 ${lab === undefined ? "" : `Break it by hand: ${colors.bold(lab)}\n`}\
 Try from another terminal${clientNeeds(settings)}:
   ${program} put greeting hello --node ${other?.address}
-  kill -9 ${leading?.pid}    # the leader is gone; after ${after} another leads
+  kill -9 ${leading?.pid}    # kills the leader; failover takes ${after}
   ${program} get greeting --node ${other?.address}
-Sooner: --heartbeat-timeout 1s
+Faster failover: --heartbeat-timeout 1s
 Ctrl-C stops all nodes.`);
 }
 
-/** Of the lab's group with a controller; `leader` is the id of the worker that leads. */
+/** Prints the summary for `--auto-failover` with a controller. `leader` is the primary's ID. */
 export function welcomeToLab(
   plan: PartitionedPlan,
   nodes: readonly ChildNode[],
@@ -119,9 +120,9 @@ export function welcomeToLab(
   const { controller, workers, worker, settings } = plan;
   const program = nameForPeople();
   printLine(
-    `${colors.bold("kvnode cluster")}: one leader, ${count(replicas - 1, "follower")}, and a ` +
-      `controller that appoints another leader when it is gone; ${writeQuorum - 1} followers ` +
-      `confirm a write, delay ${formatDuration(worker.minDelayMs)} to ` +
+    `${colors.bold("kvnode cluster")}: one leader, ${count(replicas - 1, "follower")}, and ` +
+      `a controller that replaces a failed leader; ${writeQuorum - 1} followers confirm a ` +
+      `write, delay ${formatDuration(worker.minDelayMs)} to ` +
       `${formatDuration(worker.maxDelayMs)}, ${keptIn(worker.dataDirectory)}\n`,
   );
   printNodes(nodes, (id) => {
@@ -131,22 +132,22 @@ export function welcomeToLab(
   const leading = nodes.find(({ plan: { id } }) => id === leader);
   const other = workers.find(({ id }) => id !== leader);
   printLine(`
-The page: ${colors.bold(`${controller.address}/`)}
+Web console: ${colors.bold(`${controller.address}/`)}
 ${showFaults(faults)}\
 Try from another terminal${clientNeeds(settings)}:
   ${program} put greeting hello --node ${other?.address}
-  kill -9 ${leading?.pid}    # the leader is gone; after ${downAfter(settings)} another leads
+  kill -9 ${leading?.pid}    # kills the leader; failover takes ${downAfter(settings)}
   ${program} get greeting --node ${other?.address}
-Sooner: --heartbeat-interval 250ms --heartbeat-timeout 1s --check-interval 100ms
+Faster failover: --heartbeat-interval 250ms --heartbeat-timeout 1s --check-interval 100ms
 Ctrl-C stops all nodes.`);
 }
 
-/** The address of the page of faults as a line, where there is one. */
+/** The line with the URL of the faults page, or "" if it is not served. */
 function showFaults(url: string | undefined): string {
   return url === undefined ? "" : `Break it by hand: ${colors.bold(url)}\n`;
 }
 
-/** The variables without which the examples would be refused. */
+/** Lists the variables that the example commands need in order to be accepted. */
 function clientNeeds({ security: { tls, tokensFile } }: CommonSettings): string {
   const needs = [
     tls.TLS_CERT && `KVNODE_CA=${shellWord(tls.TLS_CA ?? "")}`,

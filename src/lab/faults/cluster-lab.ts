@@ -1,11 +1,11 @@
-/** The laboratory of a running cluster: what it does, it does to real processes. */
+/** Injects faults into the real processes of a running cluster. */
 import type { LinkRule } from "../../api/link-rules.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import type { ChildNode } from "../cluster/child-node.ts";
 import type { RunningCluster } from "../cluster/running-cluster.ts";
-import type { LabNode, LinkFault, LocalLab, NodeDeed } from "./local-lab.ts";
+import type { LabNode, LinkFault, LocalLab, NodeAction } from "./local-lab.ts";
 
-const WHOLE: LinkFault = { cut: false, delayMs: 0 };
+const NO_FAULT: LinkFault = { cut: false, delayMs: 0 };
 
 const ANSWER_POLL_MS = 20;
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -13,7 +13,7 @@ const ANSWER_TIMEOUT_MS = 10_000;
 export class ClusterLab implements LocalLab {
   readonly partitioned: boolean;
   readonly #running: RunningCluster;
-  /** By where a link begins, and then by where it ends. */
+  /** Indexed by source node, then by destination node. */
   readonly #faults = new Map<string, Map<string, LinkFault>>();
 
   constructor(running: RunningCluster, { partitioned }: Pick<LocalLab, "partitioned">) {
@@ -29,10 +29,11 @@ export class ClusterLab implements LocalLab {
     }));
   }
 
-  async act(name: string, deed: NodeDeed): Promise<void> {
+  async act(name: string, deed: NodeAction): Promise<void> {
     const node = this.#find(name);
     if (deed === "start") return this.#start(node);
-    if (!node.running) throw new CommandError(`${name} does not run; start it first.`, EXIT.usage);
+    if (!node.running)
+      throw new CommandError(`${name} is not running. Start it first.`, EXIT.usage);
     if (deed === "freeze") return node.freeze();
     if (deed === "stop") return this.#running.end(node, "SIGTERM");
     if (deed === "kill") return this.#running.end(node, "SIGKILL");
@@ -46,25 +47,25 @@ export class ClusterLab implements LocalLab {
 
   async setLink(from: string, to: string, { cut, delayMs }: LinkFault): Promise<void> {
     const ends = [this.#find(from), this.#find(to)];
-    if (from === to) throw new CommandError("A link has two ends.", EXIT.usage);
+    if (from === to) throw new CommandError("A link needs two different nodes.", EXIT.usage);
     const faults = this.#faults.get(from) ?? new Map<string, LinkFault>();
     this.#faults.set(from, faults);
     if (cut || delayMs > 0) faults.set(to, { cut, delayMs });
     else faults.delete(to);
-    // The other end has to know that nothing can be dialled.
-    await this.#tell(ends);
+    // The destination also needs the rule, so that it does not reconnect from its side.
+    await this.#sendRules(ends);
   }
 
   async heal(): Promise<void> {
     this.#faults.clear();
-    const ill = this.nodes.filter(({ state }) => state !== "running");
+    const stopped = this.nodes.filter(({ state }) => state !== "running");
     await Promise.all([
-      this.#tell(this.#running.nodes),
-      ...ill.map(({ name, state }) => this.act(name, state === "frozen" ? "thaw" : "start")),
+      this.#sendRules(this.#running.nodes),
+      ...stopped.map(({ name, state }) => this.act(name, state === "frozen" ? "thaw" : "start")),
     ]);
   }
 
-  async #tell(nodes: readonly ChildNode[]): Promise<void> {
+  async #sendRules(nodes: readonly ChildNode[]): Promise<void> {
     await Promise.all(nodes.map((node) => node.setLinkRules(this.#rulesOf(node))));
   }
 
@@ -72,12 +73,12 @@ export class ClusterLab implements LocalLab {
     return this.#running.nodes.flatMap(({ plan: { id, port } }) => {
       const [there, back] = [this.faultOf(plan.id, id), this.faultOf(id, plan.id)];
       if (there === undefined && back === undefined) return [];
-      return [{ port, ...(there ?? WHOLE), back: back ?? WHOLE }];
+      return [{ port, ...(there ?? NO_FAULT), back: back ?? NO_FAULT }];
     });
   }
 
   async #start(node: ChildNode): Promise<void> {
-    // Twice the same wish is granted once.
+    // Starting a node that is already running does nothing.
     const rules = this.#rulesOf(node);
     await untilItAnswers(node.running ? node : this.#running.startAgain(node, rules));
   }
@@ -85,7 +86,7 @@ export class ClusterLab implements LocalLab {
   #find(name: string): ChildNode {
     const node = this.#running.nodes.find(({ plan }) => plan.id === name);
     if (node !== undefined) return node;
-    throw new CommandError(`There is no node ${JSON.stringify(name)} here.`, EXIT.usage);
+    throw new CommandError(`This cluster has no node ${JSON.stringify(name)}.`, EXIT.usage);
   }
 }
 
@@ -101,5 +102,5 @@ async function untilItAnswers(node: ChildNode): Promise<void> {
     if (answers) return;
     await Bun.sleep(ANSWER_POLL_MS);
   }
-  throw new CommandError(`${id} does not answer; the cluster's terminal says why.`, EXIT.no);
+  throw new CommandError(`${id} is not responding. Check the output of kvnode cluster.`, EXIT.no);
 }

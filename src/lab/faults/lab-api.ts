@@ -1,26 +1,29 @@
-/** The calls of the laboratory's page: how the nodes are, and what is done to them. */
+/** The endpoints of the faults page: they report the nodes' state and inject faults. */
 import { CommandError } from "../../base/exit-code.ts";
 import { callNode } from "./call-node.ts";
 import type { LabHandler } from "./lab-handler.ts";
-import type { LocalLab, NodeDeed } from "./local-lab.ts";
+import { bodyOf, type LabRequest, LabRequestError, refused } from "./lab-request.ts";
+import type { LocalLab, NodeAction } from "./local-lab.ts";
 import { lookAt } from "./look.ts";
-import { refused, type Wish, WishError, wishOf } from "./wish.ts";
 
-const DEEDS: readonly NodeDeed[] = ["stop", "kill", "freeze", "thaw", "start"];
+const ACTIONS: readonly NodeAction[] = ["stop", "kill", "freeze", "thaw", "start"];
 const DELAY_MS_MAX = 60_000;
 
 export function labApi(lab: LocalLab): LabHandler {
-  const deeds: Readonly<Record<string, (wish: Wish) => Promise<Response>>> = {
+  const routes: Readonly<Record<string, (body: LabRequest) => Promise<Response>>> = {
     "/lab/node": async ({ node, deed }) => {
-      const known = DEEDS.find((one) => one === deed);
-      if (known === undefined) throw new WishError(`"deed" is one of ${DEEDS.join(", ")}.`);
+      const known = ACTIONS.find((one) => one === deed);
+      if (known === undefined)
+        throw new LabRequestError(`"deed" must be one of ${ACTIONS.join(", ")}.`);
       await lab.act(String(node), known);
       return done();
     },
     "/lab/link": async ({ from, to, cut = false, delayMs = 0 }) => {
       const ms = typeof delayMs === "number" ? delayMs : Number.NaN;
       if (typeof cut !== "boolean" || !(ms >= 0 && ms <= DELAY_MS_MAX)) {
-        throw new WishError(`"cut" is true or false, "delayMs" a number up to ${DELAY_MS_MAX}.`);
+        throw new LabRequestError(
+          `"cut" must be a boolean, and "delayMs" from 0 to ${DELAY_MS_MAX}.`,
+        );
       }
       await lab.setLink(String(from), String(to), { cut, delayMs: ms });
       return done();
@@ -41,12 +44,12 @@ export function labApi(lab: LocalLab): LabHandler {
     if (pathname === "/lab/state" && request.method === "GET") {
       return Response.json(await lookAt(lab, searchParams.get("key") ?? undefined));
     }
-    const deed = deeds[pathname];
+    const deed = routes[pathname];
     if (deed === undefined || request.method !== "POST") return undefined;
     try {
-      return await deed(await wishOf(request));
+      return await deed(await bodyOf(request));
     } catch (error) {
-      if (!(error instanceof WishError || error instanceof CommandError)) throw error;
+      if (!(error instanceof LabRequestError || error instanceof CommandError)) throw error;
       return refused(error.message);
     }
   };

@@ -1,4 +1,4 @@
-/** A part of what the laboratory's page can ask for. */
+/** A handler for some of the faults page's endpoints. */
 
-/** Answers what is its own; undefined for all other requests. */
+/** Returns a response for its own endpoints, and undefined for all other requests. */
 export type LabHandler = (request: Request) => Promise<Response | undefined>;

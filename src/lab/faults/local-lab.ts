@@ -1,37 +1,37 @@
 /**
- * What can be done to a cluster that runs on this machine as child processes: by a person on its
- * page, by a lesson, and by `kvnode prove`.
+ * The interface for injecting faults into a local cluster. The faults page, the lessons and `kvnode
+ * prove` all use it.
  */
 
 export type NodeState = "running" | "frozen" | "stopped";
 
 export interface LabNode {
-  /** Its id, such as `follower2`. */
+  /** The node's ID, such as `follower2`. */
   readonly name: string;
   readonly url: string;
   readonly state: NodeState;
 }
 
-/** `stop`: as a person would; `kill`: at once; `freeze`: it neither runs nor ends until `thaw`. */
-export type NodeDeed = "stop" | "kill" | "freeze" | "thaw" | "start";
+/** `stop` sends SIGTERM and `kill` SIGKILL. `freeze` suspends the process until `thaw`. */
+export type NodeAction = "stop" | "kill" | "freeze" | "thaw" | "start";
 
-/** What happens to messages on their way from one node to another; the way back is another link. */
+/** A fault on the messages from one node to another. The opposite direction is separate. */
 export interface LinkFault {
-  /** Nothing arrives until it is healed. */
+  /** No messages arrive until the link is restored. */
   readonly cut: boolean;
-  /** On top of the simulated network that all links share. */
+  /** Added to the simulated delay that applies to all links. */
   readonly delayMs: number;
 }
 
 export interface LocalLab {
-  /** A controller and its workers; else a leader and its followers. */
+  /** True for a controller with workers, false for a single group. */
   readonly partitioned: boolean;
   readonly nodes: readonly LabNode[];
-  /** Resolves when it is done: the process has ended, or answers. */
-  act(node: string, deed: NodeDeed): Promise<void>;
-  /** Faults of a link that stand now; a whole link has none. */
+  /** Resolves when the action is complete: the process has exited, or it responds again. */
+  act(node: string, deed: NodeAction): Promise<void>;
+  /** The link's current fault, or undefined if it has none. */
   faultOf(from: string, to: string): LinkFault | undefined;
   setLink(from: string, to: string, fault: LinkFault): Promise<void>;
-  /** Every link is whole and every node runs. */
+  /** Restores all links and starts or resumes all nodes. */
   heal(): Promise<void>;
 }

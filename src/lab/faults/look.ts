@@ -1,14 +1,14 @@
-/** How all nodes are at this moment, each in its own words, and what each holds at one key. */
+/** Collects the current status of all nodes, and each node's value for one key. */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import type { LabView, SeenNode } from "../../api/lab-view.ts";
 import { partitionIn } from "../../api/placement.ts";
 import type { WorkerStatus } from "../../api/status.ts";
 import type { LabNode, LocalLab } from "./local-lab.ts";
 
-/** Who has not answered by then is shown as silent; the page asks each second. */
-const PATIENCE_MS = 700;
+/** A slower node is shown as unresponsive. The page polls every second. */
+const REQUEST_TIMEOUT_MS = 700;
 
-/** So marked, a worker answers for itself and asks no other one. */
+/** With this header, a worker responds from its own replica and does not forward the request. */
 const FOR_ITSELF = { [FORWARDED_HEADER]: "laboratory" };
 
 export async function lookAt(lab: LocalLab, key: string | undefined): Promise<LabView> {
@@ -39,7 +39,7 @@ async function lookAtNode({ url }: LabNode, key: string | undefined): Promise<Se
   return { status, held };
 }
 
-/** Also at a controller, which has no copy of anything. */
+/** Also handles the controller, which has no replicas. */
 async function lookAtWorker({ url }: LabNode, key: string | undefined): Promise<Seen> {
   const status = await read(`${url}/status?data=false`);
   const { role, cluster, partitions = [] } = (status ?? {}) as Partial<WorkerStatus>;
@@ -56,7 +56,7 @@ async function read(
   headers: Readonly<Record<string, string>> = {},
 ): Promise<Readonly<Record<string, unknown>> | undefined> {
   try {
-    const answer = await fetch(url, { headers, signal: AbortSignal.timeout(PATIENCE_MS) });
+    const answer = await fetch(url, { headers, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
     return (await answer.json()) as Record<string, unknown>;
   } catch {
     return undefined;

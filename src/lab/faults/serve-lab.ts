@@ -1,4 +1,4 @@
-/** Serves the laboratory's page beside the nodes, so that it outlives each of them. */
+/** Serves the faults page from the parent process, so that it stays up when any node fails. */
 import type { Server } from "bun";
 import { printNote } from "../../cli/output.ts";
 import type { NodePlan } from "../cluster/node-plan.ts";
@@ -8,31 +8,31 @@ import { labApi } from "./lab-api.ts";
 import type { LabHandler } from "./lab-handler.ts";
 import type { LocalLab } from "./local-lab.ts";
 
-/** Makes a server of the page's parts and these handlers; it refuses who is not to be here. */
+/** Builds a request handler from the page's assets and these handlers, with its access checks. */
 export type LabPage = (
   handlers: readonly LabHandler[],
 ) => (request: Request) => Response | Promise<Response>;
 
-/** Only this machine reaches it, wherever the nodes listen. */
+/** The page is only reachable from this machine, regardless of where the nodes listen. */
 const HOST = "127.0.0.1";
 const PORTS_TRIED = 20;
-/** A node may take its time to stop. */
+/** Stopping a node can take a while. */
 const IDLE_SECONDS = 60;
 
 export interface LabOptions {
-  /** The page takes the first free port behind this one and those of the nodes. */
+  /** The first of the nodes' ports. The page uses the first free port after them. */
   readonly above: number;
-  /** Their Redis ports may not be open yet, and are not for the page. */
+  /** The page must avoid their Redis ports, which may not be open yet. */
   readonly nodes: readonly NodePlan[];
   readonly page: LabPage;
-  /** The nodes keep their data on disk. */
+  /** Whether the nodes store their data on disk. */
   readonly keepsData: boolean;
-  /** The nodes have TLS, tokens or a secret; the page has none of them. */
+  /** Whether the nodes use TLS, tokens or a peer secret. The page supports none of these. */
   readonly guarded: boolean;
 }
 
 export interface ServedLab {
-  /** Undefined where the cluster runs without the page. */
+  /** Undefined if the cluster runs without the page. */
   readonly url: string | undefined;
   stop(): Promise<void>;
 }
@@ -41,8 +41,8 @@ export function serveLab(lab: LocalLab, options: LabOptions): ServedLab {
   const { above, page, keepsData, guarded } = options;
   if (guarded) {
     printNote(
-      "kvnode cluster: the page of faults is off, since it would be a way around TLS, tokens " +
-        "and the secret; start without them to get it.",
+      "kvnode cluster: the faults page is disabled, because it would bypass TLS, tokens and " +
+        "the peer secret. Start without them to enable it.",
     );
     return { url: undefined, stop: async () => {} };
   }
@@ -50,7 +50,7 @@ export function serveLab(lab: LocalLab, options: LabOptions): ServedLab {
   const fetch = page([labApi(lab), lessonsApi(lab, { keepsData, ended: ended.signal })]);
   const server = listen(above + lab.nodes.length, options.nodes, fetch);
   if (server === undefined) {
-    printNote("kvnode cluster: no port is free for the page of faults; the nodes run without it.");
+    printNote("kvnode cluster: no port is free for the faults page. The nodes run without it.");
   }
   return {
     url: server === undefined ? undefined : `http://${HOST}:${server.port}/`,

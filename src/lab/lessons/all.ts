@@ -1,4 +1,4 @@
-/** The lessons, in the order in which they build on one another. */
+/** The lessons, ordered so that each builds on the previous ones. */
 import { costOfAWrite } from "./cost-of-a-write.ts";
 import { lag } from "./lag.ts";
 import type { Lesson } from "./lesson.ts";

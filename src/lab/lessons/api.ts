@@ -1,47 +1,49 @@
-/** The calls about lessons, for the server of the lab's page. */
+/** The lesson endpoints of the faults page. */
 import type { LessonsAnswer } from "../../api/lessons.ts";
 import type { LabHandler } from "../faults/lab-handler.ts";
+import { bodyOf, LabRequestError, refused } from "../faults/lab-request.ts";
 import type { LocalLab } from "../faults/local-lab.ts";
-import { refused, WishError, wishOf } from "../faults/wish.ts";
 import { LESSONS } from "./all.ts";
 import { LessonError } from "./lesson-error.ts";
 import { LessonRunner } from "./runner.ts";
 
 export interface LessonsOptions {
-  /** The cluster keeps its data on disk. */
+  /** Whether the cluster stores its data on disk. */
   readonly keepsData: boolean;
-  /** Aborted when the cluster ends: then nothing is put back any more. */
+  /** Aborted when the cluster shuts down. After that, nothing is restored. */
   readonly ended: AbortSignal;
 }
 
 const KEEPS_DATA =
-  "Some lessons lose data on purpose, so none runs in a cluster with --data-dir: start another " +
-  "one without it.";
+  "Some lessons lose data on purpose, so lessons are disabled with --data-dir. Start " +
+  "another cluster without it.";
 
 const NO_LEADER =
-  "The lessons need one leader and followers that can be told to lead: start another cluster " +
-  "with kvnode cluster alone.";
+  "Lessons need a single group with manual failover. Start one by running kvnode cluster " +
+  "without flags.";
 
 /**
- * - `GET /lab/lessons` tells of all lessons and of the one that runs. With `?after=` and the number
- *   of an earlier answer it waits until there is something else to tell.
- * - `POST /lab/lessons/run` begins the `lesson` of that id.
- * - `POST /lab/lessons/stop` answers when the cluster is as it was before.
+ * - `GET /lab/lessons` returns all lessons and the current run. With `?after=` set to `changes`
+ *   from an earlier response, it waits for the next change.
+ * - `POST /lab/lessons/run` starts the lesson whose ID is `lesson`.
+ * - `POST /lab/lessons/stop` stops it and responds once the cluster is restored.
  */
 export function lessonsApi(lab: LocalLab, { keepsData, ended }: LessonsOptions): LabHandler {
   const runner = new LessonRunner(lab, ended);
   const refusal = lab.partitioned ? NO_LEADER : keepsData ? KEEPS_DATA : null;
-  const lessons = LESSONS.map(({ play: _, truth: __, ...view }) => view);
+  const lessons = LESSONS.map(({ play: _, correctChoice: __, ...view }) => view);
   const answer = (): Response => {
     const { run, changes } = runner;
     const body: LessonsAnswer = { lessons, run, changes, refused: refusal };
     return Response.json(body);
   };
   const start = (id: unknown): void => {
-    if (refusal !== null) throw new WishError(refusal);
+    if (refusal !== null) throw new LabRequestError(refusal);
     const lesson = LESSONS.find((one) => one.id === id);
     if (lesson === undefined) {
-      throw new WishError(`"lesson" is one of ${LESSONS.map((one) => one.id).join(", ")}.`);
+      throw new LabRequestError(
+        `"lesson" must be one of ${LESSONS.map((one) => one.id).join(", ")}.`,
+      );
     }
     runner.start(lesson);
   };
@@ -59,10 +61,11 @@ export function lessonsApi(lab: LocalLab, { keepsData, ended }: LessonsOptions):
     }
     if (call !== "POST /lab/lessons/run") return undefined;
     try {
-      start((await wishOf(request)).lesson);
+      start((await bodyOf(request)).lesson);
       return answer();
     } catch (error) {
-      if (error instanceof WishError || error instanceof LessonError) return refused(error.message);
+      if (error instanceof LabRequestError || error instanceof LessonError)
+        return refused(error.message);
       throw error;
     }
   };

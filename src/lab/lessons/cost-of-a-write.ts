@@ -1,28 +1,29 @@
-/** What a write costs with asynchronous, semi-synchronous and synchronous replication. */
+/** The latency of a write with asynchronous, semi-synchronous and synchronous replication. */
 import { maxOf, minOf } from "../../base/arrays.ts";
 import { duration } from "../../base/words.ts";
 import type { Lesson } from "./lesson.ts";
 import type { Stage } from "./stage.ts";
 
-/** How much further away each follower is than the one before. */
+/** Each follower has this much more delay than the previous one. */
 const STEP_MS = 40;
 const WRITES = 5;
 
 export const costOfAWrite: Lesson = {
   id: "cost-of-a-write",
   title: "Asynchronous, semi-synchronous, synchronous",
-  chapter: "Chapter 5, Synchronous Versus Asynchronous Replication",
+  chapter:
+    "Designing Data-Intensive Applications, chapter 5: Synchronous Versus Asynchronous Replication",
   scene:
-    `A copy takes ${STEP_MS} ms to the first follower, ${2 * STEP_MS} ms to the second, and so ` +
-    "on. The leader answers a write when as many followers as the write quorum says have " +
-    "confirmed it: none, one, or all.",
-  question: "What does a write cost when all of them must confirm it?",
+    `A write takes ${STEP_MS} ms to reach the first follower, ${2 * STEP_MS} ms to reach ` +
+    "the second, and so on. The write quorum sets how many followers the leader waits for " +
+    "before it acknowledges a write: none, one or all.",
+  question: "How long does a write take when all followers must confirm it?",
   choices: [
-    "As much as the nearest follower takes",
-    "As much as the farthest follower takes",
-    "As much as all of them take together",
+    "As long as the nearest follower takes",
+    "As long as the farthest follower takes",
+    "As long as all followers added together",
   ],
-  truth: 1,
+  correctChoice: 1,
   async play(stage) {
     const { leader, followers } = stage;
     await stage.noDelay();
@@ -38,17 +39,17 @@ export const costOfAWrite: Lesson = {
     return {
       answer: distances.indexOf(minOf(distances)),
       explanation:
-        "The copies leave at the same moment, so the slowest follower that is waited for " +
-        `decides: ${duration(none)} with none, ${duration(one)} with one, ${duration(all)} with ` +
-        "all. If one follower stands still, a synchronous write stands still with it. So most " +
-        "systems wait for some of them.",
+        "The leader sends the write to all followers at once, so the latency is that of the " +
+        `slowest follower it waits for: ${duration(none)} with none, ${duration(one)} with ` +
+        `one, and ${duration(all)} with all. A single stalled follower blocks every ` +
+        "synchronous write, which is why most systems wait for only some followers.",
     };
   },
 };
 
-/** The quickest of a few writes in ms: what the machine adds by chance is not in it. */
+/** Returns the fastest of several writes in ms, which filters out noise from the machine. */
 async function timeWrites(stage: Stage, quorum: number, name: string): Promise<number> {
-  await stage.turnQuorum(quorum);
+  await stage.setQuorum(quorum);
   const times: number[] = [];
   for (let number = 1; number <= WRITES; number++) {
     const { ms } = await stage.mustWrite(stage.leader, number);
@@ -56,7 +57,7 @@ async function timeWrites(stage: Stage, quorum: number, name: string): Promise<n
   }
   const quickest = minOf(times);
   const deed = `${name}: ${WRITES} writes with a quorum of ${quorum}`;
-  const outcome = `each ${duration(quickest)} to ${duration(maxOf(times))}`;
-  stage.tell({ node: stage.leader.name, deed, outcome });
+  const outcome = `${duration(quickest)} to ${duration(maxOf(times))} each`;
+  stage.report({ node: stage.leader.name, deed, outcome });
   return quickest;
 }

@@ -1,6 +1,6 @@
-/** Why a lesson can't begin or go on. */
+/** The error for a lesson that can't start or continue. */
 
-/** Its message is a sentence for who watches. */
+/** Its message is shown to the user. */
 export class LessonError extends Error {
   override readonly name = "LessonError";
 }

@@ -1,17 +1,17 @@
-/** What a lesson is: a question, and a play on the real nodes that answers it. */
+/** A lesson: a question, and an experiment on the real nodes that answers it. */
 import type { LessonView } from "../../api/lessons.ts";
 import type { Stage } from "./stage.ts";
 
 export interface Lesson extends LessonView {
-  /** The choice that comes true, and that `explanation` speaks of. */
-  readonly truth: number;
-  /** Rejects where the cluster does not do what the lesson needs; the runner cleans up. */
+  /** The index of the correct choice, which the explanation describes. */
+  readonly correctChoice: number;
+  /** Runs the experiment. Rejects if the cluster behaves unexpectedly; the runner cleans up. */
   readonly play: (stage: Stage) => Promise<Finding>;
 }
 
-/** What the play has shown, from what was measured and not from what should be. */
+/** The result of the experiment, derived from what was observed. */
 export interface Finding {
-  /** The choice that came true. */
+  /** The index of the choice that matches the observation. */
   readonly answer: number;
   readonly explanation: string;
 }

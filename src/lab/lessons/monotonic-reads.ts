@@ -1,22 +1,24 @@
-/** Monotonic reads: who asks a quick and a slow follower sees time go back. */
+/**
+ * Monotonic reads: a client that reads from a fast and then a slow follower sees time go backward.
+ */
 import type { Lesson } from "./lesson.ts";
 
 export const monotonicReads: Lesson = {
   id: "monotonic-reads",
   title: "Monotonic reads",
-  chapter: "Chapter 5, Monotonic Reads",
+  chapter: "Designing Data-Intensive Applications, chapter 5: Monotonic Reads",
   scene:
-    "The score of a match changes from 0:0 to 1:0. One follower has the change, another one " +
-    "not yet. You load the page twice, and each time another follower answers: first the quick " +
-    "one, then the slow one.",
+    "The score of a match changes from 0:0 to 1:0. One follower has received the change and " +
+    "another has not. You load the page twice. The fast follower serves the first request, " +
+    "and the slow one serves the second.",
   question: "What do you see?",
   choices: ["1:0, then 1:0", "0:0, then 1:0", "1:0, then 0:0"],
-  truth: 2,
+  correctChoice: 2,
   async play(stage) {
     const { leader, slowest, followers } = stage;
     const [quick = leader] = followers;
     await stage.begin("0:0");
-    await stage.turnQuorum(1);
+    await stage.setQuorum(1);
     await stage.cut(leader, [slowest]);
     const written = await stage.mustWrite(leader, "1:0", { deed: 'Write "1:0"' });
     const version = String(written.body.version);
@@ -25,16 +27,17 @@ export const monotonicReads: Lesson = {
       deed: "Load it again",
       tone: ({ body }) => (body.value === first.body.value ? "good" : "bad"),
     });
-    await stage.read(quick, { deed: "Cure 1: ask the same node again", tone: () => "good" });
-    await stage.readAtLeast(slowest, version, "Cure 2: ask for at least the version that you saw");
+    await stage.read(quick, { deed: "Fix 1: always read from the same node", tone: () => "good" });
+    await stage.readAtLeast(slowest, version, "Fix 2: request at least the version you saw");
     const seen = [first, second].map(({ body }) => body.value).join(", then ");
     return {
       answer: this.choices.indexOf(seen),
       explanation:
-        "Each follower is right for its own time, but the reader has moved to an earlier one. " +
-        "Monotonic reads promise that this never happens: weaker than strong consistency, and " +
-        "stronger than eventual consistency. One node never goes back by itself, so it is enough " +
-        "that each user stays with one, or says which version was seen last.",
+        "Each follower returned a value that was correct at some point, but the second read " +
+        "went back in time. Monotonic reads guarantee that this never happens. That is " +
+        "weaker than strong consistency, but stronger than eventual consistency. A single " +
+        "node never goes backward, so it is enough for each user to stay with one node, or " +
+        "to send the last version they saw.",
     };
   },
 };

@@ -1,11 +1,11 @@
-/** What lessons ask of a node over HTTP, each answer with its time. */
+/** Timed HTTP requests from a lesson to a node. */
 
-/** An answer of a node, and how long it took. */
+/** A node's response and how long it took. */
 export interface Answer {
   readonly ok: boolean;
   readonly status: number;
   readonly body: Readonly<Record<string, unknown>>;
-  /** From the request to the whole answer. */
+  /** The time from sending the request to receiving the whole response. */
   readonly ms: number;
 }
 
@@ -16,18 +16,18 @@ export interface NodeCall {
   readonly signal: AbortSignal;
 }
 
-/** More than any answer takes: a takeover waits for those that do not answer. */
-const PATIENCE_MS = 20_000;
+/** Longer than the slowest response, which is an election that waits for unresponsive nodes. */
+const REQUEST_TIMEOUT_MS = 20_000;
 
-/** Asks a node; rejects where no answer came. */
+/** Sends a request to a node. Rejects if there is no response. */
 export async function askNode(url: string, call: NodeCall): Promise<Answer> {
   const { method = "GET", path, body, signal } = call;
   const startedAt = performance.now();
   const response = await fetch(url + path, {
     method,
-    // A connection of an earlier process of that node would break under the call.
+    // A pooled connection to the node's previous process would fail during the request.
     keepalive: false,
-    signal: AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)]),
+    signal: AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]),
     ...(body === undefined
       ? {}
       : { body: JSON.stringify(body), headers: { "content-type": "application/json" } }),

@@ -1,25 +1,26 @@
-/** Reading your own writes, and `?atleast=` as the cure. */
+/** Reading your own writes, and how `?atleast=` guarantees it. */
 import type { Lesson } from "./lesson.ts";
 
 export const ownWrites: Lesson = {
   id: "own-writes",
   title: "Reading your own writes",
-  chapter: "Chapter 5, Reading Your Own Writes",
+  chapter: "Designing Data-Intensive Applications, chapter 5: Reading Your Own Writes",
   scene:
-    "You post a comment. The leader has it, and answers with its version. The page reloads from " +
-    "a follower that has not got it yet, and your comment is gone. So you ask that follower " +
-    "again, with ?atleast= and the version of your write.",
+    "You post a comment. The leader stores it and returns its version. The page then " +
+    "reloads from a follower that has not received it yet, and your comment is missing. You " +
+    "read from that follower again, this time with ?atleast= set to the version of your " +
+    "write.",
   question: "What does the follower do now?",
   choices: [
-    "It answers at once, without the comment",
-    "It waits until it has the comment, and shows it",
-    "It sends you to the leader",
+    "It responds at once, without the comment",
+    "It waits until it has the comment, then returns it",
+    "It redirects you to the leader",
   ],
-  truth: 1,
+  correctChoice: 1,
   async play(stage) {
     const { leader, slowest } = stage;
     await stage.begin("no comment");
-    await stage.turnQuorum(1);
+    await stage.setQuorum(1);
     await stage.cut(leader, [slowest]);
     const written = await stage.mustWrite(leader, "my comment", { deed: 'Write "my comment"' });
     await stage.read(slowest, {
@@ -30,10 +31,10 @@ export const ownWrites: Lesson = {
     return {
       answer: again.body.value === "my comment" ? 1 : again.ok ? 0 : 2,
       explanation:
-        "Read-after-write consistency: you always see what you wrote yourself. A version is a " +
-        "logical timestamp; the follower compares it with how far it has come, and waits. If " +
-        "that takes too long it answers 503, and never with something older. Others may still " +
-        "see the page without your comment for a while.",
+        "This is read-after-write consistency: you always see your own writes. A version is " +
+        "a logical timestamp. The follower compares it with its own position and waits " +
+        "until it has caught up. If that takes too long, it returns 503 rather than an " +
+        "older value. Other users may not see your comment for a while.",
     };
   },
 };

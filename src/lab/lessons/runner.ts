@@ -1,12 +1,12 @@
-/** Runs one lesson at a time, and puts the cluster back however it ends. */
+/** Runs one lesson at a time, and always restores the cluster afterward. */
 import type { LessonRun, LessonStep } from "../../api/lessons.ts";
 import type { LocalLab } from "../faults/local-lab.ts";
-import { type ClusterBefore, lookBefore, putBack } from "./cluster-before.ts";
+import { type ClusterBefore, recordCluster, restoreCluster } from "./cluster-before.ts";
 import type { Lesson } from "./lesson.ts";
 import { LessonError } from "./lesson-error.ts";
 import { Stage } from "./stage.ts";
 
-/** Shorter than a browser's patience. */
+/** The long-poll timeout. It is shorter than the page's request timeout. */
 const WAIT_MS = 10_000;
 
 export class LessonRunner {
@@ -23,7 +23,7 @@ export class LessonRunner {
     this.#clusterEnded = clusterEnded;
   }
 
-  /** The one that runs, or the last one. */
+  /** The current run, or else the last one. */
   get run(): LessonRun | null {
     return this.#run;
   }
@@ -32,25 +32,25 @@ export class LessonRunner {
     return this.#run?.state === "running" || this.#run?.state === "tidying";
   }
 
-  /** How often there was something to tell. */
+  /** A counter that increases whenever the run changes. */
   get changes(): number {
     return this.#changes;
   }
 
-  /** Resolves when there is more to tell than after so many changes, or after a while. */
+  /** Resolves when the counter differs from `changes`, or after a timeout. */
   async changeAfter(changes: number): Promise<void> {
     if (this.#changes !== changes) return;
     const late = Promise.withResolvers<void>();
     const timer = setTimeout(late.resolve, WAIT_MS);
-    // Who waits does not keep a cluster's process from ending.
+    // A pending poll must not keep the process alive.
     timer.unref();
     await Promise.race([this.#changed.promise, late.promise]);
     clearTimeout(timer);
   }
 
-  /** Begins it; throws LessonError while another one runs. */
+  /** Starts a lesson. Throws LessonError if another one is running. */
   start(lesson: Lesson): void {
-    if (this.busy) throw new LessonError("A lesson is under way: wait for its end, or stop it.");
+    if (this.busy) throw new LessonError("A lesson is already running. Wait for it or stop it.");
     this.#show({
       ...{ lesson: lesson.id, state: "running", steps: [] },
       ...{ answer: null, explanation: "", problem: null },
@@ -59,7 +59,7 @@ export class LessonRunner {
     this.#ended = this.#perform(lesson);
   }
 
-  /** Ends the lesson that runs, if any; resolves when the cluster is as it was before. */
+  /** Stops the running lesson, if any. Resolves when the cluster is restored. */
   async stop(): Promise<void> {
     this.#stop.abort();
     await this.#ended;
@@ -70,13 +70,14 @@ export class LessonRunner {
     let state: "done" | "stopped" | "failed" = "done";
     let before: ClusterBefore | undefined;
     try {
-      before = await lookBefore(this.#lab, signal);
-      const tell = (step: LessonStep): void => {
+      before = await recordCluster(this.#lab, signal);
+      const report = (step: LessonStep): void => {
         this.#change({ steps: [...(this.#run?.steps ?? []), step] });
       };
-      const stage = new Stage({ lab: this.#lab, before, lesson: lesson.id, signal, tell });
+      const stage = new Stage({ lab: this.#lab, before, lesson: lesson.id, signal, report });
       const finding = await lesson.play(stage);
-      if (finding.answer !== lesson.truth) throw new LessonError(surprise(lesson, finding.answer));
+      if (finding.answer !== lesson.correctChoice)
+        throw new LessonError(surprise(lesson, finding.answer));
       this.#change(finding);
     } catch (error) {
       state = signal.aborted ? "stopped" : "failed";
@@ -89,9 +90,9 @@ export class LessonRunner {
 
   async #tidy(before: ClusterBefore): Promise<void> {
     try {
-      await putBack(this.#lab, before, this.#clusterEnded);
+      await restoreCluster(this.#lab, before, this.#clusterEnded);
     } catch (error) {
-      const problem = `The cluster is not yet as it was before. ${sentenceOf(error)}`;
+      const problem = `The cluster could not be fully restored. ${sentenceOf(error)}`;
       this.#change({ problem: [this.#run?.problem, problem].filter(Boolean).join(" ") });
     }
   }
@@ -108,13 +109,13 @@ export class LessonRunner {
   }
 }
 
-/** Something from outside has come between, such as a person who healed the links. */
+/** The message for a run that was disturbed, for example by a user who repaired the links. */
 function surprise({ choices }: Lesson, answer: number): string {
   const what = choices[answer] ?? "something else";
-  return `This time it went otherwise (${what}): was the cluster changed meanwhile? Try again.`;
+  return `Unexpected result (${what}). Something else may have changed the cluster. Try again.`;
 }
 
 function sentenceOf(error: unknown): string {
   if (error instanceof LessonError) return error.message;
-  return `A node did not answer: ${error instanceof Error ? error.message : error}`;
+  return `A node did not respond: ${error instanceof Error ? error.message : error}`;
 }

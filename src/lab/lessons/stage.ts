@@ -1,32 +1,32 @@
 /**
- * Where a lesson plays: the real cluster, with the few things that lessons do to it. Each call is
- * told as a step, with what came of it.
+ * The operations that a lesson performs on the real cluster. An operation can be reported to the
+ * page as a step, together with its result.
  */
 import type { LessonStep } from "../../api/lessons.ts";
 import { count, duration } from "../../base/words.ts";
-import type { LabNode, LinkFault, LocalLab, NodeDeed } from "../faults/local-lab.ts";
-import { type ClusterBefore, isWhole, LESSON_KEYS, statusOf, until } from "./cluster-before.ts";
+import type { LabNode, LinkFault, LocalLab, NodeAction } from "../faults/local-lab.ts";
+import { type ClusterBefore, isHealthy, LESSON_KEYS, statusOf, until } from "./cluster-before.ts";
 import { LessonError } from "./lesson-error.ts";
 import { type Answer, askNode, type NodeCall } from "./node-calls.ts";
 
-/** How long a lesson waits for what has to come. */
+/** How long a lesson waits for an expected condition. */
 const COMES_WITHIN_MS = 20_000;
 
 const CUT: LinkFault = { cut: true, delayMs: 0 };
-const WHOLE: LinkFault = { cut: false, delayMs: 0 };
+const NO_FAULT: LinkFault = { cut: false, delayMs: 0 };
 
 export interface StageParts {
   readonly lab: LocalLab;
   readonly before: ClusterBefore;
-  /** The lesson's id: its key. */
+  /** The lesson's ID, which is also the name of its key. */
   readonly lesson: string;
-  /** Aborted when the lesson shall end. */
+  /** Aborted when the lesson must stop. */
   readonly signal: AbortSignal;
-  readonly tell: (step: LessonStep) => void;
+  readonly report: (step: LessonStep) => void;
 }
 
-/** How a call is told: what was done, and how its answer is to be taken. */
-export interface Telling {
+/** How to report a request as a step: its description, and the tone for its response. */
+export interface StepReport {
   readonly deed: string;
   readonly tone?: (answer: Answer) => LessonStep["tone"];
 }
@@ -44,143 +44,146 @@ export class Stage {
     this.#path = `/kv/${encodeURIComponent(LESSON_KEYS + parts.lesson)}`;
   }
 
-  /** The follower that lessons keep behind: the last one. */
+  /** The follower that lessons make lag. It is always the last one. */
   get slowest(): LabNode {
     return this.followers.at(-1) ?? this.leader;
   }
 
-  tell(step: Omit<LessonStep, "tone"> & Partial<LessonStep>): void {
-    this.#parts.tell({ tone: "plain", ...step });
+  report(step: Omit<LessonStep, "tone"> & Partial<LessonStep>): void {
+    this.#parts.report({ tone: "plain", ...step });
   }
 
-  /** Writes the lesson's key; told where `telling` is given. */
-  async write(node: LabNode, value: unknown, telling?: Telling): Promise<Answer> {
+  /** Writes the lesson's key, and reports a step if `report` is given. */
+  async write(node: LabNode, value: unknown, step?: StepReport): Promise<Answer> {
     const answer = await this.ask(node, { method: "PUT", path: this.#path, body: { value } });
-    this.#tellCall(node, telling, answer, showWrite(answer));
+    this.#reportCall(node, step, answer, showWrite(answer));
     return answer;
   }
 
-  /** Reads the lesson's key, the node's own copy unless `query` says otherwise. */
-  async read(node: LabNode, telling?: Telling, query = "?level=local"): Promise<Answer> {
+  /** Reads the lesson's key. The read is local unless `query` specifies otherwise. */
+  async read(node: LabNode, step?: StepReport, query = "?level=local"): Promise<Answer> {
     const answer = await this.ask(node, { path: this.#path + query });
-    this.#tellCall(node, telling, answer, showRead(answer));
+    this.#reportCall(node, step, answer, showRead(answer));
     return answer;
   }
 
   /**
-   * Asks a follower that the leader does not reach for at least this version, and mends the link
-   * while it waits.
+   * Reads at least this version from a follower that is cut off from the leader, and restores the
+   * link while the read waits.
    */
   async readAtLeast(
     node: LabNode,
     version: string,
-    deed = `Ask again, with atleast=${version}`,
+    deed = `Read again with atleast=${version}`,
   ): Promise<Answer> {
     const startedAt = performance.now();
     const ask = () => this.read(node, undefined, `?atleast=${version}`);
     const first = ask();
-    await this.mend(this.leader, [node]);
-    // A node that is brought up to date for longer says 503, and is asked again.
+    await this.restore(this.leader, [node]);
+    // If catching up takes too long, the node returns 503 and the read is retried.
     const seen = await this.until(`version ${version}`, async () => {
       const answer = await first.then((early) => (early.ok ? early : ask()));
       return answer.ok && answer;
     });
     const answer = { ...seen, ms: performance.now() - startedAt };
-    this.#tellCall(node, { deed, tone: () => "good" }, answer, showRead(answer));
+    this.#reportCall(node, { deed, tone: () => "good" }, answer, showRead(answer));
     return answer;
   }
 
-  /** How many followers must confirm a write from here on. */
-  async turnQuorum(writeQuorum: number, leader = this.leader): Promise<void> {
+  /** Sets how many followers must confirm a write. */
+  async setQuorum(writeQuorum: number, leader = this.leader): Promise<void> {
     await this.#must(leader, { method: "PATCH", path: "/config", body: { writeQuorum } });
-    // A follower that takes over before it has heard of it goes by the quorum from before.
+    // A follower that is promoted before it learns the new quorum would use the old one.
     await this.whole(leader);
   }
 
-  /** No simulated network at the leader, so that only the links' own delays count. */
+  /** Turns off the leader's simulated delay, so that only the link delays count. */
   async noDelay(): Promise<void> {
     const body = { minDelay: 0, maxDelay: 0 };
     await this.#must(this.leader, { method: "PATCH", path: "/config", body });
   }
 
-  /** Everybody holds this value of the lesson's key. */
+  /** Writes the initial value of the lesson's key to all nodes. */
   async begin(value: unknown): Promise<void> {
-    await this.turnQuorum(this.followers.length);
+    await this.setQuorum(this.followers.length);
     await this.mustWrite(this.leader, value);
-    this.tell({ node: "", deed: `Write ${JSON.stringify(value)}`, outcome: "every node has it" });
+    this.report({ node: "", deed: `Write ${JSON.stringify(value)}`, outcome: "every node has it" });
   }
 
-  /** Nothing that `from` sends gets to these nodes. */
+  /** Drops all messages from `from` to these nodes. */
   async cut(from: LabNode, to: readonly LabNode[]): Promise<void> {
     await this.#setLinks(from, to, CUT);
   }
 
-  async mend(from: LabNode, to: readonly LabNode[]): Promise<void> {
-    await this.#setLinks(from, to, WHOLE);
+  async restore(from: LabNode, to: readonly LabNode[]): Promise<void> {
+    await this.#setLinks(from, to, NO_FAULT);
   }
 
   async slowDown(from: LabNode, to: LabNode, delayMs: number): Promise<void> {
     await this.#setLinks(from, [to], { cut: false, delayMs });
   }
 
-  async act(node: LabNode, deed: NodeDeed): Promise<void> {
+  async act(node: LabNode, deed: NodeAction): Promise<void> {
     this.#parts.signal.throwIfAborted();
     await this.#parts.lab.act(node.name, deed);
   }
 
-  /** The network between the leader and all others breaks, and the first follower takes over. */
+  /** Cuts the leader off from all other nodes and promotes the first follower. */
   async replaceCutOff(): Promise<LabNode> {
     const { leader, followers } = this;
-    const [heir = leader] = followers;
-    await this.turnQuorum(1);
+    const [successor = leader] = followers;
+    await this.setQuorum(1);
     await this.cut(leader, followers);
     await Promise.all(followers.map((node) => this.cut(node, [leader])));
-    const links = `${leader.name} and its followers hear nothing of one another`;
-    this.tell({ node: "", deed: "Break the network", outcome: links });
-    const { ok, body } = await this.promote(heir);
-    if (!ok) throw new LessonError(`${heir.name} did not take over: ${body.message}`);
-    await this.until(`${heir.name} to take writes`, async () => (await statusOf(heir.url)).ready);
-    const outcome = `it leads in epoch ${body.epoch}, and ${leader.name} knows nothing of it`;
-    this.tell({ node: heir.name, deed: "Promote it", outcome });
-    return heir;
+    const links = `${leader.name} and its followers can't reach each other`;
+    this.report({ node: "", deed: "Cut the network", outcome: links });
+    const { ok, body } = await this.promote(successor);
+    if (!ok) throw new LessonError(`${successor.name} could not be promoted: ${body.message}`);
+    await this.until(
+      `${successor.name} to accept writes`,
+      async () => (await statusOf(successor.url)).ready,
+    );
+    const outcome = `it is the leader in epoch ${body.epoch}, but ${leader.name} is unaware`;
+    this.report({ node: successor.name, deed: "Promote it", outcome });
+    return successor;
   }
 
-  /** Its links are whole again, both ways. */
-  async mendAll(node: LabNode): Promise<void> {
-    await this.mend(node, this.followers);
-    await Promise.all(this.followers.map((other) => this.mend(other, [node])));
+  /** Restores the node's links to the followers in both directions. */
+  async restoreAll(node: LabNode): Promise<void> {
+    await this.restore(node, this.followers);
+    await Promise.all(this.followers.map((other) => this.restore(other, [node])));
   }
 
-  /** As `write`; a lesson can't go on where it is not acknowledged. */
-  async mustWrite(node: LabNode, value: unknown, telling?: Telling): Promise<Answer> {
-    const answer = await this.write(node, value, telling);
+  /** Like `write`, but throws LessonError if the write is not acknowledged. */
+  async mustWrite(node: LabNode, value: unknown, step?: StepReport): Promise<Answer> {
+    const answer = await this.write(node, value, step);
     if (answer.ok) return answer;
     throw new LessonError(`A write was not acknowledged: ${answer.body.message}`);
   }
 
-  /** Asks a node to lead; it may refuse. */
+  /** Requests a promotion, which the node may refuse. */
   async promote(node: LabNode, force = false): Promise<Answer> {
     return this.ask(node, { method: "POST", path: "/admin/promote", body: { force } });
   }
 
-  /** Resolves when everybody runs, and holds what `leader` holds. */
+  /** Resolves when all nodes are running and caught up with `leader`. */
   async whole(leader: LabNode): Promise<void> {
     const others = [this.leader, ...this.followers].filter((node) => node !== leader);
-    await this.until("every node to be up to date", () => isWhole(leader, others));
+    await this.until("all nodes to catch up", () => isHealthy(leader, others));
   }
 
-  /** Waits for what has to come, however long it takes this machine. */
+  /** Polls for a condition, with a timeout that is generous enough for a slow machine. */
   async until<T>(what: string, look: () => Promise<T | undefined | false>): Promise<T> {
     const { signal } = this.#parts;
-    const patience = AbortSignal.timeout(COMES_WITHIN_MS);
-    return until(what, AbortSignal.any([signal, patience]), look);
+    const timeout = AbortSignal.timeout(COMES_WITHIN_MS);
+    return until(what, AbortSignal.any([signal, timeout]), look);
   }
 
   async ask(node: LabNode, call: Omit<NodeCall, "signal">): Promise<Answer> {
     const { signal } = this.#parts;
     signal.throwIfAborted();
     if (call.method === undefined) return askNode(node.url, { ...call, signal });
-    // A node goes on with a change whose client has left, so it would come after the tidying.
+    // Do not abort a change. The node would still apply it, possibly after the cleanup.
     const answer = await askNode(node.url, { ...call, signal: new AbortController().signal });
     signal.throwIfAborted();
     return answer;
@@ -197,10 +200,10 @@ export class Stage {
     await Promise.all(to.map(({ name }) => this.#parts.lab.setLink(from.name, name, fault)));
   }
 
-  #tellCall(node: LabNode, telling: Telling | undefined, answer: Answer, outcome: string): void {
-    if (telling === undefined) return;
-    const { deed, tone = () => "plain" } = telling;
-    this.tell({ node: node.name, deed, outcome, tone: tone(answer) });
+  #reportCall(node: LabNode, step: StepReport | undefined, answer: Answer, outcome: string): void {
+    if (step === undefined) return;
+    const { deed, tone = () => "plain" } = step;
+    this.report({ node: node.name, deed, outcome, tone: tone(answer) });
   }
 }
 

@@ -1,35 +1,44 @@
-/** The stale leader's read, and `level=linearizable`. */
+/** Reading from a stale leader, with and without `level=linearizable`. */
 import type { Lesson } from "./lesson.ts";
 import type { Answer } from "./node-calls.ts";
 
 export const staleLeader: Lesson = {
   id: "stale-leader",
-  title: "The read of a stale leader",
-  chapter: "Chapter 9, Linearizability",
+  title: "Reading from a stale leader",
+  chapter: "Designing Data-Intensive Applications, chapter 9: Linearizability",
   scene:
-    "The leader is cut off, another node leads, and an account has gone from 100 to 20 there. " +
-    "The old leader doesn't know, and answers a local read with 100. Now it is asked with " +
-    "?level=linearizable.",
-  question: "What does the old leader answer to that?",
-  choices: ["100: it thinks that it leads", "20: it asks the others", "An error, and no value"],
-  truth: 2,
+    "The leader is cut off and another node is promoted. On the new leader, an account " +
+    "balance changes from 100 to 20. The old leader does not know this, and a local read " +
+    "there still returns 100. Now a client reads from it with ?level=linearizable.",
+  question: "What does the old leader return?",
+  choices: [
+    "100, because it believes that it is the leader",
+    "20, because it checks with the other nodes",
+    "An error instead of a value",
+  ],
+  correctChoice: 2,
   async play(stage) {
     const { leader, slowest } = stage;
     await stage.begin(100);
-    const heir = await stage.replaceCutOff();
-    await stage.mustWrite(heir, 20, { deed: "Write 20" });
+    const successor = await stage.replaceCutOff();
+    await stage.mustWrite(successor, 20, { deed: "Write 20" });
     const tone = ({ body }: Answer) => (body.value === 100 ? "bad" : "good");
-    await stage.read(leader, { deed: "A local read at the old leader", tone });
+    await stage.read(leader, { deed: "Local read from the old leader", tone });
     const query = "?level=linearizable";
-    const read = await stage.read(leader, { deed: "A linearizable read there", tone }, query);
-    await stage.read(slowest, { deed: "A linearizable read at a follower", tone }, query);
+    const read = await stage.read(
+      leader,
+      { deed: "Linearizable read from the old leader", tone },
+      query,
+    );
+    await stage.read(slowest, { deed: "Linearizable read from a follower", tone }, query);
     return {
       answer: !read.ok ? 2 : read.body.value === 100 ? 0 : 1,
       explanation:
-        "Linearizable means: as if there were one copy, and each read saw the newest value. A " +
-        "leader can't know by itself that it still leads, so it asks its followers after the " +
-        "read has come, and answers only when enough of them confirm. The price: where the " +
-        "network is broken, one side gets no answer. That is what the CAP theorem says.",
+        "A linearizable system behaves as if there were only one replica, so every read " +
+        "sees the latest value. A leader can't tell on its own whether it has been " +
+        "replaced. After it receives a read, it checks with its followers and responds only " +
+        "when enough of them confirm. The cost is that one side of a network partition " +
+        "can't serve such reads. This is the trade-off that the CAP theorem describes.",
     };
   },
 };

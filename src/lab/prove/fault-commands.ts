@@ -1,34 +1,34 @@
-/** Faults by commands that a person has named: how they are read, and how they are run. */
+/** Validates and runs the user's commands for injecting faults. */
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { environmentWithProxies } from "../../cli/proxies.ts";
-import type { Hand } from "./faults.ts";
+import type { FaultInjector } from "./faults.ts";
 import type { TestedNode } from "./tested-nodes.ts";
 
 export type FaultCommands = Readonly<Partial<Record<"kill" | "start" | "freeze" | "thaw", string>>>;
 
-/** A command that asks for a password would wait for ever: it has no terminal. */
+/** Without a limit, a command that prompts for a password would hang, since it has no terminal. */
 const COMMAND_MS_MAX = 60_000;
 
 /**
- * Anything else could mean something to a shell, and what begins with a hyphen to a program. Names
- * and addresses come from the nodes, not from whoever types the command.
+ * Other characters could have a meaning to the shell, and a leading hyphen would look like an
+ * option. Names and addresses come from the nodes, so they are not trusted.
  */
 const SAFE = /^[A-Za-z0-9_:][A-Za-z0-9._:-]*$/;
 
-/** Undefined without any command; throws CommandError where one lacks its counterpart. */
-export function handOf(commands: FaultCommands): Hand | undefined {
+/** Returns undefined if no command is given. Throws CommandError if one lacks its counterpart. */
+export function commandInjectorOf(commands: FaultCommands): FaultInjector | undefined {
   const faults = (["kill", "freeze"] as const).filter((fault) => {
     const undo = fault === "kill" ? "start" : "thaw";
-    const [makes, mends] = [commands[fault], commands[undo]];
-    if ((makes === undefined) !== (mends === undefined)) {
+    const [makes, undoes] = [commands[fault], commands[undo]];
+    if ((makes === undefined) !== (undoes === undefined)) {
       throw new CommandError(
-        `--${fault} and --${undo} belong together: what is broken has to be mended.`,
+        `--${fault} and --${undo} must be used together, so that each fault can be undone.`,
         EXIT.usage,
       );
     }
     if (makes !== undefined && !/\{(node|host|port)\}/.test(makes)) {
       throw new CommandError(
-        `--${fault} does not say which node: write {node}, {host} or {port} where it is to stand.`,
+        `--${fault} must identify the node. Put {node}, {host} or {port} in the command.`,
         EXIT.usage,
       );
     }
@@ -42,13 +42,13 @@ export function handOf(commands: FaultCommands): Hand | undefined {
   };
 }
 
-/** The command for this node; throws CommandError where its name can't stand in one. */
+/** Fills in a command's placeholders. Throws CommandError if a value is not shell-safe. */
 export function fill(command: string, node: Pick<TestedNode, "id" | "address">): string {
   const words = wordsFor(node);
   return command.replace(/\{(node|host|port)\}/g, (_, name: keyof typeof words) => words[name]);
 }
 
-/** What stands for a node in a command; throws CommandError where a shell could misread it. */
+/** The placeholder values for a node. Throws CommandError if a shell could misinterpret one. */
 export function wordsFor({ id, address }: Pick<TestedNode, "id" | "address">) {
   const { hostname, port, protocol } = new URL(address);
   const words = {
@@ -58,10 +58,13 @@ export function wordsFor({ id, address }: Pick<TestedNode, "id" | "address">) {
   };
   const odd = Object.values(words).find((word) => !SAFE.test(word));
   if (odd === undefined) return words;
-  throw new CommandError(`${JSON.stringify(odd)} can't safely stand in a command.`, EXIT.usage);
+  throw new CommandError(
+    `${JSON.stringify(odd)} is not safe to use in a shell command.`,
+    EXIT.usage,
+  );
 }
 
-/** Resolves when it has ended well. Ctrl-C is not for it: it may be mending something. */
+/** Resolves if the command succeeds. Ctrl-C does not reach it, since it may be undoing a fault. */
 async function run(command: string): Promise<void> {
   const shell = process.platform === "win32" ? ["cmd", "/c"] : ["sh", "-c"];
   const child = Bun.spawn([...shell, command], {
@@ -72,5 +75,5 @@ async function run(command: string): Promise<void> {
   });
   const code = await child.exited;
   if (code === 0) return;
-  throw new CommandError(`This command has failed (exit code ${code}): ${command}`, EXIT.no);
+  throw new CommandError(`This command failed with exit code ${code}: ${command}`, EXIT.no);
 }

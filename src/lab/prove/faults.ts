@@ -1,16 +1,17 @@
 /**
- * One fault after the other, each within what is promised: the next one comes only when every node
- * is there and up to date again, and nothing is killed whose memory the promise can't spare.
+ * Injects one fault at a time, within the limits of the guarantees. The next fault starts only when
+ * all nodes are up to date again, and a node is never killed if that could lose acknowledged
+ * writes.
  */
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import { DeniedError } from "../../cli/call-errors.ts";
 import { isDenial, refusal } from "../../cli/node-client.ts";
 import { pause } from "../../cli/pause.ts";
+import { missingOf, toleratesKill } from "./health.ts";
 import type { TestedNode, TestedNodes } from "./tested-nodes.ts";
-import { missingOf, spares } from "./whole.ts";
 
-/** What happened then, and what mends it. Only clients still reach an isolated node. */
+/** Each fault's label and the action that undoes it. Only clients can reach an isolated node. */
 const FAULTS = {
   kill: ["killed", "start"],
   freeze: ["frozen", "thaw"],
@@ -18,32 +19,32 @@ const FAULTS = {
 } as const;
 
 export type Fault = keyof typeof FAULTS;
-export type Deed = Fault | (typeof FAULTS)[Fault][1];
+export type FaultAction = Fault | (typeof FAULTS)[Fault][1];
 
-/** Whatever can make faults and mend them. */
-export interface Hand {
-  /** At least one. */
+/** A way to inject faults and undo them. */
+export interface FaultInjector {
+  /** The supported faults. Never empty. */
   readonly faults: readonly Fault[];
-  /** What can be broken beside the nodes that clients ask: the controller. */
+  /** Fault targets besides the nodes that serve clients, namely the controller. */
   readonly others?: readonly TestedNode[];
-  /** Before anything begins; throws CommandError where this node is out of its reach. */
+  /** Called before the run. Throws CommandError if the injector can't control this node. */
   check(node: TestedNode): void;
-  /** Resolves when it is done; throws CommandError where it can't be. */
-  act(node: TestedNode, deed: Deed): Promise<void>;
+  /** Resolves when the action is complete. Throws CommandError if it fails. */
+  act(node: TestedNode, deed: FaultAction): Promise<void>;
 }
 
-/** Something that happened to a node. Times are in ms, on the clock of the history. */
+/** A fault or a promotion. Times are in ms on the same clock as the history. */
 export interface Incident {
   readonly node: string;
   readonly what: (typeof FAULTS)[Fault][0] | "promoted";
   readonly fromMs: number;
-  /** When it was up to date again. */
+  /** When the node was up to date again. */
   untilMs: number | undefined;
 }
 
 export interface FaultOptions {
   readonly nodes: TestedNodes;
-  readonly hand: Hand;
+  readonly injector: FaultInjector;
   readonly random: Random;
   readonly onIncident: (incident: Incident) => void;
 }
@@ -52,11 +53,11 @@ const CALM_MS = 1_000;
 const FAULT_MS_LEAST = 1_000;
 const FAULT_MS_MORE = 3_000;
 const LOOK_EVERY_MS = 200;
-const WHOLE_MS_MAX = 60_000;
-const MEND_TRIES = 3;
+const RECOVERY_MS_MAX = 60_000;
+const RESTORE_TRIES = 3;
 const PROMOTE_MS = 10_000;
 
-/** Makes faults until the signal comes, and mends them all; throws where it can't. */
+/** Injects and undoes faults until the signal aborts. Throws if a fault can't be undone. */
 export async function makeFaults(options: FaultOptions, signal: AbortSignal): Promise<void> {
   await pause(CALM_MS, signal);
   for (let number = 0; !signal.aborted; number += 1) {
@@ -65,10 +66,10 @@ export async function makeFaults(options: FaultOptions, signal: AbortSignal): Pr
   }
 }
 
-/** Every other time who leads: that is where most can go wrong. */
-function victimOf({ nodes, hand, random }: FaultOptions, number: number): TestedNode {
+/** Every second fault targets the leader, where the most can go wrong. */
+function victimOf({ nodes, injector, random }: FaultOptions, number: number): TestedNode {
   const { leader } = nodes;
-  const all = [...nodes.all, ...(hand.others ?? [])];
+  const all = [...nodes.all, ...(injector.others ?? [])];
   const any = all[randomBelow(random, all.length)] as TestedNode;
   return number % 2 === 0 ? (leader ?? any) : any;
 }
@@ -78,30 +79,30 @@ async function makeFault(
   node: TestedNode,
   signal: AbortSignal,
 ): Promise<void> {
-  const { nodes, hand, random, onIncident } = options;
-  const isSpared = await spares(nodes, node);
-  const allowed = hand.faults.filter((fault) => fault !== "kill" || isSpared);
+  const { nodes, injector, random, onIncident } = options;
+  const canKill = await toleratesKill(nodes, node);
+  const allowed = injector.faults.filter((fault) => fault !== "kill" || canKill);
   const fault = allowed[randomBelow(random, allowed.length)];
   if (fault === undefined) {
-    const why = "it keeps all in memory, and the write quorum has put it nowhere else";
-    throw new CommandError(`${node.id} is not killed: ${why}.`, EXIT.no);
+    const why = "it stores data only in memory, and the write quorum requires no other replica";
+    throw new CommandError(`Refusing to kill ${node.id}: ${why}.`, EXIT.no);
   }
   const led = nodes.leader === node;
   const [what, undo] = FAULTS[fault];
   const incident: Incident = { node: node.id, what, fromMs: performance.now(), untilMs: undefined };
   onIncident(incident);
   try {
-    await hand.act(node, fault);
+    await injector.act(node, fault);
     if (led) await promoteAnother(options, node);
     await pause(FAULT_MS_LEAST + random.next() * FAULT_MS_MORE, signal);
   } finally {
-    await mend(() => hand.act(node, undo));
-    await untilWhole(nodes);
+    await restore(() => injector.act(node, undo));
+    await untilHealthy(nodes);
     incident.untilMs = performance.now();
   }
 }
 
-/** A group without a controller waits for a person, whose part this plays. */
+/** Acts as the operator, because a group without a controller may need a manual promotion. */
 async function promoteAnother({ nodes, onIncident }: FaultOptions, gone: TestedNode) {
   for (const node of nodes.all) {
     if (node === gone) continue;
@@ -121,20 +122,20 @@ async function promoteAnother({ nodes, onIncident }: FaultOptions, gone: TestedN
   }
 }
 
-async function mend(act: () => Promise<void>): Promise<void> {
+async function restore(act: () => Promise<void>): Promise<void> {
   for (let tries = 1; ; tries += 1) {
     try {
       return await act();
     } catch (error) {
-      if (!(error instanceof CommandError) || tries === MEND_TRIES) throw error;
+      if (!(error instanceof CommandError) || tries === RESTORE_TRIES) throw error;
       await pause(CALM_MS);
     }
   }
 }
 
-/** Resolves when every node is there and up to date. */
-export async function untilWhole(nodes: TestedNodes, patienceMs = WHOLE_MS_MAX): Promise<void> {
-  const deadlineMs = performance.now() + patienceMs;
+/** Resolves when all nodes are running and up to date. */
+export async function untilHealthy(nodes: TestedNodes, timeoutMs = RECOVERY_MS_MAX): Promise<void> {
+  const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
     const missing = await missingOf(nodes);
     if (missing === undefined) return;

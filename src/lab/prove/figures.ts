@@ -1,17 +1,17 @@
-/** A history in numbers. */
+/** Statistics of a history. */
 import type { Operation, OperationOutcome } from "../../linearizability/history.ts";
 
-/** What clients were answered for one kind of operation. */
+/** The outcomes and latency of one kind of operation. */
 export interface KindFigures {
   readonly kind: "write" | "read" | "delete";
   readonly outcomes: Readonly<Record<OperationOutcome, number>>;
-  /** Of those that were done, in ms; undefined where none was. */
+  /** The latency of successful operations in ms. Undefined if there were none. */
   readonly latency:
     | { readonly half: number; readonly most: number; readonly all: number }
     | undefined;
 }
 
-/** The longest time in which no write was acknowledged. */
+/** An interval in which no write was acknowledged. */
 export interface Gap {
   readonly fromMs: number;
   readonly untilMs: number;
@@ -19,7 +19,7 @@ export interface Gap {
 
 const KINDS = ["write", "read", "delete"] as const;
 
-/** Each kind that occurs. */
+/** Returns the statistics for writes, reads and deletes. */
 export function figuresOf(history: readonly Operation[]): readonly KindFigures[] {
   return KINDS.map((kind) => {
     const operations = history.filter((each) => each.kind === kind);
@@ -31,7 +31,7 @@ export function figuresOf(history: readonly Operation[]): readonly KindFigures[]
   });
 }
 
-/** Between `fromMs` and `untilMs`, on the history's clock. */
+/** Finds the longest gap between `fromMs` and `untilMs`, on the history's clock. */
 export function longestGap(history: readonly Operation[], { fromMs, untilMs }: Gap): Gap {
   const moments = [...acknowledgedAt(history), untilMs].sort((one, other) => one - other);
   let longest = { fromMs, untilMs: fromMs };
@@ -45,7 +45,7 @@ export function longestGap(history: readonly Operation[], { fromMs, untilMs }: G
   return longest;
 }
 
-/** When writes were acknowledged. */
+/** The times at which writes were acknowledged. */
 export function acknowledgedAt(history: readonly Operation[]): readonly number[] {
   return history.flatMap(({ kind, outcome, returnedAtMs }) => {
     return kind === "write" && outcome === "ok" && returnedAtMs !== undefined ? [returnedAtMs] : [];

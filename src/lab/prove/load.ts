@@ -1,7 +1,7 @@
 /**
- * Clients that write, read and delete a few keys, one operation after the other, and write down
- * what they saw. Every written value is unique, so that a read tells which write it saw. Nothing is
- * sent twice: a copy of a lost write that arrives late would be another write.
+ * Clients that write, read and delete a few keys, one operation at a time, and record the results.
+ * Each written value is unique, so a read identifies the write that it saw. Requests are never
+ * retried, because a late duplicate would count as a second write.
  */
 
 import { CommandError } from "../../base/exit-code.ts";
@@ -16,9 +16,9 @@ import type { TestedNode, TestedNodes } from "./tested-nodes.ts";
 export interface LoadOptions {
   readonly nodes: TestedNodes;
   readonly keys: readonly string[];
-  /** Each value lives so long, so that nothing stays even where this process is killed. */
+  /** The TTL of each value, so that the keys disappear even if this process is killed. */
   readonly ttlMs: number;
-  /** How long a client waits: one that hangs on a frozen node sees nothing of the others. */
+  /** The request timeout. A client that waits on a frozen node can't observe the others. */
   readonly timeoutMs: number;
   readonly random: Random;
 }
@@ -26,15 +26,15 @@ export interface LoadOptions {
 const CLIENTS = 12;
 const READ_SHARE = 0.5;
 const DELETE_SHARE = 0.1;
-/** From one operation of a client to its next: it is a test, not a flood. */
+/** The time between a client's operations. This tests correctness, not throughput. */
 const PACE_MS = 10;
-/** After a refusal: who has no leader or no quorum needs a moment. */
+/** The pause after a refusal, which gives the group time to regain a leader or a quorum. */
 const REFUSED_PACE_MS = 50;
 
 const METHODS = { write: "PUT", read: "GET", delete: "DELETE" } as const;
 
 export class Load {
-  /** By their end. */
+  /** In order of completion. */
   readonly history: Operation[] = [];
   readonly #options: LoadOptions;
   #written = 0;
@@ -43,13 +43,13 @@ export class Load {
     this.#options = options;
   }
 
-  /** Begins no more operations when the signal comes; resolves when the last ones have ended. */
+  /** Starts operations until the signal aborts, and resolves when the last ones have completed. */
   async run(signal: AbortSignal): Promise<void> {
     const clients = Array.from({ length: CLIENTS }, (_, client) => this.#work(client, signal));
     await Promise.all(clients);
   }
 
-  /** What stands in the end, as every node says it. */
+  /** Reads the final value of every key from every node. */
   async readAll(): Promise<void> {
     const { nodes, keys } = this.#options;
     for (const [index, node] of nodes.all.entries()) {
@@ -86,7 +86,7 @@ export class Load {
     const [reply, answer] = await this.#send(node, question);
     const asked = { ...question, node: node.id };
     const operation = toOperation(asked, answer, [invokedAtMs, performance.now()]);
-    this.#options.nodes.heard(node, reply);
+    this.#options.nodes.observe(node, reply);
     this.history.push(operation);
     return operation.outcome;
   }

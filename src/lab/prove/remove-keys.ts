@@ -1,4 +1,4 @@
-/** Takes away what `kvnode prove` has written. */
+/** Deletes the keys that `kvnode prove` wrote. */
 
 import { CommandError } from "../../base/exit-code.ts";
 import { systemRandom } from "../../base/random.ts";
@@ -6,20 +6,20 @@ import { pathOfKey } from "../../cli/node-client.ts";
 import { pause } from "../../cli/pause.ts";
 import type { TestedNodes } from "./tested-nodes.ts";
 
-const PATIENCE_MS = 10_000;
-const AGAIN_MS = 100;
+const REQUEST_TIMEOUT_MS = 10_000;
+const RETRY_MS = 100;
 
-/** Gives the keys that are still there when its patience is over. */
+/** Returns the keys that could not be deleted before the timeout. */
 export async function removeKeys(
   nodes: TestedNodes,
   keys: readonly string[],
 ): Promise<readonly string[]> {
-  const deadlineMs = performance.now() + PATIENCE_MS;
+  const deadlineMs = performance.now() + REQUEST_TIMEOUT_MS;
   const left = await Promise.all(
     keys.map(async (key) => {
       while (!(await isRemoved(nodes, key))) {
         if (performance.now() > deadlineMs) return [key];
-        await pause(AGAIN_MS);
+        await pause(RETRY_MS);
       }
       return [];
     }),
@@ -31,11 +31,11 @@ async function isRemoved(nodes: TestedNodes, key: string): Promise<boolean> {
   const node = nodes.choose(true, systemRandom);
   try {
     const reply = await node.client.request({ method: "DELETE", path: pathOfKey(key) });
-    nodes.heard(node, reply);
+    nodes.observe(node, reply);
     return reply.ok;
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    nodes.heard(node, undefined);
+    nodes.observe(node, undefined);
     return false;
   }
 }

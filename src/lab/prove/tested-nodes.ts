@@ -1,22 +1,22 @@
-/** The nodes that `kvnode prove` asks: those of a group, with who leads it, or workers. */
+/** The nodes that `kvnode prove` tests: the members of a group, or the workers of a cluster. */
 import { type Random, randomBelow } from "../../base/random.ts";
 import { findGroup, nameOf } from "../../cli/group.ts";
 import type { NodeClient, Reply } from "../../cli/node-client.ts";
 import { findPartitioned, reachWorkers } from "../../cli/partitioned/cluster-status.ts";
 
-/** One node, as it is reached from here. */
+/** A node and the client that reaches it from this machine. */
 export interface TestedNode {
   readonly id: string;
-  /** URL by which the others know it. */
+  /** The URL by which the other nodes know it. */
   readonly address: string;
   readonly client: NodeClient;
 }
 
 export class TestedNodes {
   readonly all: readonly TestedNode[];
-  /** Of a partitioned cluster, where any worker takes a write and sends it to whom it concerns. */
+  /** Set for a partitioned cluster, where any worker accepts a write and forwards it. */
   readonly controller: NodeClient | undefined;
-  /** Of a group; undefined while nobody is known to lead. */
+  /** The group's leader, or undefined while none is known. */
   #leader: TestedNode | undefined;
 
   constructor(
@@ -32,26 +32,26 @@ export class TestedNodes {
     return this.#leader;
   }
 
-  /** Whom to ask next; without a known leader anybody may name it. */
+  /** Picks the node for the next request. If no leader is known, any node can report it. */
   choose(isWrite: boolean, random: Random): TestedNode {
     const any = this.all[randomBelow(random, this.all.length)] as TestedNode;
     return isWrite && this.controller === undefined ? (this.#leader ?? any) : any;
   }
 
-  /** This one has taken over. */
+  /** Records a new leader. */
   leads(node: TestedNode): void {
     this.#leader = node;
   }
 
-  /** Learns from an answer who leads; undefined: none came. */
-  heard(asked: TestedNode, reply: Reply | undefined): void {
+  /** Updates the known leader from a response. `reply` is undefined if there was none. */
+  observe(asked: TestedNode, reply: Reply | undefined): void {
     const { error, leader } = reply?.body ?? {};
     if (error === "not_leader") this.#leader = this.all.find(({ address }) => address === leader);
     else if (reply === undefined && asked === this.#leader) this.#leader = undefined;
   }
 }
 
-/** All nodes that answer; throws CommandError where the one that is asked does not. */
+/** Finds all nodes that respond. Throws CommandError if the given node does not. */
 export async function findNodes(asked: NodeClient): Promise<TestedNodes> {
   const cluster = await findPartitioned(asked);
   if (cluster !== undefined) {

@@ -1,10 +1,12 @@
-/** A whole run: load and faults for a time, then everything mended, read once more and removed. */
+/**
+ * One complete run: applies load and faults, restores the nodes, then reads and deletes the keys.
+ */
 import { CommandError } from "../../base/exit-code.ts";
 import { randomId, systemRandom } from "../../base/random.ts";
 import { pause } from "../../cli/pause.ts";
 import { checkLinearizable, type Verdict } from "../../linearizability/check.ts";
 import type { Operation } from "../../linearizability/history.ts";
-import { type Hand, type Incident, makeFaults, untilWhole } from "./faults.ts";
+import { type FaultInjector, type Incident, makeFaults, untilHealthy } from "./faults.ts";
 import { Load } from "./load.ts";
 import { removeKeys } from "./remove-keys.ts";
 import type { TestedNodes } from "./tested-nodes.ts";
@@ -12,33 +14,33 @@ import type { TestedNodes } from "./tested-nodes.ts";
 export interface Trial {
   readonly nodes: readonly string[];
   readonly history: readonly Operation[];
-  /** In the order in which they began. */
+  /** In order of their start. */
   readonly incidents: readonly Incident[];
-  /** When load and faults began and ended, on the clock of the history. */
+  /** When load and faults started and ended, on the history's clock. */
   readonly fromMs: number;
   readonly untilMs: number;
   readonly verdict: Verdict;
-  /** What could not be done, such as mending a node: sentences for people. */
+  /** Messages about steps that failed, such as restoring a node. */
   readonly problems: readonly string[];
 }
 
 export interface TrialOptions {
   readonly nodes: TestedNodes;
   readonly forMs: number;
-  /** Of each call. */
+  /** The timeout of each request. */
   readonly timeoutMs: number;
-  /** Undefined: no faults. */
-  readonly hand: Hand | undefined;
+  /** Undefined for a run without faults. */
+  readonly injector: FaultInjector | undefined;
   readonly onIncident: (incident: Incident, sinceMs: number) => void;
 }
 
 const KEYS = 8;
-/** How much longer than the run the values live where nobody removes them. */
+/** How long the values outlive the run if they are not deleted. */
 const TTL_MORE_MS = 600_000;
 
-/** Ends early when the signal comes, and mends and removes everything all the same. */
+/** Stops early if the signal aborts, but still restores the nodes and deletes the keys. */
 export async function runTrial(options: TrialOptions, signal: AbortSignal): Promise<Trial> {
-  const { nodes, forMs, timeoutMs, hand } = options;
+  const { nodes, forMs, timeoutMs, injector } = options;
   const prefix = `kvnode-prove/${randomId(systemRandom)}/`;
   const keys = Array.from({ length: KEYS }, (_, index) => `${prefix}${index + 1}`);
   const ttlMs = forMs + TTL_MORE_MS;
@@ -57,19 +59,19 @@ export async function runTrial(options: TrialOptions, signal: AbortSignal): Prom
     problems.push(error.message);
   };
   const faults =
-    hand === undefined
+    injector === undefined
       ? undefined
-      : makeFaults({ nodes, hand, random: systemRandom, onIncident }, ended.signal).catch(note);
+      : makeFaults({ nodes, injector, random: systemRandom, onIncident }, ended.signal).catch(note);
   const loaded = load.run(ended.signal);
   await pause(forMs, AbortSignal.any([signal, ended.signal]));
   ended.abort();
   const untilMs = performance.now();
   await Promise.all([loaded, faults]);
-  if (hand !== undefined && problems.length === 0) await untilWhole(nodes).catch(note);
+  if (injector !== undefined && problems.length === 0) await untilHealthy(nodes).catch(note);
   await load.readAll();
   const left = await removeKeys(nodes, keys);
   if (left.length > 0) {
-    problems.push(`Keys that begin with ${prefix} are still there; they go by themselves.`);
+    problems.push(`Keys with the prefix ${prefix} could not be deleted. They will expire.`);
   }
   const { history } = load;
   const verdict = checkLinearizable(history);

@@ -1,4 +1,4 @@
-/** What one node holds at the key that the page looks at, beside what the others hold. */
+/** Shows one node's value for the selected key, and marks it if it is stale. */
 import { h, type TreeElement } from "../tree.ts";
 import type { LabState, NodeView } from "./lab-state.ts";
 
@@ -16,26 +16,26 @@ export function heldView(node: NodeView, state: LabState, key: string): TreeElem
     h(
       held?.value === undefined ? "span" : "code",
       {},
-      copy === null ? "no copy here" : textOf(held),
+      copy === null ? "no replica here" : textOf(held),
     ),
     held?.version !== undefined && h("span", { class: "hint" }, ` ${held.version}`),
-    behind && h("strong", {}, " old"),
+    behind && h("strong", {}, " stale"),
   );
 }
 
 function textOf(held: Held | undefined): string {
-  if (held === undefined) return "not known";
-  if (held.error === "not_found") return "not there";
+  if (held === undefined) return "unknown value";
+  if (held.error === "not_found") return "not found";
   if (held.error !== undefined) return String(held.message ?? held.error);
   return JSON.stringify(held.value);
 }
 
-/** Whether another node has a newer version of it. */
+/** Whether another node has a newer version of the key. */
 function isBehind(held: Held, { nodes }: LabState): boolean {
   return nodes.some((other) => other.held && newer(versionOf(other.held), versionOf(held)));
 }
 
-/** Epoch and sequence; a key that is not there has none that is known. */
+/** Returns the epoch and sequence number, or zeros for a missing key. */
 function versionOf({ version }: Held): readonly [number, number] {
   const [epoch = 0, sequence = 0] = String(version ?? "")
     .split(/\.(?=\d+$)/)

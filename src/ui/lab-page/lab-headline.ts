@@ -1,44 +1,44 @@
-/** One sentence on how the cluster of the laboratory is. */
+/** The one-line summary of the cluster's health on the faults page. */
 import { count, list } from "../../base/words.ts";
 import { clusterHeadline, type Headline } from "../cluster-headline.ts";
 import { type LabState, leaderOf } from "./lab-state.ts";
 
-const NOBODY_LEADS =
-  "Reads go on, and writes are refused: start the leader again, or let another node lead.";
+const NO_LEADER =
+  "Local reads still work, but writes are refused. Restart the leader or promote another node.";
 
-const NO_CONTROLLER =
-  "Reads and writes go on, but nobody takes over from a worker that is lost now.";
+const NO_CONTROLLER = "Reads and writes continue, but there is no failover if a worker fails now.";
 
-/** What stands out, the worst first. */
+/** Reports the most serious condition. */
 export function headlineOf(state: LabState): Headline {
   const { nodes, links, partitioned } = state;
-  if (nodes.length === 0) return { tone: "warn", title: "Looking …", sentence: "" };
+  if (nodes.length === 0) return { tone: "warn", title: "Loading …", sentence: "" };
   const usual = partitioned ? ofWorkers(state) : ofGroup(state);
   if (usual.tone === "bad") return usual;
   const { sentence } = usual;
   const away = nodes.filter(({ status }) => status === undefined).map(({ name }) => name);
-  const verb = away.length === 1 ? "does" : "do";
+  const verb = away.length === 1 ? "is" : "are";
   if (away.length > 0)
-    return { tone: "warn", title: `${list(away)} ${verb} not answer.`, sentence };
+    return { tone: "warn", title: `${list(away)} ${verb} not responding.`, sentence };
   if (usual.tone === "ok" && links.length > 0) {
-    return { tone: "warn", title: `${count(links.length, "link")} not as usual.`, sentence };
+    return { tone: "warn", title: `${count(links.length, "link")} cut or delayed.`, sentence };
   }
   return usual;
 }
 
 function ofGroup(state: LabState): Headline {
   const leader = leaderOf(state);
-  if (leader === undefined) return { tone: "bad", title: "Nobody leads.", sentence: NOBODY_LEADS };
+  if (leader === undefined)
+    return { tone: "bad", title: "There is no leader.", sentence: NO_LEADER };
   const { ready, reason, writeQuorum } = leader.status ?? {};
   if (ready === false) {
     return { tone: "bad", title: "Writes are refused.", sentence: reason ?? "" };
   }
   const quorum = `${writeQuorum} of ${state.nodes.length - 1} followers`;
-  const sentence = `${leader.name} leads, and a write waits for ${quorum}.`;
-  return { tone: "ok", title: "All is well.", sentence };
+  const sentence = `The leader is ${leader.name}. A write waits for ${quorum}.`;
+  return { tone: "ok", title: "Healthy.", sentence };
 }
 
 function ofWorkers({ cluster }: LabState): Headline {
   if (cluster !== undefined) return clusterHeadline(cluster);
-  return { tone: "warn", title: "The controller does not answer.", sentence: NO_CONTROLLER };
+  return { tone: "warn", title: "The controller is not responding.", sentence: NO_CONTROLLER };
 }

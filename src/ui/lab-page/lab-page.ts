@@ -1,4 +1,4 @@
-/** The page on which a person breaks a cluster of this machine, and sees what holds. */
+/** The faults page, where the user injects faults into a local cluster and sees the effects. */
 import { Confirmation } from "../confirmation.ts";
 import { frame } from "../frame.ts";
 import { Live } from "../live.ts";
@@ -52,7 +52,7 @@ export class LabPage implements Page {
     this.#confirmation.act(name, fields);
     if (name === "deed") await this.#do(fields.node ?? "", fields.deed ?? "");
     if (name === "heal") await this.#heal();
-    if (name === "link") await this.#turnLink(fields.from ?? "", fields.to ?? "");
+    if (name === "link") await this.#toggleLink(fields.from ?? "", fields.to ?? "");
     if (name === "tool") {
       this.#tool = TOOLS[Number(fields.value)] ?? this.#tool;
       this.#parts.redraw();
@@ -61,15 +61,15 @@ export class LabPage implements Page {
   }
 
   title(): string {
-    return "Break it by hand – kvnode";
+    return "Fault injection – kvnode";
   }
 
   view(): readonly Tree[] {
     return frame({
-      name: "laboratory",
-      facts: ["a cluster on this machine, to be broken"],
+      name: "lab",
+      facts: ["inject faults into a local cluster"],
       headline: headlineOf(this.#state),
-      whileSilent: "The command `kvnode cluster` has ended, and its nodes with it.",
+      whenUnresponsive: "kvnode cluster has exited and stopped its nodes.",
       live: this.live,
       confirmation: this.#confirmation,
       doing: [this.#write.view(), this.#healCard()],
@@ -87,8 +87,8 @@ export class LabPage implements Page {
     return card(
       "Repair",
       {},
-      button("heal", "Heal all", { class: whole ? "plain" : "strong", disabled: whole }),
-      h("p", { class: "hint" }, whole ? "Every node runs, and every link is whole." : ""),
+      button("heal", "Repair all", { class: whole ? "plain" : "strong", disabled: whole }),
+      h("p", { class: "hint" }, whole ? "All nodes are running and all links work." : ""),
       answerArea("answer", this.#note),
     );
   }
@@ -102,8 +102,8 @@ export class LabPage implements Page {
     await this.live.refreshNow();
   }
 
-  /** Gives the link the fault of the tool, or heals it where it has one like that. */
-  async #turnLink(from: string, to: string): Promise<void> {
+  /** Applies the selected fault to a link, or removes it if the link already has that fault. */
+  async #toggleLink(from: string, to: string): Promise<void> {
     const { cut, delayMs, both } = this.#tool;
     const now = this.#state.links.find((one) => one.from === from && one.to === to);
     const heals = now?.cut === cut && now.delayMs === delayMs;
@@ -118,10 +118,10 @@ export class LabPage implements Page {
     await this.live.refreshNow();
   }
 
-  async #ask(path: string, wish: Readonly<Record<string, unknown>>): Promise<Reply> {
+  async #ask(path: string, request: Readonly<Record<string, unknown>>): Promise<Reply> {
     this.#note = undefined;
     this.#parts.redraw();
-    const reply = await this.#parts.ask({ method: "POST", path, body: JSON.stringify(wish) });
+    const reply = await this.#parts.ask({ method: "POST", path, body: JSON.stringify(request) });
     if (!reply.ok) this.#note = failureNote(reply, { isWrite: false });
     return reply;
   }

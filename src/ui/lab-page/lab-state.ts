@@ -1,17 +1,17 @@
-/** How the cluster is, as the laboratory's page reads it. */
+/** Parses the cluster's state for the faults page. */
 import type { LabView, SeenLink, SeenNode } from "../../api/lab-view.ts";
 import { type ControllerStatus, toControllerStatus } from "../controller-status.ts";
 import { type NodeStatus, toNodeStatus } from "../node-status.ts";
 
 export interface NodeView extends Omit<SeenNode, "status"> {
-  /** Undefined where it does not answer. */
+  /** Undefined if the node does not respond. */
   readonly status: NodeStatus | undefined;
 }
 
 export interface LabState {
-  /** A controller and its workers; else a leader and its followers. */
+  /** True for a controller with workers, false for a single group. */
   readonly partitioned: boolean;
-  /** What the controller says; undefined where there is none, or none that answers. */
+  /** The controller's status. Undefined if there is no controller or it does not respond. */
   readonly cluster: ControllerStatus | undefined;
   readonly nodes: readonly NodeView[];
   readonly links: readonly SeenLink[];
@@ -37,8 +37,8 @@ export function toLabState(body: Readonly<Record<string, unknown>>): LabState {
 }
 
 /**
- * Who leads: of several that think so, the one in the newest epoch. In a partitioned cluster the
- * primary of the key, of several the one with the newest decision.
+ * Returns the leader. If several nodes claim the role, the highest epoch wins. In a partitioned
+ * cluster, returns the primary of the selected key according to the newest assignment.
  */
 export function leaderOf({ nodes, partitioned }: LabState): NodeView | undefined {
   if (partitioned) return nodes.find(({ copy }) => copy === "primary");

@@ -1,4 +1,4 @@
-/** The lessons: how they look. What they do: lessons.ts. */
+/** Renders the lessons. Their state is in lessons.ts. */
 import type { LessonRun, LessonStep, LessonView } from "../../api/lessons.ts";
 import { answerArea, button, card } from "../parts.ts";
 import { type Child, h, type TreeElement } from "../tree.ts";
@@ -12,7 +12,7 @@ export function lessonsCard(all: Lessons): TreeElement {
     h(
       "p",
       { class: "hint" },
-      refused ?? "Say what you expect. Then it happens on the real nodes, and you see what came.",
+      refused ?? "Predict the result, then watch it run on the real nodes.",
     ),
     answerArea("lessons-answer", note),
     refused === null &&
@@ -40,12 +40,12 @@ function lessonView(all: Lessons, lesson: LessonView, number: number): TreeEleme
   );
 }
 
-/** Whether the prediction came true, once that is known. */
+/** A badge that shows whether the prediction was correct, once the result is known. */
 function markOf(all: Lessons, id: string): TreeElement[] {
   const answer = all.runOf(id)?.answer ?? null;
   if (answer === null) return [];
   const right = answer === all.predictionOf(id);
-  const [tone, text] = right ? ["ok", "as you said"] : ["quiet", "seen"];
+  const [tone, text] = right ? ["ok", "correct"] : ["quiet", "incorrect"];
   return [h("span", { class: `pill pill-${tone}` }, text)];
 }
 
@@ -70,7 +70,7 @@ function lessonBody(all: Lessons, lesson: LessonView): TreeElement {
 
 function choicesView(all: Lessons, lesson: LessonView, run: LessonRun | undefined): TreeElement {
   const { id, question, choices } = lesson;
-  const said = all.predictionOf(id);
+  const predicted = all.predictionOf(id);
   return h(
     "fieldset",
     { class: "lesson-choices" },
@@ -80,7 +80,7 @@ function choicesView(all: Lessons, lesson: LessonView, run: LessonRun | undefine
       return button("lesson-predict", text, {
         ...{ key: choice, "data-lesson": id, "data-choice": choice },
         class: cameTrue ? "plain came-true" : "plain",
-        "aria-pressed": `${run !== undefined && said === choice}`,
+        "aria-pressed": `${run !== undefined && predicted === choice}`,
         disabled: all.busy || run !== undefined,
       });
     }),
@@ -99,9 +99,9 @@ function stepView({ node, deed, outcome, tone }: LessonStep, index: number): Tre
 
 function endView(all: Lessons, { id, choices }: LessonView, run: LessonRun): Child {
   const { answer, explanation, problem, state } = run;
-  const said = all.predictionOf(id);
-  const right = said === answer;
-  const verdict = right ? "As you said." : `It was: ${choices[answer ?? 0]}.`;
+  const predicted = all.predictionOf(id);
+  const right = predicted === answer;
+  const verdict = right ? "Correct." : `Not quite. ${choices[answer ?? 0]}.`;
   const busy = isUnderWay(run);
   return [
     answer !== null &&
@@ -117,12 +117,12 @@ function endView(all: Lessons, { id, choices }: LessonView, run: LessonRun): Chi
       { key: "buttons", class: "buttons lesson-buttons" },
       busy && h("span", { class: "hint" }, stateText(state)),
       state === "running" && button("lesson-stop", "Stop", { key: "stop" }),
-      !busy && state === "stopped" && h("span", { class: "hint" }, "Stopped half-way."),
-      !busy && button("lesson-again", "Once more", { key: "again", "data-lesson": id }),
+      !busy && state === "stopped" && h("span", { class: "hint" }, "Stopped before the end."),
+      !busy && button("lesson-again", "Run again", { key: "again", "data-lesson": id }),
     ),
   ];
 }
 
 function stateText(state: LessonRun["state"]): string {
-  return state === "running" ? "It runs …" : "The cluster is put back as it was …";
+  return state === "running" ? "Running …" : "Restoring the cluster …";
 }

@@ -1,6 +1,6 @@
 /**
- * The lessons on the laboratory's page: a person predicts, the cluster does it, and both are
- * compared. How it looks: lessons-view.ts.
+ * The lessons on the faults page: the user predicts a result, the cluster runs the experiment, and
+ * the page compares the two. lessons-view.ts renders them.
  */
 import type { LessonRun, LessonsAnswer, LessonView } from "../../api/lessons.ts";
 import type { Fields, PageParts } from "../page.ts";
@@ -28,17 +28,17 @@ export class Lessons {
     return this.#known.lessons;
   }
 
-  /** Why none can run here; null where they can. */
+  /** Why lessons can't run on this cluster, or null if they can. */
   get refused(): string | null {
     return this.#known.refused;
   }
 
-  /** One is under way, perhaps from another window. */
+  /** Whether a lesson is running, possibly started from another window. */
   get busy(): boolean {
     return isUnderWay(this.#known.run);
   }
 
-  /** The id of the one that is shown whole: at first the first, or the one that runs. */
+  /** The ID of the expanded lesson. Initially it is the running lesson, or else the first. */
   get open(): string | undefined {
     return this.#open ?? this.lessons[0]?.id;
   }
@@ -47,7 +47,7 @@ export class Lessons {
     return this.#runs.get(lesson);
   }
 
-  /** The choice that the person took for true. */
+  /** The index of the choice that the user predicted. */
   predictionOf(lesson: string): number | undefined {
     return this.#predictions.get(lesson);
   }
@@ -73,7 +73,7 @@ export class Lessons {
     await this.#follow({ method: "POST", path: "/lab/lessons/run", body });
   }
 
-  /** Makes a call, and tells of the lesson that is under way until it has ended. */
+  /** Sends a request, then long-polls the running lesson until it ends. */
   async #follow(call: Call): Promise<void> {
     this.note = undefined;
     this.#take(await this.#parts.ask(call));
@@ -82,7 +82,7 @@ export class Lessons {
     while (this.busy) {
       const reply = await this.#parts.ask({ path: `/lab/lessons?after=${this.#known.changes}` });
       this.#take(reply);
-      // The headline says that nobody answers.
+      // Stop polling. The headline already reports that the server is not responding.
       if (!reply.ok) this.#known = { ...this.#known, run: null };
     }
     this.#following = false;
@@ -92,10 +92,10 @@ export class Lessons {
   #take(reply: Reply): void {
     if (reply.ok) {
       const known = reply.body as unknown as LessonsAnswer;
-      // An answer that was overtaken by a newer one tells nothing.
+      // Ignore a response that arrives after a newer one.
       if (known.changes >= this.#known.changes) this.#known = known;
       const { run } = this.#known;
-      // What ran before this page was opened would only give the answer away.
+      // Hide a run that ended before this page was opened, because it would reveal the answer.
       if (run !== null && (this.busy || this.#runs.has(run.lesson))) {
         this.#runs.set(run.lesson, run);
         this.#open ??= run.lesson;
@@ -107,7 +107,7 @@ export class Lessons {
   }
 }
 
-/** Whether it still does something to the cluster. */
+/** Whether the run is still changing the cluster. */
 export function isUnderWay(run: LessonRun | null | undefined): boolean {
   return run?.state === "running" || run?.state === "tidying";
 }

@@ -1,27 +1,27 @@
-/** Who reaches whom: a square for each way from one node to another, which one can click. */
+/** Renders the link matrix: one clickable square for each direction between two nodes. */
 import type { SeenLink } from "../../api/lab-view.ts";
 import { card } from "../parts.ts";
 import { h, type TreeElement } from "../tree.ts";
 import { type LabState, leaderOf, type NodeView } from "./lab-state.ts";
 
-/** What a click on a square does. */
+/** The fault that a click on a square applies. */
 export interface Tool {
   readonly label: string;
   readonly cut: boolean;
   readonly delayMs: number;
-  /** Also to the way back. */
+  /** Whether it also applies to the opposite direction. */
   readonly both: boolean;
 }
 
 export const TOOLS: readonly Tool[] = [
-  { label: "cuts it, one way", cut: true, delayMs: 0, both: false },
-  { label: "cuts it, both ways", cut: true, delayMs: 0, both: true },
-  { label: "slows it by 50 ms", cut: false, delayMs: 50, both: false },
-  { label: "slows it by 0.3 s", cut: false, delayMs: 300, both: false },
-  { label: "slows it by 2 s", cut: false, delayMs: 2_000, both: false },
+  { label: "cuts one direction", cut: true, delayMs: 0, both: false },
+  { label: "cuts both directions", cut: true, delayMs: 0, both: true },
+  { label: "adds 50 ms of delay", cut: false, delayMs: 50, both: false },
+  { label: "adds 0.3 s of delay", cut: false, delayMs: 300, both: false },
+  { label: "adds 2 s of delay", cut: false, delayMs: 2_000, both: false },
 ];
 
-/** `key`: the one that the page looks at. */
+/** `key` is the key selected on the page. */
 export function linksCard(state: LabState, tool: Tool, key: string): TreeElement {
   const { nodes } = state;
   const leader = leaderOf(state);
@@ -31,7 +31,7 @@ export function linksCard(state: LabState, tool: Tool, key: string): TreeElement
     h(
       "p",
       { class: "lab-tool" },
-      h("label", { for: "tool" }, "A click on a link"),
+      h("label", { for: "tool" }, "Clicking a link"),
       h(
         "select",
         { id: "tool", "data-change": "tool" },
@@ -39,12 +39,16 @@ export function linksCard(state: LabState, tool: Tool, key: string): TreeElement
           h("option", { value: index, selected: label === tool.label }, label),
         ),
       ),
-      h("span", { class: "hint" }, "and another click heals it."),
+      h("span", { class: "hint" }, "Click again to restore it."),
     ),
     h(
       "table",
       { class: "lab-links" },
-      h("caption", { class: "unseen" }, "Links from the node of each row to that of each column"),
+      h(
+        "caption",
+        { class: "unseen" },
+        "Links from the node in each row to the node in each column",
+      ),
       h(
         "thead",
         {},
@@ -67,14 +71,15 @@ export function linksCard(state: LabState, tool: Tool, key: string): TreeElement
 
 function groupHint(leader: NodeView | undefined): string {
   return (
-    `${leader?.name ?? "The leader"} sends each write along its row, and hears along its column ` +
-    "who has it. The other links matter when another node wants to lead."
+    `The row of ${leader?.name ?? "the leader"} carries the writes, and its column carries ` +
+    "the acknowledgments. The other links matter only during an election."
   );
 }
 
 function workersHint(leader: NodeView | undefined, key: string): string {
-  const writes = leader && `${leader.name} leads ${key}, and sends writes to the other copies. `;
-  return `${writes ?? ""}Who does not reach the controller for a while is replaced.`;
+  const writes =
+    leader && `${leader.name} is the primary for ${key} and sends writes to the other replicas. `;
+  return `${writes ?? ""}A worker that can't reach the controller for a while is replaced.`;
 }
 
 function row(
@@ -99,7 +104,7 @@ function row(
 function square(from: string, to: string, fault: SeenLink | undefined, used: boolean) {
   const look = fault === undefined ? (used ? "used" : "whole") : fault.cut ? "cut" : "slow";
   const text = fault === undefined ? "→" : fault.cut ? "✕" : shortTime(fault.delayMs);
-  const state = fault === undefined ? "whole" : fault.cut ? "cut" : `slower by ${text}`;
+  const state = fault === undefined ? "connected" : fault.cut ? "cut" : `delayed by ${text}`;
   return h(
     "button",
     {
@@ -115,7 +120,7 @@ function shortTime(ms: number): string {
   return ms < 100 ? `${ms} ms` : `${ms / 1_000} s`;
 }
 
-/** Whole where there is room, else `F1`. */
+/** The full name if there is room, and otherwise an abbreviation such as `F1`. */
 function nameOf({ name }: NodeView): TreeElement {
   const short = name.replace(/^(.).*?(\d*)$/, "$1$2").toUpperCase();
   return h(

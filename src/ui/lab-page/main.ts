@@ -1,4 +1,4 @@
-/** Starts the laboratory's page in the browser. */
+/** The browser entry point of the faults page. */
 import { run } from "../run.ts";
 import { LabPage } from "./lab-page.ts";
 import { Lessons } from "./lessons.ts";

@@ -1,4 +1,6 @@
-/** A card for each node: what it is, what it holds, and what can be done to it. */
+/**
+ * Renders a tile for each node with its role, its value for the selected key, and fault buttons.
+ */
 import { count } from "../../base/words.ts";
 import { UNKNOWN_NODE } from "../node-status.ts";
 import { button, card, pill } from "../parts.ts";
@@ -10,15 +12,15 @@ export interface NodesOptions {
   readonly state: LabState;
   /** The key whose values are shown. */
   readonly key: string;
-  /** Nodes to which something is being done. */
+  /** The nodes for which an action is in progress. */
   readonly busy: ReadonlySet<string>;
 }
 
-/** Why a node has no status. */
+/** What to show for a node that has no status. */
 const SILENT = {
-  running: "its process runs",
-  frozen: "its process is halted",
-  stopped: "its process has ended",
+  running: "process is running",
+  frozen: "process is suspended",
+  stopped: "process has exited",
 } as const;
 
 export function nodesCard(options: NodesOptions): TreeElement {
@@ -28,8 +30,8 @@ export function nodesCard(options: NodesOptions): TreeElement {
     h(
       "p",
       { class: "hint lab-words" },
-      "Stop lets a node finish what it does, Kill is a power cut, and a frozen node stays ",
-      "connected and says nothing.",
+      "Stop shuts a node down gracefully, and Kill ends it at once. ",
+      "Freeze suspends it: its connections stay open, but it does not respond.",
     ),
     h(
       "ul",
@@ -51,21 +53,21 @@ function nodeView(node: NodeView, { state, key, busy }: NodesOptions): TreeEleme
       "p",
       { class: "hint" },
       status === undefined ? SILENT[node.state] : partOf(node, leader),
-      status !== undefined && [" · ", h("a", { href: url, class: "lab-page" }, "its page")],
+      status !== undefined && [" · ", h("a", { href: url, class: "lab-page" }, "open page")],
     ),
     heldView(node, state, key),
-    h("div", { class: "buttons" }, deedsOf(node, state, busy.has(name))),
+    h("div", { class: "buttons" }, actionsOf(node, state, busy.has(name))),
   );
 }
 
-/** What the node does in its cluster. */
+/** Describes the node's role in the cluster. */
 function partOf({ status }: NodeView, leader: NodeView | undefined): string {
   const { role, epoch, watermark, primaries, partitions, controllerState } = status ?? UNKNOWN_NODE;
   if (role === "worker") {
-    const lost = controllerState === "heard" ? "" : ", hears no controller";
-    return `leads ${primaries} of ${count(partitions.length, "partition")}${lost}`;
+    const lost = controllerState === "heard" ? "" : ", controller unreachable";
+    return `primary for ${primaries} of ${count(partitions.length, "partition")}${lost}`;
   }
-  if (role === "controller") return "decides who keeps what";
+  if (role === "controller") return "assigns partitions to workers";
   const missing = (leader?.status?.watermark ?? 0) - watermark;
   return `${role}, epoch ${epoch}${missing > 0 ? `, ${count(missing, "write")} behind` : ""}`;
 }
@@ -73,10 +75,10 @@ function partOf({ status }: NodeView, leader: NodeView | undefined): string {
 function stateOf({ state, status }: NodeView): TreeElement {
   if (state === "frozen") return pill("warn", "frozen");
   if (state === "stopped") return pill("bad", "stopped");
-  return status === undefined ? pill("warn", "silent") : pill("ok", "runs");
+  return status === undefined ? pill("warn", "no response") : pill("ok", "running");
 }
 
-function deedsOf({ name, state, status }: NodeView, all: LabState, busy: boolean): Child {
+function actionsOf({ name, state, status }: NodeView, all: LabState, busy: boolean): Child {
   const deed = (what: string, text: string) =>
     button("deed", text, {
       key: what,
@@ -87,7 +89,7 @@ function deedsOf({ name, state, status }: NodeView, all: LabState, busy: boolean
       disabled: busy,
     });
   if (state === "stopped") return deed("start", "Start");
-  if (state === "frozen") return [deed("thaw", "Thaw"), deed("kill", "Kill")];
+  if (state === "frozen") return [deed("thaw", "Unfreeze"), deed("kill", "Kill")];
   return [
     deed("stop", "Stop"),
     deed("freeze", "Freeze"),
@@ -95,6 +97,6 @@ function deedsOf({ name, state, status }: NodeView, all: LabState, busy: boolean
     !all.partitioned &&
       leaderOf(all) === undefined &&
       status !== undefined &&
-      deed("promote", "Let it lead"),
+      deed("promote", "Promote"),
   ];
 }

@@ -1,16 +1,17 @@
-/** The card with which a person writes a key, and chooses the one that all nodes are asked for. */
+/** The card for writing a key. It also selects the key whose value each node shows. */
+import { count } from "../../base/words.ts";
 import type { Fields, PageParts } from "../page.ts";
 import { answerArea, card, failureNote, field, type Note, select } from "../parts.ts";
 import { h, type Tree } from "../tree.ts";
 import type { LabCard } from "./lab-card.ts";
 import { type LabState, leaderOf, type NodeView } from "./lab-state.ts";
 
-const EACH_NODE = "Each node says what it holds at this key.";
-const ANY_WORKER = "Any worker takes it, and passes it on to the one that leads this key.";
+const EACH_NODE = "Each node shows its own value for this key.";
+const ANY_WORKER = "Any worker accepts the write and forwards it to the key's primary.";
 
 export interface WriteCardOptions extends Pick<PageParts, "ask" | "redraw"> {
   readonly state: () => LabState;
-  /** Shows what the nodes hold by now. */
+  /** Reloads the values that the nodes hold. */
   readonly refresh: () => Promise<void>;
 }
 
@@ -23,7 +24,7 @@ export class WriteCard implements LabCard {
     this.#options = options;
   }
 
-  /** The key whose values are shown; may be empty. */
+  /** The key whose values are shown. May be empty. */
   get key(): string {
     return this.#key;
   }
@@ -38,7 +39,7 @@ export class WriteCard implements LabCard {
 
   view(): Tree {
     const state = this.#options.state();
-    const takers = takersOf(state);
+    const writable = writableNodes(state);
     return card(
       "Write",
       {},
@@ -51,13 +52,13 @@ export class WriteCard implements LabCard {
           h("input", { id: "key", name: "key", value: "greeting", "data-input": "look" }),
         ),
         field("value", "Value", h("input", { id: "value", name: "value", value: "hello" })),
-        takers.length > 1 &&
+        writable.length > 1 &&
           field(
             "at",
-            "At",
+            "Send to",
             select({
               ...{ id: "at", name: "at", chosen: leaderOf(state)?.name ?? "" },
-              choices: takers.map(({ name }) => ({ value: name, label: name })),
+              choices: writable.map(({ name }) => ({ value: name, label: name })),
             }),
           ),
         h("p", { class: "hint" }, state.partitioned ? ANY_WORKER : EACH_NODE),
@@ -69,9 +70,13 @@ export class WriteCard implements LabCard {
 
   async #write({ key, value, at }: Fields): Promise<void> {
     const { ask, redraw, state, refresh } = this.#options;
-    const node = at ?? (leaderOf(state()) ?? takersOf(state())[0])?.name;
+    const node = at ?? (leaderOf(state()) ?? writableNodes(state())[0])?.name;
     if (node === undefined) {
-      this.#note = { tone: "refused", title: "Nobody leads,", sentence: "so nobody takes writes." };
+      this.#note = {
+        tone: "refused",
+        title: "There is no leader,",
+        sentence: "so no node accepts writes.",
+      };
       redraw();
       return;
     }
@@ -80,12 +85,12 @@ export class WriteCard implements LabCard {
     const body = JSON.stringify({ node, key, value });
     const reply = await ask({ method: "POST", path: "/lab/write", body });
     const { acks, required, version } = reply.body;
-    const others = state().partitioned ? "other copies" : "followers";
+    const others = count(Number(acks), state().partitioned ? "other replica" : "follower");
     this.#note = reply.ok
       ? {
           tone: "ok",
           title: `Written in ${Math.round(reply.ms)} ms.`,
-          sentence: `Version ${version}; ${acks} ${others} had it, ${required} had to.`,
+          sentence: `Version ${version}. Confirmed by ${others} (${required} required).`,
         }
       : failureNote(reply, { isWrite: true });
     await refresh();
@@ -93,7 +98,7 @@ export class WriteCard implements LabCard {
   }
 }
 
-/** Who may be asked to write: any worker, or whoever thinks that it leads; two are worth a try. */
-function takersOf({ nodes, partitioned }: LabState): readonly NodeView[] {
+/** The nodes to offer for a write: all workers, or every node that claims to be the leader. */
+function writableNodes({ nodes, partitioned }: LabState): readonly NodeView[] {
   return nodes.filter(({ status }) => status?.role === (partitioned ? "worker" : "leader"));
 }

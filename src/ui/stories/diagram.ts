@@ -1,14 +1,14 @@
 /**
- * The space-time diagram: a lane for the client and for each node, time from top to bottom, an
- * arrow for each message. A lane shows what its node is: thick while it leads, dashed while empty.
+ * The space-time diagram. The client and each node have a lane, time runs downward, and each
+ * message is an arrow. A lane is thick while its node is the leader and dashed while it is empty.
  */
 import { h, type TreeElement } from "../tree.ts";
-import { type Arrow, CLIENT, rowsOf, type Telling, type ToldNode } from "./story.ts";
+import { type Arrow, CLIENT, type NodeState, rowsOf, type StoryRun } from "./story.ts";
 
-/** CSS pixels. */
+/** In CSS pixels. */
 const ROW = 38;
 const TOP = 14;
-/** How much lower an arrow ends than it begins, where it arrives within its row. */
+/** How far an arrow descends if it arrives within its own row. */
 const FALL = 24;
 const HEAD = 7;
 
@@ -18,34 +18,35 @@ interface Point {
 }
 
 export interface DiagramOptions {
-  readonly telling: Telling;
-  /** Each node at each step. */
-  readonly states: readonly (readonly ToldNode[])[];
-  /** What comes later is not shown yet. */
+  readonly run: StoryRun;
+  /** The state of each node at each step. */
+  readonly states: readonly (readonly NodeState[])[];
+  /** The current step. Later steps are not drawn. */
   readonly step: number;
   readonly width: number;
-  /** The step in which the mistake is made. */
+  /** The step in which the bug occurs. */
   readonly slip: number | undefined;
 }
 
-export function diagram({ telling, states, step, width, slip }: DiagramOptions): TreeElement {
-  const { steps } = telling;
+export function diagram({ run, states, step, width, slip }: DiagramOptions): TreeElement {
+  const { steps } = run;
   const lanes = (states[0]?.length ?? 0) + 1;
   const height = TOP + rowsOf(steps) * ROW + TOP;
   const rows = steps.slice(0, step + 1).flatMap(({ signs }, index) => {
     return signs.map((sign) => ({ sign, nodes: states[index] ?? [] }));
   });
-  const slips = slip === undefined ? [] : [0, 1].map((more) => rowsOf(steps.slice(0, slip + more)));
+  const bugRows =
+    slip === undefined ? [] : [0, 1].map((more) => rowsOf(steps.slice(0, slip + more)));
   const now = rowsOf(steps.slice(0, step));
   const at = (lane: number, row: number, fall = 0): Point => ({
     x: ((lane - CLIENT + 0.5) * width) / lanes,
     y: TOP + row * ROW + fall,
   });
-  const seen = telling.arrows.filter(({ leaves }) => leaves < rows.length);
+  const seen = run.arrows.filter(({ leaves }) => leaves < rows.length);
   return h(
     "svg",
     { class: "diagram", width, height, viewBox: `0 0 ${width} ${height}`, role: "img" },
-    h("title", {}, telling.steps[step]?.text ?? ""),
+    h("title", {}, run.steps[step]?.text ?? ""),
     steps.slice(0, step + 1).map(({ tone, signs }, index) => {
       const y = TOP + rowsOf(steps.slice(0, index)) * ROW - 5;
       const band = { x: 0, y, width, height: signs.length * ROW };
@@ -61,10 +62,10 @@ export function diagram({ telling, states, step, width, slip }: DiagramOptions):
       const isRepeated = seen.slice(0, index).some(({ leaves, from, label }) => {
         return leaves === arrow.leaves && from === arrow.from && label === arrow.label;
       });
-      const [from = Infinity, to = 0] = slips;
-      const isSlip = arrow.leaves >= from && arrow.leaves < to;
+      const [from = Infinity, to = 0] = bugRows;
+      const isBugStep = arrow.leaves >= from && arrow.leaves < to;
       return arrowShape({
-        arrow: isSlip ? { ...arrow, tone: "bad" } : arrow,
+        arrow: isBugStep ? { ...arrow, tone: "bad" } : arrow,
         index,
         shown: { now, end: rows.length },
         at,
@@ -77,7 +78,7 @@ export function diagram({ telling, states, step, width, slip }: DiagramOptions):
 type At = (lane: number, row: number, fall?: number) => Point;
 
 function laneLines(of: {
-  readonly rows: readonly { readonly nodes: readonly ToldNode[] }[];
+  readonly rows: readonly { readonly nodes: readonly NodeState[] }[];
   readonly at: At;
 }): TreeElement[] {
   const { rows, at } = of;
@@ -98,10 +99,10 @@ function laneLines(of: {
 function arrowShape(of: {
   readonly arrow: Arrow;
   readonly index: number;
-  /** The rows of this step, which is the last one that is shown. */
+  /** The rows of the current step. */
   readonly shown: { readonly now: number; readonly end: number };
   readonly at: At;
-  /** The same went to somebody else in this step: its label is enough. */
+  /** The same message went to another node in this row, so one label is enough. */
   readonly isRepeated: boolean;
 }): TreeElement {
   const { arrow, index, shown, at, isRepeated } = of;
@@ -109,7 +110,7 @@ function arrowShape(of: {
   const isHere = arrives !== null && arrives < shown.end;
   const start = at(from, leaves);
   const goal = at(to, isHere ? arrives : leaves, FALL);
-  // What has not arrived is shown half-way.
+  // A message that has not arrived is drawn halfway.
   const end = isHere ? goal : { x: (start.x + goal.x) / 2, y: (start.y + goal.y) / 2 };
   const now = leaves >= shown.now || (isHere && arrives >= shown.now) ? " now" : "";
   const state = isHere ? "" : " waiting";
@@ -124,7 +125,7 @@ function arrowShape(of: {
   );
 }
 
-/** Above the line, nearer to where it goes: several may leave at one place. */
+/** Puts the label above the line and nearer its end, because arrows may share a starting point. */
 function labelPlace(start: Point, end: Point): { x: string; y: string } {
   const share = 0.62;
   const x = start.x + share * (end.x - start.x);

@@ -1,14 +1,14 @@
-/** Starts the page of stories in the browser. The stories are part of its script. */
+/** The browser entry point of the stories page. The stories are bundled into its script. */
 import { patch } from "../patch.ts";
-import { type Kept, unpack } from "./kept.ts";
-import { Theatre } from "./theatre.ts";
-import told from "./told.json";
+import { type Packed, unpack } from "./packed.ts";
+import { Player } from "./player.ts";
+import recorded from "./told.json";
 
 const root = document.body;
 let drawing = false;
 
-const theatre = new Theatre({
-  stories: (told as unknown as readonly Kept[]).map(unpack),
+const player = new Player({
+  stories: (recorded as unknown as readonly Packed[]).map(unpack),
   redraw,
   after(ms, call) {
     const timer = setTimeout(call, ms);
@@ -22,10 +22,10 @@ function redraw(): void {
   drawing = true;
   requestAnimationFrame(() => {
     drawing = false;
-    patch(root, theatre.view());
-    document.title = theatre.title();
-    if (location.hash.slice(1) !== theatre.place) {
-      history.replaceState(null, "", `#${theatre.place}`);
+    patch(root, player.view());
+    document.title = player.title();
+    if (location.hash.slice(1) !== player.place) {
+      history.replaceState(null, "", `#${player.place}`);
     }
     const slider = document.querySelector<HTMLInputElement>("input[type=range]");
     if (slider !== null) slider.value = slider.getAttribute("value") ?? "0";
@@ -33,7 +33,7 @@ function redraw(): void {
   });
 }
 
-/** Scrolls the diagram and never the page, so that the sentence stays where it is read. */
+/** Scrolls only the diagram, never the page, so that the caption stays in place. */
 function followStep(): void {
   const room = document.querySelector(".room");
   const row = document.querySelector(".row.now");
@@ -45,17 +45,17 @@ function followStep(): void {
 
 document.addEventListener("click", ({ target }) => {
   const pressed = (target as Element).closest<HTMLElement>("button[data-do]");
-  if (pressed !== null) theatre.act(pressed.dataset.do ?? "", { ...pressed.dataset });
+  if (pressed !== null) player.act(pressed.dataset.do ?? "", { ...pressed.dataset });
 });
 
 document.addEventListener("change", ({ target }) => {
   const { id, value } = target as HTMLSelectElement;
-  if (id === "story" || id === "speed") theatre.act(id, { value });
+  if (id === "story" || id === "speed") player.act(id, { value });
 });
 
 document.addEventListener("input", ({ target }) => {
   const { type, value } = target as HTMLInputElement;
-  if (type === "range") theatre.act("seek", { value });
+  if (type === "range") player.act("seek", { value });
 });
 
 const KEYS: Readonly<Record<string, string>> = {
@@ -63,8 +63,8 @@ const KEYS: Readonly<Record<string, string>> = {
   ...{ " ": "play", m: "version", M: "version" },
 };
 
-/** A button takes the space bar itself; a slider takes the arrows, and does the same with them. */
-const TAKERS: Readonly<Record<string, string>> = {
+/** The elements that handle a key themselves. By default, these are selects and inputs. */
+const KEY_HANDLERS: Readonly<Record<string, string>> = {
   ...{ " ": "select, input, button", m: "select", M: "select" },
 };
 
@@ -72,22 +72,22 @@ document.addEventListener("keydown", (event) => {
   const { key, target, ctrlKey, metaKey, altKey } = event;
   const name = KEYS[key];
   if (name === undefined || ctrlKey || metaKey || altKey) return;
-  if ((target as Element).matches(TAKERS[key] ?? "select, input")) return;
+  if ((target as Element).matches(KEY_HANDLERS[key] ?? "select, input")) return;
   event.preventDefault();
-  theatre.act(name, {});
+  player.act(name, {});
 });
 
 addEventListener("hashchange", () => {
-  if (location.hash.slice(1) !== theatre.place) {
-    theatre.go(decodeURIComponent(location.hash.slice(1)));
+  if (location.hash.slice(1) !== player.place) {
+    player.go(decodeURIComponent(location.hash.slice(1)));
     redraw();
   }
 });
 
 new ResizeObserver(() => {
   const room = document.querySelector("[data-measure]");
-  if (room !== null) theatre.act("resize", { width: String(Math.floor(room.clientWidth)) });
+  if (room !== null) player.act("resize", { width: String(Math.floor(room.clientWidth)) });
 }).observe(root);
 
-theatre.go(decodeURIComponent(location.hash.slice(1)));
+player.go(decodeURIComponent(location.hash.slice(1)));
 redraw();

@@ -1,12 +1,12 @@
-/** A story as it is told: plain data, recorded by the simulator (test/simulation/stories). */
+/** The data model of a story, as recorded by the simulator (test/simulation/stories). */
 
-/** A node at one step. */
-export interface ToldNode {
+/** A node's state at one step. */
+export interface NodeState {
   readonly role: "leader" | "follower" | "candidate" | "down" | "controller";
   readonly epoch: number;
-  /** It has lost what it held, or never had it. */
+  /** Whether the node has no stored state. */
   readonly blank: boolean;
-  /** What a local reader is shown there, by key. */
+  /** What a local read at this node returns, by key. */
   readonly shows: Readonly<Record<string, string>>;
 }
 
@@ -16,13 +16,15 @@ export interface Step {
   /** One or two sentences. */
   readonly text: string;
   readonly tone: Tone;
-  /** The rows that it has in the diagram: a few words for each, empty where an arrow says it. */
+  /**
+   * A short label for each of the step's rows in the diagram. It is empty if the row has an arrow.
+   */
   readonly signs: readonly string[];
-  /** The nodes that have changed since the step before, by their number. */
-  readonly nodes: Readonly<Record<string, ToldNode>>;
+  /** The nodes that changed since the previous step, by slot. */
+  readonly nodes: Readonly<Record<string, NodeState>>;
 }
 
-/** The lane of the client; nodes have their number. */
+/** The client's lane. A node's lane is its slot. */
 export const CLIENT = -1;
 
 export interface Arrow {
@@ -30,47 +32,47 @@ export interface Arrow {
   readonly to: number;
   readonly label: string;
   readonly tone: Tone;
-  /** The rows, of all steps, in which it leaves and arrives; null: it never does. */
+  /** The rows, counted over all steps, in which it leaves and arrives. Null if it never arrives. */
   readonly leaves: number;
   readonly arrives: number | null;
 }
 
-export interface Telling {
+export interface StoryRun {
   readonly steps: readonly Step[];
   readonly arrows: readonly Arrow[];
-  /** The promise that was broken, as the simulator names it. */
+  /** A description of the violation, or null if all guarantees held. */
   readonly broken: string | null;
 }
 
-/** How many rows these steps have. */
+/** The total number of rows in these steps. */
 export function rowsOf(steps: readonly Step[]): number {
   return steps.reduce((rows, { signs }) => rows + signs.length, 0);
 }
 
-/** One telling with a mistake built in, and one of the same schedule without it. */
+/** Two runs of the same schedule: one with an injected bug and one without. */
 export interface Story extends Play {
-  /** The mistake, as the simulator names it. */
-  readonly mistake: string;
-  /** What goes wrong by it, where it does. */
+  /** The ID of the injected bug. */
+  readonly bug: string;
+  /** What the bug does. It is shown at the step where the bug occurs. */
   readonly slip: string;
-  readonly withMistake: Telling;
+  readonly withBug: StoryRun;
 }
 
-/** A classic situation, without any mistake. */
+/** A textbook scenario without an injected bug. */
 export interface Classic extends Play {
-  readonly withMistake?: never;
+  readonly withBug?: never;
 }
 
 interface Play {
-  /** The schedule that is played. */
+  /** The name of the schedule. */
   readonly name: string;
   readonly title: string;
   readonly about: string;
-  /** What saves the day; of a classic situation, what it teaches. */
-  readonly cure: string;
+  /** How kvnode prevents the violation or, for a textbook scenario, what it teaches. */
+  readonly takeaway: string;
   readonly nodes: number;
-  /** What they are called; absent: node 0, node 1, … */
+  /** The names of the nodes. The default is node 0, node 1 and so on. */
   readonly lanes?: readonly string[];
   readonly writeQuorum: number;
-  readonly withoutMistake: Telling;
+  readonly withoutBug: StoryRun;
 }

@@ -1,14 +1,14 @@
 /**
- * A story while it is made: beats, the smallest things that can be told, each with all lanes as
- * they are then. Several may become one step (shorten.ts).
+ * The draft of a story. A beat is the smallest event that can be narrated, together with the state
+ * of all nodes at that time. shorten.ts merges beats into steps.
  */
-import type { ToldNode, Tone } from "../../../src/ui/stories/story.ts";
+import type { NodeState, Tone } from "../../../src/ui/stories/story.ts";
 import type { Way } from "../world/cuts.ts";
-import type { Answer, Question } from "./happenings.ts";
+import type { Answer, Question } from "./events.ts";
 import type { Cast } from "./names.ts";
 import type { Words } from "./words.ts";
 
-export type Tells =
+export type BeatContent =
   | { readonly kind: "text"; readonly text: string; readonly sign: string }
   | { readonly kind: "leads"; readonly node: number; readonly text: string }
   | { readonly kind: "steps-down"; readonly node: number; readonly text: string }
@@ -17,12 +17,12 @@ export type Tells =
   | { readonly kind: "starts"; readonly node: number }
   | { readonly kind: "ways"; readonly does: "cut" | "open"; readonly ways: readonly Way[] }
   | { readonly kind: "sends"; readonly from: number; readonly to: number; readonly words: Words }
-  /** A message that was sent some beats ago arrives. */
+  /** The arrival of a message that was sent several beats earlier. */
   | { readonly kind: "late"; readonly arrow: DraftArrow }
   | {
       readonly kind: "asks";
       readonly slot: number;
-      /** The name of that place. */
+      /** The display name of that node. */
       readonly where: string;
       readonly question: Question;
     }
@@ -34,9 +34,9 @@ export type Tells =
     };
 
 export interface Beat {
-  readonly tells: Tells;
+  readonly content: BeatContent;
   readonly tone: Tone;
-  nodes: readonly ToldNode[];
+  nodes: readonly NodeState[];
 }
 
 export interface DraftArrow {
@@ -44,27 +44,27 @@ export interface DraftArrow {
   readonly to: number;
   readonly items: readonly string[];
   readonly tone: Tone;
-  /** The type of the message; of a client's, what it is. */
+  /** The message type, or `asks` or `hears` for a client's request or response. */
   readonly type: string;
   readonly leaves: Beat;
   arrives: Beat | null;
-  /** Nothing came through there when it left. */
+  /** Whether the link was cut when the message was sent. */
   readonly wasCut: boolean;
 }
 
-/** Beats of one kind. */
-export type BeatOf<Kind extends Tells["kind"]> = Beat & {
-  readonly tells: Extract<Tells, { kind: Kind }>;
+/** A beat of the given kind. */
+export type BeatOf<Kind extends BeatContent["kind"]> = Beat & {
+  readonly content: Extract<BeatContent, { kind: Kind }>;
 };
 
-export function isBeat<Kind extends Tells["kind"]>(
+export function isBeat<Kind extends BeatContent["kind"]>(
   beat: Beat | undefined,
   kind: Kind,
 ): beat is BeatOf<Kind> {
-  return beat?.tells.kind === kind;
+  return beat?.content.kind === kind;
 }
 
-/** What a story is made of before it is shortened. */
+/** A story before it is shortened. */
 export interface Draft {
   readonly beats: readonly Beat[];
   readonly arrows: readonly DraftArrow[];

@@ -1,12 +1,12 @@
 /**
- * The classic situations of replication, as they are without any mistake (*Designing Data-Intensive
- * Applications*, chapter 5): what each shows, and the schedule that is played. The simulator's own
- * schedules look for faults; in these there is none.
+ * The textbook scenarios of replication, which have no injected bug (*Designing Data-Intensive
+ * Applications*, chapter 5). Each has its own text and schedule, because the simulator's schedules
+ * are written to expose bugs.
  */
 import type { Story } from "../../../src/ui/stories/story.ts";
 import type { StoryStage } from "./story-stage.ts";
 
-export interface Classic extends Pick<Story, "title" | "about" | "cure"> {
+export interface Classic extends Pick<Story, "title" | "about" | "takeaway"> {
   readonly writeQuorum: number;
   readonly play: (stage: StoryStage) => void;
 }
@@ -17,12 +17,11 @@ export const CLASSICS = {
   "replication-lag": {
     title: "Replication lag",
     about:
-      "A write is acknowledged when one follower has it. The other one gets it a little later, " +
-      "and until then the two give different answers.",
-    cure:
-      "The copies agree again as soon as no write is under way: eventual consistency. Nothing " +
-      "says " +
-      "how soon that is.",
+      "A write is acknowledged as soon as one follower has it. The other follower receives " +
+      "it a little later. Until then, the two return different values.",
+    takeaway:
+      "The replicas agree again once no write is in flight. This is eventual consistency, " +
+      "and it gives no guarantee of how soon that happens.",
     writeQuorum: 1,
     play(stage) {
       const arrive = stage.slow(0, 2);
@@ -38,11 +37,12 @@ export const CLASSICS = {
   "own-writes": {
     title: "Reading your own writes",
     about:
-      "A client writes, and reads at a follower that does not have the write yet: as if it had " +
-      "never written. Then it asks for what is at least as new as its write.",
-    cure:
-      "Each write is answered with its version. With ?atleast= and that version a follower waits " +
-      "until it has the write.",
+      "A client writes a value, then reads from a follower that does not have it yet, so " +
+      "the write seems to be lost. The client then asks for a value at least as new as its " +
+      "own write.",
+    takeaway:
+      "Every write returns its version. When a read passes that version as ?atleast=, the " +
+      "follower waits until it has the write.",
     writeQuorum: 1,
     play(stage) {
       writtenEverywhere(stage);
@@ -58,10 +58,10 @@ export const CLASSICS = {
   "monotonic-reads": {
     title: "Monotonic reads",
     about:
-      "A client reads at one follower, and then at another one that is behind. For this client " +
-      "time goes backwards.",
-    cure:
-      "Always ask the same node; or hand the version that you have seen to the next one, with " +
+      "A client reads from one follower, then from another that lags behind. For this " +
+      "client, time goes backward.",
+    takeaway:
+      "To avoid this, always read from the same node, or pass the last version you saw as " +
       "?atleast=.",
     writeQuorum: 1,
     play(stage) {
@@ -79,12 +79,11 @@ export const CLASSICS = {
   "quorum-of-none": {
     title: "Asynchronous: a failover loses a write",
     about:
-      "With a write quorum of 0 a write is acknowledged before any follower has it. That is " +
-      "fast, " +
-      "and then the leader dies.",
-    cure:
-      "With a quorum of 0 an acknowledged write is as safe as one node. With 1, the client would " +
-      "have been told only when a follower had it too.",
+      "With a write quorum of 0, a write is acknowledged before any follower has it. That " +
+      "is fast, but here the leader crashes right afterward.",
+    takeaway:
+      "With a quorum of 0, an acknowledged write is only as safe as a single node. With a " +
+      "quorum of 1, it would not have been acknowledged until a follower had it too.",
     writeQuorum: 0,
     play(stage) {
       writtenEverywhere(stage);

@@ -1,32 +1,34 @@
-/** What clients ask and hear, in words. */
+/** Describes clients' requests and responses in words. */
 import type { Tone } from "../../../src/ui/stories/story.ts";
-import { ABSENT, type Answer, type Part, type Question } from "./happenings.ts";
+import { ABSENT, type Answer, type Part, type Question } from "./events.ts";
 import { listOf } from "./names.ts";
 
-/** `k0 = w0`, `no k0` */
-export function standing(key: string, value: string): string {
+/** For example, `k0 = w0` or `no k0`. */
+export function stateText(key: string, value: string): string {
   return value === ABSENT ? `no ${key}` : `${key} = ${value}`;
 }
 
-/** `k0 is w0`, `k0 is not there` */
+/** For example, `k0 is w0` or `k0 does not exist`. */
 export function found(key: string, value: string): string {
-  return `${key} is ${value === ABSENT ? "not there" : value}`;
+  return `${key} ${value === ABSENT ? "does not exist" : `is ${value}`}`;
 }
 
-/** For an arrow, which has little room. */
+/** Abbreviates a list to fit an arrow's label. */
 export function shortList(items: readonly string[]): string {
-  const keys = items.map((item) => item.replace(/ (=|removed).*$/, ""));
+  const keys = items.map((item) => item.replace(/ (=|deleted).*$/, ""));
   const told = keys.length > 4 ? [...keys.slice(0, 3), "…"] : keys;
   return (items.length > 2 ? told : items).join(", ");
 }
 
-const VERBS = { read: "reads", write: "writes", delete: "removes", add: "adds" } as const;
+const VERBS = { read: "reads", write: "writes", delete: "deletes", add: "adds" } as const;
 
 function partText({ does, key, value }: Part): string {
   return does === "write" ? `${key} = ${value}` : does === "add" ? `${value} to ${key}` : key;
 }
 
-/** `reads tc and writes ta = first and tb = first in one batch, if tc is not there` */
+/**
+ * For example, `reads tc and writes ta = first and tb = first in one batch, if tc does not exist`.
+ */
 function questionText({ parts, condition, atLeast }: Question): string {
   const kinds = [...new Set(parts.map(({ does }) => does))];
   const said = kinds.map((kind) => {
@@ -34,11 +36,11 @@ function questionText({ parts, condition, atLeast }: Question): string {
   });
   const batch = parts.length > 1 ? " in one batch" : "";
   const only = condition ? `, if ${found(condition.key, condition.value)}` : "";
-  const newness = atLeast === undefined ? "" : `, at least as new as ${atLeast},`;
+  const newness = atLeast === undefined ? "" : `, asking for ${atLeast} or newer,`;
   return `${listOf(said)}${batch}${only}${newness}`;
 }
 
-/** What was asked at one place, one thing after the other. */
+/** Describes consecutive requests to one node. */
 export function askedText(questions: readonly Question[], where: string): string {
   const phrases: string[] = [];
   let plain: string[] = [];
@@ -58,59 +60,59 @@ export function askedText(questions: readonly Question[], where: string): string
   endPlain();
   const what = phrases.join(", and then ");
   const comma = what.includes(" if ") || phrases.length > 1 ? "," : "";
-  return `A client ${what}${comma} at ${where}`;
+  return `A client ${what}${comma} on ${where}`;
 }
 
 export function askedLabel({ parts, condition, atLeast }: Question): string {
   const items = parts.map(({ does, key, value }) => {
     const least = atLeast === undefined ? "" : ` ≥ ${atLeast}`;
-    const text = { read: `${key}${least}?`, write: `${key} = ${value}`, delete: `${key} removed` };
+    const text = { read: `${key}${least}?`, write: `${key} = ${value}`, delete: `${key} deleted` };
     return does === "add" ? `${key} + ${value}` : text[does];
   });
-  const only = condition ? `if ${standing(condition.key, condition.value)}: ` : "";
+  const only = condition ? `if ${stateText(condition.key, condition.value)}: ` : "";
   return `${only}${shortList(items)}`;
 }
 
-export interface Heard {
+export interface ResponseWords {
   readonly label: string;
   readonly text: string;
   readonly tone: Tone;
 }
 
-export function heardWords({ parts, condition }: Question, answer: Answer): Heard {
+export function responseWords({ parts, condition }: Question, answer: Answer): ResponseWords {
   switch (answer.outcome) {
     case "refused":
-      return { label: "refused", text: "The client is told that it was refused.", tone: "plain" };
+      return { label: "refused", text: "The client's request is refused.", tone: "plain" };
     case "unknown": {
       const [part] = parts;
-      const what = part?.does === "write" && parts.length === 1 ? partText(part) : "it";
-      const text = `The client is told that nobody can say yet whether ${what} stays.`;
+      const what = part?.does === "write" && parts.length === 1 ? partText(part) : "its request";
+      const text = `The client is told that the outcome of ${what} is unknown.`;
       const isRead = parts.every(({ does }) => does === "read");
       return {
         label: "unknown",
-        text: isRead ? "The client gets no answer." : text,
+        text: isRead ? "The read fails instead of returning a value." : text,
         tone: "plain",
       };
     }
     case "failed": {
       const { key, value } = { key: condition?.key ?? "", value: answer.found[0] ?? ABSENT };
-      const text = `The client is told that nothing was done, since ${found(key, value)}.`;
-      return { label: `no: ${standing(key, value)}`, text, tone: "plain" };
+      const text = `The precondition fails, and the client is told that ${found(key, value)}.`;
+      return { label: `failed: ${stateText(key, value)}`, text, tone: "plain" };
     }
     default:
       return doneWords(parts, answer.found);
   }
 }
 
-function doneWords(parts: readonly Part[], values: readonly string[]): Heard {
+function doneWords(parts: readonly Part[], values: readonly string[]): ResponseWords {
   const read = parts.flatMap(({ does, key }, index) => {
     return does === "read" ? [{ key, value: values[index] ?? ABSENT }] : [];
   });
   if (read.length < parts.length) {
-    const text = "The client is told that it is done: from here on it is a promise.";
-    return { label: "done", text, tone: "good" };
+    const text = "The client's write is now acknowledged.";
+    return { label: "ok", text, tone: "good" };
   }
-  const label = shortList(read.map(({ key, value }) => standing(key, value)));
+  const label = shortList(read.map(({ key, value }) => stateText(key, value)));
   const what = listOf(read.map(({ key, value }) => found(key, value)));
-  return { label, text: `The client is told that ${what}.`, tone: "good" };
+  return { label, text: `The response says that ${what}.`, tone: "good" };
 }

@@ -1,6 +1,8 @@
-/** What a client finds in the end, and which writes are gone that nobody was promised. */
-import { found, standing } from "./client-words.ts";
-import { ABSENT, type Answer, type Question } from "./happenings.ts";
+/**
+ * The last sentence of a story: what a client reads, and which unacknowledged writes were dropped.
+ */
+import { found } from "./client-words.ts";
+import { ABSENT, type Answer, type Question } from "./events.ts";
 import { listOf } from "./names.ts";
 
 export class Closing {
@@ -17,7 +19,7 @@ export class Closing {
     this.#answered.push({ question, answer });
   }
 
-  /** Of the last read: what it found, and what had been acknowledged by then. */
+  /** Contrasts the last read's result with what the client had been told before. */
   staleText(): string {
     const reads = this.#answered.filter(({ question }) => {
       return question.parts.every(({ does }) => does === "read");
@@ -25,22 +27,22 @@ export class Closing {
     const [read] = reads.slice(-1);
     const [part] = read?.question.parts ?? [];
     if (read === undefined || part === undefined) {
-      return "What clients were told does not fit together.";
+      return "The responses to the clients contradict each other.";
     }
-    const told = standing(part.key, read.answer.found[0] ?? ABSENT);
+    const told = found(part.key, read.answer.found[0] ?? ABSENT);
     const known = this.#answered.slice(0, this.#answered.indexOf(read)).flatMap((earlier) => {
       const { parts, condition } = earlier.question;
       const { outcome, found: values } = earlier.answer;
       const written = parts.find(({ key, does }) => key === part.key && does === "write");
-      if (written !== undefined && outcome === "ok") return standing(part.key, written.value);
+      if (written !== undefined && outcome === "ok") return found(part.key, written.value);
       const isAbout = condition?.key === part.key || parts[0]?.key === part.key;
-      return isAbout && outcome !== "unknown" ? standing(part.key, values[0] ?? ABSENT) : [];
+      return isAbout && outcome !== "unknown" ? found(part.key, values[0] ?? ABSENT) : [];
     });
     const before = known.at(-1) ?? "";
-    return `The client is told ${told}, after it was told that ${before} holds.`;
+    return `The client was told that ${before}, but a later read found that ${told}.`;
   }
 
-  /** The end of a sentence, where there is something to say. */
+  /** The final values as the end of a sentence, or "" if there are none. */
   text(values: Readonly<Record<string, string>>): string {
     const parts = this.#questions.flatMap((question) => question.parts);
     const keys = [...new Set(parts.map(({ key }) => key))].filter((key) => key in values);
@@ -49,10 +51,10 @@ export class Closing {
     }
     const finds = listOf(keys.map((key) => found(key, values[key] ?? ABSENT)));
     const gone = keys.flatMap((key) => this.#goneAt(key, values[key] ?? ABSENT));
-    return `: a client now finds that ${finds}${goneText(gone)}`;
+    return `: a final read finds that ${finds}${goneText(gone)}`;
   }
 
-  /** The last write to this key, if nobody was told that it is done and it has left no trace. */
+  /** Returns the last write to this key if it was never acknowledged and did not take effect. */
   #goneAt(key: string, value: string): string[] {
     const writes = this.#questions.flatMap(({ id, parts }) => {
       const outcome = this.#outcomes.get(id);
@@ -72,8 +74,8 @@ function goneText(writes: readonly string[]): string {
     case 0:
       return "";
     case 1:
-      return `; ${writes[0]} is gone, and was never acknowledged`;
+      return ` (${writes[0]} was dropped, but it was never acknowledged)`;
     default:
-      return `; ${listOf(writes)} are gone, and were never acknowledged`;
+      return ` (${listOf(writes)} were dropped, but they were never acknowledged)`;
   }
 }

@@ -1,11 +1,11 @@
-/** A cluster's stage whose play is recorded, see story-stage.ts. */
+/** A ClusterStage that records its schedule for a story; see story-stage.ts. */
 import type { Clients } from "../partitioned/clients.ts";
 import { ClusterStage } from "../partitioned/schedules/stage.ts";
 import type { ClusterWorld } from "../partitioned/world/cluster-world.ts";
 import type { Heal } from "../schedules/play-stage.ts";
 import type { LoggedOperation } from "../truth/operation-log.ts";
 import type { Way } from "../world/cuts.ts";
-import type { NodeDeed } from "./happenings.ts";
+import type { NodeAction } from "./events.ts";
 import { plainConversation } from "./questions.ts";
 import type { Recorder } from "./recorder.ts";
 
@@ -50,7 +50,7 @@ export class ClusterStoryStage extends ClusterStage {
 
   override ask(letter: string, kind: LoggedOperation["kind"], key: string): () => boolean {
     const answered = super.ask(letter, kind, key);
-    // Others are written only so that time goes on.
+    // Other keys are written only to advance the simulation.
     if (key === this.key) {
       const operation = this.world.log.operations.at(-1) as LoggedOperation;
       this.#recorder.asked(this.at(letter).slot, plainConversation(operation));
@@ -58,7 +58,7 @@ export class ClusterStoryStage extends ClusterStage {
     return answered;
   }
 
-  #did(does: Exclude<NodeDeed["does"], "quorum" | "misname">, letter: string): void {
+  #did(does: Exclude<NodeAction["does"], "quorum" | "misname">, letter: string): void {
     this.#recorder.did({ does, node: this.slotOf(letter) });
   }
 }

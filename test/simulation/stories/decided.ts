@@ -1,16 +1,16 @@
 /**
- * What the controller tells workers. A decision is told as a story's step when somebody hears it
- * first, and to those whom it makes do something: the one who is to lead, who is to learn, and who
- * may throw its copy away.
+ * Selects the controller's messages that a story shows. A decision appears when it is first sent,
+ * and when it goes to a worker that must act on it: the primary, a learner, or a worker that may
+ * delete its replica.
  */
-import type { Happening } from "./happenings.ts";
+import type { RecordedEvent } from "./events.ts";
 
 export class Decided {
   readonly #told = new Set<string>();
-  /** The generation in which the story begins: everybody knows it. */
+  /** The generation in which the story starts, which all workers already know. */
   #first: number | undefined;
 
-  isNews({ to, message }: Extract<Happening, { kind: "sent" }>): boolean {
+  isRelevant({ to, message }: Extract<RecordedEvent, { kind: "sent" }>): boolean {
     if (message.type !== "decision") {
       return true;
     }

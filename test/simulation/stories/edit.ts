@@ -1,107 +1,112 @@
 /**
- * Makes a story of a recording. Nothing is added to what happened; what does not matter to the
- * clients' keys is left out: pings, the search for a leader, confirmations that repeat themselves.
+ * Turns a recording into a story. It adds nothing, but omits what does not affect the clients'
+ * keys: heartbeats, leader discovery and repeated acks.
  */
-import { CLIENT, type Telling, type ToldNode, type Tone } from "../../../src/ui/stories/story.ts";
-import type { Beat, DraftArrow, Tells } from "./beats.ts";
-import { askedLabel, heardWords } from "./client-words.ts";
+import { CLIENT, type NodeState, type StoryRun, type Tone } from "../../../src/ui/stories/story.ts";
+import { wordsOfAction } from "./action-words.ts";
+import type { Beat, BeatContent, DraftArrow } from "./beats.ts";
+import { askedLabel, responseWords } from "./client-words.ts";
 import { Closing } from "./closing.ts";
+import { CutLinks } from "./cut-links.ts";
 import { Decided } from "./decided.ts";
-import { wordsOfDeed } from "./deed-words.ts";
-import type { Answer, Deed, Happening, Question } from "./happenings.ts";
+import type { Answer, FaultAction, Question, RecordedEvent } from "./events.ts";
 import { type Cast, capital, namesOf } from "./names.ts";
-import { OpenWays } from "./open-ways.ts";
 import type { Recording } from "./record.ts";
 import { shorten } from "./shorten.ts";
-import { promiseOf, wordsOfViolation } from "./verdict-words.ts";
+import { violationOf, wordsOfViolation } from "./verdict-words.ts";
 import { type Words, wordsOf } from "./words.ts";
 
-export function edit(recording: Recording): Telling {
+export function edit(recording: Recording): StoryRun {
   const editor = new Editor(recording);
-  for (const happening of upToTheEnd(recording.happenings)) {
-    editor.take(happening);
+  for (const event of upToTheEnd(recording.events)) {
+    editor.take(event);
   }
   if (recording.rule === undefined && recording.values !== undefined) {
     editor.close(recording.values);
   }
   const { beats, arrows } = editor;
-  return { ...shorten({ beats, arrows, cast: recording.cast }), broken: promiseOf(recording.rule) };
+  return {
+    ...shorten({ beats, arrows, cast: recording.cast }),
+    broken: violationOf(recording.rule),
+  };
 }
 
-/** Ends with the broken promise, behind all that belongs to the same moment. */
-function upToTheEnd(happenings: readonly Happening[]): readonly Happening[] {
-  const at = happenings.findIndex(({ kind }) => kind === "broken");
+/** Cuts the recording at the violation, which is moved after all events of the same moment. */
+function upToTheEnd(events: readonly RecordedEvent[]): readonly RecordedEvent[] {
+  const at = events.findIndex(({ kind }) => kind === "broken");
   if (at === -1) {
-    return happenings;
+    return events;
   }
-  const after = happenings.slice(at + 1);
+  const after = events.slice(at + 1);
   const later = after.findIndex(({ kind }) => kind !== "portrait" && kind !== "answered");
   const sameMoment = later === -1 ? after : after.slice(0, later);
-  return [...happenings.slice(0, at), ...sameMoment, ...happenings.slice(at, at + 1)];
+  return [...events.slice(0, at), ...sameMoment, ...events.slice(at, at + 1)];
 }
 
-function isDecision({ tells }: Beat): boolean {
-  return tells.kind === "sends" && tells.words.kind.startsWith("decision");
+function isDecision({ content }: Beat): boolean {
+  return content.kind === "sends" && content.words.kind.startsWith("decision");
 }
 
-type Sent = Extract<Happening, { kind: "sent" }>;
+type Sent = Extract<RecordedEvent, { kind: "sent" }>;
 
 class Editor {
   readonly beats: Beat[] = [];
   readonly arrows: DraftArrow[] = [];
   readonly #cast: Cast;
-  readonly #nodes: ToldNode[];
-  readonly #ways = new OpenWays();
+  readonly #nodes: NodeState[];
+  readonly #ways = new CutLinks();
   readonly #closing = new Closing();
   readonly #decided = new Decided();
-  /** Keys that somebody writes; what is read besides does not matter. */
+  /** The keys that clients write. Reads of other keys are omitted. */
   readonly #written: ReadonlySet<string>;
-  /** Messages that are told, by their number in the recording. */
+  /** The messages that the story shows, by their ID in the recording. */
   readonly #told = new Map<number, DraftArrow>();
   readonly #slots = new Map<string, number>();
-  /** Ways back on which a confirmation says something new. */
+  /** The links on which the next ack confirms something new. */
   readonly #owed = new Set<string>();
-  /** What a node has said already, so that nobody says it twice. */
+  /** What has already been sent on each link, so that retransmissions are omitted. */
   readonly #said = new Set<string>();
   #healed = false;
-  /** What came to a node after all had healed; told where the node then shows something else. */
+  /**
+   * Messages sent after the faults have ended. They are shown only if they change a node's values.
+   */
   readonly #quiet = new Map<number, { readonly sent: Sent; readonly words: Words }>();
   readonly #brought = new Map<number, { readonly sent: Sent; readonly words: Words }[]>();
-  /** Who was to lead last. */
+  /** The node that was promoted last. */
   #candidate: number | undefined;
 
-  constructor({ nodes, cast, happenings }: Recording) {
-    const unknown: ToldNode = { role: "follower", epoch: 0, blank: true, shows: {} };
+  constructor({ nodes, cast, events }: Recording) {
+    const unknown: NodeState = { role: "follower", epoch: 0, blank: true, shows: {} };
     this.#cast = cast;
     this.#nodes = Array.from({ length: nodes }, () => unknown);
-    const questions = happenings.flatMap((each) => (each.kind === "asked" ? each.question : []));
+    const questions = events.flatMap((each) => (each.kind === "asked" ? each.question : []));
     const writes = questions.flatMap(({ parts }) => parts.filter(({ does }) => does !== "read"));
     this.#written = new Set(writes.map(({ key }) => key));
   }
 
-  take(happening: Happening): void {
-    switch (happening.kind) {
+  take(event: RecordedEvent): void {
+    switch (event.kind) {
       case "portrait":
-        this.#portrait(happening.node, happening.portrait);
+        this.#portrait(event.node, event.portrait);
         break;
       case "deed":
-        this.#done(happening.deed);
+        this.#done(event.action);
         break;
       case "sent":
-        this.#sent(happening);
+        this.#sent(event);
         break;
       case "arrived":
-        this.#arrived(happening.id);
+        this.#arrived(event.id);
         break;
       case "asked":
-        this.#asked(happening.slot, happening.question);
+        this.#asked(event.slot, event.question);
         break;
       case "answered":
-        this.#answered(happening.question, happening.answer);
+        this.#answered(event.question, event.answer);
         break;
       case "broken":
         this.#say(
-          wordsOfViolation(happening.violation, {
+          wordsOfViolation(event.violation, {
             ...{ cast: this.#cast, nodes: this.#nodes, keys: [...this.#written] },
             closing: this.#closing,
           }),
@@ -110,13 +115,13 @@ class Editor {
     }
   }
 
-  /** Ends with what a client reads when all is well again. */
+  /** Ends the story with what a client reads after recovery. */
   close(values: Readonly<Record<string, string>>): void {
-    this.#say(`Every promise was kept${this.#closing.text(values)}.`, "good");
+    this.#say(`All guarantees held${this.#closing.text(values)}.`, "good");
   }
 
-  #beat(tells: Tells, tone: Tone): Beat {
-    const beat = { tells, tone, nodes: [...this.#nodes] };
+  #beat(content: BeatContent, tone: Tone): Beat {
+    const beat = { content, tone, nodes: [...this.#nodes] };
     this.beats.push(beat);
     return beat;
   }
@@ -125,52 +130,52 @@ class Editor {
     return this.#beat({ kind: "text", text, sign }, tone);
   }
 
-  #done(deed: Deed): void {
-    if ("ways" in deed) {
-      const does = deed.does === "cut" ? "cut" : "open";
-      const ways = this.#ways.change(does, deed.ways);
+  #done(action: FaultAction): void {
+    if ("ways" in action) {
+      const does = action.does === "cut" ? "cut" : "open";
+      const ways = this.#ways.change(does, action.ways);
       if (ways.length > 0) {
         this.#beat({ kind: "ways", does, ways }, "fault");
       }
       return;
     }
-    if (deed.does === "slow" || deed.does === "arrive") {
-      // It is no misfortune, and nobody is told when it ends: then the messages arrive.
-      const isSlow = deed.does === "slow";
-      this.#ways.change(isSlow ? "cut" : "open", [deed]);
+    if (action.does === "slow" || action.does === "arrive") {
+      // The end of a delay is not narrated. The messages simply arrive.
+      const isSlow = action.does === "slow";
+      this.#ways.change(isSlow ? "cut" : "open", [action]);
       if (isSlow) {
-        const { text, sign } = wordsOfDeed(deed, this.#cast);
+        const { text, sign } = wordsOfAction(action, this.#cast);
         this.#say(text, "fault", sign);
       }
       return;
     }
-    if (deed.does === "end-play") {
+    if (action.does === "end-play") {
       this.#healed = true;
-      this.#tellOfCandidates();
-      this.#beat({ kind: "ends", ...wordsOfDeed(deed, this.#cast) }, "plain");
-    } else if (deed.does === "kill" || deed.does === "start") {
-      this.#beat({ kind: deed.does === "kill" ? "dies" : "starts", node: deed.node }, "fault");
+      this.#narrateCandidates();
+      this.#beat({ kind: "ends", ...wordsOfAction(action, this.#cast) }, "plain");
+    } else if (action.does === "kill" || action.does === "start") {
+      this.#beat({ kind: action.does === "kill" ? "dies" : "starts", node: action.node }, "fault");
     } else {
-      this.#candidate = deed.does === "promote" ? deed.node : this.#candidate;
-      const { text, sign } = wordsOfDeed(deed, this.#cast);
+      this.#candidate = action.does === "promote" ? action.node : this.#candidate;
+      const { text, sign } = wordsOfAction(action, this.#cast);
       this.#say(text, "fault", sign);
     }
   }
 
-  #tellOfCandidates(): void {
+  #narrateCandidates(): void {
     for (const [slot, { role }] of this.#nodes.entries()) {
       if (role === "candidate" || (slot === this.#candidate && role === "follower")) {
         const who = capital(namesOf(this.#cast, [slot]));
-        this.#say(`${who} does not get enough promises, and so does not lead.`, "good");
+        this.#say(`${who} does not get enough votes to become leader.`, "good");
       }
     }
   }
 
-  #portrait(slot: number, portrait: ToldNode): void {
+  #portrait(slot: number, portrait: NodeState): void {
     const before = this.#nodes[slot];
     const who = capital(namesOf(this.#cast, [slot]));
     if (this.#healed && before !== undefined) {
-      this.#tellWhatCame(slot, before, portrait);
+      this.#narrateDelivery(slot, before, portrait);
     }
     this.#nodes[slot] = portrait;
     const last = this.beats.at(-1);
@@ -180,10 +185,10 @@ class Editor {
     if (this.#healed) {
       last.nodes = [...this.#nodes];
     } else if (portrait.role === "leader" && before.role !== "leader") {
-      const text = `${who} leads, in epoch ${portrait.epoch}.`;
+      const text = `${who} becomes leader in epoch ${portrait.epoch}.`;
       this.#beat({ kind: "leads", node: slot, text }, "plain");
     } else if (portrait.role === "follower" && before.role === "leader") {
-      this.#beat({ kind: "steps-down", node: slot, text: `${who} leads no more.` }, "plain");
+      this.#beat({ kind: "steps-down", node: slot, text: `${who} steps down.` }, "plain");
     } else {
       last.nodes = [...this.#nodes];
     }
@@ -192,24 +197,24 @@ class Editor {
   #sent(sent: Sent): void {
     const { id, message } = sent;
     const words = wordsOf(message, this.#cast);
-    if (words === undefined || !this.#decided.isNews(sent)) {
+    if (words === undefined || !this.#decided.isRelevant(sent)) {
       return;
     }
     if (this.#healed) {
       this.#quiet.set(id, { sent, words });
       return;
     }
-    if (this.#isNews(sent, words) && !this.#isVain(sent)) {
+    if (this.#isRelevant(sent, words) && !this.#hasNoEffect(sent)) {
       this.#told.set(id, this.#sending(sent, words));
     }
   }
 
-  #isNews({ from, to, message }: Sent, { kind, items }: Words): boolean {
+  #isRelevant({ from, to, message }: Sent, { kind, items }: Words): boolean {
     const way = `${from}→${to}`;
     if (message.type === "acknowledge") {
       return this.#owed.delete(way);
     }
-    // After the pages of a catch-up, what is compared often says the same.
+    // After a catch-up, the comparison often repeats what its pages contained.
     const kinds = message.type === "compared" ? ["compared", "page"] : [kind];
     const isNew = items.some(
       (item) => !kinds.some((one) => this.#said.has(`${way} ${one} ${item}`)),
@@ -220,19 +225,19 @@ class Editor {
     return isNew;
   }
 
-  /** Who leads already needs no more promises, and who leads no more is not refused again. */
-  #isVain({ to, message }: Sent): boolean {
+  /** Whether the message has no effect: a vote for a leader, or the fencing of a follower. */
+  #hasNoEffect({ to, message }: Sent): boolean {
     const role = this.#nodes[to]?.role;
     return message.type === "vote"
       ? role === "leader"
       : message.type === "fenced" && role === "follower";
   }
 
-  /** A decision that another one replaces before anybody does anything is not told. */
+  /** Drops a decision that another one replaces before any node acts on it. */
   #forgetReplaced(to: number): void {
     const last = this.beats.findLastIndex((beat) => !isDecision(beat));
-    const replaced = this.beats.findIndex(({ tells }, index) => {
-      return index > last && tells.kind === "sends" && tells.to === to;
+    const replaced = this.beats.findIndex(({ content }, index) => {
+      return index > last && content.kind === "sends" && content.to === to;
     });
     const [beat] = replaced === -1 ? [] : this.beats.splice(replaced, 1);
     const arrow = this.arrows.findIndex(({ leaves }) => leaves === beat);
@@ -274,14 +279,14 @@ class Editor {
 
   #wasCutSince({ leaves, from, to }: DraftArrow): boolean {
     const meanwhile = this.beats.slice(this.beats.indexOf(leaves) + 1);
-    return meanwhile.some(({ tells }) => {
-      const isCut = tells.kind === "ways" && tells.does === "cut";
-      return isCut && tells.ways.some((way) => way.from === from && way.to === to);
+    return meanwhile.some(({ content }) => {
+      const isCut = content.kind === "ways" && content.does === "cut";
+      return isCut && content.ways.some((way) => way.from === from && way.to === to);
     });
   }
 
-  /** When all has healed, only what makes a node show something else is told. */
-  #tellWhatCame(slot: number, before: ToldNode, { shows }: ToldNode): void {
+  /** After the faults have ended, shows only the message that changed a node's values. */
+  #narrateDelivery(slot: number, before: NodeState, { shows }: NodeState): void {
     const keys = Object.keys({ ...before.shows, ...shows });
     const changed = keys.filter((key) => before.shows[key] !== shows[key]);
     const bringer = this.#brought.get(slot)?.findLast(({ words }) => {
@@ -297,7 +302,7 @@ class Editor {
   #asked(slot: number, asked: Question): void {
     const question = { ...asked, parts: this.#partsThatMatter(asked).map(({ part }) => part) };
     const isPassedOn = this.#cast.noun === "worker" && this.#nodes[slot]?.role !== "leader";
-    const where = namesOf(this.#cast, [slot]) + (isPassedOn ? ", which passes it on" : "");
+    const where = namesOf(this.#cast, [slot]) + (isPassedOn ? ", which forwards it" : "");
     const leaves = this.#beat({ kind: "asks", slot, where, question }, "plain");
     const arrow = { from: CLIENT, to: slot, tone: "plain" as const, type: "asks", wasCut: false };
     this.arrows.push({ ...arrow, items: [askedLabel(question)], leaves, arrives: leaves });
@@ -314,7 +319,7 @@ class Editor {
     const question = { ...asked, parts: matter.map(({ part }) => part) };
     const found = matter.map(({ index }) => told.found[index] ?? "");
     const answer = told.outcome === "ok" ? { ...told, found } : told;
-    const { label, tone } = heardWords(question, answer);
+    const { label, tone } = responseWords(question, answer);
     const leaves = this.#beat({ kind: "hears", slot, question, answer }, tone);
     const arrow = { from: slot, to: CLIENT, tone, type: "hears", wasCut: false };
     this.arrows.push({ ...arrow, items: [label], leaves, arrives: leaves });
@@ -328,5 +333,5 @@ class Editor {
   }
 }
 
-/** Messages that bring writes, and so are confirmed. */
+/** The message types that carry writes and are therefore acknowledged. */
 const CARRIERS = new Set(["entries", "page"]);

@@ -1,75 +1,79 @@
-/** Gathers all stories: the classic ones, and each schedule with its mistake and without it. */
+/** Records all stories: the textbook scenarios, and each schedule with and without its bug. */
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
-import { pack } from "../../../src/ui/stories/kept.ts";
-import type { Classic, Story, Telling } from "../../../src/ui/stories/story.ts";
+import { pack } from "../../../src/ui/stories/packed.ts";
+import type { Classic, Story, StoryRun } from "../../../src/ui/stories/story.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { outputOf } from "../schedules/play-alone.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";
 import { CLASSICS } from "./classics.ts";
-import { CLUSTER_TALES } from "./cluster-tales.ts";
-import { TALES, type Tale } from "./tales.ts";
+import { CLUSTER_STORY_TEXTS } from "./cluster-texts.ts";
+import { STORY_TEXTS, type StoryText } from "./texts.ts";
 
-/** Where they are kept for the page. */
-export const TOLD = `${import.meta.dir}/../../../src/ui/stories/told.json`;
+/** The file that the page reads the stories from. */
+export const STORIES_FILE = `${import.meta.dir}/../../../src/ui/stories/told.json`;
 
-const SCRIPT = `${import.meta.dir}/tell.ts`;
-/** Each is a process that has to load first. */
+const SCRIPT = `${import.meta.dir}/narrate.ts`;
+/** How many simulator processes run in parallel. Each takes a while to load. */
 const AT_ONCE = 2;
 
-interface Told {
+interface Narrated {
   readonly nodes: number;
   readonly lanes?: readonly string[];
   readonly writeQuorum: number;
-  readonly telling: Telling;
+  readonly run: StoryRun;
 }
 
-/** As they are kept, a line for each. */
+/** Serializes the stories, one per line. */
 export function textOf(stories: readonly (Story | Classic)[]): string {
   return `[\n${stories.map((story) => JSON.stringify(pack(story))).join(",\n")}\n]\n`;
 }
 
 export async function gatherStories(): Promise<(Story | Classic)[]> {
   const classics = Object.entries(CLASSICS);
-  const pairs = Object.entries<Tale>({ ...TALES, ...CLUSTER_TALES });
-  const correct = await tell([...classics, ...pairs].map(([name]) => name));
-  const stories = classics.map(([name, { title, about, cure }], index): Classic => {
-    const { nodes, writeQuorum, telling } = correct[index] as Told;
-    return { ...{ name, title, about, cure, nodes, writeQuorum }, withoutMistake: telling };
+  const pairs = Object.entries<StoryText>({ ...STORY_TEXTS, ...CLUSTER_STORY_TEXTS });
+  const correct = await narrate([...classics, ...pairs].map(([name]) => name));
+  const stories = classics.map(([name, { title, about, takeaway }], index): Classic => {
+    const { nodes, writeQuorum, run } = correct[index] as Narrated;
+    return { ...{ name, title, about, takeaway, nodes, writeQuorum }, withoutBug: run };
   });
   const told: Story[] = [];
   const work = pairs.entries();
   const worker = async () => {
-    for (const [index, [name, tale]] of work) {
-      const right = correct[classics.length + index] as Told;
-      told[index] = await tellPair(name, tale, right.telling);
+    for (const [index, [name, storyText]] of work) {
+      const right = correct[classics.length + index] as Narrated;
+      told[index] = await recordPair(name, storyText, right.run);
     }
   };
   await Promise.all(Array.from({ length: AT_ONCE }, worker));
   return [...stories, ...told];
 }
 
-/** The correct telling, beside one with the mistake that the schedule finds. */
-async function tellPair(name: string, tale: Tale, withoutMistake: Telling): Promise<Story> {
+/** Pairs the correct run with a run that has the bug that the schedule detects. */
+async function recordPair(
+  name: string,
+  storyText: StoryText,
+  withoutBug: StoryRun,
+): Promise<Story> {
   const schedules: Readonly<Record<string, { finds: InjectedBug | undefined }>> = {
     ...CLUSTER_SCHEDULES,
     ...SCHEDULES,
   };
-  const mistake = schedules[name]?.finds;
-  const [wrong] = mistake === undefined ? [] : await tell([name], mistake);
-  if (mistake === undefined || wrong === undefined) {
-    throw new Error(`the schedule ${name} finds no mistake`);
+  const bug = schedules[name]?.finds;
+  const [wrong] = bug === undefined ? [] : await narrate([name], bug);
+  if (bug === undefined || wrong === undefined) {
+    throw new Error(`the schedule ${name} detects no injected bug`);
   }
-  const { nodes, lanes, writeQuorum, telling } = wrong;
+  const { nodes, lanes, writeQuorum, run } = wrong;
   return {
-    ...{ name, mistake, ...tale, nodes, ...(lanes && { lanes }), writeQuorum },
-    ...{ withMistake: telling, withoutMistake },
+    ...{ name, bug, ...storyText, nodes, ...(lanes && { lanes }), writeQuorum },
+    ...{ withBug: run, withoutBug },
   };
 }
 
-async function tell(names: readonly string[], mistake?: InjectedBug): Promise<Told[]> {
-  const output = await outputOf(SCRIPT, names, mistake);
+async function narrate(names: readonly string[], bug?: InjectedBug): Promise<Narrated[]> {
+  const output = await outputOf(SCRIPT, names, bug);
   return output
     .trim()
     .split("\n")
-    .map((line) => JSON.parse(line) as Told);
+    .map((line) => JSON.parse(line) as Narrated);
 }

@@ -1,12 +1,12 @@
-/** How a story calls those who take part in it, by the number of their lane. */
+/** The names that a story uses for its nodes, by lane. */
 
 export interface Cast {
   readonly noun: "node" | "worker";
-  /** The lane of the controller, where there is one. */
+  /** The controller's lane, if there is one. */
   readonly controller?: number;
 }
 
-/** `node 0`, `nodes 0 and 1`, `workers 0 and 1 and the controller` */
+/** For example, `node 0`, `nodes 0 and 1` or `workers 0 and 1 and the controller`. */
 export function namesOf(cast: Cast, lanes: readonly number[]): string {
   const numbers = lanes.filter((lane) => lane !== cast.controller).toSorted((a, b) => a - b);
   const many = numbers.length > 1 ? "s" : "";
@@ -14,7 +14,7 @@ export function namesOf(cast: Cast, lanes: readonly number[]): string {
   return listOf(numbers.length < lanes.length ? [...nodes, "the controller"] : nodes);
 }
 
-/** `0, 1 and 2` */
+/** For example, `0, 1 and 2`. */
 export function listOf(items: readonly (string | number)[]): string {
   const others = items.slice(0, -1).join(", ");
   return others === "" ? `${items.at(-1) ?? ""}` : `${others} and ${items.at(-1)}`;

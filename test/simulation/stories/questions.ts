@@ -1,15 +1,15 @@
-/** What clients of a simulated world ask and hear, as a story has it. */
+/** Converts simulated clients' requests and responses to the form that stories use. */
 import type { Request } from "../transactions/requests.ts";
 import { type LoggedOperation, nameOf } from "../truth/operation-log.ts";
-import type { Answer, Part, Question } from "./happenings.ts";
+import type { Answer, Part, Question } from "./events.ts";
 
-/** A question, and its answer once there is one. */
+/** A request, and its response once there is one. */
 export interface Conversation {
   readonly question: Question;
   readonly answer: () => Answer | undefined;
 }
 
-/** About one key. */
+/** Converts an operation on a single key. */
 export function plainConversation(operation: LoggedOperation): Conversation {
   const { id, kind, key, value } = operation;
   const parts = [{ does: kind, key, value: nameOf(value) }];
@@ -22,7 +22,7 @@ export function plainConversation(operation: LoggedOperation): Conversation {
   };
 }
 
-/** About keys that change together. */
+/** Converts a batch or conditional request. */
 export function jointConversation(request: Request): Conversation {
   const { id, condition, operations } = request;
   const parts = operations.map((operation): Part => {

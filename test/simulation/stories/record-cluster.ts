@@ -1,7 +1,7 @@
-/** Plays one written schedule of a whole cluster, and records what concerns its one partition. */
+/** Runs one scripted schedule on a partitioned cluster and records its single partition. */
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { HeartbeatAnswer } from "../../../src/api/heartbeat.ts";
-import type { ToldNode } from "../../../src/ui/stories/story.ts";
+import type { NodeState } from "../../../src/ui/stories/story.ts";
 import { Clients } from "../partitioned/clients.ts";
 import { drawClusterParameters } from "../partitioned/draw-parameters.ts";
 import { Recovery } from "../partitioned/recovery.ts";
@@ -17,12 +17,12 @@ import { Recorder } from "./recorder.ts";
 
 const SEED = 1;
 const FORMING_MS = 30_000;
-/** The one that there is. */
+/** The only partition. */
 const PARTITION = 0;
 
 export function recordCluster(schedule: ClusterScheduleName): Recording {
   const parameters = drawClusterParameters(SEED, schedule);
-  const world = new ToldWorld({ parameters, keepsTrace: false });
+  const world = new TolerantWorld({ parameters, keepsTrace: false });
   const clients = new Clients(world);
   const recovery = new Recovery(world, clients);
   world.controller.start();
@@ -46,9 +46,9 @@ export function recordCluster(schedule: ClusterScheduleName): Recording {
   return {
     cast: { noun: "worker", controller: world.controller.slot },
     nodes: parameters.workers + 1,
-    // Of a cluster it counts the primary too.
+    // A partitioned cluster's quorum includes the primary.
     writeQuorum: parameters.writeQuorum - 1,
-    happenings: recorder.end(),
+    events: recorder.end(),
     values: Object.fromEntries([...values].map(([key, value]) => [key, nameOf(value)])),
     rule: world.violation?.rule,
   };
@@ -57,7 +57,7 @@ export function recordCluster(schedule: ClusterScheduleName): Recording {
 function observe(world: ClusterWorld, recorder: Recorder): void {
   const { controller, keys } = world;
   const look = (process: WorkerProcess) => {
-    recorder.looks(process.slot, portraitOf(process, keys.staged));
+    recorder.looks(process.slot, stateOf(process, keys.staged));
   };
   const lookAtController = () => {
     const { generation = 0 } = world.decisions.newest.get(PARTITION) ?? {};
@@ -90,9 +90,9 @@ function observe(world: ClusterWorld, recorder: Recorder): void {
   };
 }
 
-/** What the controller tells too early does no harm yet: the story goes on to where it does. */
-class ToldWorld extends ClusterWorld {
-  /** By generation, who was told to lead in it first. */
+/** Tolerates the announcement of an unstored decision, so that the story continues to the harm. */
+class TolerantWorld extends ClusterWorld {
+  /** The first primary that was announced for each generation. */
   readonly #primaries = new Map<number, string>();
 
   override told(answer: HeartbeatAnswer, to: number): void {
@@ -113,8 +113,8 @@ class ToldWorld extends ClusterWorld {
   }
 }
 
-/** A worker without a copy is as empty as one that has lost it. */
-function portraitOf({ worker }: WorkerProcess, key: string): ToldNode {
+/** A worker without a replica is shown as empty, like one that lost its data. */
+function stateOf({ worker }: WorkerProcess, key: string): NodeState {
   const group = worker.node.groups.get(PARTITION);
   if (group === undefined) {
     return { role: "follower", epoch: 0, blank: true, shows: {} };

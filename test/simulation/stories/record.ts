@@ -1,5 +1,5 @@
-/** Plays one written schedule, with nothing else going wrong, and records it. */
-import type { ToldNode } from "../../../src/ui/stories/story.ts";
+/** Runs one scripted schedule without any other faults, and records it. */
+import type { NodeState } from "../../../src/ui/stories/story.ts";
 import { Clients } from "../clients.ts";
 import { drawParameters } from "../draw-parameters.ts";
 import type { Parameters } from "../parameters.ts";
@@ -14,7 +14,7 @@ import type { Rule } from "../truth/violation.ts";
 import type { SimulatedProcess } from "../world/member.ts";
 import { readShown, World } from "../world/world.ts";
 import { CLASSICS, type ClassicName } from "./classics.ts";
-import type { Happening } from "./happenings.ts";
+import type { RecordedEvent } from "./events.ts";
 import type { Cast } from "./names.ts";
 import { Recorder } from "./recorder.ts";
 import { StoryStage } from "./story-stage.ts";
@@ -23,14 +23,14 @@ const SEED = 1;
 const FORMING_MS = 30_000;
 const ANSWER_MS = 10_000;
 
-/** What was recorded while the schedule was played, and what became of the group afterwards. */
+/** The events of a schedule, and the group's final state. */
 export interface Recording {
   readonly cast: Cast;
-  /** Lanes of all who take part. */
+  /** The number of lanes, not counting the client's. */
   readonly nodes: number;
   readonly writeQuorum: number;
-  readonly happenings: readonly Happening[];
-  /** What a client reads in the end, by key; undefined where the play is all of the story. */
+  readonly events: readonly RecordedEvent[];
+  /** The final value of each key. Undefined if the story ends with its schedule. */
   readonly values: Readonly<Record<string, string>> | undefined;
   readonly rule: Rule | undefined;
 }
@@ -52,23 +52,23 @@ export function record(schedule: ScheduleName): Recording {
   };
 }
 
-/** What is played here breaks no promise, and ends with the play: nothing is judged. */
+/** Records a textbook scenario. It ends with its schedule and is not checked for violations. */
 export function recordClassic(classic: ClassicName): Recording {
   const { writeQuorum, play: playClassic } = CLASSICS[classic];
   const { world, play, recorder } = formed({ ...drawParameters(SEED, "dead-value"), writeQuorum });
   play((stage) => {
     playClassic(stage);
-    // Until what was said last has arrived.
+    // Let the last messages arrive.
     stage.pass(5);
   });
-  const happenings = recorder.end();
-  const end = happenings.findIndex((each) => {
-    return each.kind === "deed" && each.deed.does === "end-play";
+  const events = recorder.end();
+  const end = events.findIndex((each) => {
+    return each.kind === "deed" && each.action.does === "end-play";
   });
-  return { ...recordingOf(world, happenings.slice(0, end)), values: undefined, rule: undefined };
+  return { ...recordingOf(world, events.slice(0, end)), values: undefined, rule: undefined };
 }
 
-/** A group of its own that has formed, and is recorded from now on. */
+/** Starts a new group, waits until it has formed, and starts recording. */
 function formed(parameters: Parameters) {
   const world = new World({ parameters, keepsTrace: false });
   const clients = new Clients(world);
@@ -81,8 +81,7 @@ function formed(parameters: Parameters) {
     throw new Error("the group did not form");
   }
   const recorder = new Recorder(world);
-  const look = (process: SimulatedProcess) =>
-    recorder.looks(process.slot, portraitOf(world, process));
+  const look = (process: SimulatedProcess) => recorder.looks(process.slot, stateOf(world, process));
   world.observers.push(look);
   world.processes.forEach(look);
   const stage = new StoryStage({ world, clients, transactions, recorder });
@@ -90,13 +89,13 @@ function formed(parameters: Parameters) {
   return { world, play, recovery, transactions, recorder };
 }
 
-function recordingOf(world: World, happenings: readonly Happening[]): Omit<Recording, "values"> {
+function recordingOf(world: World, events: readonly RecordedEvent[]): Omit<Recording, "values"> {
   const { nodes, writeQuorum } = world.parameters;
   const cast = { noun: "node" } as const;
-  return { cast, nodes, writeQuorum, happenings, rule: world.violation?.rule };
+  return { cast, nodes, writeQuorum, events, rule: world.violation?.rule };
 }
 
-/** Reads the keys that change together, and judges what was said of them. */
+/** Reads the keys that batches write, and checks the history of those requests. */
 function concludeJoint(
   world: World,
   transactions: TransactionClients,
@@ -115,8 +114,8 @@ function concludeJoint(
   return READ_ALL.map(({ key }, index) => [key, results[index]]);
 }
 
-/** What a node is, and what a local reader is shown there. */
-function portraitOf(world: World, { service }: SimulatedProcess): ToldNode {
+/** A node's role and epoch, and what a local read returns there. */
+function stateOf(world: World, { service }: SimulatedProcess): NodeState {
   const { role, epoch, blank } = service.status();
   const shows: Record<string, string> = {};
   for (const key of [...world.clientKeys, ...PAIR, MIXED, PLAIN]) {
@@ -125,5 +124,5 @@ function portraitOf(world: World, { service }: SimulatedProcess): ToldNode {
       shows[key] = nameOf(entry.value);
     }
   }
-  return { role, epoch, blank, shows } as ToldNode;
+  return { role, epoch, blank, shows } as NodeState;
 }

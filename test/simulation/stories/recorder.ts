@@ -1,18 +1,18 @@
 /**
- * Records what happens in a simulated world: messages as they leave and arrive, what clients ask
- * and hear, what each node is and shows, and what goes wrong. A story is made of it (edit.ts).
+ * Records the events in a simulated world: messages, client requests and responses, node states,
+ * and faults. edit.ts turns the recording into a story.
  */
 import type { PeerMessage } from "../../../src/replication/messages.ts";
-import type { ToldNode } from "../../../src/ui/stories/story.ts";
+import type { NodeState } from "../../../src/ui/stories/story.ts";
 import type { Way } from "../world/cuts.ts";
 import type { Parcel } from "../world/faulty-link.ts";
 import type { FaultyNetwork } from "../world/faulty-network.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
-import type { DecisionMessage, Deed, Happening } from "./happenings.ts";
+import type { DecisionMessage, FaultAction, RecordedEvent } from "./events.ts";
 import type { Conversation } from "./questions.ts";
 
 export class Recorder {
-  readonly happenings: Happening[] = [];
+  readonly events: RecordedEvent[] = [];
   readonly #world: SimulatedWorld;
   readonly #portraits = new Map<number, string>();
   readonly #underWay = new Map<Parcel, number>();
@@ -20,7 +20,7 @@ export class Recorder {
   #sent = 0;
   #isBroken = false;
 
-  /** Begins at once. */
+  /** Starts recording immediately. */
   constructor(world: SimulatedWorld & { readonly network: FaultyNetwork }) {
     this.#world = world;
     world.network.watcher = {
@@ -31,21 +31,21 @@ export class Recorder {
     };
   }
 
-  /** Returns the number by which it arrives. */
+  /** Returns the message ID to pass to `arrived`. */
   sent(from: number, to: number, message: PeerMessage | DecisionMessage): number {
     const id = this.#sent++;
     this.#add({ kind: "sent", id, from, to, message });
     return id;
   }
 
-  /** What was sent before the recording began has no number. */
+  /** A message that was sent before the recording started has no ID. */
   arrived(id: number | undefined): void {
     if (id !== undefined) {
       this.#add({ kind: "arrived", id });
     }
   }
 
-  /** These ways are cut; returns what heals them. */
+  /** Records that these links are cut, and returns a function that restores them. */
   cutting(ways: readonly Way[], heal: () => void, isOver: () => boolean): () => void {
     this.did({ does: "cut", ways });
     let healed = false;
@@ -58,18 +58,18 @@ export class Recorder {
     };
   }
 
-  did(deed: Deed): void {
-    this.#add({ kind: "deed", deed });
+  did(action: FaultAction): void {
+    this.#add({ kind: "deed", action });
   }
 
-  /** A client asks this node. */
+  /** Records a client's request to this node. */
   asked(slot: number, conversation: Conversation): void {
     this.#add({ kind: "asked", slot, question: conversation.question });
     this.#open.add(conversation);
   }
 
-  /** What a node is now; told again only where it has changed. */
-  looks(node: number, portrait: ToldNode): void {
+  /** Records a node's state if it has changed. */
+  looks(node: number, portrait: NodeState): void {
     const text = JSON.stringify(portrait);
     if (this.#portraits.get(node) !== text) {
       this.#portraits.set(node, text);
@@ -81,32 +81,32 @@ export class Recorder {
     this.looks(node, { role: "down", epoch: 0, blank: false, shows: {} });
   }
 
-  end(): readonly Happening[] {
+  end(): readonly RecordedEvent[] {
     this.#catchUp();
-    return this.happenings;
+    return this.events;
   }
 
-  #add(happening: Happening): void {
+  #add(event: RecordedEvent): void {
     this.#catchUp();
-    this.happenings.push(happening);
+    this.events.push(event);
   }
 
-  /** Takes in what nobody tells it: the promise that was broken, and answers. */
+  /** Polls for the events that have no callback: a violation, and responses to clients. */
   #catchUp(): void {
     const { violation } = this.#world;
     if (violation !== undefined && !this.#isBroken) {
       this.#isBroken = true;
-      this.happenings.push({ kind: "broken", violation });
+      this.events.push({ kind: "broken", violation });
     }
-    this.#hearAnswers();
+    this.#collectAnswers();
   }
 
-  #hearAnswers(): void {
+  #collectAnswers(): void {
     for (const conversation of this.#open) {
       const answer = conversation.answer();
       if (answer !== undefined) {
         this.#open.delete(conversation);
-        this.happenings.push({ kind: "answered", question: conversation.question, answer });
+        this.events.push({ kind: "answered", question: conversation.question, answer });
       }
     }
   }

@@ -1,6 +1,7 @@
 /**
- * Scenes: what is told in one sentence, or in two, and is one row of the diagram. Those that belong
- * together are one step: a question and its answer, a write and its copies, two misfortunes.
+ * Merges scenes into steps. A scene is one or two sentences and one row of the diagram. Related
+ * scenes form one step, such as a request and its response, a write and its replication, or two
+ * faults.
  */
 import type { Step, Tone } from "../../../src/ui/stories/story.ts";
 import { type Beat, isBeat } from "./beats.ts";
@@ -10,12 +11,12 @@ export interface Scene {
   readonly beats: readonly Beat[];
   readonly text: string;
   readonly sign: string;
-  /** Otherwise that of its first beat. */
+  /** The default is the tone of its first beat. */
   readonly tone?: Tone;
   readonly isCalm?: boolean;
 }
 
-/** What a scene is to the one before it. */
+/** The role of a scene, which decides whether it can join the previous one. */
 type Part =
   | "fault"
   | "decision"
@@ -35,7 +36,7 @@ type Part =
   | "verdict"
   | "other";
 
-/** What may follow in the same step. */
+/** The roles that may follow each role within a step. */
 const FOLLOWERS: Readonly<Partial<Record<Part, readonly Part[]>>> = {
   fault: ["fault", "decision", "late"],
   question: ["copies", "answer"],
@@ -59,7 +60,7 @@ export function stepsOf(scenes: readonly Scene[]): Step[] {
     const group = groups.at(-1);
     const last = group?.scenes.at(-1);
     const text = group === undefined || last === undefined ? "" : joined(group.text, last, scene);
-    // A write whose copies are confirmed by somebody ends with that, and with the answer.
+    // An ack that is followed by the client's response starts a new step together with it.
     const isAwaited =
       last !== undefined && partOf(last) === "copies" && isAnswered(scenes.slice(index));
     if (group !== undefined && text !== "" && !isAwaited) {
@@ -75,7 +76,7 @@ export function stepsOf(scenes: readonly Scene[]): Step[] {
   });
 }
 
-/** Both in one step; empty where they do not belong together, or would be too long. */
+/** The combined text of both scenes, or "" if they are unrelated or it would be too long. */
 function joined(text: string, last: Scene, next: Scene): string {
   const [part, nextPart] = [partOf(last), partOf(next)];
   if (last.isCalm || next.isCalm || !FOLLOWERS[part]?.includes(nextPart)) {
@@ -102,28 +103,28 @@ function partOf({ beats, tone }: Scene): Part {
   if (beat === undefined) return "other";
   if (beats.some((each) => isBeat(each, "ends"))) return "end";
   if (isBeat(beat, "sends")) {
-    const { words } = beat.tells;
+    const { words } = beat.content;
     if (words.kind === "fetched") return "handover";
     if (isCarrier(words)) return "copies";
     return MESSAGES.find(([kind]) => kind.test(words.kind))?.[1] ?? "other";
   }
   if ((tone ?? beat.tone) === "fault") return "fault";
-  if (beat.tells.kind === "text" && beat.tone === "good") return "verdict";
-  return PARTS[beat.tells.kind] ?? "other";
+  if (beat.content.kind === "text" && beat.tone === "good") return "verdict";
+  return PARTS[beat.content.kind] ?? "other";
 }
 
-/** As words.ts calls them. */
+/** Must match the labels in words.ts. */
 const MESSAGES: readonly (readonly [RegExp, Part])[] = [
   [/^decision/, "decision"],
-  [/^I have it$/, "confirmation"],
+  [/^ack$/, "confirmation"],
   [/^epoch \d+\?$/, "candidacy"],
-  [/^I promise$/, "promise"],
+  [/^vote$/, "promise"],
   [/^no: epoch/, "refusal"],
-  [/forgot$/, "note"],
-  [/^noted$/, "noted"],
+  [/lost data$/, "note"],
+  [/^recorded$/, "noted"],
 ];
 
-const PARTS: Readonly<Partial<Record<Beat["tells"]["kind"], Part>>> = {
+const PARTS: Readonly<Partial<Record<Beat["content"]["kind"], Part>>> = {
   ...{ leads: "leads", late: "late" },
   ...{ asks: "question", hears: "answer" },
 };

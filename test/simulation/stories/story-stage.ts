@@ -1,4 +1,4 @@
-/** A stage whose play is recorded: whatever is done on it becomes part of a story. */
+/** A Stage that records every action of its schedule for a story. */
 import type { Clients } from "../clients.ts";
 import type { Heal } from "../schedules/play-stage.ts";
 import { Stage } from "../schedules/stage.ts";
@@ -8,7 +8,7 @@ import type { Wish } from "../transactions/wishes.ts";
 import { type LoggedOperation, nameOf } from "../truth/operation-log.ts";
 import type { Way } from "../world/cuts.ts";
 import type { World } from "../world/world.ts";
-import type { Answer } from "./happenings.ts";
+import type { Answer } from "./events.ts";
 import { jointConversation, plainConversation } from "./questions.ts";
 import type { Recorder } from "./recorder.ts";
 
@@ -78,7 +78,7 @@ export class StoryStage extends Stage {
     super.fillDisk(slot);
   }
 
-  /** What leaves on this way arrives only when the returned function is called. */
+  /** Holds the messages on this link until the returned function is called. */
   slow(from: number, to: number): Heal {
     this.#recorder.did({ does: "slow", from, to });
     const arrive = super.cutWays([{ from, to }]);
@@ -88,19 +88,21 @@ export class StoryStage extends Stage {
     };
   }
 
-  /** A person wants this one to lead whatever may be lost. */
+  /** Forces a promotion, even if it loses acknowledged writes. */
   force(slot: number): void {
     this.#recorder.did({ does: "force", node: slot });
     const { process } = this.world.member(slot);
     process?.gate.run(() => void process.service.promote({ force: true }));
   }
 
-  /** The newest write of a client. */
+  /** The most recent write of any client. */
   get lastWritten(): LoggedOperation {
     return this.world.log.operations.findLast(({ kind }) => kind === "write") as LoggedOperation;
   }
 
-  /** A client reads what this node has; with `atLeast` once it has that write. */
+  /**
+   * Starts a local read at this node. With `atLeast`, the read waits until the node has that write.
+   */
   readLocal(slot: number, key: string, atLeast?: LoggedOperation): () => boolean {
     let answer: Answer | undefined;
     const { process } = this.world.member(slot);

@@ -1,31 +1,31 @@
-/** Which promise was broken, and how that was seen: with the key and its values. */
-import type { ToldNode } from "../../../src/ui/stories/story.ts";
+/** Describes which guarantee was violated, and the key and values that show it. */
+import type { NodeState } from "../../../src/ui/stories/story.ts";
 import { PAIR } from "../transactions/requests.ts";
 import { MIXED } from "../transactions/wishes.ts";
 import { RULES, type Rule, type Violation } from "../truth/violation.ts";
-import { standing } from "./client-words.ts";
+import { stateText } from "./client-words.ts";
 import type { Closing } from "./closing.ts";
-import { ABSENT } from "./happenings.ts";
+import { ABSENT } from "./events.ts";
 import { type Cast, capital, listOf, namesOf } from "./names.ts";
 
-/** In the words of a story; the others as the simulator has them. */
-const PROMISES: Partial<Record<Rule, string>> = {
-  backwards: "what was acknowledged is not lost",
-  held: "a write is acknowledged when enough nodes hold it",
-  linearizable: "a linearizable read gives the newest value",
-  batch: "a batch is seen as a whole or not at all",
-  equal: "in the end all nodes hold the same",
-  placement: "in the end all copies are the same, and somebody leads",
+/** Each follows "Guarantee violated:", so it must describe the violation and not the guarantee. */
+const VIOLATIONS: Partial<Record<Rule, string>> = {
+  backwards: "an acknowledged write was lost",
+  held: "a write was acknowledged with too few replicas",
+  linearizable: "a linearizable read contradicts an earlier response",
+  batch: "only part of a batch was visible",
+  equal: "the replicas did not converge",
+  placement: "the partition did not recover",
 };
 
-export function promiseOf(rule: Rule | undefined): string | null {
-  return rule === undefined ? null : (PROMISES[rule] ?? RULES[rule]);
+export function violationOf(rule: Rule | undefined): string | null {
+  return rule === undefined ? null : (VIOLATIONS[rule] ?? `the rule “${RULES[rule]}” failed`);
 }
 
 interface Scene {
   readonly cast: Cast;
-  readonly nodes: readonly ToldNode[];
-  /** Those that clients write. */
+  readonly nodes: readonly NodeState[];
+  /** The keys that clients write. */
   readonly keys: readonly string[];
   readonly closing: Closing;
 }
@@ -41,27 +41,27 @@ export function wordsOfViolation(violation: Violation, scene: Scene): string {
   const lost = /^(\w+ \d) showed (\w+), .* now shows (.+)$/.exec(plain);
   if (lost !== null) {
     const [, who = "", before = "", now = ""] = lost;
-    const was = standing(key, before);
-    const is = standing(key, now);
-    return `${was} was acknowledged, and is lost: ${who} had it, and has ${is} now.`;
+    const was = stateText(key, before);
+    const is = stateText(key, now);
+    return `${was} was acknowledged and ${who} had it, but ${who} now has ${is}.`;
   }
   const held = /^(\w+), acknowledged.* held by \w+ ([\d, ]+) alone/.exec(
     plain.replace("nodes", "n"),
   );
   if (held !== null) {
     const holders = namesOf(cast, (held[2] ?? "").split(", ").map(Number));
-    return `${standing(key, held[1] ?? "")} was acknowledged, and only ${holders} held it.`;
+    return `${stateText(key, held[1] ?? "")} was acknowledged, but only ${holders} had stored it.`;
   }
   const leader = /w(\d) does not lead generation (\d+)/.exec(plain);
   if (leader !== null) {
     const who = namesOf(cast, [Number(leader[1])]);
-    const what = `${who} leads in epoch ${leader[2]}`;
-    return `The controller goes on to say that ${what}, and nobody obeys.`;
+    const what = `${who} as the primary of epoch ${leader[2]}`;
+    return `The controller continues to name ${what}, but no worker follows it.`;
   }
   switch (rule) {
     case "equal":
     case "placement":
-      return `The copies never agree again: ${copiesText(scene)}.`;
+      return `The final values differ: ${copiesText(scene)}.`;
     case "batch":
       return batchText(Number(/\d/.exec(plain)?.[0]), scene);
     case "linearizable":
@@ -71,15 +71,15 @@ export function wordsOfViolation(violation: Violation, scene: Scene): string {
   }
 }
 
-/** What this node shows of the keys that are written together. */
+/** Describes this node's values for the keys that batches write. */
 function batchText(slot: number, { cast, nodes, keys }: Scene): string {
   const { shows = {} } = nodes[slot] ?? {};
   const values = [...PAIR, MIXED].filter((key) => keys.includes(key));
-  const shown = listOf(values.map((key) => standing(key, shows[key] ?? ABSENT)));
-  return `${capital(namesOf(cast, [slot]))} shows ${shown}: never did these stand together.`;
+  const shown = listOf(values.map((key) => stateText(key, shows[key] ?? ABSENT)));
+  return `${capital(namesOf(cast, [slot]))} returns ${shown}, a combination that never existed.`;
 }
 
-/** What each node that has a copy shows, by key. */
+/** Lists each key's value on every node that has a replica. */
 function copiesText({ cast, nodes, keys }: Scene): string {
   const copies = [...nodes.entries()].filter(([, { role, blank }]) => {
     return role !== "controller" && role !== "down" && !blank;
@@ -87,7 +87,7 @@ function copiesText({ cast, nodes, keys }: Scene): string {
   return keys
     .map((key) => {
       const shown = copies.map(([slot, { shows }]) => {
-        return `${standing(key, shows[key] ?? ABSENT)} at ${namesOf(cast, [slot])}`;
+        return `${stateText(key, shows[key] ?? ABSENT)} on ${namesOf(cast, [slot])}`;
       });
       return listOf(shown);
     })

@@ -1,141 +1,136 @@
-/** What nodes say to each other, in words. */
+/** Describes the messages between nodes in words. */
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { generationOf } from "../../../src/entries/epoch.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { Tone } from "../../../src/ui/stories/story.ts";
 import { nameOf } from "../truth/operation-log.ts";
-import type { DecisionMessage } from "./happenings.ts";
+import type { DecisionMessage } from "./events.ts";
 import { type Cast, listOf, namesOf } from "./names.ts";
 
-/** Who sends what to whom; the same kind of message often goes to several, or comes from them. */
+/** The parts of a sentence about a message, which may have several senders or receivers. */
 export interface Sending {
   readonly from: string;
-  /** `it` or `they`. */
-  readonly they: string;
   readonly to: string;
   readonly what: string;
-  /** Puts a word in the form that fits the number of senders: `s("send")`. */
+  /** Conjugates a verb for the number of senders: `s("send")`. */
   readonly s: (verb: string) => string;
 }
 
 export interface Words {
-  /** Messages with the same kind can be told together. */
+  /** Messages of the same kind can be merged into one sentence. */
   readonly kind: string;
-  /** What it carries, one by one; a few words where it carries nothing. */
+  /** The entries that it carries, or a short label if it carries none. */
   readonly items: readonly string[];
   readonly text: (sending: Sending) => string;
   readonly tone: Tone;
 }
 
-/** What clients of a story write; all else is the group's own. */
+/** The keys that clients write in a story. All other keys are internal. */
 const CLIENT_KEY = /^(k\d|t[abcm]|staged)$/;
 
-/** `k0 = w1`, `k1 removed` */
+/** For example, `k0 = w1` or `k1 deleted`. */
 function listed(entries: readonly Entry[]): string[] {
   const own = entries.filter(({ key }) => CLIENT_KEY.test(key));
   return own.map(({ key, value }) =>
-    value === undefined ? `${key} removed` : `${key} = ${nameOf(value)}`,
+    value === undefined ? `${key} deleted` : `${key} = ${nameOf(value)}`,
   );
 }
 
-/** Undefined where the message does not matter to the story. */
+/** Returns undefined if the message is irrelevant to the story. */
 export function wordsOf(message: PeerMessage | DecisionMessage, cast: Cast): Words | undefined {
   switch (message.type) {
     case "decision":
       return wordsOfDecision(message.assignment, cast);
     case "entries":
       return carrying("entries", listed(message.entries), ({ from, to, what, s }) => {
-        const carried = what.replaceAll(/(\w+) removed/g, "the removal of $1");
+        const carried = what.replaceAll(/(\w+) deleted/g, "the deletion of $1");
         return `${from} ${s("send")} ${carried} to ${to}.`;
       });
     case "page":
       return carrying("page", listed(message.page.entries), ({ from, to, what, s }) => {
-        return `${from} ${s("bring")} ${to} up to date: ${what}.`;
+        return `${from} ${s("send")} catch-up data to ${to}: ${what}.`;
       });
     case "fetched":
       return carrying("fetched", listed(message.entries), ({ from, what, s }) => {
-        return `${from} ${s("hand")} over what the others may lack: ${what}.`;
+        return `${from} ${s("send")} the candidate the entries it may be missing: ${what}.`;
       });
     case "compared": {
       const gone = message.absent.filter((key) => CLIENT_KEY.test(key)).map((key) => `no ${key}`);
       return carrying("compared", [...listed(message.entries), ...gone], (sending) => {
         const { from, to, what, s } = sending;
-        return `${from} ${s("tell")} ${to} what holds in its epoch: ${what}.`;
+        return `${from} ${s("send")} ${to} the state of the new epoch: ${what}.`;
       });
     }
     case "acknowledge":
-      // Before it is up to date, nothing that a node holds counts.
+      // A follower's acks do not count until it has caught up.
       if (!message.ack.synced) {
         return undefined;
       }
-      return say(
-        "I have it",
-        ({ from, to, s }) => `${from} ${s("confirm")} that to ${to}.`,
-        "good",
-      );
+      return say("ack", ({ from, to, s }) => `${from} ${s("confirm")} receipt to ${to}.`, "good");
     default:
-      return wordsOfTakeover(message, cast);
+      return wordsOfElection(message, cast);
   }
 }
 
-/** Who is to keep the partition from now on. */
+/** Describes a partition's new assignment. */
 function wordsOfDecision(assignment: Assignment, cast: Cast): Words {
   const { generation, primary, members, learners, earlier } = assignment;
   const lane = (worker: string) => Number(worker.slice(1));
   const others = members.filter(({ worker }) => worker !== primary);
-  const follow = others.length === 1 ? "follows" : "follow";
+  const follow = others.length === 1 ? "is a follower" : "are followers";
   const parts = [
-    `${namesOf(cast, [lane(primary)])} leads`,
+    `${namesOf(cast, [lane(primary)])} is the primary`,
     `${namesOf(
       cast,
       others.map(({ worker }) => lane(worker)),
     )} ${follow}`,
-    ...learners.map(({ worker }) => `${namesOf(cast, [lane(worker)])} learns`),
+    ...learners.map(({ worker }) => `${namesOf(cast, [lane(worker)])} is a learner`),
   ];
   const label = `epoch ${generation}: ${members.map(({ worker }) => lane(worker)).join(",")}`;
   const before = earlier.map((one) => one.generation);
   const epochs = `epoch${before.length === 1 ? "" : "s"} ${listOf(before)}`;
-  const also = before.length === 0 ? "" : `, and that the members of ${epochs} still count`;
+  const also = before.length === 0 ? "" : ` (members of ${epochs} still vote)`;
   const text: Words["text"] = ({ to }) => {
-    return `The controller tells ${to} that in epoch ${generation} ${listOf(parts)}${also}.`;
+    const roles = `${listOf(parts)}${also}`;
+    return `The controller sends ${to} the assignment for epoch ${generation}: ${roles}.`;
   };
   return { ...say(label, text), kind: `decision ${generation} ${listOf(parts)}${also}` };
 }
 
-/** Who asks whom to follow, and what is answered. */
-function wordsOfTakeover(message: PeerMessage, cast: Cast): Words | undefined {
+/** Describes the messages of elections, fencing and admission. */
+function wordsOfElection(message: PeerMessage, cast: Cast): Words | undefined {
   switch (message.type) {
     case "requestVote": {
       const epoch = generationOf(message.epoch);
       return say(`epoch ${epoch}?`, ({ from, to, s }) => {
-        const wish = `${from} ${s("want")} to lead in epoch ${epoch}`;
-        return `${wish}, and ${s("ask")} ${to} to obey no older leader.`;
+        const wish = `${from} ${s("campaign")} for epoch ${epoch}`;
+        return `${wish} and ${s("ask")} ${to} to vote.`;
       });
     }
     case "vote":
-      return say("I promise", ({ from, to, s }) => `${from} ${s("promise")} that to ${to}.`);
+      return say("vote", ({ from, to, s }) => `${from} ${s("vote")} for ${to}.`);
     case "fenced": {
       const epoch = generationOf(message.promised);
       return say(
         `no: epoch ${epoch}`,
-        ({ from, they, to, s }) => {
-          const promised = `${they} ${s("have")} promised epoch ${epoch}`;
-          return `${from} ${s("refuse")} ${to}, whose epoch is over: ${promised}.`;
+        ({ from, to, s }) => {
+          const voted = `${from} ${s("have")} voted in epoch ${epoch}`;
+          return `${voted} and ${s("reject")} ${to} as an outdated leader.`;
         },
         "good",
       );
     }
     case "recordIncarnation": {
       const who = namesOf(cast, [message.slot]);
-      return say(`${who} forgot`, ({ from, to, s }) => {
-        return `${from} ${s("have")} ${to} note that ${who} lost its memory.`;
+      return say(`${who} lost data`, ({ from, to, s }) => {
+        return `${from} ${s("ask")} ${to} to record that ${who} lost its data.`;
       });
     }
     case "incarnationRecorded":
       return say(
-        "noted",
-        ({ from, to, s }) => `${from} ${s("tell")} ${to} that it is noted.`,
+        "recorded",
+        ({ from, to, s }) => `${from} ${s("confirm")} the record to ${to}.`,
         "good",
       );
     default:
@@ -147,17 +142,17 @@ function say(label: string, text: Words["text"], tone: Tone = "plain"): Words {
   return { kind: label, items: [label], text, tone };
 }
 
-/** A message with entries, if some of them are clients'. */
+/** Describes a message with entries, or returns undefined if none of them is a client's. */
 function carrying(kind: string, items: readonly string[], text: Words["text"]): Words | undefined {
   return items.length === 0 ? undefined : { kind, items, text, tone: "plain" };
 }
 
-/** Whether it is told for what it carries. */
+/** Whether the message is narrated because of the entries it carries. */
 export function isCarrier({ kind }: Words): boolean {
   return ["entries", "page", "fetched", "compared"].includes(kind);
 }
 
-/** The sentence for messages that all these have sent to all those. */
+/** The sentence for the messages that all of `from` sent to all of `to`. */
 export function sentence(
   words: Words,
   of: { cast: Cast; from: readonly number[]; to: readonly number[]; items: readonly string[] },
@@ -166,7 +161,6 @@ export function sentence(
   const third: Readonly<Record<string, string>> = { have: "has" };
   const text = words.text({
     from: from.charAt(0).toUpperCase() + from.slice(1),
-    they: of.from.length > 1 ? "they" : "it",
     to: namesOf(of.cast, of.to),
     what: listOf(of.items),
     s: (verb) => (of.from.length > 1 ? verb : (third[verb] ?? `${verb}s`)),

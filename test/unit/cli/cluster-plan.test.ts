@@ -65,7 +65,7 @@ describe("the plan of a local cluster", () => {
 
   test("refuses ports that there are not", () => {
     const options = { followers: 5, port: 65_533, host: "127.0.0.1", settings: {} };
-    expect(() => planCluster(options, {})).toThrow("need ports from 1 to 65535");
+    expect(() => planCluster(options, {})).toThrow("port range 1 to 65535");
   });
 
   test("gives each node a directory of its own in the cluster's", () => {

@@ -13,7 +13,7 @@ describe("a command of kvnode prove", () => {
   test("is not made with what a shell or a program would take for something else", () => {
     const address = "http://127.0.0.1:5000";
     for (const id of ["-oProxyCommand=x", "a b", "a;b", "$(b)", "a'b", "a\nb", "`b`", ""]) {
-      expect(() => fill("kill {node}", { id, address })).toThrow("can't safely stand");
+      expect(() => fill("kill {node}", { id, address })).toThrow("is not safe to use");
     }
   });
 });

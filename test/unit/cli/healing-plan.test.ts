@@ -1,12 +1,12 @@
 /** What `kvnode cluster --auto-failover` is going to start. */
 import { describe, expect, test } from "bun:test";
 import { settingsOf } from "../../../src/lab/cluster/node-plan.ts";
-import { planHealing } from "../../../src/lab/cluster/plan-healing.ts";
+import { planAutoFailover } from "../../../src/lab/cluster/plan-auto-failover.ts";
 
 type Texts = Readonly<Record<string, string | undefined>>;
 
 const plan = (settings: Texts = {}, environment: Texts = {}) =>
-  planHealing({ host: "127.0.0.1", port: 8000, settings }, environment);
+  planAutoFailover({ host: "127.0.0.1", port: 8000, settings }, environment);
 
 describe("the plan of a group that finds its next leader by itself", () => {
   test("has six nodes behind the port that is for all of them", () => {

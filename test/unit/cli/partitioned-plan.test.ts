@@ -78,13 +78,13 @@ describe("the plan of a local partitioned cluster", () => {
 
   test("refuses a quorum that the workers could never be", () => {
     const settings = { WRITE_QUORUM: "3" };
-    expect(() => plan({ workers: 2, settings })).toThrow("WRITE_QUORUM is 3, so at least as many");
+    expect(() => plan({ workers: 2, settings })).toThrow("WRITE_QUORUM is 3, which requires");
     expect(() => plan({ settings: { WRITE_QUORUM: "4" } })).toThrow("from 1 to 3");
   });
 
   test("refuses ports that there are not, and more workers than a machine shows", () => {
-    expect(() => plan({ port: 65_533 })).toThrow("need ports from 1 to 65535");
-    expect(() => plan({ workers: 31 })).toThrow("Allowed are 1 to 30 workers.");
+    expect(() => plan({ port: 65_533 })).toThrow("port range 1 to 65535");
+    expect(() => plan({ workers: 31 })).toThrow("--workers must be from 1 to 30.");
   });
 
   test("gives the settings that start a worker again by hand", () => {

@@ -1,20 +1,20 @@
 /** The page's list of changes during a gap in the watch. */
 import { expect, test } from "bun:test";
 import { Changes } from "../../../src/ui/changes.ts";
-import type { Hearing } from "../../../src/ui/hearing.ts";
+import type { StreamHandlers } from "../../../src/ui/event-stream.ts";
 
 test("catching-up adds no row, keeps the position, and marks changes as missed", () => {
-  const streams: { path: string; hearing: Hearing }[] = [];
+  const streams: { path: string; handlers: StreamHandlers }[] = [];
   const changes = new Changes({
-    listen(path, _types, hearing) {
-      streams.push({ path, hearing });
+    listen(path, _types, handlers) {
+      streams.push({ path, handlers });
       return () => {};
     },
     redraw() {},
     now: () => 1_000,
   });
   const send = (type: string, id: string, data = "{}") =>
-    streams.at(-1)?.hearing.onEvent({ type, id, data });
+    streams.at(-1)?.handlers.onEvent({ type, id, data });
   changes.start();
   send("caught-up", "life.1");
   send("catching-up", "");

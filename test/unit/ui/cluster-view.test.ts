@@ -1,4 +1,4 @@
-/** What the views of a cluster say, without a browser. */
+/** The text of the cluster views, without a browser. */
 import { describe, expect, test } from "bun:test";
 import {
   type ClusterViewState,
@@ -35,36 +35,36 @@ const PARTITION = {
 };
 
 describe("the workers", () => {
-  test("stand in the order of their names, each with its state and numbers", () => {
+  test("are sorted by name, each with its state and counts", () => {
     const silent = { status: "down", heartbeatAgeMs: 61_000 };
     const view = workersCard(viewOf({ workers: [worker("w10"), worker("w2", silent)] }));
     const rows = findAll(view, ({ attributes }) => "data-worker-row" in attributes);
     expect(rows.map((row) => textOf(row))).toEqual([
-      "w2 down heard 61 s ago 1 primary of 2 copies http://w2:8001 Drain …",
-      "w10 up heard now 1 primary of 2 copies http://w10:8001 Drain …",
+      "w2 down heartbeat 61 s ago 2 replicas, 1 primary http://w2:8001 Drain …",
+      "w10 up heartbeat now 2 replicas, 1 primary http://w10:8001 Drain …",
     ]);
   });
 
-  test("one that never was heard since the controller started says so", () => {
+  test("show when no heartbeat has arrived since the controller started", () => {
     const view = workersCard(viewOf({ workers: [worker("w1", { heartbeatAgeMs: null })] }));
-    expect(textOf(view)).toContain("never heard");
+    expect(textOf(view)).toContain("no heartbeat yet");
   });
 
-  test("a copy that is behind shows at its worker and in its partition", () => {
+  test("a lagging replica shows up at its worker and in its partition", () => {
     const body = { workers: [worker("w2")], partitions: [PARTITION] };
     const text = textOf(workersCard(viewOf(body, { look: 1, lookKey: "greeting" })));
     expect(text).toContain("1,200 entries behind");
-    expect(text).toContain("Partition 1 (of the key greeting) in generation 4 catching up");
-    expect(text).toContain("w10 primary w2 new copy, catching up, 1,200 entries behind");
+    expect(text).toContain("Partition 1 (for key greeting) in generation 4 catching up");
+    expect(text).toContain("w10 primary w2 learner, catching up, 1,200 entries behind");
   });
 
-  test("refused heartbeats are shown with their reason", () => {
+  test("rejected heartbeats are shown with their reason", () => {
     const refused = [{ id: "w1", address: "http://x", message: "The id w1 is taken." }];
     const text = textOf(workersCard(viewOf({ refused })));
-    expect(text).toContain("w1 is refused. The id w1 is taken.");
+    expect(text).toContain("w1 was rejected. The id w1 is taken.");
   });
 
-  test("a draining worker can be taken back", () => {
+  test("a draining worker can be undrained", () => {
     const view = workersCard(viewOf({ workers: [worker("w1", { status: "draining" })] }));
     const [button] = findAll(view, ({ attributes }) => attributes["data-worker"] === "w1");
     expect(button?.attributes).toMatchObject({
@@ -74,7 +74,7 @@ describe("the workers", () => {
   });
 });
 
-test("what moves is listed with its time, and the rest is counted", () => {
+test("the first moves are listed with their duration, and the rest are counted", () => {
   const since = new Date(NOW - 4_200).toISOString();
   const moving = Array.from({ length: 11 }, (_, partition) => ({ partition, worker: "w3", since }));
   const text = textOf(movingCard(viewOf({ moving })));
@@ -85,7 +85,7 @@ test("what moves is listed with its time, and the rest is counted", () => {
 describe("events", () => {
   const at = new Date(NOW).toISOString();
 
-  test("stand newest first, each with its time, and keep their place when others come", () => {
+  test("are listed newest first and keep their keys when more arrive", () => {
     const first = { at, type: "worker_down", message: "w2 is silent." };
     const second = { at, type: "opened", message: "w1 leads." };
     const keys = (events: readonly object[]) => {
@@ -97,7 +97,7 @@ describe("events", () => {
     expect(keys([first, first, second, second]).slice(1)).toEqual(before);
   });
 
-  test("have a tone that tells losses from gains", () => {
+  test("have a tone that distinguishes failures from recoveries", () => {
     const events = ["worker_down", "takeover", "worker_back", "unheard of"].map((type) => {
       return { at, type, message: type };
     });

@@ -1,4 +1,4 @@
-/** The one sentence on how a cluster or a group is. */
+/** The one-line health summary of a cluster or a group. */
 import { describe, expect, test } from "bun:test";
 import { clusterHeadline } from "../../../src/ui/cluster-headline.ts";
 import { toControllerStatus } from "../../../src/ui/controller-status.ts";
@@ -27,7 +27,7 @@ describe("the headline of a cluster", () => {
     [{ workers: workers("up", "up"), partitions: [] }, /^warn: Starting\. 2 workers registered/],
     [
       { workers: workers("up", "up", "up"), partitions: partitions("ok", "ok") },
-      /^ok: All is well\. All 2 partitions have 3 copies, on 3 workers\.$/,
+      /^ok: Healthy\. All 2 partitions have 3 replicas on 3 workers\.$/,
     ],
     [
       {
@@ -38,11 +38,11 @@ describe("the headline of a cluster", () => {
     ],
     [
       { workers: workers("up", "down", "up"), partitions: partitions("ok", "ok") },
-      /^warn: w2 is down\. Others have taken over: all 2 partitions have 2 copies, on 2 workers\.$/,
+      /^warn: w2 is down\. Failover is complete: all 2 partitions have 2 replicas on 2 workers\.$/,
     ],
     [
       { workers: workers("up", "up"), partitions: partitions("moving", "ok") },
-      /^warn: At work\. 1 partition moving\.$/,
+      /^warn: Changes in progress\. 1 partition moving\.$/,
     ],
     [
       {
@@ -50,13 +50,13 @@ describe("the headline of a cluster", () => {
         partitions: partitions("lost", "ok"),
         advice: "Do.",
       },
-      /^bad: 1 partition can't be written\. .* covers\. Do\.$/,
+      /^bad: 1 partition can't accept writes\. .* tolerates\. Do\.$/,
     ],
     [
       { workers: workers("up"), partitions: partitions("ok", "ok"), problem: "The disk is full." },
-      /^bad: The controller can't decide anything\. The disk is full\.$/,
+      /^bad: The controller can't make decisions\. The disk is full\.$/,
     ],
-  ])("of %j matches %p", (body, expected) => {
+  ])("for %j matches %p", (body, expected) => {
     expect(say(clusterHeadline(toControllerStatus({ cluster: CLUSTER, ...body })))).toMatch(
       expected,
     );
@@ -73,15 +73,15 @@ describe("the headline of a node in a group", () => {
   test.each([
     [
       { role: "leader", writeQuorum: 1, followers: followers(READY, READY) },
-      "ok: All is well. A write waits for 1 of 2 followers.",
+      "ok: Healthy. A write waits for 1 of 2 followers.",
     ],
     [
       { role: "leader", writeQuorum: 1, followers: followers(READY, { connected: false }) },
-      "warn: f2 is not there. A write waits for 1 of 2 followers.",
+      "warn: f2 is down or catching up. A write waits for 1 of 2 followers.",
     ],
     [
       { role: "follower", leader: "http://l", synced: true },
-      "ok: All is well. It follows its leader.",
+      "ok: Healthy. This node is following its leader.",
     ],
     [
       { role: "leader", writeQuorum: 0, possibleLoss: ["f1 never answered."] },
@@ -89,23 +89,23 @@ describe("the headline of a node in a group", () => {
     ],
     [
       { role: "worker", controllerState: "lost", controllerReason: null },
-      "warn: The controller is not heard. Reads and writes go on without it; only failover waits.",
+      "warn: The controller is unreachable. Reads and writes continue without failover.",
     ],
-  ])("of %j, which is ready, is %p", (body, expected) => {
+  ])("for the ready status %j is %p", (body, expected) => {
     expect(say(groupHeadline(toNodeStatus({ ready: true, reason: null, ...body })))).toBe(expected);
   });
 
   test.each([
     [{ role: "leader", possibleLoss: ["f1 never answered."] }, "bad: Writes are refused. Why."],
-    [{ role: "candidate" }, "warn: It does not lead yet. Why."],
+    [{ role: "candidate" }, "warn: This node is not the leader yet. Why."],
     [{ role: "follower", leader: "http://l", synced: true }, "bad: Not ready. Why."],
     [{ role: "follower", leader: "http://l" }, "warn: Not ready. Why."],
     [
       { role: "worker", controllerState: "refused" },
-      "bad: The controller refuses this worker. Why.",
+      "bad: The controller rejects this worker. Why.",
     ],
     [{ role: "worker", controllerState: "heard" }, "warn: Not ready. Why."],
-  ])("of %j, which is not, says what /ready says: %p", (body, expected) => {
+  ])("for the unready status %j gives the reason from /ready: %p", (body, expected) => {
     const status = toNodeStatus({ ready: false, reason: "Why.", ...body });
     expect(say(groupHeadline(status))).toBe(expected);
   });

@@ -1,4 +1,4 @@
-/** Keys in paths, and what was typed as a value. */
+/** Key paths, and the conversion of typed values. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import {
@@ -17,11 +17,11 @@ describe("a key's path", () => {
     ["", "..", "", "/kv/?key=.."],
     ["/via/w1", ".", "level=local", "/via/w1/kv/?key=.&level=local"],
     ["/via/w1", "100 %", "level=local", "/via/w1/kv/100%20%25?level=local"],
-  ])("below %p, of the key %p with %p is %p", (base, key, query, path) => {
+  ])("under %p for the key %p with query %p is %p", (base, key, query, path) => {
     expect(pathOfKey(base, key, query)).toBe(path);
   });
 
-  test("leads to that key again, whatever it is", () => {
+  test("round-trips for any key", () => {
     fc.assert(
       fc.property(fc.string({ minLength: 1, unit: "grapheme" }), (key) => {
         const url = new URL(pathOfKey("", key), "http://node");
@@ -32,17 +32,17 @@ describe("a key's path", () => {
   });
 });
 
-describe("what was typed", () => {
+describe("typed input", () => {
   test.each([
     ["7", "auto", { json: "7" }, "the number 7"],
     [" true ", "auto", { json: "true" }, "true"],
-    ["hello", "auto", { json: '"hello"' }, "the text “hello”"],
-    ['"hello"', "auto", { json: '"hello"' }, "the text “hello”"],
+    ["hello", "auto", { json: '"hello"' }, "the string “hello”"],
+    ['"hello"', "auto", { json: '"hello"' }, "the string “hello”"],
     ['{"b":1.10}', "auto", { json: '{"b":1.10}' }, "an object"],
     ["[1]", "json", { json: "[1]" }, "an array"],
-    ["7", "text", { json: '"7"' }, "the text “7”"],
-    ["", "text", { json: '""' }, "an empty text"],
-    ["", "auto", { json: '""' }, "an empty text"],
+    ["7", "text", { json: '"7"' }, "the string “7”"],
+    ["", "text", { json: '""' }, "an empty string"],
+    ["", "auto", { json: '""' }, "an empty string"],
   ] as const)("%p as %p is stored as %j: %p", (typed, as, taken, words) => {
     expect(takeValue(typed, as)).toEqual(taken);
     expect(describeValue(taken)).toBe(words);
@@ -58,7 +58,7 @@ describe("what was typed", () => {
   });
 });
 
-test("a value is shown digit by digit, as it was written", () => {
+test("a value is shown exactly as it was written", () => {
   const entry = '{"key":"a","value":{"b":1.10,"1":-0},"version":"1.2","ttl":"30s"}';
   expect(valueIn(entry)).toBe('{"b":1.10,"1":-0}');
   expect(itemsIn(`{"items":[${entry}],"next":null}`)).toEqual([
@@ -78,6 +78,6 @@ test.each([
   ["26h", "26 h"],
   ["87600h", "3650 days"],
   ["soon", "soon"],
-])("of a time to live %p, %p are left", (ttl, words) => {
+])("a remaining TTL of %p is shown as %p", (ttl, words) => {
   expect(timeLeft(ttl)).toBe(words);
 });

@@ -1,4 +1,4 @@
-/** The latencies of the last writes: runs under equal conditions, numbers, and the chart. */
+/** The latency of recent writes: runs with equal settings, quantiles, and the chart. */
 import { describe, expect, test } from "bun:test";
 import { latencyChart, niceMax } from "../../../src/ui/latency-chart.ts";
 import { addSample, quantile, SAMPLES_MAX, type Sample, toRuns } from "../../../src/ui/samples.ts";
@@ -10,7 +10,7 @@ const sample = (required: number, ms: number, network = "no delay"): Sample => {
 };
 
 describe("runs", () => {
-  test("end where the quorum or the network changes, and begin anew when it is as before", () => {
+  test("are split at every change of the quorum or the delay", () => {
     const samples = [sample(1, 1), sample(1, 2), sample(2, 3), sample(1, 4), sample(1, 5, "1ms")];
     expect(toRuns(samples).map(({ from, required, ms }) => [from, required, ms])).toEqual([
       [0, 1, [1, 2]],
@@ -20,7 +20,7 @@ describe("runs", () => {
     ]);
   });
 
-  test("count the writes that their samples stand for", () => {
+  test("count the writes that their samples represent", () => {
     expect(toRuns([sample(1, 1), { ...sample(1, 2), writes: 500 }])[0]?.writes).toBe(501);
   });
 
@@ -37,7 +37,7 @@ test.each([
   [[3], 0.95, 3],
   [[5, 1, 3], 0.5, 3],
   [[4, 3, 2, 1], 1, 4],
-])("of %p the quantile %p is %p", (numbers, share, expected) => {
+])("for %p, the quantile %p is %p", (numbers, share, expected) => {
   expect(quantile(numbers, share)).toBe(expected);
 });
 
@@ -52,18 +52,18 @@ test.each([
 });
 
 describe("the chart", () => {
-  test("has a dot for each write and a line for each run, and says the medians in words", () => {
+  test("has a dot per write, a line per run, and a label with the medians", () => {
     const samples = [sample(1, 1), sample(1, 3), sample(1, 2), sample(3, 8)];
     const chart = latencyChart(samples, 600);
     const dots = findAll(chart, ({ attributes }) => attributes.class === "chart-dots");
     expect(dots.map(({ attributes }) => attributes.d?.match(/M/g)?.length)).toEqual([3, 1]);
     expect(findAll(chart, ({ attributes }) => attributes.class === "chart-median")).toHaveLength(2);
     expect(chart.attributes["aria-label"]).toBe(
-      "Latency of the last writes. quorum 1: median 2.0 ms; quorum 3: median 8.0 ms.",
+      "Latency of recent writes. quorum 1: median 2.0 ms; quorum 3: median 8.0 ms.",
     );
   });
 
-  test("a write far above the others stays inside", () => {
+  test("clips an outlier to the top edge", () => {
     const usual = Array.from({ length: 99 }, () => sample(1, 1));
     const chart = latencyChart([...usual, sample(1, 5_000)], 600);
     const [dots] = findAll(chart, ({ attributes }) => attributes.class === "chart-dots");
@@ -76,7 +76,7 @@ describe("the chart", () => {
   });
 });
 
-describe("writes between two readings of the node's clock", () => {
+describe("writes between two readings of the node's metrics", () => {
   const at = (writes: number, totalMs: number) => ({ writes, totalMs });
 
   test.each([
@@ -84,9 +84,9 @@ describe("writes between two readings of the node's clock", () => {
     [at(10, 50), at(10, 50), undefined],
     [undefined, at(10, 50), undefined],
     [at(10, 50), undefined, undefined],
-    // The node was started anew.
+    // The node restarted.
     [at(10, 50), at(1, 3), undefined],
-  ])("%j and %j are %j", (before, after, expected) => {
+  ])("%j and %j give %j", (before, after, expected) => {
     expect(writesBetween(before, after)).toEqual(expected as typeof expected & object);
   });
 });

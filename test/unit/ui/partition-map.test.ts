@@ -1,8 +1,8 @@
-/** The partition map: geometry, kinds of copies, and what a reader without eyes is told. */
+/** The partition map: geometry, kinds of replicas, and screen reader labels. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { toControllerStatus } from "../../../src/ui/controller-status.ts";
-import { indexCopies, layoutStrip, partitionAt, strip } from "../../../src/ui/partition-map.ts";
+import { indexReplicas, layoutStrip, partitionAt, strip } from "../../../src/ui/partition-map.ts";
 import { findAll } from "../../../src/ui/tree.ts";
 
 const DESKTOP = 816;
@@ -26,7 +26,7 @@ describe("the layout of a strip", () => {
     expect(layout.height / layout.cell).toBe(rows);
   });
 
-  test("stays within its width, and every partition has a place of its own", () => {
+  test("stays within its width, and gives every partition its own cell", () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5_000 }),
@@ -45,14 +45,14 @@ describe("the layout of a strip", () => {
     );
   });
 
-  test("beside a strip there is no partition", () => {
+  test("has no partition outside the strip", () => {
     const layout = layoutStrip(10, PHONE);
     expect(partitionAt(layout, -1, 1)).toBeUndefined();
     expect(partitionAt(layout, layout.width + 1, 1)).toBeUndefined();
     expect(partitionAt(layout, 1, layout.height + 1)).toBeUndefined();
   });
 
-  test("even the most partitions that there can be do not fill many screens", () => {
+  test("stays compact with the maximum number of partitions", () => {
     expect(layoutStrip(65_536, DESKTOP).height).toBeLessThan(600);
   });
 });
@@ -75,19 +75,19 @@ describe("a strip", () => {
       { partition: 3, state: "ok", members: [member("a", "away", "unknown")] },
     ],
   });
-  const copies = indexCopies(status);
+  const copies = indexReplicas(status);
   const layout = layoutStrip(4, PHONE);
 
   test.each([
     ["a", "a: primary: 1 partition, catching up: 1 partition, away or down: 2 partitions"],
     ["b", "b: primary, taking over: 1 partition, replica: 1 partition"],
-    ["c", "c: no copies"],
-  ])("of %p is described to those who do not see it", (worker, label) => {
+    ["c", "c: no replicas"],
+  ])("for worker %p has a screen reader label", (worker, label) => {
     const shown = strip({ worker, layout, copies, look: undefined });
     expect(shown.attributes["aria-label"]).toBe(label);
   });
 
-  test("has one path for each kind of copy, with a square for each", () => {
+  test("has one path for each kind of replica, with a square for each", () => {
     const shown = strip({ worker: "a", layout, copies, look: 2 });
     const paths = findAll(shown, ({ tag }) => tag === "path");
     expect(paths.map(({ key }) => key)).toEqual(["primary", "learner", "gone"]);
@@ -96,7 +96,7 @@ describe("a strip", () => {
     expect(findAll(shown, ({ key }) => key === "ring")).toHaveLength(1);
   });
 
-  test("does not ring a partition that there is not", () => {
+  test("does not highlight a partition that does not exist", () => {
     const shown = strip({ worker: "a", layout, copies, look: 4 });
     expect(findAll(shown, ({ key }) => key === "ring")).toEqual([]);
   });

@@ -1,4 +1,4 @@
-/** What the page says and draws of one write, for every way that it can go. */
+/** The text and chart of a write trace, for each possible outcome. */
 import { expect, test } from "bun:test";
 import type { SeenCopy, SeenWrite } from "../../../src/api/write-trace.ts";
 import { findAll, textOf } from "../../../src/ui/tree.ts";
@@ -22,52 +22,52 @@ const WRITE: SeenWrite = {
 async function shown(change: Partial<SeenWrite>): Promise<string> {
   const body = { write: { ...WRITE, ...change } };
   const ask = async () => ({ status: 200, ok: true, text: "", body, ms: 1 });
-  const microscope = new WriteTracePoller({ ask, redraw() {} });
-  await microscope.observe();
-  return textOf(writeTraceCard(microscope, 600));
+  const tracer = new WriteTracePoller({ ask, redraw() {} });
+  await tracer.observe();
+  return textOf(writeTraceCard(tracer, 600));
 }
 
-test("copies stand in the order of their confirmations, with theory for the k-th", async () => {
+test("followers are sorted by confirmation time, with the expected k-th delay", async () => {
   const text = await shown({});
   expect(text).toContain(
-    "the last of them was b's. In theory the 2nd of 3 delays of 0ms–40ms is 20",
+    "the last came from b. In theory, the 2nd fastest of 3 delays of 0ms–40ms averages 20",
   );
-  expect(text).toContain("a confirmed 8.0 ms b releases the answer 13 ms c confirmed 33 ms");
+  expect(text).toContain("a confirmed 8.0 ms b completed the quorum 13 ms c confirmed 33 ms");
 });
 
-test("a write without its quorum says who is missing", async () => {
+test("a write without its quorum shows which followers are missing", async () => {
   const copies = [copy("a", 5), copy("b", 10, false), { node: "c", ...AWAY }];
   const text = await shown({ copies, answeredMs: null, releasedBy: null });
-  expect(text).toContain("Not answered. 1 follower confirmed it so far, and 2 must.");
+  expect(text).toContain("Not acknowledged. Confirmed by 1 follower so far (2 required).");
   expect(text).toContain("a confirmed 8.0 ms b not yet c was not connected");
 });
 
-test("the leader's own disk may be the last, or all that is waited for", async () => {
+test("the leader's disk can be the last or the only thing that a write waits for", async () => {
   const own = { releasedBy: "leader" };
-  expect(await shown(own)).toContain("2 followers had confirmed it before the leader's own disk");
+  expect(await shown(own)).toContain("2 followers confirmed it before the leader's own disk");
   expect(await shown({ ...own, required: 0 })).toContain("only for the leader's own storage");
 });
 
-test("without a simulated delay there is no theory, and who came back has caught up", async () => {
+test("shows no theory without a delay, and marks a follower that caught up later", async () => {
   const copies = [
     { ...copy("a", 5), delayMs: null },
     { ...AWAY, node: "b", confirmedMs: 900 },
   ];
   const text = await shown({ copies, releasedBy: "a", required: 1 });
   expect(text).toContain("b caught up 900 ms");
-  expect(text).not.toContain("theory");
+  expect(text).not.toContain("theor");
 });
 
-test("one that takes very long does not make all others too small to see", async () => {
-  const microscope = new WriteTracePoller({
+test("a very slow follower does not shrink the other bars", async () => {
+  const tracer = new WriteTracePoller({
     ask: async () => {
       const write = { ...WRITE, copies: [copy("a", 5), copy("b", 10), copy("c", 60_000)] };
       return { status: 200, ok: true, text: "", body: { write }, ms: 1 };
     },
     redraw() {},
   });
-  await microscope.observe();
-  const bars = findAll(writeTraceCard(microscope, 600), ({ attributes }) => {
+  await tracer.observe();
+  const bars = findAll(writeTraceCard(tracer, 600), ({ attributes }) => {
     return attributes.class === "part-delay";
   });
   const widths = bars.map(({ attributes }) => Number(attributes.width));
@@ -75,12 +75,12 @@ test("one that takes very long does not make all others too small to see", async
   expect(Math.max(...widths)).toBeLessThan(600);
 });
 
-test("a card without any width yet has no bar of a negative one", async () => {
+test("a card of zero width has no bars of negative width", async () => {
   const body = { write: WRITE };
   const ask = async () => ({ status: 200, ok: true, text: "", body, ms: 1 });
-  const microscope = new WriteTracePoller({ ask, redraw() {} });
-  await microscope.observe();
-  const bars = findAll(writeTraceCard(microscope, 0), ({ tag }) => tag === "rect");
+  const tracer = new WriteTracePoller({ ask, redraw() {} });
+  await tracer.observe();
+  const bars = findAll(writeTraceCard(tracer, 0), ({ tag }) => tag === "rect");
   const widths = bars.map(({ attributes }) => Number(attributes.width));
   expect(widths.length).toBeGreaterThan(4);
   expect(Math.min(...widths)).toBeGreaterThan(0);

@@ -1,4 +1,4 @@
-/** The report of a trial: one page of HTML that needs nothing from elsewhere. */
+/** Renders the report of a run as a self-contained HTML page. */
 import { count, duration } from "../../../base/words.ts";
 import type { Violation } from "../../../linearizability/check.ts";
 import { figuresOf, type KindFigures, longestGap } from "../figures.ts";
@@ -9,18 +9,17 @@ import styles from "./report.css" with { type: "text" };
 import { timelineView } from "./timeline.ts";
 
 const OUTCOMES = [
-  ["ok", "done"],
+  ["ok", "ok"],
   ["refused", "refused"],
   ["unknown", "unknown"],
 ] as const;
 
 const LATENCIES = [
-  ["half", "half within"],
-  ["most", "99 % within"],
-  ["all", "all within"],
+  ["half", "median"],
+  ["most", "p99"],
+  ["all", "max"],
 ] as const;
 
-/** The whole document. */
 export function reportOf(trial: Trial, at = new Date()): string {
   const { kept, text } = judgementOf(trial);
   const tone = kept === undefined ? "open" : kept ? "kept" : "broken";
@@ -43,15 +42,15 @@ export function reportOf(trial: Trial, at = new Date()): string {
 <p class="verdict ${tone}">${Bun.escapeHTML(text)}</p>
 ${problems.map((problem) => `<p class="problem">${Bun.escapeHTML(problem)}</p>`).join("\n")}
 ${violation}
-<section><h2>What happened</h2>${timelineView(trial)}</section>
-<section><h2>What clients were answered</h2>${figuresView(trial)}</section>
+<section><h2>Timeline</h2>${timelineView(trial)}</section>
+<section><h2>Results</h2>${figuresView(trial)}</section>
 </body>
 </html>
 `;
 }
 
 function contradictionSection(violation: Violation, trial: Trial): string {
-  return `<section><h2>The answers that contradict each other</h2>
+  return `<section><h2>Conflicting operations</h2>
 ${contradictionView(violation, trial)}</section>`;
 }
 
@@ -75,7 +74,7 @@ function figuresView({ history, fromMs, untilMs }: Trial): string {
 <thead><tr><td></td>${headings}</tr></thead>
 <tbody>${rows.join("\n")}</tbody>
 </table>
-<p>The longest time without an acknowledged write was ${duration(gap.untilMs - gap.fromMs)}, from
-${((gap.fromMs - fromMs) / 1_000).toFixed(1)} s on. A refused operation was certainly not
-done; of an unknown one nobody can say, so that the checker allows both.</p>`;
+<p>The longest time without an acknowledged write was ${duration(gap.untilMs - gap.fromMs)},
+starting at ${((gap.fromMs - fromMs) / 1_000).toFixed(1)} s. A refused operation was definitely not
+applied. An unknown one may or may not have been, so the checker allows both.</p>`;
 }

@@ -1,4 +1,4 @@
-/** Acknowledged writes and faults, one below the other on the same time. */
+/** Draws acknowledged writes and faults on a shared time axis. */
 import { maxOf } from "../../../base/arrays.ts";
 import { duration } from "../../../base/words.ts";
 import { acknowledgedAt } from "../figures.ts";
@@ -8,10 +8,10 @@ import { incidentText } from "../words.ts";
 const BUCKETS = 120;
 const HEIGHT = 60;
 
-/** Figure and list. */
+/** Renders the timeline and the list of incidents. */
 export function timelineView(trial: Trial): string {
   const { incidents, fromMs, untilMs } = trial;
-  // Who is killed in the end may be up to date again only after it.
+  // A node that is killed near the end may recover only after the load has stopped.
   const endMs = maxOf(
     incidents.map((incident) => incident.untilMs ?? untilMs),
     untilMs,
@@ -32,14 +32,14 @@ export function timelineView(trial: Trial): string {
     const since = duration(incident.fromMs - fromMs);
     return `<li><b>${since}</b><span>${Bun.escapeHTML(incidentText(incident))}</span></li>`;
   });
-  const calm = "<p>No fault was made: this was load alone.</p>";
+  const calm = "<p>No faults were injected. This run tested only load.</p>";
   return `<dl class="lanes"><dt>writes</dt><dd class="writes">${writesView(trial, endMs)}</dd>
 ${lanes.join("\n")}
 <dt></dt><dd class="axis"><span>0 s</span><span>${duration(endMs - fromMs)}</span></dd></dl>
 ${told.length === 0 ? calm : `<ol class="incidents">${told.join("\n")}</ol>`}`;
 }
 
-/** How many writes were acknowledged, moment by moment. */
+/** A histogram of acknowledged writes over time. */
 function writesView({ history, fromMs }: Trial, endMs: number): string {
   const counts = new Array<number>(BUCKETS).fill(0);
   for (const ms of acknowledgedAt(history)) {

@@ -1,4 +1,7 @@
-/** `bun test/simulation/stories/tell.ts NAME…` tells these schedules, a line of JSON for each. */
+/**
+ * `bun test/simulation/stories/narrate.ts NAME…` records these schedules and prints a JSON line
+ * each.
+ */
 import type { ClusterScheduleName } from "../partitioned/schedules/schedules.ts";
 import { SCHEDULES, type ScheduleName } from "../schedules/schedules.ts";
 import { CLASSICS, type ClassicName } from "./classics.ts";
@@ -11,8 +14,8 @@ for (const name of process.argv.slice(2)) {
   const recording = recordingOf(name);
   const { nodes, writeQuorum, cast } = recording;
   const lanes = cast.controller === undefined ? undefined : lanesOf(cast, nodes);
-  const told = { nodes, lanes, writeQuorum, telling: edit(recording) };
-  // The one key of a cluster's stage is called as in all other stories.
+  const told = { nodes, lanes, writeQuorum, run: edit(recording) };
+  // Rename the cluster schedules' key to match the other stories.
   process.stdout.write(`${JSON.stringify(told).replaceAll("staged", "k0")}\n`);
 }
 

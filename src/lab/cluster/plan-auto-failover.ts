@@ -1,6 +1,6 @@
 /**
- * What `kvnode cluster --auto-failover` consists of: a group of six that finds its next leader by
- * itself. Its flags are those of a time when a controller did that, and mean the same.
+ * Plans `kvnode cluster --auto-failover`: a group of six that elects its own leader. For
+ * compatibility, the flags have the same meaning as in a cluster with a controller.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -24,41 +24,44 @@ import { withDelays } from "./plan.ts";
 import { LAB } from "./plan-partitioned.ts";
 
 const DEFAULT_FAILOVER = "2s";
-/** The shortest FAILOVER_TIMEOUT that a node takes. */
+/** The minimum FAILOVER_TIMEOUT that a node accepts. */
 const FAILOVER_MS_MIN = 1_000;
-/** In the cluster's directory, beside what a cluster with a controller may keep there. */
+/** A subdirectory that separates the group's data from that of a cluster with a controller. */
 const GROUP_DIRECTORY = "group";
 
-export interface HealingOptions {
-  /** Where all of them are reached through one address; the nodes take the next ones. */
+export interface AutoFailoverOptions {
+  /** The gateway's port. The nodes use the following ports. */
   readonly port: number;
   readonly host: string;
-  /** As ClusterOptions, with the copies that confirm a write as WRITE_QUORUM. */
+  /** As in ClusterOptions, except that WRITE_QUORUM includes the leader. */
   readonly settings: Environment;
 }
 
-export interface HealingPlan {
+export interface AutoFailoverPlan {
   readonly host: string;
-  /** Of the address for all of them. */
+  /** The gateway's port. */
   readonly port: number;
   readonly nodes: readonly NodePlan[];
-  /** The first node's settings, as it will understand them. */
+  /** The first node's parsed settings. */
   readonly settings: GroupNodeSettings;
-  /** The cluster's own directory. */
+  /** The cluster's data directory. */
   readonly directory: string | undefined;
 }
 
-/** Plans the group; throws SettingError or CommandError for what can't work. */
-export function planHealing(options: HealingOptions, environment: Environment): HealingPlan {
+/** Plans the group. Throws SettingError or CommandError if the options are invalid. */
+export function planAutoFailover(
+  options: AutoFailoverOptions,
+  environment: Environment,
+): AutoFailoverPlan {
   const { host, port } = options;
   const amount = LAB.workers;
-  refusePortsOutside(port, amount, `A group on ${port} and the ${amount} ports behind it`);
+  refusePortsOutside(port, amount, `A gateway on port ${port} and ${amount} nodes after it`);
   const shared = sharedEnvironment(options.settings, environment);
   const all = directoryOf(shared);
   const common = withDelays({
     ...ofGroups(shared),
-    ...healing(shared, options.settings),
-    // As at workers: a client may write at one node and read at another.
+    ...failoverSettings(shared, options.settings),
+    // The same default as for workers, since a client may write to one node and read from another.
     READ_LEVEL: shared.READ_LEVEL ?? "linearizable",
     ...(all === undefined ? {} : { DATA_DIR: join(all, GROUP_DIRECTORY) }),
   });
@@ -75,8 +78,8 @@ export function planHealing(options: HealingOptions, environment: Environment): 
 }
 
 /**
- * Whether a directory holds the data of such a cluster from when it had a controller: it goes on
- * with one.
+ * Whether the data directory belongs to a cluster with a controller, which must then keep using
+ * one.
  */
 export function hasController(settings: Environment, environment: Environment): boolean {
   const all = directoryOf(sharedEnvironment(settings, environment));
@@ -84,14 +87,14 @@ export function hasController(settings: Environment, environment: Environment): 
   return !existsSync(join(all, GROUP_DIRECTORY)) && existsSync(join(all, "controller"));
 }
 
-/** The cluster's own directory; an empty one is left for the settings to refuse. */
+/** The cluster's data directory. An empty DATA_DIR is left for settings validation to reject. */
 function directoryOf(shared: Environment): string | undefined {
   return shared.DATA_DIR?.trim() ? readDirectory(shared.DATA_DIR, shared) : undefined;
 }
 
-/** What a controller's settings mean to a group without one. */
-function healing(shared: Environment, flags: Environment): Record<string, string> {
-  // Where none is given there is no interval that a short time-out could contradict.
+/** Translates a controller's settings into those of a group without one. */
+function failoverSettings(shared: Environment, flags: Environment): Record<string, string> {
+  // The default interval is short enough that it never conflicts with a short timeout.
   const { HEARTBEAT_INTERVAL = "100ms", HEARTBEAT_TIMEOUT, CHECK_INTERVAL, WRITE_QUORUM } = shared;
   const { writeQuorum = LAB.writeQuorum, heartbeatTimeoutMs } = readPlanned(
     {
@@ -103,14 +106,14 @@ function healing(shared: Environment, flags: Environment): Record<string, string
   const told = formatDuration(Math.max(FAILOVER_MS_MIN, heartbeatTimeoutMs));
   const byEnvironment = HEARTBEAT_TIMEOUT === undefined ? DEFAULT_FAILOVER : told;
   return {
-    // The leader's own copy is one of them.
+    // The flag counts the leader, but a group's quorum counts only followers.
     WRITE_QUORUM: String(writeQuorum - 1),
     FAILOVER_TIMEOUT:
       flags.HEARTBEAT_TIMEOUT === undefined ? (shared.FAILOVER_TIMEOUT ?? byEnvironment) : told,
   };
 }
 
-/** Without the settings that mean nothing to a node of a group: it would warn about them. */
+/** Removes the settings that do not apply to a group member, which would warn about them. */
 function ofGroups(shared: Readonly<Record<string, string>>): Record<string, string> {
   const foreign = new Set<string>(settingNames().filter((name) => !concerns(name, "leader")));
   return Object.fromEntries(Object.entries(shared).filter(([name]) => !foreign.has(name)));

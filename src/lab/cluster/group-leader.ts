@@ -1,31 +1,31 @@
-/** Who leads a local group, as its nodes say. */
+/** Finds the leader of a local group by querying its nodes. */
 import type { StatusAnswer } from "../../api/status.ts";
 import { transport } from "../../cli/access/transport.ts";
 import type { ChildNode } from "./child-node.ts";
-import type { Scout } from "./failover-watch.ts";
+import type { LeaderFinder } from "./failover-watch.ts";
 
-/** A node that takes longer may be frozen, or gone. */
+/** A node that takes longer may be frozen or down. */
 const ASK_TIMEOUT_MS = 750;
 
-/** A node's process, and what it says of itself; undefined where it does not answer. */
+/** A node's process and its status. The status is undefined if the node does not respond. */
 export interface SeenProcess {
   readonly node: ChildNode;
   readonly status: StatusAnswer | undefined;
 }
 
-/** Asks all nodes at once. */
+/** Queries all nodes in parallel. */
 export function lookAtGroup(nodes: readonly ChildNode[]): Promise<readonly SeenProcess[]> {
   return Promise.all(nodes.map(async (node) => ({ node, status: await statusOf(node) })));
 }
 
-/** Who leads: of several that say so the one of the highest epoch. */
+/** Returns the leader. If several nodes claim the role, the highest epoch wins. */
 export function leaderAmong(seen: readonly SeenProcess[]): SeenProcess | undefined {
   const leading = seen.filter(({ status }) => status?.role === "leader");
   return leading.toSorted((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0))[0];
 }
 
-/** Asks the known leader alone while that leads. */
-export function groupScout(nodes: () => readonly ChildNode[]): Scout {
+/** Queries only the known leader for as long as it remains the leader. */
+export function groupLeaderFinder(nodes: () => readonly ChildNode[]): LeaderFinder {
   return async (known) => {
     const before = nodes().find(({ plan }) => plan.id === known);
     const own = before && { node: before, status: await statusOf(before) };
@@ -35,8 +35,8 @@ export function groupScout(nodes: () => readonly ChildNode[]): Scout {
     const silent = own !== undefined && own.status === undefined;
     return {
       ...{ leader: id, named: id, generation: leader?.status?.epoch },
-      silentSince: silent && id === undefined ? "the time when it did not answer" : undefined,
-      why: silent ? `${known} does not answer` : "it was handed the lead",
+      silentSince: silent && id === undefined ? "its first missed response" : undefined,
+      why: silent ? `${known} is not responding` : "leadership was handed over",
     };
   };
 }

@@ -1,10 +1,10 @@
 /**
- * One address for a local group: who calls it speaks to the leader, or while there is none to any
- * node. It stands where such a cluster once had its controller, and answers what programs asked
- * that one about workers and partitions.
+ * The gateway: a single address for a local group. It forwards requests to the leader, or to any
+ * node while there is no leader. For programs that expect a controller on this port, it also serves
+ * the controller's endpoints for workers and partitions.
  *
- * It has the nodes' TLS and judges no token itself: a node hears each call, with the caller's own
- * token, before the door says or does anything.
+ * It uses the nodes' TLS settings and does not check tokens itself. A node authorizes each request
+ * with the caller's token before the gateway responds or acts.
  */
 
 import type { Server } from "bun";
@@ -13,37 +13,37 @@ import { Listeners } from "../../base/listeners.ts";
 import type { ServerTls } from "../../security/certificates.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { ClusterSecurity } from "./cluster-security.ts";
-import { drainNode } from "./door-drain.ts";
-import { type Called, clusterView, placeOf } from "./door-view.ts";
-import { lookAtGroup } from "./group-scout.ts";
+import { drainNode } from "./gateway-drain.ts";
+import { clusterView, type JsonBody, placeOf } from "./gateway-view.ts";
+import { lookAtGroup } from "./group-leader.ts";
 
 const CONNECT_ERRORS = new Set(["ConnectionRefused", "ECONNREFUSED"]);
-/** Of one hop: they mean nothing behind it, or are made anew. */
+/** Hop-by-hop headers, which are dropped or recomputed when forwarding. */
 const HOP_HEADERS = ["connection", "keep-alive", "transfer-encoding", "content-length"];
 
-/** How long a listener with a replaced certificate stays for its connections. */
+/** How long the old listener keeps serving its connections after a certificate renewal. */
 const RENEWAL_MS = 30_000;
 const PROMOTE_MS = 10_000;
 
-export interface DoorOptions {
+export interface GatewayOptions {
   readonly host: string;
   readonly port: number;
   readonly security: ClusterSecurity;
-  /** The newest process of each node. */
+  /** The current process of each node. */
   readonly nodes: () => readonly ChildNode[];
-  /** The id of the last known leader. */
+  /** The ID of the last known leader. */
   readonly leader: () => string | undefined;
 }
 
-/** Listens at once; the caller stops the server. */
-export function openDoor(options: DoorOptions): Listeners<Server<undefined>> {
+/** Starts listening immediately. The caller must stop the server. */
+export function openGateway(options: GatewayOptions): Listeners<Server<undefined>> {
   const { host, port } = options;
   const { certificates } = options.security;
   const draining = new Set<string>();
   const open = (tls: ServerTls | undefined, reusePort: boolean) =>
     Bun.serve({
       ...{ hostname: host, port, development: false, reusePort, ...(tls && { tls }) },
-      // Who watches changes hears nothing for a long time.
+      // A watch stream can be idle for a long time.
       idleTimeout: 0,
       fetch: (request) => answer(request, options, draining),
     });
@@ -54,7 +54,7 @@ export function openDoor(options: DoorOptions): Listeners<Server<undefined>> {
 
 async function answer(
   request: Request,
-  options: DoorOptions,
+  options: GatewayOptions,
   draining: Set<string>,
 ): Promise<Response> {
   const { pathname, searchParams } = new URL(request.url);
@@ -64,7 +64,7 @@ async function answer(
   const { security } = options;
   if (via !== undefined) {
     const named = nodes.filter(({ plan }) => plan.id === id);
-    return passOn(request, path.slice(`/via/${id}`.length), { nodes: named, security });
+    return forward(request, path.slice(`/via/${id}`.length), { nodes: named, security });
   }
   const leader = options.leader();
   const first = { nodes: nodes.toSorted((a, b) => rank(a, leader) - rank(b, leader)), security };
@@ -73,29 +73,29 @@ async function answer(
     return denial ?? drain(request, { nodes, security }, draining);
   }
   if (request.method !== "GET" || !["/status", "/workers", "/map"].includes(pathname)) {
-    return passOn(request, path, first);
+    return forward(request, path, first);
   }
   const denial = await denialOf(request, "/status?data=false", first);
   if (denial !== undefined) return denial;
   const view = clusterView(await lookAtGroup(nodes), draining);
   if (pathname === "/workers") return Response.json({ workers: view.workers });
   if (pathname === "/map") return Response.json(placeOf(view, searchParams.get("key")));
-  const own = await passOn(request, path, first);
+  const own = await forward(request, path, first);
   if (!own.ok) return own;
-  return Response.json({ ...((await own.json()) as Called), ...view });
+  return Response.json({ ...((await own.json()) as JsonBody), ...view });
 }
 
-/** The nodes that a call may go to, in order. */
+/** The nodes that a request may be sent to, in order of preference. */
 interface Targets {
   readonly nodes: readonly ChildNode[];
   readonly security: ClusterSecurity;
 }
 
-/** Undefined only where a node admits the caller to this path, or all are open to everybody. */
+/** Returns the rejection, or undefined if a node authorizes the caller or security is off. */
 async function denialOf({ url, method, headers, signal }: Request, path: string, to: Targets) {
   if (!to.security.guarded) return undefined;
-  const reply = await passOn(new Request(url, { method, headers, signal }), path, to);
-  // A node of a group knows no drain, and says so only to those who may ask for one.
+  const reply = await forward(new Request(url, { method, headers, signal }), path, to);
+  // A group member has no drain endpoint, but returns 404 only to authorized callers.
   if (!reply.ok && reply.status !== 404) return reply;
   await reply.body?.cancel();
   return undefined;
@@ -107,7 +107,7 @@ async function drain(request: Request, { nodes, security }: Targets, draining: S
     const headers = authorization === null ? {} : { authorization };
     const signal = AbortSignal.timeout(PROMOTE_MS);
     const order = new Request(request.url, { method: "POST", headers, signal });
-    return passOn(order, "/admin/promote", { nodes: [node], security });
+    return forward(order, "/admin/promote", { nodes: [node], security });
   };
   try {
     const drained = await drainNode(request, { seen: await lookAtGroup(nodes), draining, promote });
@@ -120,14 +120,14 @@ async function drain(request: Request, { nodes, security }: Targets, draining: S
   }
 }
 
-/** The leader first, and last those that can't answer. */
+/** Sorts the leader first, and nodes that can't respond last. */
 function rank({ running, frozen, plan }: ChildNode, leader: string | undefined): number {
   if (!running || frozen) return 2;
   return plan.id === leader ? 0 : 1;
 }
 
-/** To the first that is there; a call that has reached one is never sent to another. */
-async function passOn(
+/** Forwards to the first node that accepts the connection. A request is never sent twice. */
+async function forward(
   request: Request,
   path: string,
   { nodes, security }: Targets,
@@ -140,7 +140,7 @@ async function passOn(
     try {
       const reply = await fetch(plan.address + path, {
         ...{ method: request.method, headers, body, redirect: "manual", signal: request.signal },
-        // On a connection that was used before, the runtime may send a write twice by itself.
+        // On a reused connection, the runtime may resend a write by itself.
         ...{ keepalive: false, decompress: false, ...(tls && { tls }) },
       });
       const told = new Headers(reply.headers);
@@ -148,12 +148,12 @@ async function passOn(
       return new Response(reply.body, { status: reply.status, headers: told });
     } catch (error) {
       if (CONNECT_ERRORS.has(String((error as { code?: unknown }).code))) continue;
-      return refusal("forward_lost", `${plan.id} was sent the call and did not answer.`, {
+      return refusal("forward_lost", `${plan.id} was sent the request but did not respond.`, {
         outcome: request.method === "GET" ? undefined : "indeterminate",
       });
     }
   }
-  return refusal("recovering", "No node of this cluster answers.", { outcome: "refused" });
+  return refusal("recovering", "No node of this cluster is responding.", { outcome: "refused" });
 }
 
 function refusal(error: string, message: string, more: object): Response {

@@ -1,13 +1,13 @@
-/** A local group in the words in which a controller speaks of workers and their one partition. */
+/** Describes a local group in the controller's API format, as workers that share one partition. */
 import type { ControllerStatus, MemberView, PartitionView, WorkerView } from "../../api/status.ts";
-import { leaderAmong, type SeenProcess } from "./group-scout.ts";
+import { leaderAmong, type SeenProcess } from "./group-leader.ts";
 
-/** An answer's fields. */
-export type Called = Readonly<Record<string, unknown>>;
+/** A JSON response body. */
+export type JsonBody = Readonly<Record<string, unknown>>;
 
 export type ClusterView = Pick<ControllerStatus, "workers" | "partitions">;
 
-/** As `GET /status` of a controller says it. */
+/** The workers and partitions in the format of a controller's `GET /status`. */
 export function clusterView(
   seen: readonly SeenProcess[],
   draining: ReadonlySet<string>,
@@ -39,7 +39,7 @@ function partitionOf(seen: readonly SeenProcess[], leader: SeenProcess | undefin
     return { id, address, role, state, lagEntries: follower?.lagEntries ?? null };
   });
   const missing = members.filter(({ state }) => state === "down").map(({ id }) => id);
-  const isWhole = members.every(({ state }) => state === "synced");
+  const isHealthy = members.every(({ state }) => state === "synced");
   const epoch = leader?.status?.epoch ?? null;
   return {
     ...{ partition: 0, generation: epoch ?? 0, epoch, primary: leader?.node.plan.id ?? null },
@@ -49,14 +49,14 @@ function partitionOf(seen: readonly SeenProcess[], leader: SeenProcess | undefin
         ? "taking over"
         : missing.length > 0
           ? "under-replicated"
-          : isWhole
+          : isHealthy
             ? "ok"
             : "catching up",
   };
 }
 
-/** As `GET /map` of a controller says it: where a key is, or everything. */
-export function placeOf({ partitions }: ClusterView, key: string | null): Called {
+/** A controller's `GET /map` response: the location of one key, or the whole map. */
+export function placeOf({ partitions }: ClusterView, key: string | null): JsonBody {
   const places = partitions.map(({ partition, generation, primary, members, state }) => ({
     ...{ partition, epoch: generation, state },
     primary: members.find(({ id }) => id === primary)?.address ?? null,

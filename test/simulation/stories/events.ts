@@ -1,14 +1,14 @@
-/** What a recording consists of: plain data, the same for groups and for whole clusters. */
+/** The events of a recording. They are plain data, and the same for groups and clusters. */
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
-import type { ToldNode } from "../../../src/ui/stories/story.ts";
+import type { NodeState } from "../../../src/ui/stories/story.ts";
 import type { Violation } from "../truth/violation.ts";
 import type { Way } from "../world/cuts.ts";
 
-/** What is done to one node. */
-export type NodeDeed =
+/** A fault or operator action on one node. */
+export type NodeAction =
   | {
-      /** `drain`: a worker is to be emptied; `fill`: it may keep something again. */
+      /** `drain` starts draining a worker, and `fill` stops it. */
       readonly does:
         | "kill"
         | "start"
@@ -23,52 +23,52 @@ export type NodeDeed =
   | { readonly does: "quorum"; readonly node: number; readonly writeQuorum: number }
   | { readonly does: "misname"; readonly node: number; readonly to: number | undefined };
 
-/** What somebody or something does to the group. */
-export type Deed =
-  | NodeDeed
+/** Any fault or operator action. */
+export type FaultAction =
+  | NodeAction
   | { readonly does: "cut" | "heal"; readonly ways: readonly Way[] }
   | {
       readonly does: "break";
       readonly these: readonly number[];
       readonly those: readonly number[];
     }
-  /** What leaves on this way waits until it arrives. */
+  /** Messages on this link are held until the matching `arrive`. */
   | { readonly does: "slow"; readonly from: number; readonly to: number }
   | { readonly does: "arrive"; readonly from: number; readonly to: number }
-  /** The play is over: everybody runs, and hears everybody. */
+  /** The schedule has ended: all nodes are running and all links are restored. */
   | { readonly does: "end-play" };
 
-/** What the controller tells a worker. */
+/** An assignment that the controller sends to a worker. */
 export interface DecisionMessage {
   readonly type: "decision";
   readonly assignment: Assignment;
 }
 
-/** One thing that a client asks of one key; with a value where it writes. */
+/** One operation on one key. `value` is meaningful for writes. */
 export interface Part {
   readonly does: "write" | "read" | "delete" | "add";
   readonly key: string;
   readonly value: string;
 }
 
-/** What a client asks at once; several parts are one batch. */
+/** A client's request. Several parts form a batch. */
 export interface Question {
   readonly id: string;
-  /** It is done only if just this stands there. */
+  /** A precondition: the key must have exactly this value. */
   readonly condition: { readonly key: string; readonly value: string } | undefined;
   readonly parts: readonly Part[];
-  /** The answer waits until the node has this value, or a newer one. */
+  /** The read waits until the node has this value or a newer one. */
   readonly atLeast?: string;
 }
 
 export interface Answer {
-  /** `failed`: the condition did not hold. */
+  /** `failed` means that the precondition did not hold. */
   readonly outcome: "ok" | "failed" | "refused" | "unknown";
-  /** What stood at the key of each part behind it; of a condition that failed, what stood there. */
+  /** The value of each part's key afterward or, for a failed precondition, the actual value. */
   readonly found: readonly string[];
 }
 
-export type Happening =
+export type RecordedEvent =
   | {
       readonly kind: "sent";
       readonly id: number;
@@ -77,11 +77,11 @@ export type Happening =
       readonly message: PeerMessage | DecisionMessage;
     }
   | { readonly kind: "arrived"; readonly id: number }
-  | { readonly kind: "portrait"; readonly node: number; readonly portrait: ToldNode }
-  | { readonly kind: "deed"; readonly deed: Deed }
+  | { readonly kind: "portrait"; readonly node: number; readonly portrait: NodeState }
+  | { readonly kind: "deed"; readonly action: FaultAction }
   | { readonly kind: "asked"; readonly slot: number; readonly question: Question }
   | { readonly kind: "answered"; readonly question: Question; readonly answer: Answer }
   | { readonly kind: "broken"; readonly violation: Violation };
 
-/** How nameOf calls what is not there. */
+/** What `nameOf` returns for a missing value. */
 export const ABSENT = "(absent)";

@@ -1,14 +1,16 @@
-/** Which ways are cut: several cuts may cover the same one, and then one of them heals. */
+/**
+ * Tracks which links are cut. Cuts may overlap, so a link opens only when all of them have ended.
+ */
 import type { Way } from "../world/cuts.ts";
 
-export class OpenWays {
+export class CutLinks {
   readonly #depth = new Map<string, number>();
 
   isCut({ from, to }: Way): boolean {
     return (this.#depth.get(`${from}→${to}`) ?? 0) > 0;
   }
 
-  /** Returns those for which it makes a difference. */
+  /** Applies a change and returns the links whose state actually changed. */
   change(does: "cut" | "open", ways: readonly Way[]): Way[] {
     return ways.filter((way) => {
       const name = `${way.from}→${way.to}`;

@@ -1,39 +1,39 @@
 /**
- * The page of stories: which one is shown, how far it has come, and what a person does with it. It
- * knows no browser; main.ts connects the two.
+ * The state and view of the stories page: the selected story, the current step, and the playback
+ * controls. It does not use the DOM; main.ts connects it to the browser.
  */
 import { count } from "../../base/words.ts";
 import type { Fields } from "../page.ts";
 import { button, select } from "../parts.ts";
 import { type Child, h, type Tree, type TreeElement } from "../tree.ts";
 import { diagram } from "./diagram.ts";
-import { partingOf, slipOf } from "./parting.ts";
-import type { Classic, Story, Telling, ToldNode } from "./story.ts";
+import { bugStepOf, divergenceOf } from "./divergence.ts";
+import type { Classic, NodeState, Story, StoryRun } from "./story.ts";
 
-/** How long a step stands while a story plays, in ms. */
+/** How long each step is shown during playback, in ms. */
 const STEP_MS = 2_400;
 const SPEEDS = ["0.5", "1", "2", "4"];
 
-/** Where the stories stand. */
-const SHELVES: readonly {
+/** The sections of the story list. */
+const SECTIONS: readonly {
   readonly title: string;
   readonly holds: (story: Story | Classic) => boolean;
 }[] = [
-  { title: "How replication behaves", holds: ({ withMistake }) => withMistake === undefined },
-  { title: "What one mistake does", holds: ({ withMistake }) => withMistake !== undefined },
+  { title: "How replication behaves", holds: ({ withBug }) => withBug === undefined },
+  { title: "What one bug can do", holds: ({ withBug }) => withBug !== undefined },
 ];
 
-export interface TheatreParts {
+export interface PlayerParts {
   readonly stories: readonly (Story | Classic)[];
   readonly redraw: () => void;
-  /** Calls back later; the returned function forgets it. */
+  /** Calls `call` after `ms`. The returned function cancels it. */
   readonly after: (ms: number, call: () => void) => () => void;
-  /** Where the page that led here is, if there is one. */
+  /** The URL of the node's own page, if there is one. */
   readonly home: string | undefined;
 }
 
-export class Theatre {
-  readonly #parts: TheatreParts;
+export class Player {
+  readonly #parts: PlayerParts;
   #story: Story | Classic;
   #correct = false;
   #step = 0;
@@ -41,14 +41,14 @@ export class Theatre {
   #width = 640;
   #stop: (() => void) | undefined;
 
-  constructor(parts: TheatreParts) {
+  constructor(parts: PlayerParts) {
     const [first] = parts.stories;
     if (first === undefined) throw new Error("there are no stories");
     this.#parts = parts;
     this.#story = first;
   }
 
-  /** The place in the story, for the address: `unfenced-leader/correct/7`. */
+  /** The current position as a URL fragment, such as `unfenced-leader/correct/7`. */
   get place(): string {
     return `${this.#story.name}/${this.#isCorrect ? "correct" : "mistake"}/${this.#step + 1}`;
   }
@@ -57,11 +57,14 @@ export class Theatre {
     return `${this.#story.title} – kvnode`;
   }
 
-  /** Goes to such a place, or to a mistake; what is not known in it is left as it is at first. */
+  /**
+   * Jumps to such a position or to a bug's ID. Missing parts default to the first step with the
+   * bug.
+   */
   go(place: string): void {
     const [name, version, step] = place.split("/");
     const story = this.#parts.stories.find((each) => {
-      return each.name === name || (each.withMistake !== undefined && each.mistake === name);
+      return each.name === name || (each.withBug !== undefined && each.bug === name);
     });
     if (story === undefined) return;
     this.#story = story;
@@ -70,16 +73,16 @@ export class Theatre {
   }
 
   act(name: string, fields: Fields): void {
-    const last = this.#telling.steps.length - 1;
+    const last = this.#run.steps.length - 1;
     const acts: Record<string, () => void> = {
       story: () => this.go(fields.value ?? fields.story ?? ""),
       version: () => this.#turn(),
-      slip: () => this.#halt(this.#slip ?? 0),
-      first: () => this.#halt(0),
-      back: () => this.#halt(this.#step - 1),
-      next: () => this.#halt(this.#step + 1),
-      last: () => this.#halt(last),
-      seek: () => this.#halt(Number(fields.value)),
+      slip: () => this.#pauseAt(this.#slip ?? 0),
+      first: () => this.#pauseAt(0),
+      back: () => this.#pauseAt(this.#step - 1),
+      next: () => this.#pauseAt(this.#step + 1),
+      last: () => this.#pauseAt(last),
+      seek: () => this.#pauseAt(Number(fields.value)),
       play: () => this.#play(),
       speed: () => {
         this.#speed = fields.value ?? "1";
@@ -99,8 +102,8 @@ export class Theatre {
       h(
         "header",
         { class: "top" },
-        h("h1", {}, "Stories of replication"),
-        home !== undefined && h("a", { href: home }, "To this node's page"),
+        h("h1", {}, "Replication stories"),
+        home !== undefined && h("a", { href: home }, "Back to this node's page"),
       ),
       h(
         "main",
@@ -108,7 +111,7 @@ export class Theatre {
         h(
           "nav",
           { class: "shelf", "aria-label": "Stories" },
-          SHELVES.map(({ title, holds }) => [
+          SECTIONS.map(({ title, holds }) => [
             h("h2", {}, title),
             h(
               "ol",
@@ -134,19 +137,19 @@ export class Theatre {
     ];
   }
 
-  get #telling(): Telling {
-    const { withMistake, withoutMistake } = this.#story;
-    return this.#correct ? withoutMistake : (withMistake ?? withoutMistake);
+  get #run(): StoryRun {
+    const { withBug, withoutBug } = this.#story;
+    return this.#correct ? withoutBug : (withBug ?? withoutBug);
   }
 
   get #isCorrect(): boolean {
-    return this.#telling === this.#story.withoutMistake;
+    return this.#run === this.#story.withoutBug;
   }
 
-  /** The step in which the mistake is made, in a telling that has one. */
+  /** The step in which the bug occurs, if the current run has one. */
   get #slip(): number | undefined {
     const story = this.#story;
-    return story.withMistake === undefined || this.#correct ? undefined : slipOf(story);
+    return story.withBug === undefined || this.#correct ? undefined : bugStepOf(story);
   }
 
   #entry(story: Story | Classic): TreeElement {
@@ -164,38 +167,38 @@ export class Theatre {
   #stage(): TreeElement {
     const story = this.#story;
     const { title, about, writeQuorum, nodes, lanes } = story;
-    const isPair = story.withMistake !== undefined;
-    const telling = this.#telling;
+    const isPair = story.withBug !== undefined;
+    const run = this.#run;
     const who = lanes ? `${nodes - 1} workers and a controller` : `${nodes} nodes`;
-    const states = statesOf(telling, nodes);
+    const states = statesOf(run, nodes);
     return h(
       "article",
       { class: this.#step === 0 ? "stage" : "stage begun" },
-      h("h2", {}, title, " ", isPair && h("code", { class: "quiet" }, story.mistake)),
+      h("h2", {}, title, " ", isPair && h("code", { class: "quiet" }, story.bug)),
       h("p", { class: "about" }, about),
       isPair &&
         h(
           "div",
-          { class: "segments versions", role: "group", "aria-label": "Which code runs" },
-          this.#version("With the mistake", false),
-          this.#version("As kvnode does it", true),
+          { class: "segments versions", role: "group", "aria-label": "Version of the code" },
+          this.#version("With the bug", false),
+          this.#version("Without the bug", true),
         ),
-      this.#caption(telling),
-      this.#controls(telling),
+      this.#caption(run),
+      this.#controls(run),
       nodeCards(states[this.#step] ?? [], this.#story.lanes),
       h(
         "div",
         { class: "room", "data-measure": true },
         diagram({
-          ...{ telling, states, step: this.#step, width: this.#width, slip: this.#slip },
+          ...{ run, states, step: this.#step, width: this.#width, slip: this.#slip },
         }),
       ),
       h(
         "p",
         { class: "hint" },
-        `${who}; a write counts when ${count(writeQuorum, "follower")} confirmed it. ` +
-          "Recorded from the real code in the simulator. Keys: ← and → step, space plays, M " +
-          "changes the code.",
+        `This story has ${who}. A write commits once ${count(writeQuorum, "follower")} ` +
+          `${writeQuorum === 1 ? "confirms" : "confirm"} it. Recorded from the real code in ` +
+          "the simulator. Keys: ← and → step, Space plays, M turns the bug on and off.",
       ),
     );
   }
@@ -205,54 +208,55 @@ export class Theatre {
     return button(pressed ? "none" : "version", label, { "aria-pressed": String(pressed) });
   }
 
-  #caption(telling: Telling): TreeElement {
-    const { tone = "plain", text = "" } = telling.steps[this.#step] ?? {};
-    const isEnd = telling.broken !== null && this.#step === telling.steps.length - 1;
+  #caption(run: StoryRun): TreeElement {
+    const { tone = "plain", text = "" } = run.steps[this.#step] ?? {};
+    const isEnd = run.broken !== null && this.#step === run.steps.length - 1;
     const shown = this.#step === this.#slip ? "bad" : tone;
     return h(
       "div",
       { class: `caption caption-${shown}`, role: "status", "aria-live": "polite" },
-      h("p", {}, isEnd && h("strong", {}, `Broken promise: ${telling.broken}. `), text),
+      h("p", {}, isEnd && h("strong", {}, `Guarantee violated: ${run.broken}. `), text),
       this.#remark(isEnd),
       isEnd &&
         h(
           "div",
           { class: "ways-on" },
-          button("version", "See how kvnode does it", { class: "strong" }),
-          button("slip", "Back to the mistake"),
+          button("version", "Replay without the bug", { class: "strong" }),
+          button("slip", "Back to the bug"),
         ),
     );
   }
 
-  /** What matters in this step, where something does. */
+  /** The explanation to show at a key step. */
   #remark(isEnd: boolean): Child {
     const story = this.#story;
     const step = this.#step;
-    if (story.withMistake === undefined) {
-      const isLast = step === story.withoutMistake.steps.length - 1;
-      return isLast && h("p", { class: "saves" }, story.cure);
+    if (story.withBug === undefined) {
+      const isLast = step === story.withoutBug.steps.length - 1;
+      return isLast && h("p", { class: "saves" }, story.takeaway);
     }
     if (this.#correct) {
       return (
-        step === partingOf(story) && h("p", { class: "saves" }, `This saves the day. ${story.cure}`)
+        step === divergenceOf(story) &&
+        h("p", { class: "saves" }, `This is the difference. ${story.takeaway}`)
       );
     }
     const slip = this.#slip ?? 0;
-    const where = isEnd ? `The mistake was made in step ${slip + 1}.` : "Here is the mistake.";
+    const where = isEnd ? `The bug occurred in step ${slip + 1}.` : "Here is the bug.";
     return (isEnd || step === slip) && h("p", { class: "slip" }, `${where} ${story.slip}`);
   }
 
-  #controls({ steps }: Telling): TreeElement {
+  #controls({ steps }: StoryRun): TreeElement {
     const last = steps.length - 1;
     const speeds = SPEEDS.map((value) => ({ value, label: `${value} ×` }));
     const isPlaying = this.#stop !== undefined;
     return h(
       "div",
       { class: "controls" },
-      button("first", "|◀", { "aria-label": "To the beginning" }),
-      button("back", "◀", { "aria-label": "One step back" }),
+      button("first", "|◀", { "aria-label": "First step" }),
+      button("back", "◀", { "aria-label": "Previous step" }),
       button("play", isPlaying ? "Pause" : "Play", { class: "strong" }),
-      button("next", "▶", { "aria-label": "One step on" }),
+      button("next", "▶", { "aria-label": "Next step" }),
       h("input", {
         ...{ type: "range", min: 0, max: last, value: this.#step, "data-input": "seek" },
         "aria-label": "Step",
@@ -267,45 +271,45 @@ export class Theatre {
     );
   }
 
-  /** The same story with the other code, from where the two part ways. */
+  /** Switches between the two runs, and rewinds to just before they diverge. */
   #turn(): void {
-    if (this.#story.withMistake === undefined) return;
+    if (this.#story.withBug === undefined) return;
     this.#correct = !this.#correct;
-    this.#halt(Math.min(this.#step, Math.max(0, partingOf(this.#story) - 1)));
+    this.#pauseAt(Math.min(this.#step, Math.max(0, divergenceOf(this.#story) - 1)));
   }
 
-  #halt(step: number): void {
+  #pauseAt(step: number): void {
     this.#stop?.();
     this.#stop = undefined;
     this.#to(step);
   }
 
   #to(step: number): void {
-    this.#step = Math.min(Math.max(0, step), this.#telling.steps.length - 1);
+    this.#step = Math.min(Math.max(0, step), this.#run.steps.length - 1);
   }
 
   #play(): void {
     if (this.#stop !== undefined) {
-      this.#halt(this.#step);
+      this.#pauseAt(this.#step);
       return;
     }
-    if (this.#step === this.#telling.steps.length - 1) this.#step = 0;
+    if (this.#step === this.#run.steps.length - 1) this.#step = 0;
     this.#later();
   }
 
   #later(): void {
     this.#stop = this.#parts.after(STEP_MS / Number(this.#speed), () => {
       this.#to(this.#step + 1);
-      if (this.#step === this.#telling.steps.length - 1) this.#stop = undefined;
+      if (this.#step === this.#run.steps.length - 1) this.#stop = undefined;
       else this.#later();
       this.#parts.redraw();
     });
   }
 }
 
-/** Each node at each step. */
-function statesOf({ steps }: Telling, nodes: number): ToldNode[][] {
-  const unknown: ToldNode = { role: "follower", epoch: 0, blank: true, shows: {} };
+/** The state of each node at each step. */
+function statesOf({ steps }: StoryRun, nodes: number): NodeState[][] {
+  const unknown: NodeState = { role: "follower", epoch: 0, blank: true, shows: {} };
   let current = Array.from({ length: nodes }, () => unknown);
   return steps.map((step) => {
     current = current.map((node, slot) => step.nodes[slot] ?? node);
@@ -313,15 +317,15 @@ function statesOf({ steps }: Telling, nodes: number): ToldNode[][] {
   });
 }
 
-/** Short enough for seven beside one another on a phone. */
+/** Role labels. They must be short enough that seven fit side by side on a phone. */
 const ROLES = {
   leader: "leader",
   follower: "follower",
-  candidate: "asking",
-  controller: "decides",
+  candidate: "candidate",
+  controller: "running",
 } as const;
 
-function nodeCards(nodes: readonly ToldNode[], names?: readonly string[]): TreeElement {
+function nodeCards(nodes: readonly NodeState[], names?: readonly string[]): TreeElement {
   return h(
     "ol",
     { class: `cards lanes-${nodes.length + 1}` },

@@ -1,16 +1,19 @@
-/** Who leads the one partition of a local cluster, as its controller says. */
+/** Asks the controller which worker leads the single partition of a local cluster. */
 import type { ControllerStatus } from "../../api/status.ts";
 import { CommandError } from "../../base/exit-code.ts";
 import { NodeClient } from "../../cli/node-client.ts";
 import { readCluster } from "../../cli/partitioned/cluster-status.ts";
-import type { Scout } from "./failover-watch.ts";
+import type { LeaderFinder } from "./failover-watch.ts";
 
 const ASK_TIMEOUT_MS = 1_000;
-/** How many intervals late a heartbeat is before it is worth a word: a little may be chance. */
+/** A heartbeat counts as late after this many intervals. Shorter delays may be jitter. */
 const LATE_INTERVALS = 2.5;
 
-/** `controller` is its URL; it may be away for a while. */
-export function controllerScout(controller: string, heartbeatIntervalMs: number): Scout {
+/** `controller` is the controller's URL. It may be temporarily down. */
+export function controllerLeaderFinder(
+  controller: string,
+  heartbeatIntervalMs: number,
+): LeaderFinder {
   const client = new NodeClient(controller, ASK_TIMEOUT_MS);
   return async (known) => {
     const now = await ask(client);
@@ -23,8 +26,8 @@ export function controllerScout(controller: string, heartbeatIntervalMs: number)
       leader: partition?.state === "taking over" ? undefined : named,
       named,
       generation: partition?.generation,
-      silentSince: late && named === known ? "the time when its heartbeat was late" : undefined,
-      why: worker?.status === "down" ? `${worker.id} is down` : "it was handed the lead",
+      silentSince: late && named === known ? "the missed heartbeat" : undefined,
+      why: worker?.status === "down" ? `${worker.id} is down` : "leadership was handed over",
     };
   };
 }

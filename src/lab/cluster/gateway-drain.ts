@@ -1,29 +1,32 @@
 /**
- * `POST /admin/drain` at the first port of a local group. Every node keeps all keys, so none can be
- * emptied: a drained node gives up the lead, and can then be stopped without a pause in writes.
+ * `POST /admin/drain` at the gateway of a local group. Every node stores all keys, so none can be
+ * emptied. A drained node hands over leadership, and can then be stopped without pausing writes.
  */
 import { refusal } from "../../base/errors.ts";
 import type { ChildNode } from "./child-node.ts";
-import { leaderAmong, type SeenProcess } from "./group-scout.ts";
+import { leaderAmong, type SeenProcess } from "./group-leader.ts";
 
 export interface DrainedGroup {
   readonly seen: readonly SeenProcess[];
-  /** Ids of the nodes that are not to lead. */
+  /** The IDs of the nodes that must not be chosen as leader. */
   readonly draining: Set<string>;
-  /** Asks a node to lead, in the name of who has asked for the drain. */
+  /** Promotes a node, with the credentials of the client that requested the drain. */
   readonly promote: (node: ChildNode) => Promise<Response>;
 }
 
-/** Notes the order in `draining` and gives the node's id; throws KvError where it can't be done. */
+/** Updates `draining` and returns the node's ID. Throws KvError if the drain is not possible. */
 export async function drainNode(request: Request, group: DrainedGroup): Promise<string> {
   const { seen, draining } = group;
   if (request.headers.has("origin")) {
-    throw refusal("foreign_page", "A page asked for this; use kvnode drain instead.");
+    throw refusal("foreign_page", "Web pages can't drain a node here. Use kvnode drain instead.");
   }
   const order = (await request.json().catch(() => null)) as Record<string, unknown> | null;
   const id = seen.find(({ node }) => node.plan.id === order?.worker)?.node.plan.id;
   if (id === undefined) {
-    throw refusal("not_found", 'Name a node as {"worker": "worker1"}; GET /workers lists them.');
+    throw refusal(
+      "not_found",
+      'Specify a node, such as {"worker": "worker1"}. GET /workers lists them.',
+    );
   }
   if (order?.undo === true) {
     draining.delete(id);
@@ -39,7 +42,7 @@ async function moveLead({ seen, draining, promote }: DrainedGroup): Promise<void
     return status?.role === "follower" && status.synced && !draining.has(node.plan.id);
   });
   if (next === undefined) {
-    throw refusal("unsafe", "No other node can lead now; start one, or undo the drain of one.");
+    throw refusal("unsafe", "No other node can become leader. Start one, or undo another drain.");
   }
   const reply = await promote(next.node);
   const { message } = (await reply.json()) as { message?: unknown };

@@ -1,19 +1,19 @@
-/** Faults on a local `kvnode cluster`, by the page that it serves for breaking it. */
+/** Injects faults into a local `kvnode cluster` through its faults page. */
 import type { LabView } from "../../api/lab-view.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { type NodeClient, refusal } from "../../cli/node-client.ts";
-import type { Deed, Hand } from "./faults.ts";
+import type { FaultAction, FaultInjector } from "./faults.ts";
 
-/** Throws CommandError where there is no such page. */
-export async function labHandOf(lab: NodeClient): Promise<Hand> {
+/** Throws CommandError if the URL is not a faults page. */
+export async function labInjectorOf(lab: NodeClient): Promise<FaultInjector> {
   const { nodes, partitioned } = (await lab.get("/lab/state")) as unknown as LabView;
   if (!Array.isArray(nodes)) {
-    const hint = "kvnode cluster prints its address (Break it by hand)";
-    throw new CommandError(`${lab.url} is no page for breaking a cluster: ${hint}.`, EXIT.usage);
+    const hint = 'Use the URL that kvnode cluster prints after "Break it by hand"';
+    throw new CommandError(`${lab.url} is not a faults page. ${hint}.`, EXIT.usage);
   }
   const names = nodes.map(({ name }) => name);
-  const ask = async (path: string, wish: object) => {
-    const reply = await lab.request({ method: "POST", path, body: JSON.stringify(wish) });
+  const ask = async (path: string, body: object) => {
+    const reply = await lab.request({ method: "POST", path, body: JSON.stringify(body) });
     if (!reply.ok) throw refusal(reply);
   };
   const separate = async (node: string, cut: boolean) => {
@@ -30,9 +30,9 @@ export async function labHandOf(lab: NodeClient): Promise<Hand> {
     others: controllers.map(({ name, url }) => ({ id: name, address: url, client: lab.at(url) })),
     check({ id, address }) {
       if (nodes.some(({ name, url }) => name === id && url === address)) return;
-      throw new CommandError(`${id} at ${address} is no node of ${lab.url}.`, EXIT.usage);
+      throw new CommandError(`${id} at ${address} is not a node of ${lab.url}.`, EXIT.usage);
     },
-    act({ id }, deed: Deed) {
+    act({ id }, deed: FaultAction) {
       if (deed === "isolate" || deed === "rejoin") return separate(id, deed === "isolate");
       return ask("/lab/node", { node: id, deed });
     },

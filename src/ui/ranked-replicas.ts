@@ -1,30 +1,34 @@
-/** The copies of a write in the order of their confirmations, and where theory has each of them. */
+/**
+ * Orders a traced write's replicas by confirmation time and adds the expected delay of each rank.
+ */
 import type { SeenCopy, SeenWrite } from "../api/write-trace.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { meanOfKth } from "../base/order-statistic.ts";
 
-export interface PlacedCopy extends SeenCopy {
-  /** The mean delay of the copy in this place; undefined where no delay was simulated. */
+export interface RankedReplica extends SeenCopy {
+  /** The expected delay of the replica at this rank. Undefined if no delay was simulated. */
   readonly theoryMs: number | undefined;
 }
 
-/** Confirmed ones first, then those under way, then those that never left. */
-export function placedCopies(write: SeenWrite): PlacedCopy[] {
+/**
+ * Confirmed replicas come first, then those in flight, then those that were never sent the write.
+ */
+export function rankedReplicas(write: SeenWrite): RankedReplica[] {
   const sorted = write.copies.toSorted((one, other) => rank(one) - rank(other));
   return sorted.map((copy, index) => ({ ...copy, theoryMs: theoryMs(write, index + 1) }));
 }
 
-/** Neither sent nor held back: the follower was away, and catch-up brings it the write. */
-export function wasAway({ delayMs, leftMs }: SeenCopy): boolean {
+/** Whether the follower was disconnected, so that it gets the write only through catch-up. */
+export function wasDisconnected({ delayMs, leftMs }: SeenCopy): boolean {
   return delayMs === null && leftMs === null;
 }
 
-/** How many copies the simulated network held back. */
+/** The number of replicas for which the simulated network delayed the write. */
 export function delayedCount({ copies }: SeenWrite): number {
   return copies.filter(({ delayMs }) => delayMs !== null).length;
 }
 
-/** The mean of the k-th smallest delay; undefined where there are not so many. */
+/** The expected value of the k-th smallest delay. Undefined if there are fewer than k delays. */
 export function theoryMs(write: SeenWrite, k: number): number | undefined {
   const delayed = delayedCount(write);
   const numbers = { count: delayed, from: toMs(write.minDelay), to: toMs(write.maxDelay) };
@@ -32,7 +36,7 @@ export function theoryMs(write: SeenWrite, k: number): number | undefined {
 }
 
 function rank(copy: SeenCopy): number {
-  return copy.confirmedMs ?? (wasAway(copy) ? Number.MAX_VALUE : Number.MAX_SAFE_INTEGER);
+  return copy.confirmedMs ?? (wasDisconnected(copy) ? Number.MAX_VALUE : Number.MAX_SAFE_INTEGER);
 }
 
 function toMs(text: string): number {
