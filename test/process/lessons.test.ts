@@ -49,7 +49,7 @@ describe("a lesson", () => {
 
   test("on the cost of a write waits for none, one and all", async () => {
     const told = await play("cost-of-a-write");
-    const quickest = [...told.matchAll(/each ([\d.]+) ms/g)].map(([, ms]) => Number(ms));
+    const quickest = [...told.matchAll(/([\d.]+) ms to .* each/g)].map(([, ms]) => Number(ms));
     expect(quickest).toHaveLength(3);
     // No write can be quicker than the delays of the followers that it waits for.
     expect(quickest[1]).toBeGreaterThanOrEqual(40);
