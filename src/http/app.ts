@@ -1,4 +1,4 @@
-/** The whole HTTP surface of a node of a group, one feature a part. Serve it with its `fetch`. */
+/** The HTTP API of a group member or a worker, composed of one plugin per feature. */
 
 import type { KvService } from "../api/service.ts";
 import { config } from "./admin/config.ts";
@@ -12,6 +12,7 @@ import { keysPull } from "./compat/keys-pull.ts";
 import { pingReplicate } from "./compat/ping-replicate.ts";
 import { putAdmin } from "./compat/put-admin.ts";
 import { setGet, statusData } from "./compat/set-get.ts";
+import { COMPAT_TAGS } from "./compat/tags.ts";
 import { writeRead } from "./compat/write-read.ts";
 import { leaderProxy } from "./forwarding/leader-proxy.ts";
 import { backup } from "./kv/backup.ts";
@@ -34,11 +35,11 @@ import { watch } from "./watch/watch.ts";
 import { watchReplicas } from "./watch/watch-replicas.ts";
 
 export interface NodeAppOptions extends AppOptions<KvService, Metrics> {
-  /** Where others reach this node. */
+  /** The address at which other nodes reach this node. */
   readonly address?: string;
 }
 
-/** Composes the app; it does not listen. */
+/** Builds the app without opening a port. Serve it through its `fetch`. */
 export function createApp(options: NodeAppOptions) {
   const { service, logger, pendingBytes } = options;
   const metrics = options.metrics ?? createMetrics({ pendingBytes });
@@ -96,11 +97,8 @@ export function createApp(options: NodeAppOptions) {
 }
 
 const TAGS = [
-  { name: "keys", description: "Write, read, remove and list: the canonical calls." },
-  { name: "cluster", description: "What the nodes are and hold, and what can be turned." },
+  { name: "keys", description: "Write, read, delete, list and watch keys." },
+  { name: "cluster", description: "Status, settings, failover and backups." },
   { name: "operation", description: "Health and metrics." },
-  ...["000", "001", "002", "003", "004"].map((report) => ({
-    name: `report ${report}`,
-    description: `The calls of report ${report}, for clients written for it.`,
-  })),
+  ...Object.values(COMPAT_TAGS),
 ];

@@ -1,4 +1,4 @@
-/** What apps are made from, and what their features are given. */
+/** The options of an app, and the dependencies that its features receive. */
 
 import type { ControllerService } from "../api/controller-service.ts";
 import { FORWARDED_HEADER } from "../api/forward-port.ts";
@@ -16,20 +16,20 @@ import type { Connections } from "./server/connections.ts";
 export interface AppOptions<Service, Measures> {
   readonly service: Service;
   readonly logger: Logger;
-  /** Longest value, in bytes of JSON text as UTF-8. */
+  /** The maximum size of a value, in bytes of UTF-8 JSON text. */
   readonly maxValueBytes: number;
-  /** Of large bodies that are being received. */
+  /** The limit on the total bytes of large bodies that are being received. */
   readonly pendingBytes: number;
-  /** How long another node may take to answer a call that is sent on to it. */
+  /** How long another node may take to respond to a forwarded request. */
   readonly forwardTimeoutMs: number;
-  /** Of the executable, for the description of the API. */
+  /** The executable's version, shown in the OpenAPI document. */
   readonly version: string;
   readonly metrics?: Measures;
-  /** Of the server that this app answers for; undefined where none listens. */
+  /** The connections of the server that runs this app. Undefined if there is no server. */
   readonly connections?: Connections;
-  /** Undefined where everybody gets in. */
+  /** Undefined if access control is off. */
   readonly access?: Access | undefined;
-  /** Whether that server speaks TLS. */
+  /** Whether the server uses TLS. */
   readonly overTls?: boolean;
 }
 
@@ -37,35 +37,35 @@ interface Parts<Service, Measures> extends AppOptions<Service, Measures>, BodyLi
   readonly metrics: Measures;
 }
 
-/** Of a controller. */
+/** The dependencies of a controller's features. */
 export type ControllerParts = Parts<ControllerService, ControllerMetrics>;
 
-/** Of a node of a group, or of a worker. */
+/** The dependencies of a group member's or a worker's features. */
 export interface HttpParts extends Parts<KvService, Metrics> {
   readonly writes: Writes;
-  /** Where others reach this node; undefined where nobody can. */
+  /** The address at which other nodes reach this node, if there is one. */
   readonly address?: string;
-  /** Where calls are sent on: for the requests that another one has sent on. */
+  /** The dependencies for requests forwarded by another node. Set only if this node forwards. */
   readonly forwarded?: HttpParts;
 }
 
 /**
- * What answers this request. Where another node has sent it on, that is what this node has
- * itself: a request takes one step and never runs in a circle.
+ * Returns the dependencies for a request. A forwarded request gets the local-only service, so it
+ * takes at most one hop and can't loop.
  */
 export function partsFor(request: Request, parts: HttpParts): HttpParts {
   const { forwarded } = parts;
   return forwarded !== undefined && request.headers.has(FORWARDED_HEADER) ? forwarded : parts;
 }
 
-/** What calls on keys need. */
+/** The dependencies of requests on keys. */
 export interface KeyParts extends Pick<HttpParts, "writes" | "connections"> {
   readonly service: KeyService;
 }
 
 const SCOPED = new WeakMap<Token, KeyParts>();
 
-/** As `partsFor`, and limited to the keys of the caller's token. */
+/** Like `partsFor`, but restricted to the keys that the caller's token may access. */
 export function keysFor(request: Request, parts: HttpParts): KeyParts {
   const token = parts.access && tokenOf(request);
   if (token === undefined) return partsFor(request, parts);
@@ -82,7 +82,7 @@ export function keysFor(request: Request, parts: HttpParts): KeyParts {
   return scoped;
 }
 
-/** The same parts, with `sentHere` where calls are sent on. Who was asked first counts writes. */
+/** Adds `forwarded` if the node forwards requests. Only the first node counts a forwarded write. */
 export function withForwarded(parts: HttpParts): HttpParts {
   const here = parts.service.here ?? parts.service.partitioned?.here;
   if (here === undefined) return parts;

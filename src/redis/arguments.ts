@@ -1,4 +1,4 @@
-/** The words of commands as keys, values, numbers and times. */
+/** Converts command arguments to keys, values, numbers and times. */
 import { isUtf8 } from "node:buffer";
 import { checkKey } from "../api/keys.ts";
 import { TTL_MS_MAX } from "../api/transaction.ts";
@@ -6,9 +6,9 @@ import { fromBytes, type StoredValue } from "../base/value-bytes.ts";
 import { ReplyError } from "./reply.ts";
 
 const NOT_ASCII = /[\x80-\xff]/;
-/** What can't stand between the quotes of a JSON string as it is. */
+/** Characters that need escaping or encoding in a JSON string. */
 const NOT_PLAIN = /[^ !#-[\]-~]/;
-/** Above this length the runtime's encoder is quicker than a regular expression. */
+/** Above this length, the runtime's encoder is faster than a regular expression. */
 const MATCHED_MAX = 256;
 const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 
@@ -18,7 +18,7 @@ export function toKey(arg = ""): string {
   if (!NOT_ASCII.test(arg)) return checkKey(arg);
   const bytes = Buffer.from(arg, "latin1");
   if (isUtf8(bytes)) return checkKey(bytes.toString());
-  throw new ReplyError("ERR The key is not UTF-8; encode binary keys, as hex or base64.");
+  throw new ReplyError("ERR The key is not UTF-8; encode binary keys as hex or base64.");
 }
 
 export function toValue(arg: string | undefined = "", bytesMax: number): StoredValue {
@@ -33,11 +33,11 @@ export function toValue(arg: string | undefined = "", bytesMax: number): StoredV
 
 export function valueTooLarge(bytesMax: number): ReplyError {
   return new ReplyError(
-    `ERR The value would take more than ${bytesMax} bytes; shorten it, or raise MAX_VALUE_BYTES.`,
+    `ERR The value would exceed ${bytesMax} bytes; shorten it, or raise MAX_VALUE_BYTES.`,
   );
 }
 
-/** One of 64 bits; beyond 2^53 it is not exact. */
+/** Parses a 64-bit integer. The result is not exact above 2^53. */
 export function toInteger(arg = "", message = NO_INTEGER): number {
   const small = smallNumberOf(arg);
   if (small > 0) return small;
@@ -47,7 +47,7 @@ export function toInteger(arg = "", message = NO_INTEGER): number {
   throw new ReplyError(message);
 }
 
-/** Of up to nine digits, the first of which is not 0; else 0. */
+/** Fast path for up to nine digits without a leading zero. Returns 0 for anything else. */
 function smallNumberOf(arg: string): number {
   if (arg.length > 9) return 0;
   let number = 0;
@@ -59,18 +59,18 @@ function smallNumberOf(arg: string): number {
   return number;
 }
 
-/** Seconds or milliseconds, from now or since 1970. */
+/** Seconds or milliseconds, relative to now or to the Unix epoch. */
 export const TIME_UNITS = ["EX", "PX", "EXAT", "PXAT"] as const;
 
 export type TimeUnit = (typeof TIME_UNITS)[number];
 
-/** How many milliseconds are left until then, by this machine's clock; 0 where it is over. */
+/** Returns the milliseconds left by this machine's clock, or 0 if the time has passed. */
 export function toTtlMs(amount: number, unit: TimeUnit, command: string): number {
   const ms = unit.startsWith("E") ? amount * 1_000 : amount;
   if (Math.abs(ms) >= 2 ** 63) throw invalidExpiry(command);
   const leftMs = unit.endsWith("AT") ? ms - Date.now() : ms;
   if (leftMs <= TTL_MS_MAX) return Math.max(0, leftMs);
-  throw new ReplyError("ERR A time to live is ten years at most; give a shorter one, or none.");
+  throw new ReplyError("ERR The maximum TTL is ten years; use a shorter one, or none.");
 }
 
 export function invalidExpiry(command: string): ReplyError {

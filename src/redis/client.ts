@@ -1,4 +1,4 @@
-/** What commands know of their connection, and what they are. */
+/** The state of a client connection, and the interface that commands implement. */
 
 import { BATCH_BYTES_MAX, type Condition, type Operation } from "../api/transaction.ts";
 import { scopeService } from "../security/scope.ts";
@@ -10,7 +10,7 @@ import type { RedisParts } from "./parts.ts";
 import { type Protocol, type Reply, ReplyError } from "./reply.ts";
 import type { Rewind } from "./rewind.ts";
 
-/** What all connections of a node share. */
+/** The state shared by all connections of a node. */
 export interface Server extends RedisParts {
   readonly cursors: Cursors;
   readonly clients: Set<Client>;
@@ -22,54 +22,54 @@ export class Counts {
   connections = 0;
   refused = 0;
   commands = 0;
-  /** Keys that a command looked up in order to read them, found and not found. */
+  /** Key lookups by read commands that found a value (`hits`) or none (`misses`). */
   hits = 0;
   misses = 0;
   receivedBytes = 0;
-  /** Clients that are in a WAIT now. */
+  /** The number of clients currently blocked in WAIT. */
   blocked = 0;
-  /** Now; see `pendingBytes`. */
+  /** The bytes currently buffered, which `pendingBytes` limits. */
   heldBytes = 0;
 }
 
-/** A command on keys, as operations of the store. */
+/** A key command translated into store operations. */
 export interface Plan {
   readonly operations: readonly Operation[];
-  /** From a result for each operation; may throw. */
+  /** Builds the reply from one result per operation. May throw. */
   reply(results: readonly Found[], client: Client): Reply;
 }
 
-/** It has either `plan` or `run`. */
+/** A command has either `plan` or `run`. */
 export interface Command {
-  /** Words with its name; negative: so many at least. */
+  /** The number of arguments, including the name. A negative number is a minimum. */
   readonly arity: number;
-  /** The role of a token; `nothing`: also before AUTH. */
+  /** The required token role. `nothing` allows the command before AUTH. */
   readonly needs: "nothing" | "read" | "write";
-  /** The places of its keys; the last from the end where it is negative. */
+  /** The positions of the key arguments. A negative `last` counts from the end. */
   readonly keys?: readonly [first: number, last: number, step: number];
   /** Its keys may be in several partitions. */
   readonly divisible?: true;
-  /** The node's own replica may answer it. */
+  /** The local replica may serve it. */
   readonly local?: boolean;
-  /** It goes through all keys, and needs a Rewind in a MULTI. */
+  /** It iterates over all keys, and needs a Rewind inside MULTI. */
   readonly lists?: true;
   /** MULTI does not queue it. */
   readonly immediate?: true;
   readonly plan?: (args: Args, client: Client) => Plan;
-  /** The reply that its plan would give, where there is a quicker way to it. */
+  /** Returns the same reply as the plan, if there is a faster way to produce it. */
   readonly fastPath?: (args: Args, client: Client) => Reply | undefined;
   readonly run?: (args: Args, client: Client, rewind?: Rewind) => Reply | Promise<Reply>;
-  /** In its place behind EXEC, where nothing may block. */
+  /** Replaces `run` inside EXEC, where commands must not block. */
   readonly runInMulti?: Command["run"];
 }
 
-/** By their names in small letters; subcommands as `client|id`. */
+/** Commands by lowercase name. Subcommands are written as `client|id`. */
 export type Commands = Readonly<Record<string, Command>>;
 
-/** Since MULTI. */
+/** The commands queued since MULTI. */
 export interface Queue {
   readonly commands: { readonly command: Command; readonly args: Args }[];
-  /** One was refused, so EXEC does nothing. */
+  /** A command was rejected, so EXEC will fail. */
   aborted: boolean;
 }
 
@@ -81,16 +81,16 @@ export class Client {
   readonly keyspace: Keyspace;
   readonly connectedAtMs = performance.now();
   protocol: Protocol = 2;
-  /** As CLIENT SETNAME and SETINFO have said. */
+  /** Set by CLIENT SETNAME and CLIENT SETINFO. */
   readonly labels = { name: "", "lib-name": "", "lib-ver": "" };
   token: Token | undefined;
   queue: Queue | undefined;
   readonly watched = new Map<string, Condition>();
-  /** Of the queue and the watched keys. */
+  /** The memory used by the queue and the watched keys. */
   heldBytes = 0;
-  /** No further command is carried out. */
+  /** No further commands will run. */
   quits = false;
-  /** It sends nothing more, and may be gone. */
+  /** The client has stopped sending, and may have disconnected. */
   ended = false;
 
   constructor(server: Server, ip: string, port: number) {
@@ -101,7 +101,7 @@ export class Client {
     this.keyspace = new Keyspace(server);
   }
 
-  /** Whether it has a token that still holds, or needs none. */
+  /** Whether the client has a valid token or needs none. */
   get admitted(): boolean {
     return this.token ? !this.token.revoked.aborted : this.server.access?.tokens === undefined;
   }
@@ -112,21 +112,23 @@ export class Client {
     this.keyspace.service = token === undefined ? service : scopeService(service, token);
   }
 
-  /** Why it may not have so many bytes wait, as one command or as one transaction. */
+  /** Returns an error if a command or transaction of this size may not be buffered. */
   refuseSize(bytes: number): ReplyError | undefined {
     const { maxValueBytes, pendingBytes, counts } = this.server;
     const bytesMax = BATCH_BYTES_MAX + maxValueBytes;
     if (!this.admitted) return notAdmitted();
     if (bytes > bytesMax) {
-      return new ReplyError(`ERR That is more than ${bytesMax} bytes at once; send it in parts.`);
+      return new ReplyError(
+        `ERR The command or transaction is larger than ${bytesMax} bytes; send it in parts.`,
+      );
     }
     if (counts.heldBytes - bytes <= pendingBytes) return undefined;
     return new ReplyError(
-      "TRYAGAIN Too much is being received; try again, or raise PENDING_BYTES.",
+      "TRYAGAIN Too much data is being received; try again, or raise PENDING_BYTES.",
     );
   }
 
-  /** Forgets the queue and the watched keys. */
+  /** Clears the queue and the watched keys. */
   discard(): void {
     this.queue = undefined;
     this.watched.clear();

@@ -1,6 +1,6 @@
 /**
- * The flow of one connection. Commands are carried out only while their replies can leave, so a
- * client that never reads costs a bounded amount, and is not cut off.
+ * Flow control for one connection. Commands run only while their replies can be sent, so a client
+ * that never reads uses limited memory and is not disconnected.
  */
 
 import type { Socket } from "bun";
@@ -14,19 +14,19 @@ import { Outbox } from "./outbox.ts";
 import { Parser } from "./parser.ts";
 import { OK, type Reply } from "./reply.ts";
 
-/** Replies leave together up to about this size; then other connections get their turn. */
+/** Replies are batched up to about this size. Then other connections get a turn. */
 const GATHERED_UNITS_MAX = 64 * 1024;
-/** So much may always wait to be carried out. */
+/** This much input may always be buffered. */
 const READ_AHEAD_BYTES = 256 * 1024;
 
 export class Connection {
-  /** Those at which bytes have come in this turn of the event loop, and those that have replies. */
+  /** The connections that received data in this event loop turn, and those with replies to send. */
   static #readers: Connection[] = [];
   static #writers: Connection[] = [];
 
   /**
-   * All reading, then all commands, then all writing: a call of the system costs the code after it
-   * what the processor had cached and predicted.
+   * Parses all input, then runs all commands, then writes all replies. A system call evicts CPU
+   * caches and branch predictions, so grouping the calls is faster.
    */
   static #readAll(): void {
     const readers = Connection.#readers;
@@ -52,13 +52,13 @@ export class Connection {
   readonly #parser: Parser;
   readonly #outbox: Outbox;
   readonly #done: () => void;
-  /** What has come last, until the parser gets it. */
+  /** The latest chunk of input, until it is passed to the parser. */
   #chunk: TextBytes | undefined;
   #busy = false;
   #paused = false;
   #closed = false;
   #finished = false;
-  /** Its part of the server's `heldBytes`. */
+  /** This connection's share of the server's `heldBytes`. */
   #heldBytes = 0;
 
   /** `done` is called when nothing is left to do. */
@@ -70,7 +70,7 @@ export class Connection {
     this.#parser = new Parser((bytes) => this.client.refuseSize(bytes));
   }
 
-  /** A command is under way. */
+  /** Whether a command is in progress. */
   get busy(): boolean {
     return this.#busy;
   }
@@ -88,13 +88,13 @@ export class Connection {
     if (bytes !== undefined) this.#parser.push(bytes.latin1Slice(0, bytes.length));
   }
 
-  /** The socket takes more. */
+  /** Called when the socket can accept more data. */
   drained(): void {
     this.#outbox.drain();
     this.#resume();
   }
 
-  /** The client sends nothing more; what it has sent is carried out, as Redis would have by now. */
+  /** Called when the client stops sending. Commands already received still run, as in Redis. */
   ended(): void {
     this.client.ended = true;
     this.#resume();
@@ -106,7 +106,7 @@ export class Connection {
     this.ended();
   }
 
-  /** Ends behind the reply to the command that is under way. */
+  /** Closes the connection after the reply to the current command. */
   quit(): void {
     this.client.quits = true;
     this.ended();
@@ -163,7 +163,7 @@ export class Connection {
     this.#busy = false;
     this.#outbox.add(reply);
     this.#execute();
-    // Behind the other writes that the same acknowledgement has settled.
+    // Flush after the other writes that the same acknowledgement completed.
     if (Connection.#writers.push(this) === 1) queueMicrotask(Connection.#writeAll);
   };
 
@@ -172,18 +172,20 @@ export class Connection {
     reject: (error) => void Promise.try(errorReply, error).then(this.#answered, this.#failed),
   };
 
-  /** A fault of kvnode's own. Nobody knows how many replies are due, so the connection ends. */
+  /** Handles an internal error. The number of replies owed is unknown, so the connection closes. */
   readonly #failed = (error: unknown): void => {
     if (error instanceof InvariantError) throw error;
     const stack = error instanceof Error ? error.stack : String(error);
     this.client.server.logger.error("redis.failed", { stack });
     this.client.quits = true;
-    this.#answered("-INDETERMINATE Something went wrong inside the node; its log says more.\r\n");
+    this.#answered(
+      "-INDETERMINATE An internal error occurred; see the node's log for details.\r\n",
+    );
   };
 
   /**
-   * Stops reading while enough waits. Many libraries send a whole pipeline before they read a
-   * reply: for those more is read ahead, out of half of what all clients share.
+   * Pauses reading while enough input is buffered. Many libraries send a whole pipeline before they
+   * read any reply, so those clients may buffer more, up to half of the shared budget.
    */
   #throttle(isIdle: boolean): void {
     const { client } = this;
@@ -208,7 +210,7 @@ export class Connection {
     if (this.#finished) return;
     this.#finished = true;
     this.#hold(0);
-    // With unread bytes the system would reset the connection, and the last replies be lost.
+    // With unread input, the OS would reset the connection and the last replies would be lost.
     if (this.#paused) this.#socket.resume();
     this.#socket.end();
     this.#done();

@@ -1,7 +1,7 @@
 /**
- * Where scans stand. A list goes on behind a key, and clients keep a cursor as a number of 53 bits
- * at most, which can't hold one. So the node remembers, for all its connections: a pool goes on at
- * any of them.
+ * SCAN cursors. A listing resumes after a key, but clients store a cursor as a number of at most 53
+ * bits, which can't hold a key. The node therefore maps cursors to keys. The map is shared by all
+ * connections, because a connection pool may continue a scan on any of them.
  */
 import { randomInt } from "node:crypto";
 import { ReplyError } from "./reply.ts";
@@ -9,10 +9,12 @@ import { ReplyError } from "./reply.ts";
 const CURSORS_MAX = 16_384;
 
 export class Cursors {
-  /** The oldest first. */
+  /** Ordered from oldest to newest. */
   readonly #keys = new Map<number, string>();
 
-  /** Random, so that one of another node or an earlier process is not taken for one of these. */
+  /**
+   * Creates a cursor. It is random, so that cursors of other nodes or earlier runs are rejected.
+   */
   after(key: string): number {
     const cursor = randomInt(1, 2 ** 48);
     this.#keys.set(cursor, key);
@@ -21,10 +23,12 @@ export class Cursors {
     return cursor;
   }
 
-  /** Null for 0, the beginning. */
+  /** Returns null for cursor 0, the start of a scan. */
   keyOf(cursor: number): string | null {
     const key = cursor === 0 ? null : this.#keys.get(cursor);
     if (key !== undefined) return key;
-    throw new ReplyError("ERR invalid cursor: it is too old or another node's; begin again at 0");
+    throw new ReplyError(
+      "ERR invalid cursor: it has expired or is from another node; start again at 0",
+    );
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Carries out the next command of a connection. One thing is under way at a time, so commands take
- * effect in their order. To spare a pipeline a round to the followers for each, those that stand
- * behind one another and concern one partition go as one transaction.
+ * Runs a connection's next command. Only one request is in progress at a time, so commands take
+ * effect in order. Consecutive pipelined commands on the same partition are merged into one
+ * transaction, which saves a replication round trip for each.
  */
 
 import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
@@ -17,16 +17,16 @@ import { type Args, type Parser, ProtocolError } from "./parser.ts";
 import { bytesOf, repliesTo } from "./plans.ts";
 import { joined, OK, type Reply, ReplyError } from "./reply.ts";
 
-/** Of what goes as one transaction. */
+/** The limits on commands merged into one transaction. */
 const MERGED_MAX = { commands: 1_000, bytes: 256 * 1024 };
 
-/** How a request of HTTP begins or goes on: a web page could put commands into its body. */
+/** Detects an HTTP request, whose body a web page could fill with commands. */
 const OF_HTTP = /^(post|host:)$/i;
 
-/** A plain write has begun: its reply is OK, or the error that `waiter` is told. */
+/** A plain write has started. Its result is delivered to `waiter`. */
 export const WRITING = Symbol("writing");
 
-/** The reply to this command, and to those that it has taken along from `following`. */
+/** Returns the reply to this command and to any commands merged with it from `following`. */
 export function dispatch(
   args: Args | Error,
   client: Client,
@@ -64,7 +64,7 @@ export function dispatch(
   }
 }
 
-/** Throws where there is no such command, or not for this client. */
+/** Throws if the command is unknown or the client may not run it. */
 function admit(args: Args, client: Client): Command {
   const command = commandOf(args);
   if (command.needs === "nothing") return command;
@@ -72,7 +72,7 @@ function admit(args: Args, client: Client): Command {
   const { token } = client;
   if (token === undefined) return command;
   checkRole(token, command.needs);
-  // The store checks them again; here it fails this command alone, and before any part is done.
+  // The store checks keys too. Checking here fails only this command, before any of it runs.
   if (token.prefix !== "") for (const key of keysOf(command, args)) checkScope(token, toKey(key));
   return command;
 }
@@ -93,7 +93,7 @@ interface Planned {
   readonly args: Args;
 }
 
-/** This plan and those of the commands that can go with it; undefined where none can. */
+/** Returns this plan and the following ones that can be merged, or undefined if none can. */
 function merge(
   { plan: first, args }: Planned,
   second: Planned,
@@ -122,7 +122,7 @@ function merge(
   return plans;
 }
 
-/** Operations that may touch as many bytes as a value can have. */
+/** Operations that may read a value of the maximum size. */
 const BRING_VALUES: ReadonlySet<string> = new Set(["get", "append", "renew"]);
 
 function planOfNext(client: Client, following: Parser) {
@@ -132,7 +132,7 @@ function planOfNext(client: Client, following: Parser) {
     const plan = admit(args, client).plan?.(args, client);
     return plan && { plan, args };
   } catch {
-    // It fails again when its turn has come, and is answered then.
+    // The command fails again when its turn comes, and gets its error reply then.
     return undefined;
   }
 }
@@ -159,7 +159,7 @@ async function runMany(plans: readonly Plan[], client: Client): Promise<Reply> {
     const results = await client.keyspace.run(plans.flatMap(({ operations }) => operations));
     return joined(repliesTo(plans, results, client));
   } catch (error) {
-    // Beside older nodes a transaction is refused where plain writes are not.
+    // A group with older nodes rejects transactions, but still accepts plain writes.
     const mayPassAlone = error instanceof KvError && error.status < 500;
     const replies: Reply[] = [];
     for (const plan of plans) {

@@ -1,8 +1,8 @@
-/** The store's errors under Redis's codes. */
+/** Maps the store's errors to Redis error codes. */
 import { type ErrorCode, KvError } from "../base/errors.ts";
 import { type Reply, ReplyError } from "./reply.ts";
 
-/** Libraries send a command again after NOREPLICAS and TRYAGAIN: only for what was refused. */
+/** Libraries retry after NOREPLICAS and TRYAGAIN, so only refused commands may use them. */
 const CODES: Partial<Record<ErrorCode, string>> = {
   unauthenticated: "NOAUTH",
   forbidden: "NOPERM",
@@ -10,7 +10,7 @@ const CODES: Partial<Record<ErrorCode, string>> = {
   not_leader: "TRYAGAIN",
 };
 
-/** Throws what no client can have caused. */
+/** Formats an error reply. Rethrows internal errors. */
 export function errorReply(error: unknown): Reply {
   if (error instanceof ReplyError) return Buffer.from(lineOf(error.message), "latin1");
   if (!(error instanceof KvError)) throw error;
@@ -26,7 +26,7 @@ export function syntaxError(): ReplyError {
   return new ReplyError("ERR syntax error");
 }
 
-/** `name` is in small letters; of a subcommand `client|setname`. */
+/** `name` is lowercase. A subcommand is written as `client|setname`. */
 export function wrongArity(name: string): ReplyError {
   return new ReplyError(`ERR wrong number of arguments for '${name}' command`);
 }

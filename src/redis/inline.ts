@@ -1,11 +1,11 @@
-/** A command as people type it: words between spaces, with quotes where they need them. */
+/** Parses an inline command: space-separated arguments with optional quotes. */
 
 const WORD =
   /([^ \t\r\n"']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?:[ \t\r\n]+|$)/sy;
 
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
 
-/** Undefined where a quote is not closed, or a word goes on behind one. */
+/** Returns undefined if a quote is unclosed, or an argument continues after its closing quote. */
 export function splitInline(line: string): string[] | undefined {
   const args: string[] = [];
   WORD.lastIndex = line.search(/[^ \t\r\n]|$/);

@@ -1,6 +1,6 @@
 /**
- * The store as one connection sees it: it reads at least what it has written or watched, and WAIT
- * knows what it has written.
+ * One connection's view of the store. Reads reflect at least what the connection has written or
+ * watched, and its writes are tracked for WAIT.
  */
 
 import type { KeyService, ListPage, WriteAnswer } from "../api/service.ts";
@@ -21,7 +21,7 @@ import type { ListOptions } from "../entries/replica.ts";
 import { formatVersion, type Version } from "../entries/version.ts";
 import type { RedisParts } from "./parts.ts";
 
-/** What replies are made of. */
+/** The result of an operation, from which a reply is built. */
 export type Found = Partial<Result>;
 
 const NOTHING: Found = {};
@@ -30,7 +30,7 @@ interface Written extends Version {
   readonly key: string;
 }
 
-/** Told how a write has ended, never from within the call that began it. */
+/** Receives the outcome of a write. It is never called synchronously. */
 export interface Waiter {
   resolve(): void;
   reject(error: unknown): void;
@@ -38,7 +38,7 @@ export interface Waiter {
 
 type PlainWrite = Operation & { readonly do: "put" };
 
-/** The only operation, where that needs no transaction. */
+/** Returns the operation if it is a single put that needs no transaction. */
 export function plainWriteOf(operations: readonly Operation[]): PlainWrite | undefined {
   const only = operations.length === 1 ? operations[0] : undefined;
   const isPlain = only?.do === "put" && !only.raw && !only.keepsTtl && only.ttlMs === undefined;
@@ -46,20 +46,20 @@ export function plainWriteOf(operations: readonly Operation[]): PlainWrite | und
 }
 
 export class Keyspace {
-  /** Limited to the keys of the connection's token, where it has one. */
+  /** Restricted to the prefix of the connection's token, if it has one. */
   service: KeyService;
   readonly #parts: RedisParts;
   readonly #readsLocally: boolean;
-  /** By partition, its last write there; with holes. */
+  /** The connection's last write to each partition, as a sparse array. */
   readonly #written: Written[] = [];
   #acks: number | undefined;
   /**
-   * What this node has to hold before it is read again; until then the leader is asked. `unknown`:
-   * the leader has not said how far it was.
+   * The version that the local replica needs before it may serve reads again. Until then, reads go
+   * to the leader. `unknown` means that the leader did not report its position.
    */
   #awaited: Written | "unknown" | undefined;
   #awaiting = false;
-  /** Of the plain write that is under way. */
+  /** The waiter of the plain write in progress. */
   #waiter: Waiter | undefined;
   #beganAtMs = 0;
 
@@ -70,7 +70,9 @@ export class Keyspace {
     this.#readsLocally = service.partitioned === undefined && service.readLevel !== "linearizable";
   }
 
-  /** How many followers had confirmed each of its writes at least; undefined before the first. */
+  /**
+   * The lowest number of acknowledgements that any of its writes had. Undefined before the first.
+   */
   get acks(): number | undefined {
     return this.#acks;
   }
@@ -79,13 +81,13 @@ export class Keyspace {
     return this.#parts.service.partitioned?.partitionOf(key) ?? 0;
   }
 
-  /** As `readHere`, for one key; undefined where that has to be asked. */
+  /** Like `readHere`, for one key. Undefined means that the caller must do a normal read. */
   peek(key: string): ValueBytes | undefined {
     const mayRead = this.#readsLocally && this.#awaited === undefined;
     return mayRead ? this.service.peekLocal?.(key) : undefined;
   }
 
-  /** From this node's own replica; undefined where the leader has to be asked. */
+  /** Reads from the local replica. Returns undefined if the read must go to the leader. */
   readHere(operations: readonly Operation[]): Found[] | undefined {
     if (!this.#readsLocally) return undefined;
     if (this.#awaited !== undefined) {
@@ -95,7 +97,7 @@ export class Keyspace {
     const results: Found[] = [];
     let units = 0;
     for (const { key } of operations) {
-      // Only a worker may answer later.
+      // Only a worker's `readLocal` can be asynchronous.
       const found = (this.service.readLocal(key) as Found | undefined) ?? NOTHING;
       units += found.value?.length ?? 0;
       if (units > TOUCHED_BYTES_MAX) throw touchesTooMuch();
@@ -104,7 +106,7 @@ export class Keyspace {
     return results;
   }
 
-  /** At the leader, under one version. */
+  /** Runs the operations on the leader, under one version. */
   run(
     operations: readonly Operation[],
     conditions?: readonly Condition[],
@@ -116,7 +118,7 @@ export class Keyspace {
     );
   }
 
-  /** As `run`, in each partition by itself. */
+  /** Like `run`, but with a separate transaction for each partition. */
   async runPerPartition(operations: readonly Operation[]): Promise<readonly Found[]> {
     const results: Found[] = [];
     const shares = Map.groupBy(operations.entries(), ([, { key }]) => this.partitionOf(key));
@@ -130,11 +132,11 @@ export class Keyspace {
     if (errors.length === 0) return results;
     const error = errors.find(({ outcome }) => outcome !== "refused") ?? errors[0];
     if (!(error instanceof KvError) || !results.some(({ existed }) => existed)) throw error;
-    const message = `Only some of the keys were removed: ${error.message}`;
+    const message = `Only some of the keys were deleted: ${error.message}`;
     throw new KvError({ code: error.code, message, outcome: "indeterminate" });
   }
 
-  /** The conditions that hold for as long as these keys stay as they are. */
+  /** Returns preconditions that hold as long as these keys are unchanged. */
   async watch(keys: readonly string[]): Promise<Condition[]> {
     if (keys.length === 0) return [];
     this.#awaited = "unknown";
@@ -152,7 +154,7 @@ export class Keyspace {
     );
   }
 
-  /** Resolves when this node's own replica has what the connection has written or watched. */
+  /** Resolves when the local replica has everything that the connection has written or watched. */
   async caughtUp(): Promise<void> {
     if (this.#parts.service.partitioned !== undefined) return;
     const last = typeof this.#awaited === "object" ? this.#awaited : this.#written[0];
@@ -164,12 +166,12 @@ export class Keyspace {
     return this.service.list(options);
   }
 
-  /** How many followers hold all its writes now. */
+  /** Counts the followers that now have all of the connection's writes. */
   async countHolders(): Promise<number> {
     const written = this.#written.length > 0 ? Object.values(this.#written) : [ANYWHERE];
     const counts = written.map(async ({ key, sequence: holdersOf }) => {
       const operations = [{ do: "test", key, is: "present", guards: 0 } as const];
-      // Not as the token: it may have another one by now, and nothing of the key is told.
+      // Bypass the token's scope: the token may have changed, and the count reveals no data.
       return (
         await this.#readAtLeader({ conditions: [], operations, holdersOf }, this.#parts.service)
       ).acks;
@@ -177,7 +179,7 @@ export class Keyspace {
     return minOf(await Promise.all(counts));
   }
 
-  /** A write that needs no transaction, and no promise of its own; one at a time. */
+  /** Starts a plain write without allocating another promise. Only one may be in progress. */
   put({ key, value }: PlainWrite, waiter: Waiter): void {
     this.#waiter = waiter;
     this.#beganAtMs = performance.now();
@@ -225,11 +227,14 @@ export class Keyspace {
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
       const isLost = error.outcome === "indeterminate";
-      throw refusal(error.code, isLost ? "The leader did not answer; read again." : error.message);
+      throw refusal(
+        error.code,
+        isLost ? "The leader did not respond; retry the read." : error.message,
+      );
     }
   }
 
-  /** `node` names the leader where that is another one. */
+  /** `node` is the leader's name if the write was forwarded. */
   #wrote(written: Written, acks: number, node: string | undefined): void {
     this.#written[this.partitionOf(written.key)] = written;
     this.#acks = Math.min(acks, this.#acks ?? acks);
@@ -259,5 +264,5 @@ export class Keyspace {
   }
 }
 
-/** Before its first write any follower that is up to date counts. */
+/** Before the connection's first write, every synced follower counts. */
 const ANYWHERE = { key: "wait", sequence: 0 };

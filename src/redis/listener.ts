@@ -1,4 +1,4 @@
-/** The node's second port, for the Redis protocol. */
+/** The listener on the node's Redis port. */
 
 import type { Socket, SocketHandler, TCPSocketListener } from "bun";
 import type { RedisCounts } from "../api/service.ts";
@@ -9,9 +9,9 @@ import { Connection } from "./connection.ts";
 import { Cursors } from "./cursors.ts";
 import type { RedisParts } from "./parts.ts";
 
-/** How long a listener with an old certificate stays, for handshakes that have begun. */
+/** How long the listener with the old certificate stays open for handshakes in progress. */
 const DRAIN_MS = 10_000;
-/** Idle connections stay, as in Redis; after so long the system asks whether the client lives. */
+/** Idle connections stay open, as in Redis. TCP keep-alive probes start after this time. */
 const KEEP_ALIVE_MS = 60_000;
 const POLL_INTERVAL_MS = 5;
 
@@ -20,9 +20,9 @@ type Data = Connection | undefined;
 export interface RedisListenerOptions extends RedisParts {
   readonly host: string;
   readonly certificates: Certificates;
-  /** How long a connection may stay without a TLS handshake or a token, where it needs one. */
+  /** How long a connection may stay open without a required TLS handshake or token. */
   readonly idleTimeoutMs: number;
-  /** Told of all bytes that come. */
+  /** Called with the size of each chunk of input. */
   received(bytes: number): void;
 }
 
@@ -32,7 +32,7 @@ export class RedisListener {
   readonly #listeners: Listeners<TCPSocketListener<Data>>;
   readonly #connections = new Set<Connection>();
 
-  /** Listens at once; throws PortError if it can't. */
+  /** Starts listening. Throws PortError on failure. */
   constructor(options: RedisListenerOptions) {
     const { certificates } = options;
     const counts = new Counts();
@@ -52,7 +52,7 @@ export class RedisListener {
     return { ...this.#server.counts, open: this.#connections.size };
   }
 
-  /** Takes no further command, and resolves when those under way are answered. */
+  /** Stops accepting commands, and resolves when those in progress have been answered. */
   async drain(): Promise<void> {
     await this.#listeners.stop();
     for (const connection of this.#connections) connection.quit();
@@ -102,7 +102,7 @@ export class RedisListener {
 
   #accept(socket: Socket<Data>, isPlain: boolean): void {
     const { clients, counts, maxConnections } = this.#server;
-    // A client that reads nothing must not keep a stopped node's process alive.
+    // A client that never reads must not keep a stopped node's process alive.
     socket.unref();
     socket.timeout(Math.ceil(this.#options.idleTimeoutMs / 1_000));
     if (clients.size >= maxConnections) {

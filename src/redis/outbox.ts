@@ -1,13 +1,13 @@
-/** The replies of one connection on their way out: gathered, then written, or kept until taken. */
+/** Buffers a connection's replies, writes them in batches, and keeps what the socket can't take. */
 import { joined, type Reply } from "./reply.ts";
 
-/** Up to this size, to copy replies by hand is quicker than to join and to encode them. */
+/** Up to this size, copying replies in a loop is faster than joining and encoding them. */
 const SHORT_BYTES = 32;
 const scratch = Buffer.alloc(SHORT_BYTES);
-/** Its beginnings, by their length. */
+/** Views of the scratch buffer's first bytes, indexed by length. */
 const VIEWS = Array.from({ length: SHORT_BYTES + 1 }, (_, bytes) => scratch.subarray(0, bytes));
 
-/** Says how many bytes it has taken, and keeps no hold of them; negative once it is closed. */
+/** `write` returns the bytes accepted, or a negative number once closed. It keeps no reference. */
 interface Sink {
   write(bytes: Reply): number;
 }
@@ -15,7 +15,7 @@ interface Sink {
 export class Outbox {
   readonly #sink: Sink;
   #gathered: Reply[] = [];
-  /** What the sink has not taken. */
+  /** The data that the sink has not accepted yet. */
   readonly #unsent: Buffer[] = [];
   #closed = false;
 
@@ -23,7 +23,7 @@ export class Outbox {
     this.#sink = sink;
   }
 
-  /** Replies wait for the sink. */
+  /** Whether replies are waiting for the sink. */
   get blocked(): boolean {
     return this.#unsent.length > 0;
   }
@@ -32,7 +32,7 @@ export class Outbox {
     this.#gathered.push(reply);
   }
 
-  /** Writes what was added, in one piece. */
+  /** Writes all added replies in one call. */
   flush(): void {
     const replies = this.#gathered;
     if (replies.length === 0) return;
@@ -46,7 +46,7 @@ export class Outbox {
     this.#unsent.push((mayKeep ? whole : Buffer.from(whole)).subarray(taken));
   }
 
-  /** The sink takes more. */
+  /** Called when the sink can accept more data. */
   drain(): void {
     for (let first = this.#unsent[0]; first !== undefined; first = this.#unsent[0]) {
       const taken = Math.max(0, this.#sink.write(first));
@@ -58,14 +58,16 @@ export class Outbox {
     }
   }
 
-  /** Drops what waits, and all that is added from now on. */
+  /** Drops all pending and future replies. */
   close(): void {
     this.#closed = true;
     this.#unsent.length = 0;
   }
 }
 
-/** Their bytes, valid until the next call; undefined unless they are a little ASCII. */
+/**
+ * Encodes short ASCII replies into a buffer that is valid until the next call, or else undefined.
+ */
 function asShort(replies: readonly Reply[]): Buffer | undefined {
   let end = 0;
   for (const reply of replies) {

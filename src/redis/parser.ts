@@ -1,31 +1,31 @@
 /**
- * Commands out of the bytes of a connection, however these are cut. Bytes wait as they came until a
- * command is asked for, and each is looked at once.
+ * An incremental RESP command parser. Input may be split at any byte. It is buffered until a
+ * command is requested, and each byte is examined once.
  *
- * A word is a string with a unit for each byte (Latin-1): to cut one out of a string costs a
- * fraction of what a view of a buffer does.
+ * An argument is a Latin-1 string with one character per byte, because slicing a string is much
+ * cheaper than creating a buffer view.
  */
 import { splitInline } from "./inline.ts";
 import { ReplyError } from "./reply.ts";
 
 export type Args = readonly string[];
 
-/** Nothing behind it can be read: the connection ends. */
+/** The rest of the input can't be parsed, so the connection must close. */
 export class ProtocolError extends ReplyError {
   constructor(what: string) {
     super(`ERR Protocol error: ${what}`);
   }
 }
 
-/** Why a command of so many bytes is not kept; the rest of it is then passed over. */
+/** Returns an error if a command of this size is rejected. The rest of it is then skipped. */
 export type RefuseSize = (bytes: number) => Error | undefined;
 
 const LINE_BYTES_MAX = 64 * 1024;
 const ARGS_MAX = 2 ** 31 - 1;
 const ARG_BYTES_MAX = 512 * 1024 * 1024;
-/** What a word takes of memory beside its bytes, about. */
+/** The approximate memory overhead of one argument. */
 export const ARG_OVERHEAD_BYTES = 64;
-/** Nobody is asked about a command up to this size. */
+/** Commands up to this size skip the size check. */
 const SMALL_BYTES = 16 * 1024;
 const STAR = 0x2a;
 const DOLLAR = 0x24;
@@ -37,11 +37,11 @@ export class Parser {
   readonly #refuseSize: RefuseSize;
   #text = "";
   #at = 0;
-  /** What has come behind the text. */
+  /** Input received after `#text`. */
   #later = "";
   #args: string[] = [];
   #argsLeft = 0;
-  /** Of the word whose length has been read, with the end of its line. */
+  /** The length of the current argument, including its CRLF. */
   #argBytes = NONE;
   #commandBytes = 0;
   #refusal: Error | undefined;
@@ -51,7 +51,7 @@ export class Parser {
     this.#refuseSize = refuseSize;
   }
 
-  /** About how many bytes it holds. */
+  /** The approximate number of buffered bytes. */
   get heldBytes(): number {
     const isKept = this.#refusal === undefined;
     const read = isKept ? this.#commandBytes - Math.max(0, this.#argBytes) : 0;
@@ -67,7 +67,7 @@ export class Parser {
     }
   }
 
-  /** The next command, or the error in its place; undefined while it is not whole. */
+  /** Returns the next command or its error. Undefined if the command is incomplete. */
   peek(): Args | Error | undefined {
     try {
       this.#next ??= this.#read();
@@ -78,7 +78,7 @@ export class Parser {
     return this.#next;
   }
 
-  /** As `peek`, and goes on to the one behind it. */
+  /** Like `peek`, but consumes the command. */
   take(): Args | Error | undefined {
     const next = this.peek();
     this.#next = undefined;
@@ -150,7 +150,7 @@ export class Parser {
     [this.#text, this.#at, this.#later, this.#args] = ["", 0, "", []];
   }
 
-  /** The number behind the sign that begins this line; NaN where it is none. */
+  /** Reads the number after the line's type prefix. Returns NaN if it is not a number. */
   #readNumber(what: string): number | undefined {
     const text = this.#text;
     const first = this.#at + 1;
@@ -164,7 +164,7 @@ export class Parser {
       if (unit < ZERO || unit > ZERO + 9 || (number === 0 && at > first)) break;
       number = number * 10 + unit - ZERO;
     }
-    // The line is cut, or it has more than digits.
+    // The line is incomplete or contains a non-digit.
     const end = this.#lineEnd(what);
     if (end === NONE) return undefined;
     const line = this.#text.slice(this.#at + 1, end);
@@ -172,7 +172,7 @@ export class Parser {
     return /^(0|-?[1-9]\d*)\r$/.test(line) ? Number(line) : Number.NaN;
   }
 
-  /** Where the next line feed stands. */
+  /** Returns the position of the next line feed. */
   #lineEnd(what: string): number {
     let end = this.#text.indexOf("\n", this.#at);
     if (end === NONE) end = this.#takeLater().indexOf("\n");
@@ -181,7 +181,7 @@ export class Parser {
     return end;
   }
 
-  /** Whether so many bytes are in the text; a large word is put together once, when it is whole. */
+  /** Whether this many bytes are available. A large argument is joined only once it is complete. */
   #has(bytes: number): boolean {
     const left = this.#text.length - this.#at;
     if (left >= bytes) return true;
@@ -203,12 +203,12 @@ export class Parser {
 }
 
 const SHORT_BYTES = 6;
-/** Short words that came before, by a hash of 8 bits. */
+/** A cache of recent short arguments, indexed by an 8-bit hash. */
 const recentArgs = new Array<string>(256).fill("");
 
 /**
- * Names, options and small numbers come again and again. As the same string they are found in a
- * table at once, where a new one has to be copied and hashed first.
+ * Command names, options and small numbers repeat. Reusing the same string makes table lookups
+ * fast, whereas a new string must first be copied and hashed.
  */
 function argAt(text: string, start: number, end: number): string {
   if (end - start > SHORT_BYTES) return text.slice(start, end);
@@ -220,7 +220,7 @@ function argAt(text: string, start: number, end: number): string {
     isSame = recent.charCodeAt(at - start) === text.charCodeAt(at);
   }
   if (isSame) return recent;
-  // Not a slice, which would keep all of the text alive.
+  // Copy instead of slicing: a slice would keep the whole input string in memory.
   let arg = "";
   for (let at = start; at < end; at++) arg += text[at];
   recentArgs[slot] = arg;

@@ -1,21 +1,21 @@
-/** What the Redis port of a node is made from. */
+/** The dependencies of a node's Redis port. */
 import type { KvService, WriteMeter } from "../api/service.ts";
 import type { Logger } from "../base/log.ts";
 import type { Access } from "../security/access.ts";
 
 export interface RedisParts {
-  /** Takes any key, and sends it on where another node leads. */
+  /** Accepts any key, and forwards the request if another node is the leader. */
   readonly service: KvService;
   readonly meter: WriteMeter;
   readonly logger: Logger;
-  /** Undefined where everybody gets in. */
+  /** Undefined if access control is off. */
   readonly access: Access | undefined;
-  /** Of the executable. */
+  /** The executable's version. */
   readonly version: string;
   readonly port: number;
   readonly maxValueBytes: number;
   readonly maxConnections: number;
-  /** Of what all clients together have sent and is not carried out yet. */
+  /** The limit on buffered commands across all clients, in bytes. */
   readonly pendingBytes: number;
   readonly durable: boolean;
 }

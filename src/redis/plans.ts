@@ -1,11 +1,11 @@
-/** Several commands as one transaction: those of a MULTI, and neighbours in a pipeline. */
+/** Runs several commands as one transaction, for MULTI and for pipelines. */
 import type { Client, Plan } from "./client.ts";
 import { errorReply } from "./errors.ts";
 import type { Found } from "./keyspace.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "./parser.ts";
 import type { Reply } from "./reply.ts";
 
-/** A reply for each plan, from the results of all their operations. */
+/** Builds one reply per plan from the results of all their operations. */
 export function repliesTo(
   plans: readonly Plan[],
   results: readonly Found[],
@@ -23,7 +23,7 @@ export function repliesTo(
   });
 }
 
-/** About what a command takes of memory. */
+/** Estimates a command's memory use. */
 export function bytesOf(args: Args): number {
   return args.reduce((sum, { length }) => sum + length + ARG_OVERHEAD_BYTES, 0);
 }

@@ -1,13 +1,13 @@
 /** Replies in RESP 2 and 3 (https://redis.io/docs/latest/develop/reference/protocol-spec). */
 
-/** Encoded already. A string stands for its UTF-8: nearly all replies need no buffer. */
+/** An encoded reply. A string is sent as UTF-8, so most replies need no buffer. */
 export type Reply = string | Buffer;
 
 export type Protocol = 2 | 3;
 
 export const OK = "+OK\r\n";
 
-/** Ends a command with this error: its code, then a text with a unit for each byte. */
+/** Fails a command. The message is the error code and text, with one character per byte. */
 export class ReplyError extends Error {}
 
 const DIGITS = Array.from({ length: 10 }, (_, digit) => `:${digit}\r\n`);
@@ -22,12 +22,12 @@ export function bulk(bytes: string | Buffer): Reply {
   return joined([`$${bytes.length}\r\n`, bytes, "\r\n"]);
 }
 
-/** A word of a command, sent back. */
+/** Replies with a command argument, byte for byte. */
 export function echoed(arg: string): Reply {
   return bulk(Buffer.from(arg, "latin1"));
 }
 
-/** In the place of a string, or of an array. */
+/** The null reply, in place of a bulk string or an array. */
 export function nil(protocol: Protocol, of: "$" | "*" = "$"): Reply {
   return protocol === 3 ? "_\r\n" : `${of}-1\r\n`;
 }
@@ -45,12 +45,12 @@ export function map(protocol: Protocol, fields: Readonly<Record<string, Reply>>)
   return protocol === 3 ? joined([`%${items.length / 2}\r\n`, ...items]) : array(items);
 }
 
-/** Lines for people. */
+/** A reply with human-readable text. */
 export function verbatim(protocol: Protocol, text: string): Reply {
   return protocol === 3 ? `=${Buffer.byteLength(text) + 4}\r\ntxt:${text}\r\n` : bulk(text);
 }
 
-/** One behind the other. */
+/** Concatenates replies. */
 export function joined(replies: readonly Reply[]): Reply {
   if (replies.length === 1) return replies[0] as Reply;
   if (replies.every((reply) => typeof reply === "string")) return replies.join("");

@@ -1,18 +1,18 @@
 /**
- * KEYS, SCAN and DBSIZE within a MULTI. The store lists keys only outside of a transaction, so they
- * run after it, and take back what the commands behind them have done. For that the transaction
- * tests the keys of each such command, before and after it.
+ * Supports KEYS, SCAN and DBSIZE inside MULTI. The store can't list keys within a transaction, so
+ * these commands run afterward and undo the effect of later commands on their result. To make that
+ * possible, the transaction tests the keys of each later command before and after it runs.
  */
 import type { Operation } from "../api/transaction.ts";
 import type { Found } from "./keyspace.ts";
 
-/** A key that a command has made, or else removed. */
+/** A key that a command created (`made`) or deleted. */
 export interface Change {
   readonly key: string;
   readonly made: boolean;
 }
 
-/** The operations of one command between their tests, and how to tell the results apart again. */
+/** Surrounds a command's operations with existence tests, and separates the results again. */
 export function tested(own: readonly Operation[]) {
   const writes = own.filter(({ do: does }) => does !== "get" && does !== "test");
   const keys = [...new Set(writes.map(({ key }) => key))];
@@ -29,23 +29,23 @@ export function tested(own: readonly Operation[]) {
   };
 }
 
-/** How the keys at one place of a transaction differ from those at its end. */
+/** The difference between the keys at one position in a transaction and those at its end. */
 export class Rewind {
-  /** Made further on, and removed further on. */
+  /** The keys that later commands create and delete. */
   readonly made = new Set<string>();
   readonly removed = new Set<string>();
 
-  /** Stands before these changes, which are all that are left. */
+  /** Starts at the position before all of these changes. */
   constructor(changes: readonly Change[]) {
     for (const { key, made } of changes) this.#note(key, made);
   }
 
-  /** Goes on behind the next changes. */
+  /** Advances past the next changes. */
   pass(changes: readonly Change[]): void {
     for (const { key, made } of changes) this.#note(key, !made);
   }
 
-  /** A key is made and removed in turns, so two of its changes cancel out. */
+  /** Creations and deletions of a key alternate, so two changes cancel out. */
   #note(key: string, made: boolean): void {
     const [same, opposite] = made ? [this.made, this.removed] : [this.removed, this.made];
     if (!opposite.delete(key)) same.add(key);

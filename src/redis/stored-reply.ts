@@ -1,7 +1,7 @@
-/** The reply to the usual GET, straight from the store's bytes: no string is made on the way. */
+/** Builds a typical GET reply directly from the store's bytes, without creating a string. */
 import type { ValueBytes } from "../entries/packed-entry.ts";
 
-/** Above this size the runtime's decoder and encoder are quicker than the loop here. */
+/** Above this size, the runtime's decoder and encoder are faster than the loop below. */
 const COPIED_BYTES_MAX = 512;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -10,7 +10,9 @@ const ZERO = 0x30;
 const RETURN = 0x0d;
 const LINE_FEED = 0x0a;
 
-/** The same as `bulk(toBytes(value))`; undefined for a value that is long or has escapes. */
+/**
+ * Equivalent to `bulk(toBytes(value))`. Returns undefined for long values or values with escapes.
+ */
 export function storedBulk({ bytes, valueStart, valueLength }: ValueBytes): Buffer | undefined {
   const quotes = bytes[valueStart] === QUOTE ? 1 : 0;
   const length = valueLength - 2 * quotes;

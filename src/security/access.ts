@@ -1,12 +1,12 @@
-/** What a door asks before it lets somebody in. */
+/** The access control state that the HTTP and Redis listeners share. */
 
 import type { AuthFailures } from "./auth-failures.ts";
 import type { PeerSessions } from "./peer-sessions.ts";
 import type { Tokens } from "./tokens.ts";
 
-/** Of a node with TOKENS_FILE, PEER_SECRET or both. */
+/** Exists only on nodes with TOKENS_FILE, PEER_SECRET or both. */
 export interface Access {
-  /** Undefined: clients need none. */
+  /** Undefined if clients need no token. */
   readonly tokens: Tokens | undefined;
   readonly peers: PeerSessions;
   readonly authFailures: AuthFailures;

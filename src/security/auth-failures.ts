@@ -1,28 +1,29 @@
 /**
- * Wrong tokens and proofs: counted, logged with the address that they came from, and answered later
- * and later. Only refusals wait, so that nobody can lock out those behind the same address.
+ * Counts and logs failed authentication attempts by address, and delays the responses with
+ * exponential backoff. Only failures are delayed, so an attacker can't lock out valid clients that
+ * share its address.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 
-/** The longest is below what a node waits for a handshake, so that it hears why it is refused. */
+/** The maximum is below a node's handshake timeout, so that the node learns why it was rejected. */
 const DELAY_MS = { first: 25, most: 750 };
-/** After so long without a wrong try an address begins anew. */
+/** An address's count resets after this long without a failure. */
 const RESET_AFTER_MS = 60_000;
 const ADDRESSES_MAX = 10_000;
-/** Lines a second, of all addresses together; the others are at the level `debug`. */
+/** Warnings per second across all addresses. Further failures are logged at `debug`. */
 const WARNINGS_MAX = 10;
 
 export interface AuthFailuresOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Refusals that wait hold a connection; beyond so many they leave at once. */
+  /** Delayed responses hold a connection. Beyond this many, failures are answered immediately. */
   readonly waitingMax: number;
 }
 
 export class AuthFailures {
   readonly #options: AuthFailuresOptions;
-  /** By address, the one that has been silent the longest first. */
+  /** Keyed by address, with the least recently seen first. */
   readonly #seen = new Map<string, { readonly tries: number; readonly atMs: number }>();
   #waiting = 0;
   #warned = { second: 0, lines: 0 };
@@ -31,7 +32,7 @@ export class AuthFailures {
     this.#options = options;
   }
 
-  /** Resolves when the refusal may leave. */
+  /** Resolves when the error response may be sent. */
   async refuse(from: string, reason: string): Promise<void> {
     const { clock, logger, waitingMax } = this.#options;
     const tries = this.#count(from, clock.nowMs());

@@ -1,4 +1,4 @@
-/** The files of TLS: checked at the start, and taken anew whenever they have changed and fit. */
+/** Validates the TLS files at startup, and reloads them whenever they change and are valid. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import type { Logger } from "../base/log.ts";
@@ -6,22 +6,24 @@ import { TRUST_INTERMEDIATES } from "../base/tls-failure.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 
 const HOUR_MS = 3_600_000;
-/** The log warns during the last tenth of a certificate's life, and for two weeks at most. */
+/**
+ * Warn during the last tenth of a certificate's validity, but at most two weeks before it expires.
+ */
 const WARNING = { share: 0.1, msMax: 14 * 24 * HOUR_MS };
 
-/** Paths by their settings; TLS_CERT and TLS_KEY come together. */
+/** File paths by setting name. TLS_CERT and TLS_KEY are always set together. */
 export type TlsPaths = Readonly<
   Partial<Record<"TLS_CERT" | "TLS_KEY" | "TLS_CA" | "TLS_CLIENT_CA", string>>
 >;
 
-/** Texts in PEM. */
+/** The contents of the TLS files, in PEM format. */
 export interface TlsMaterial {
   readonly own?: { readonly cert: string; readonly key: string } | undefined;
   readonly authority?: string | undefined;
   readonly clientAuthority?: string | undefined;
 }
 
-/** What a listener needs to speak TLS. */
+/** The TLS options of a listener. */
 export interface ServerTls {
   readonly cert: string;
   readonly key: string;
@@ -30,10 +32,10 @@ export interface ServerTls {
   readonly rejectUnauthorized?: true;
 }
 
-/** A file of TLS can't be used: `message` says which, and what to do. */
+/** A TLS file is unusable. `message` names the file and explains how to fix it. */
 export class CertificateError extends Error {}
 
-/** The certificate is not valid yet, which is usual until the clock is set after a boot. */
+/** The certificate is not valid yet, which is common after a boot until the clock is set. */
 export class CertificateDateError extends CertificateError {}
 
 export class Certificates implements Disposable {
@@ -43,7 +45,7 @@ export class Certificates implements Disposable {
   #material: TlsMaterial | undefined;
   #retry: NodeJS.Timeout | undefined;
 
-  /** Throws CertificateError where the files can't be used as they are now. */
+  /** Throws CertificateError if the files are unusable. */
   constructor(paths: TlsPaths, logger: Logger) {
     this.#logger = logger;
     if (Object.keys(paths).length === 0) return;
@@ -55,7 +57,7 @@ export class Certificates implements Disposable {
     return this.#material ?? {};
   }
 
-  /** Undefined where this node has no certificate. Nodes count as clients of one another. */
+  /** Undefined if this node has no certificate. Client checks also accept the nodes' CA. */
   get server(): ServerTls | undefined {
     const { own, authority = "", clientAuthority } = this.material;
     if (own === undefined || clientAuthority === undefined) return own;
@@ -63,7 +65,7 @@ export class Certificates implements Disposable {
     return { ...own, ...TRUST_INTERMEDIATES, ca, requestCert: true, rejectUnauthorized: true };
   }
 
-  /** Tells a listener of each change. */
+  /** Registers a callback for certificate changes. */
   onRenewal(renew: (tls: ServerTls) => void): void {
     this.#listeners.push(renew);
   }
@@ -84,7 +86,7 @@ export class Certificates implements Disposable {
       if (before === undefined) throw error;
       this.#material = before;
       this.#logger[level]("certificate.unusable", { reason: (error as Error).message });
-      // The same files may do later: a certificate becomes valid, or a listener finds room.
+      // The same files may work later, once the certificate is valid or the listener can be opened.
       this.#retry = setTimeout(() => this.#load(paths, texts, "debug"), RETRY_MS).unref();
       return;
     }
@@ -118,23 +120,23 @@ function materialOf(paths: TlsPaths, texts: readonly FileText[]): TlsMaterial {
     if (found === undefined) return undefined;
     if (typeof found !== "string") {
       const { unreadable: code } = found;
-      throw wrong(name, `can't be read (${code}): check its path and who may read it`, { code });
+      throw wrong(name, `can't be read (${code}): check its path and permissions`, { code });
     }
-    // Editors on Windows put a mark of byte order first.
+    // Windows editors may add a byte order mark.
     const text = found.trimStart();
     try {
       return { text, parsed: parse(text) };
     } catch {
-      throw wrong(name, `must hold ${wanted}`);
+      throw wrong(name, `must contain ${wanted}`);
     }
   }
-  const whole = "whole certificates in PEM (-----BEGIN CERTIFICATE-----)";
+  const whole = "complete PEM certificates (-----BEGIN CERTIFICATE-----)";
   const authorities = {
     authority: read("TLS_CA", parseChain, whole)?.text,
     clientAuthority: read("TLS_CLIENT_CA", parseChain, whole)?.text,
   };
   const cert = read("TLS_CERT", parseChain, whole);
-  const key = read("TLS_KEY", createPrivateKey, "a private key in PEM, without a passphrase");
+  const key = read("TLS_KEY", createPrivateKey, "a PEM private key without a passphrase");
   if (cert === undefined || key === undefined) return authorities;
   const place = cert.parsed.findIndex((one) => one.checkPrivateKey(key.parsed));
   if (place > 0) {
@@ -144,10 +146,13 @@ function materialOf(paths: TlsPaths, texts: readonly FileText[]): TlsMaterial {
     );
   }
   if (place < 0) {
-    throw wrong("TLS_KEY", "is not the key of the first certificate in TLS_CERT: name that one's");
+    throw wrong(
+      "TLS_KEY",
+      "does not match the first certificate in TLS_CERT: use that certificate's key",
+    );
   }
   const { validFromDate: from, validToDate: to } = cert.parsed[0];
-  if (to < new Date()) throw wrong("TLS_CERT", `has expired on ${to.toISOString()}: renew it`);
+  if (to < new Date()) throw wrong("TLS_CERT", `expired on ${to.toISOString()}: renew it`);
   if (from > new Date()) {
     throw notYetValid(`is not valid before ${from.toISOString()}: check the clock`);
   }
@@ -156,7 +161,7 @@ function materialOf(paths: TlsPaths, texts: readonly FileText[]): TlsMaterial {
   return { ...authorities, own };
 }
 
-/** Throws unless all of them can be read: a chain that is cut off would fail at the clients. */
+/** Throws unless every certificate parses, because clients would reject a truncated chain. */
 function parseChain(text: string): [X509Certificate, ...X509Certificate[]] {
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?/g) ?? [];
   const [first, ...others] = blocks.map((block) => new X509Certificate(block));

@@ -1,16 +1,16 @@
-/** Whether another node meant this one: a proof for any other address has been relayed. */
+/** Checks that a peer dialed this node. A proof made for any other address has been relayed. */
 import { lookup } from "node:dns/promises";
 import { networkInterfaces } from "node:os";
 import { hostnameOf, isSamePlace } from "../base/loopback.ts";
 
 export interface OwnPlace {
-  /** As ADDRESS, HOST and PORT say. */
+  /** The values of ADDRESS, HOST and PORT. */
   readonly address: string;
   readonly host: string;
   readonly port: number;
 }
 
-/** True for its ADDRESS, and for its port at any name that leads to where it listens. */
+/** True for the node's ADDRESS, and for its port on any name that resolves to where it listens. */
 export async function isOwnAddress(own: OwnPlace, target: string): Promise<boolean> {
   if (isSamePlace(own.address, target)) return true;
   const url = URL.parse(target);

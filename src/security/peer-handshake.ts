@@ -1,4 +1,4 @@
-/** The handshake at the node that dials. */
+/** The dialing side of the handshake between nodes. */
 import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 import { PEER_PATH } from "../api/forward-port.ts";
@@ -6,12 +6,12 @@ import { DialError, overTls, whyClosed } from "../base/dial.ts";
 import { HttpConnection, headerIn, requestTo, signRequests } from "../base/http-connection.ts";
 import { derive, HANDSHAKE_HEADER, isSameProof, mac, PROOF_HEADER } from "./peer-proof.ts";
 
-/** Callers give up sooner, by closing the socket. */
+/** An upper limit. Callers time out sooner by closing the socket. */
 const STEP_MS_MAX = 10_000;
 
 /**
- * Resolves when both ends have proved a common secret; requests on this socket carry the proof from
- * then on. Rejects with DialError where the other end is refused, or refuses.
+ * Resolves once both ends have proved that they share a secret. Later requests on this socket carry
+ * a proof. Rejects with DialError if either end rejects the other.
  */
 export async function shakeHands(
   socket: Socket,
@@ -31,7 +31,8 @@ export async function shakeHands(
   if (challenge === undefined) {
     if (secrets.includes("")) return connection.release();
     throw new DialError(
-      `${host} has no PEER_SECRET: give it this node's, or end this node's with a comma until then`,
+      `${host} has no PEER_SECRET: set the same secret there, or add a trailing comma to ` +
+        "this node's secret until then",
     );
   }
   const transcript = { challenge, nonce: randomUUID(), target, overTls: overTls(socket) };
@@ -43,8 +44,8 @@ export async function shakeHands(
   if (secret === undefined) {
     throw new DialError(
       body.includes("ADDRESS")
-        ? `the node at ${host} does not know itself by that address: set its ADDRESS to it`
-        : `${host} and this node have no PEER_SECRET in common: give all nodes the same`,
+        ? `the node at ${host} does not recognize that address as its own: set its ADDRESS to it`
+        : `${host} and this node have no PEER_SECRET in common: use the same secret on all nodes`,
     );
   }
   const key = derive(secret, "requests", transcript);

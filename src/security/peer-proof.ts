@@ -1,26 +1,26 @@
 /**
- * What both ends compute to prove that they know PEER_SECRET; DESIGN.md has the handshake. The
- * empty secret stands for "none": everybody knows it.
+ * The values that both ends compute to prove that they know PEER_SECRET. DESIGN.md describes the
+ * handshake. "No secret" is represented by the empty secret, which every node knows.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 
-/** Carries the steps of the handshake, both ways, as words with spaces between them. */
+/** Carries the handshake messages in both directions, as space-separated fields. */
 export const HANDSHAKE_HEADER = "x-kvnode-handshake";
-/** On each later request of that connection: its number, and a proof of that number. */
+/** Sent with each later request on the connection: a counter and its MAC. */
 export const PROOF_HEADER = "x-kvnode-proof";
 
-/** What one handshake is about. A proof holds for these four and no others. */
+/** The inputs of one handshake. A proof is valid only for these four values. */
 export interface Transcript {
-  /** Chosen by the node that was dialled, for this connection. */
+  /** Chosen by the listening node for this connection. */
   readonly challenge: string;
-  /** Chosen by the dialler. */
+  /** Chosen by the dialing node. */
   readonly nonce: string;
-  /** The address that was dialled. */
+  /** The address that was dialed. */
   readonly target: string;
   readonly overTls: boolean;
 }
 
-/** A proof of one end, or the key of the requests that follow; none can stand in for another. */
+/** Derives one end's proof or the session key. Each purpose yields an unrelated value. */
 export function derive(
   secret: string,
   purpose: "dialler" | "listener" | "requests",
@@ -29,12 +29,12 @@ export function derive(
   return mac(secret, JSON.stringify(["kvnode peer 1", purpose, challenge, nonce, target, overTls]));
 }
 
-/** HMAC-SHA256, as one word. */
+/** Returns the HMAC-SHA256 in base64url. */
 export function mac(key: string, text: string): string {
   return createHmac("sha256", key).update(text).digest("base64url");
 }
 
-/** Compares in a time that does not tell where they differ. */
+/** Compares two proofs in constant time. */
 export function isSameProof(one: string, other: string): boolean {
   const [first, second] = [Buffer.from(one), Buffer.from(other)];
   return first.length === second.length && timingSafeEqual(first, second);

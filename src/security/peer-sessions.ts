@@ -1,6 +1,7 @@
 /**
- * The handshake at the node that is dialled, and the connections that have passed it. A connection
- * is named by the address and port that it comes from. Nothing is kept for one without a proof.
+ * The listening side of the handshake between nodes, and the sessions that it creates. A connection
+ * is identified by its remote address and port. No state is kept until a connection has proved the
+ * secret.
  */
 import { randomUUID } from "node:crypto";
 import type { Clock } from "../base/clock.ts";
@@ -8,16 +9,16 @@ import { type KvError, refusal } from "../base/errors.ts";
 import { derive, isSameProof, mac } from "./peer-proof.ts";
 
 const CHALLENGE_MS = 10_000;
-/** Longer than a challenge holds, or a handshake could be replayed; and than any call takes. */
+/** Must exceed the lifetime of a challenge, to prevent replays, and the duration of any request. */
 const SESSION_MS = 660_000;
 const SESSIONS_MAX = 100_000;
 
 interface Session {
   readonly key: string;
-  /** When its challenge was made; a later handshake from this port needs a later one. */
+  /** When its challenge was issued. A new handshake from the same port needs a newer challenge. */
   readonly challengedMs: number;
   usedMs: number;
-  /** Of the last request; it only grows. */
+  /** The counter of the last request. It only increases. */
   number: number;
 }
 
@@ -38,17 +39,17 @@ export class PeerSessions {
     this.#options = options;
   }
 
-  /** Whether a node without a secret is refused. */
+  /** Whether nodes without a secret are rejected. */
   get required(): boolean {
     return !this.#options.secrets.includes("");
   }
 
-  /** The first step: what this connection has to prove. */
+  /** Step 1: returns the challenge for this connection. */
   challenge(connection: string, atMs = this.#options.clock.nowMs()): string {
     return `${atMs}:${mac(this.#challengeKey, `${atMs} ${connection}`)}`;
   }
 
-  /** The second step: checks the dialler's words, and gives this node's proof. Throws KvError. */
+  /** Step 2: verifies the dialing node's message and returns this node's proof. Throws KvError. */
   async admit(connection: string, message: string): Promise<string> {
     const { secrets, overTls, clock, isOwnAddress } = this.#options;
     const [challenge = "", nonce = "", target = "", ...proofs] = message.split(" ", 5);
@@ -64,7 +65,8 @@ export class PeerSessions {
     if (!(await isOwnAddress(target))) {
       throw refusal(
         "unauthenticated",
-        `The proof was made for ${target.slice(0, 300)}; set ADDRESS to that, if it is this node.`,
+        `The proof was made for ${target.slice(0, 300)}; if that is this node, set ADDRESS ` +
+          "to it.",
       );
     }
     if (challengedMs <= (this.#sessions.get(connection)?.challengedMs ?? -1)) throw notProved();
@@ -74,7 +76,7 @@ export class PeerSessions {
     return derive(secret, "listener", transcript);
   }
 
-  /** Whether a request with these words comes from a node; they are used up by it. */
+  /** Whether a request's proof is valid. Each proof is accepted only once. */
   proves(connection: string, message: string): boolean {
     const session = this.#sessions.get(connection);
     const [number = "", proof = ""] = message.split(" ", 2);
@@ -99,10 +101,11 @@ export class PeerSessions {
   }
 }
 
-/** All that a stranger is told. */
+/** The error for a failed proof. It deliberately does not reveal which check failed. */
 export function notProved(): KvError {
   return refusal(
     "unauthenticated",
-    "Only nodes that prove the secret may ask for this; give all nodes the same PEER_SECRET.",
+    "This endpoint is only for nodes that know the secret; set the same PEER_SECRET on all " +
+      "nodes.",
   );
 }

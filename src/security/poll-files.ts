@@ -1,18 +1,18 @@
 /**
- * Files that may change while a node runs. They are read again and again instead of watched: that
- * also sees a swapped symbolic link (Kubernetes, certbot) and works on every file system.
+ * Reloads files that may change while a node runs. Polling, unlike watching, also detects a swapped
+ * symbolic link (Kubernetes, certbot) and works on every file system.
  */
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 
 const POLL_INTERVAL_MS = 250;
 
-/** A file's text, or the system's code for why there is none. */
+/** A file's contents, or the error code if it can't be read. */
 export type FileText = string | { readonly unreadable: string };
 
 /**
- * Calls `take` with their texts at once, and again after each change that has stood for two looks:
- * so a file that is being written, or one of two that belong together, is seldom taken.
+ * Calls `load` with the files' contents immediately, and again after each change that is stable for
+ * two polls. This usually avoids loading a half-written file, or only one file of a pair.
  */
 export function pollFiles(
   paths: readonly string[],

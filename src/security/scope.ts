@@ -1,6 +1,6 @@
 /**
- * The calls on keys as one token may make them. Keys are checked here, below the doors, as the
- * store gets them: however a door has decoded one, the checked key is the used key.
+ * Restricts key operations to a token's prefix. Keys are checked below the HTTP and Redis layers,
+ * after all decoding, so the key that is checked is always the key that is used.
  */
 import { hash } from "node:crypto";
 import type { RequestId } from "../api/idempotency-key.ts";
@@ -13,10 +13,13 @@ import { includesRole, type TokenRole } from "./tokens-file.ts";
 /** Throws `forbidden` unless the token has this role or a higher one. */
 export function checkRole({ name, role }: Token, needed: TokenRole): void {
   if (includesRole(role, needed)) return;
-  throw refusal("forbidden", `The token ${name} has the role ${role}; use one with ${needed}.`);
+  throw refusal(
+    "forbidden",
+    `The token ${name} has the role ${role}; use one with the role ${needed}.`,
+  );
 }
 
-/** Gives the key back if it is one of the token's; else throws `forbidden`. */
+/** Returns the key if the token may access it. Otherwise throws `forbidden`. */
 export function checkScope(token: Token, key: string): string {
   if (token.revoked.aborted) {
     throw refusal("unauthenticated", `The token ${token.name} was revoked; use another one.`);
@@ -25,16 +28,16 @@ export function checkScope(token: Token, key: string): string {
   throw beyondPrefix(token);
 }
 
-/** The refusal of what concerns other keys than the token's. */
+/** The error for a request outside the token's prefix. */
 export function beyondPrefix({ name, prefix }: Token): KvError {
   return refusal(
     "forbidden",
-    `The token ${name} is only for keys that begin with ${JSON.stringify(prefix)}; use another ` +
-      "one for this.",
+    `The token ${name} is limited to keys that start with ${JSON.stringify(prefix)}; use ` +
+      "another token for this request.",
   );
 }
 
-/** Writes of the token's keys alone; its role is the door's to check. */
+/** Restricts writes to the token's keys. The caller must check the role. */
 export function scopeWrites(writes: Writes, token: Token): Writes {
   return {
     write: (key, value) => writes.write(checkScope(token, key), value),
@@ -47,7 +50,7 @@ export function scopeWrites(writes: Writes, token: Token): Writes {
   };
 }
 
-/** As `scopeWrites`, with reads, lists and watches. */
+/** Like `scopeWrites`, but also covers reads, lists and watches. */
 export function scopeService(service: KeyService, token: Token): KeyService {
   const narrowed = (prefix: string) =>
     checkScope(token, token.prefix.startsWith(prefix) ? token.prefix : prefix);
@@ -69,7 +72,7 @@ export function scopeService(service: KeyService, token: Token): KeyService {
   };
 }
 
-/** An idempotency key belongs to a token's name: no other gets its answer, or makes it void. */
+/** Scopes an idempotency key to the token's name, so other tokens can't replay or void it. */
 function ownedBy<T extends RequestId>({ name }: Token, request: T): T {
   const owned = (key: string) => hash("sha256", `${name} ${key}`, "base64url");
   const { idempotencyKey, alias } = request;

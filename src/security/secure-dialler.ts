@@ -1,4 +1,4 @@
-/** Connections to other nodes with TLS and the secret, as far as this node has them. */
+/** Connects to other nodes, with TLS and the PEER_SECRET handshake if they are configured. */
 import { isIP, type Socket } from "node:net";
 import { type ConnectionOptions, checkServerIdentity } from "node:tls";
 import { type Connect, DialError, type Dialer } from "../base/dial.ts";
@@ -9,18 +9,18 @@ import type { TlsMaterial } from "./certificates.ts";
 import { shakeHands } from "./peer-handshake.ts";
 
 export interface SecureDiallerOptions {
-  /** What the files hold now. */
+  /** Returns the current contents of the TLS files. */
   material(): TlsMaterial;
-  /** Whether a node that speaks plain HTTP is refused. */
+  /** Whether nodes that use plain HTTP are rejected. */
   readonly requiresTls: boolean;
-  /** Undefined: no handshake. */
+  /** If undefined, the handshake is skipped. */
   readonly secrets: readonly string[] | undefined;
   readonly logger: Logger;
 }
 
 export class SecureDialler implements Dialer {
   readonly #options: SecureDiallerOptions;
-  /** By address, why it was refused last: the log is told once. */
+  /** The last reason for rejecting each address, so that it is logged only once. */
   readonly #refused = new Map<string, string>();
 
   constructor(options: SecureDiallerOptions) {
@@ -34,7 +34,7 @@ export class SecureDialler implements Dialer {
     return {
       ...{ ...own, ...TRUST_INTERMEDIATES, ca: authority, rejectUnauthorized: true },
       ...(isIP(name) === 0 && { servername: name }),
-      // The name that was meant counts, whichever address the connection was made to.
+      // Verify the configured name, not the IP address that the connection was made to.
       checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
     };
   }
@@ -67,7 +67,9 @@ export class SecureDialler implements Dialer {
     const { host } = new URL(address);
     const tls = this.tlsFor(address);
     if (tls === undefined && requiresTls) {
-      throw new DialError(`this node can't check ${host}: set TLS_CA to the nodes' authority`);
+      throw new DialError(
+        `this node can't verify ${host}: set TLS_CA to the CA certificate of the nodes`,
+      );
     }
     try {
       return await connect(tls);
@@ -77,8 +79,8 @@ export class SecureDialler implements Dialer {
       if (failure !== "plain") throw new DialError(whyUntrusted(failure, address, "TLS_CA"));
       if (!requiresTls) return connect(undefined);
       throw new DialError(
-        `${host} speaks plain HTTP: give it TLS_CERT and TLS_KEY, or set TLS_LINKS=optional here ` +
-          "until then",
+        `${host} uses plain HTTP: give it TLS_CERT and TLS_KEY, or set TLS_LINKS=optional ` +
+          "here until then",
       );
     }
   }

@@ -1,10 +1,10 @@
 /**
- * The tokens file: a line for each token, with name, role, key prefix and hash. Tokens are 256
- * random bits, so a plain SHA-256 keeps them as safe as a slow hash keeps a password.
+ * The format of the tokens file: one line per token, with name, role, key prefix and hash. Tokens
+ * have 256 random bits, so plain SHA-256 is enough and no slow password hash is needed.
  */
 import { hash, randomBytes } from "node:crypto";
 
-/** Each includes those before it. */
+/** Each role includes the ones before it. */
 export const TOKEN_ROLES = ["read", "write", "admin"] as const;
 
 export type TokenRole = (typeof TOKEN_ROLES)[number];
@@ -12,16 +12,16 @@ export type TokenRole = (typeof TOKEN_ROLES)[number];
 export interface TokenLine {
   readonly name: string;
   readonly role: TokenRole;
-  /** Its keys begin so; empty: it is for the whole store. */
+  /** The prefix of the keys that the token may access. Empty means all keys. */
   readonly prefix: string;
   /** `sha256:` and 64 hexadecimal digits. */
   readonly hash: string;
 }
 
-/** The first line of a new file. With it a file without tokens differs from one that is cut off. */
+/** The first line of a new file. It distinguishes a file with no tokens from a truncated one. */
 export const TOKENS_HEADING = "# kvnode tokens: name, role, key prefix (* for all keys), hash";
 
-/** What is wrong with a tokens file. It quotes nothing: somebody may have put a token there. */
+/** An invalid tokens file. The message never quotes the file, which may contain a pasted token. */
 export class TokensFileError extends Error {}
 
 const NAME = /^[A-Za-z0-9._-]{1,64}$/;
@@ -29,28 +29,28 @@ const LINE = /^(\S+)\s+(\S+)\s+("(?:[^"\\]|\\.)*"|\S+)\s+(\S+)(?:\s+#.*)?$/;
 const HASH = /^sha256:[\da-f]{64}$/;
 const BARE_PREFIX = /^[^\s"'*\p{C}]+$/u;
 
-/** A new token; its first letters let scanners for leaked secrets know it. */
+/** Creates a token. The prefix lets secret scanners recognize it. */
 export function createToken(): string {
   return `kvn_${randomBytes(32).toString("base64url")}`;
 }
 
-/** What the file keeps of a token. */
+/** Returns the hash that is stored in the file. */
 export function hashOfToken(token: string): string {
   return `sha256:${hash("sha256", token)}`;
 }
 
-/** Whether the first role may do what the second may. */
+/** Whether `role` has all permissions of `needed`. */
 export function includesRole(role: TokenRole, needed: TokenRole): boolean {
   return TOKEN_ROLES.indexOf(role) >= TOKEN_ROLES.indexOf(needed);
 }
 
-/** One line of the file, without its end. */
+/** Formats one line of the file, without a line break. */
 export function formatTokenLine({ name, role, prefix, hash }: TokenLine): string {
   const written = BARE_PREFIX.test(prefix) ? prefix : JSON.stringify(prefix);
   return `${name} ${role} ${prefix === "" ? "*" : written} ${hash}`;
 }
 
-/** Every token of a file; throws TokensFileError for the first line that is wrong. */
+/** Parses a tokens file. Throws TokensFileError for the first invalid line. */
 export function parseTokens(text: string): TokenLine[] {
   const tokens: TokenLine[] = [];
   const seen = new Set<string>();
@@ -60,7 +60,7 @@ export function parseTokens(text: string): TokenLine[] {
     const wrong = (what: string) => new TokensFileError(`line ${index + 1} ${what}`);
     const token = parseLine(line, wrong);
     if (seen.has(token.name) || seen.has(token.hash)) {
-      throw wrong("has the name or the hash of an earlier one: take one of them out");
+      throw wrong("repeats the name or hash of an earlier line: remove one of them");
     }
     seen.add(token.name).add(token.hash);
     tokens.push(token);
@@ -74,14 +74,18 @@ function parseLine(line: string, wrong: (what: string) => Error): TokenLine {
   if (name === undefined) {
     throw wrong("must have name, role, prefix and hash, as kvnode token create writes them");
   }
-  if (!NAME.test(name)) throw wrong("needs a name of letters, digits, dots, - and _");
+  if (!NAME.test(name)) throw wrong("needs a name made of letters, digits, dots, - and _");
   const role = TOKEN_ROLES.find((each) => each === word);
   if (role === undefined) throw wrong("needs one of the roles read, write and admin");
   const prefix = parsePrefix(written);
   if (prefix === undefined) {
-    throw wrong('needs as its prefix * alone, app/ without a star, or a text in "quotes"');
+    throw wrong(
+      "has an invalid prefix: use * alone, a prefix without * such as app/, or a string in " +
+        '"quotes"',
+    );
   }
-  if (!HASH.test(hash)) throw wrong("must end in sha256: and 64 digits, not in the token itself");
+  if (!HASH.test(hash))
+    throw wrong("must end with sha256: and 64 hex digits, not with the token itself");
   return { name, role, prefix, hash };
 }
 

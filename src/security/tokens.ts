@@ -1,4 +1,4 @@
-/** The tokens that a node admits, as the last good state of TOKENS_FILE has them. */
+/** The tokens that a node accepts, from the last valid version of TOKENS_FILE. */
 import type { Logger } from "../base/log.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 import {
@@ -9,12 +9,12 @@ import {
   TokensFileError,
 } from "./tokens-file.ts";
 
-/** A file that stays unusable is logged so often, so that an alarm lasts until it is mended. */
+/** How often an unusable file is logged again, so that the alert keeps firing until it is fixed. */
 const REMIND_MS = 600_000;
 
-/** The same object for as long as its line stands unchanged. */
+/** The object's identity is stable as long as its line in the file is unchanged. */
 export interface Token extends TokenLine {
-  /** Ends when the line is changed or taken out. */
+  /** Aborts when the line is changed or removed. */
   readonly revoked: AbortSignal;
 }
 
@@ -28,7 +28,7 @@ export class Tokens implements Disposable {
   readonly #logger: Logger;
   readonly #polling: Disposable;
   #reminder: NodeJS.Timeout | undefined;
-  /** By hash; undefined until the file has been good once. */
+  /** Keyed by hash. Undefined until a valid file has been loaded. */
   #admitted: ReadonlyMap<string, Admitted> | undefined;
 
   constructor(path: string, logger: Logger) {
@@ -37,7 +37,7 @@ export class Tokens implements Disposable {
     this.#polling = pollFiles([path], ([text = ""]) => this.#load(text));
   }
 
-  /** Hashes are compared, so the time that it takes tells nothing of any token. */
+  /** The lookup compares hashes, so its timing reveals nothing about any token. */
   find(presented: string): Token | undefined {
     return this.#admitted?.get(hashOfToken(presented))?.token;
   }
@@ -53,7 +53,10 @@ export class Tokens implements Disposable {
       this.#admit(linesOf(text));
     } catch (error) {
       if (!(error instanceof TokensFileError)) throw error;
-      const holds = this.#admitted === undefined ? "nobody gets in" : "its last good state holds";
+      const holds =
+        this.#admitted === undefined
+          ? "all clients are rejected"
+          : "the last valid version stays in effect";
       const reason = `${this.#path}: ${error.message}; until then ${holds}.`;
       this.#logger.error("tokens.unusable", { reason });
       this.#reminder = setTimeout(() => this.#load(text), REMIND_MS).unref();
@@ -89,12 +92,14 @@ export class Tokens implements Disposable {
 function linesOf(text: FileText): TokenLine[] {
   if (typeof text !== "string") {
     throw new TokensFileError(
-      `it can't be read (${text.unreadable}): make it with kvnode token create, and let this ` +
-        "user read it",
+      `it can't be read (${text.unreadable}): create it with kvnode token create, and make ` +
+        "it readable for this user",
     );
   }
   if (text === "") {
-    throw new TokensFileError("it is empty, as if half written: leave a # in it to admit nobody");
+    throw new TokensFileError(
+      "it is empty and may be half written: to allow no tokens, put a # in it",
+    );
   }
   return parseTokens(text);
 }

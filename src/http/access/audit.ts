@@ -1,4 +1,4 @@
-/** A line in the log for each call that changes who leads, who belongs or what a write needs. */
+/** Writes an audit log line for each request that changes the leader, members or write quorum. */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import type { LogFields, Logger } from "../../base/log.ts";
 import { type Fetch, pathOf } from "../metrics/requests.ts";
@@ -10,7 +10,7 @@ const TEXT_MAX = 128;
 
 const AUDITED_FIELDS = new WeakMap<Request, LogFields>();
 
-/** Notes for the line what a request asks for, as its handler has understood it. */
+/** Records the request's arguments, as its handler parsed them, for the audit line. */
 export function noteAudited<T extends LogFields>(request: Request, asked: T): T {
   AUDITED_FIELDS.set(request, asked);
   return asked;
@@ -25,19 +25,19 @@ export class Audit {
     this.#connections = parts.connections;
   }
 
-  /** `outcome` is `done`, or the code of an error. */
+  /** `outcome` is `done` or an error code. */
   write(request: Request, { from, outcome }: { from: string | undefined; outcome: string }): void {
     const what = `${request.method} ${pathOf(request.url).slice(0, TEXT_MAX)}`;
     const asked = AUDITED_FIELDS.get(request);
     this.#logger.info("audit", { who: nameOfCaller(request), from, what, asked, outcome });
   }
 
-  /** Writes the line for calls that are always audited, and others that have noted something. */
+  /** Logs requests that are always audited, and node requests that called `noteAudited`. */
   around(handle: Fetch): Fetch {
     return (request) => {
       const rule = ruleOf(request.method, pathOf(request.url));
       if (!rule?.audited && rule?.needs !== "node") return handle(request);
-      // Asked first: a client may be gone before its answer is there.
+      // Read the address first: the client may disconnect before the response is ready.
       const from = this.#connections?.addressOf(request);
       return Promise.resolve(handle(request)).then(async (answer) => {
         if (rule.audited || AUDITED_FIELDS.has(request)) {

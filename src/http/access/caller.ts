@@ -1,26 +1,26 @@
-/** Who has made a request, as the guard has found. */
+/** The identity of a request's caller, as determined by the guard. */
 import type { Token } from "../../security/tokens.ts";
 
-/** Undefined: anybody, where the call needs no more. */
+/** Undefined for an anonymous caller. */
 export type Caller = Token | "node" | undefined;
 
-/** Kept on the request: an entry in a WeakMap for each would keep the garbage collector busy. */
+/** Stored on the request, because a WeakMap entry per request would slow garbage collection. */
 const CALLER = Symbol("caller");
 
 type Marked = Request & { [CALLER]?: Caller };
 
-/** As `setCaller` has noted it. */
+/** Returns the caller that `setCaller` recorded. */
 export function callerOf(request: Marked): Caller {
   return request[CALLER];
 }
 
-/** The caller's token, if it has shown one. */
+/** Returns the caller's token, if it presented one. */
 export function tokenOf(request: Request): Token | undefined {
   const caller = callerOf(request);
   return caller === "node" ? undefined : caller;
 }
 
-/** For the guard. */
+/** Records the caller. Only the guard calls this. */
 export function setCaller(request: Marked, caller: Caller): void {
   request[CALLER] = caller;
 }

@@ -1,10 +1,10 @@
-/** The token in an `Authorization` header: Bearer, or Basic with the token as its password. */
+/** Reads the token from an `Authorization` header: Bearer, or Basic with the token as password. */
 import type { Token, Tokens } from "../../security/tokens.ts";
 
-/** Headers that are remembered; with Basic one token has many. */
+/** Size of the header cache. With Basic, many different headers can carry the same token. */
 const KNOWN_MAX = 1_024;
 
-/** Finds tokens by whole headers. A client sends the same one each time, which is hashed once. */
+/** Returns a lookup that caches tokens by header, so that a repeated header is hashed only once. */
 export function createTokenFinder(tokens: Tokens): (header: string) => Token | undefined {
   const known = new Map<string, Token>();
   return (header) => {

@@ -1,15 +1,19 @@
-/** The rules of access as OpenAPI says them. */
+/** Describes the access rules in OpenAPI. */
 import type { DocumentDecoration } from "elysia";
 import { errorAnswers } from "../openapi/error-docs.ts";
 import { type Rule, ruleOf } from "./rules.ts";
 
 /** For `components.securitySchemes`. */
 export const SECURITY_SCHEMES = {
-  token: { type: "http", scheme: "bearer", description: "From `kvnode token create`." },
-  password: { type: "http", scheme: "basic", description: "Any name; the token as password." },
+  token: { type: "http", scheme: "bearer", description: "A token from `kvnode token create`." },
+  password: {
+    type: "http",
+    scheme: "basic",
+    description: "Any user name, with the token as the password.",
+  },
 } as const;
 
-/** A route's description with who may call it. */
+/** Adds the required role to a route's description. */
 export function withAccess(method: string, path: string, detail: DocumentDecoration) {
   const rule = ruleOf(method, path);
   if (rule === undefined) return detail;
@@ -23,7 +27,10 @@ export function withAccess(method: string, path: string, detail: DocumentDecorat
 }
 
 function sentenceOf({ needs, withPrefix }: Rule): string {
-  if (needs === "node") return "With PEER_SECRET only nodes may call it.";
+  if (needs === "node") return "If PEER_SECRET is set, only other nodes may call this endpoint.";
   const role = needs === "admin or node" ? "admin" : needs;
-  return `With TOKENS_FILE it needs the role \`${role}\`${withPrefix ? "" : ", without a prefix"}.`;
+  return (
+    "If TOKENS_FILE is set, requires a token with the role " +
+    `\`${role}\`${withPrefix ? "" : " and no key prefix"}.`
+  );
 }

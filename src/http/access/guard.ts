@@ -1,4 +1,4 @@
-/** Finds out who asks, and lets through what rules.ts allows that one. */
+/** Authenticates each request and enforces the access rules in rules.ts. */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import type { Access } from "../../security/access.ts";
@@ -15,7 +15,7 @@ import { setCaller } from "./caller.ts";
 import { createTokenFinder } from "./credentials.ts";
 import { type Rule, ruleOf } from "./rules.ts";
 
-/** That there is no such call is told to those who may make any. */
+/** Any valid token may learn that a route does not exist. */
 const UNKNOWN_ROUTE: Rule = { needs: "read", withPrefix: true };
 
 export interface GuardOptions {
@@ -25,7 +25,7 @@ export interface GuardOptions {
   noRoute(path: string, method: string): Response;
 }
 
-/** Stands before everything else that looks at a request. */
+/** Wraps `handle`. The guard must run before any other code that acts on a request. */
 export function guard(options: GuardOptions, handle: Fetch): Fetch {
   const { access, connections, audit, noRoute } = options;
   const { tokens, peers, authFailures } = access;
@@ -48,7 +48,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
     if (isForNodes && peers.required) throw notProved();
     if (tokens === undefined) return;
     if (token === undefined) throw header === null ? noToken() : wrongToken();
-    // Browsers add Basic by themselves, also for a page of another site; Bearer they never do.
+    // Browsers add Basic credentials automatically, even to cross-site requests, but never Bearer.
     if (!header?.startsWith("Bearer")) refuseCrossSiteRead(request);
     checkRule(token, rule);
   }
@@ -57,7 +57,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
     const { headers } = request;
     const from = connections.addressOf(request);
     if (rule.audited) audit.write(request, { from, outcome: error.code });
-    // A browser first asks without a token: that is no wrong try.
+    // A browser's first request has no token. That does not count as a failed attempt.
     const hasTried =
       rule.needs === "node" || headers.has("authorization") || headers.has(PROOF_HEADER);
     if (error.code === "unauthenticated" && hasTried)
@@ -68,7 +68,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
   return (request) => {
     const { method } = request;
     const path = pathOf(request.url);
-    // Load balancers ask so whether a node lives; the answer is the same at every node.
+    // Load balancers use OPTIONS as a health check. The response is the same on every node.
     if (method === "OPTIONS") return noRoute(path, method);
     const rule = ruleOf(method, path);
     try {
@@ -89,13 +89,14 @@ function checkRule(token: Token, { needs, withPrefix }: Rule): void {
 function noToken(): KvError {
   return refusal(
     "unauthenticated",
-    "This call needs a token; send it in the header Authorization: Bearer TOKEN, never in the URL.",
+    "This request needs a token; send it in the header Authorization: Bearer TOKEN, never " +
+      "in the URL.",
   );
 }
 
 function wrongToken(): KvError {
   return refusal(
     "unauthenticated",
-    "The token is unknown here or was revoked; send a valid one as Authorization: Bearer TOKEN.",
+    "The token is unknown or was revoked; send a valid one as Authorization: Bearer TOKEN.",
   );
 }

@@ -1,4 +1,4 @@
-/** `/peer` where access is limited: the handshake of nodes, and who may open a link. */
+/** Access control for `/peer`: runs the handshake between nodes and decides who may open a link. */
 import { KvError } from "../../base/errors.ts";
 import type { Access } from "../../security/access.ts";
 import { HANDSHAKE_HEADER, PROOF_HEADER } from "../../security/peer-proof.ts";
@@ -6,7 +6,7 @@ import { notProved } from "../../security/peer-sessions.ts";
 import { errorAnswer, NO_STORE } from "../response/answers.ts";
 import type { Connections } from "../server/connections.ts";
 
-/** Answers a step of the handshake, or refuses a stranger; undefined: the request may go on. */
+/** Responds to a handshake step or rejects an unknown peer. Undefined lets the request continue. */
 export function gatePeer(
   request: Request,
   { peers, authFailures }: Access,

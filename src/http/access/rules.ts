@@ -1,20 +1,20 @@
 /**
- * Who may make which call: the one table for the guard, `/swagger` and docs/roles.md. Where access
- * is limited, a call that is not in it reaches no handler.
+ * The access rule of each endpoint. The guard, `/swagger` and docs/roles.md all use this table.
+ * With access control on, an endpoint that is missing from it never reaches a handler.
  */
 import type { TokenRole } from "../../security/tokens-file.ts";
 
 export interface Rule {
-  /** `node`: the proof of PEER_SECRET. */
+  /** `node` requires proof of PEER_SECRET. */
   readonly needs: "nothing" | TokenRole | "admin or node" | "node";
-  /** A token with a prefix may make it: its handler asks `keysFor`, or tells of no keys. */
+  /** Tokens with a key prefix are allowed: the handler uses `keysFor` or exposes no keys. */
   readonly withPrefix?: true;
   readonly audited?: true;
-  /** Its answer has addresses of nodes in it. */
+  /** The response contains node addresses. */
   readonly namesNodes?: true;
 }
 
-/** `*` at the end of a path stands for all that follows; `GET` includes `HEAD`. */
+/** A trailing `*` matches the rest of the path. `GET` includes `HEAD`. */
 const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
   [{ needs: "nothing", withPrefix: true, namesNodes: true }, "GET /health", "GET /ready"],
   [
@@ -56,7 +56,7 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
   ],
 ];
 
-/** Every call with its rule; of two that fit a request the first counts. */
+/** Every endpoint with its rule. If several match a request, the first one applies. */
 export const RULES = TABLE.flatMap(([rule, ...calls]) =>
   calls.map((call) => {
     const [method = "", path = ""] = call.split(" ");
@@ -66,7 +66,7 @@ export const RULES = TABLE.flatMap(([rule, ...calls]) =>
 
 const BY_METHOD = Map.groupBy(RULES, ({ method }) => method);
 
-/** Undefined where there is no such call. */
+/** Returns undefined for an unknown endpoint. */
 export function ruleOf(method: string, path: string): Rule | undefined {
   for (const each of BY_METHOD.get(method === "HEAD" ? "GET" : method) ?? []) {
     if (each.stem === undefined ? path === each.path : path.startsWith(each.stem)) return each.rule;
@@ -74,7 +74,7 @@ export function ruleOf(method: string, path: string): Rule | undefined {
   return undefined;
 }
 
-/** The table of calls in docs/roles.md. */
+/** Renders the table of endpoints in docs/roles.md. */
 export function rulesTable(): string {
   const kinds = Map.groupBy(RULES, ({ rule }) => {
     return `${rule.needs} | ${rule.withPrefix ? "yes" : "no"} | ${rule.audited ? "yes" : "no"}`;

@@ -1,4 +1,4 @@
-/** `GET` and `PATCH /config`: what can be turned at run time, at the leader. */
+/** `GET` and `PATCH /config`: the settings that can be changed on the leader at run time. */
 
 import { Elysia } from "elysia";
 import type { LabConfig } from "../../api/service.ts";
@@ -16,7 +16,7 @@ const PATCH_FIELDS = [...FIELDS, "force"] as const;
 const EXAMPLE = { writeQuorum: 3, minDelay: "0.1ms", maxDelay: "1ms" };
 const DURATION = {
   oneOf: [{ type: "string" }, { type: "number" }],
-  description: "A duration with its unit; a bare number is milliseconds.",
+  description: "A duration with a unit. A plain number means milliseconds.",
 };
 const SCHEMA = {
   type: "object",
@@ -35,13 +35,13 @@ const PATCH_SCHEMA = {
     force: {
       type: "boolean",
       description:
-        "With a lower writeQuorum: it holds at once, also where it can't be committed under the " +
-        "old one. Logged as possible loss.",
+        "Applies a lower writeQuorum immediately, even if the change can't be committed " +
+        "under the old quorum. This is logged as possible data loss.",
     },
   },
 };
 
-/** The settings of the lab. */
+/** The routes for the write quorum and the simulated network delay. */
 export function config(parts: HttpParts) {
   const { service } = parts;
   return new Elysia({ name: "config" })
@@ -79,11 +79,15 @@ function readChange(fields: ReadonlyMap<string, string>) {
   onlyFields(fields, PATCH_FIELDS);
   const force = readForce(fields);
   if (!FIELDS.some((field) => fields.has(field))) {
-    throw invalidRequest(`The body names no setting; known: ${FIELDS.join(", ")}.`);
+    throw invalidRequest(
+      `The body contains no setting; send at least one of ${FIELDS.join(", ")}.`,
+    );
   }
   const quorum = fields.get("writeQuorum");
   if (force && quorum === undefined) {
-    throw invalidRequest("force only goes with a writeQuorum; leave it out.", { field: "force" });
+    throw invalidRequest("force is only valid together with writeQuorum; remove it.", {
+      field: "force",
+    });
   }
   const minDelay = fields.get("minDelay");
   const maxDelay = fields.get("maxDelay");
@@ -95,7 +99,7 @@ function readChange(fields: ReadonlyMap<string, string>) {
   return { change, force };
 }
 
-/** The field `force`, false where it is left out. */
+/** Reads the field `force`, which defaults to false. */
 export function readForce(fields: ReadonlyMap<string, string>): boolean {
   const text = fields.get("force") ?? "false";
   if (text === "true" || text === "false") return text === "true";
@@ -104,7 +108,7 @@ export function readForce(fields: ReadonlyMap<string, string>): boolean {
   });
 }
 
-/** A write quorum from JSON text; whether there are as many followers is the service's to say. */
+/** Parses a write quorum from JSON text. The service checks it against the number of followers. */
 export function readQuorum(text: string, field: string): number {
   const quorum = wholeNumberOf(text);
   if (quorum !== undefined && quorum >= 0) return quorum;
@@ -129,20 +133,23 @@ function readDelayMs(text: string, field: string): number {
 
 const GET_DOC = describeRoute({
   tag: "cluster",
-  summary: "Read what can be turned at run time",
-  answers: { 200: { description: "What holds now.", schema: SCHEMA, example: EXAMPLE } },
+  summary: "Get the run-time settings",
+  answers: { 200: { description: "The current settings.", schema: SCHEMA, example: EXAMPLE } },
   errors: ["invalid_request"],
 });
 
 const PATCH_DOC = describeRoute({
   tag: "cluster",
-  summary: "Turn the write quorum or the simulated network",
+  summary: "Set the write quorum or the simulated network delay",
   description:
-    "All or nothing: a bad value changes nothing. Leader only. A lower quorum holds once that is " +
-    "committed under the old one; where too few followers are left for it, 503 " +
-    "`not_enough_replicas` names who is missing, and `force` goes on without them.",
+    "Leader only. The change is atomic: if one value is invalid, nothing changes. A lower " +
+    "quorum takes effect once the change is committed under the old quorum. If too few " +
+    "followers are available for that, the response is 503 `not_enough_replicas` and lists " +
+    "the missing ones. Use `force` to proceed without them.",
   body: { schema: PATCH_SCHEMA, example: { writeQuorum: 5 } },
-  answers: { 200: { description: "What holds now.", schema: SCHEMA, example: EXAMPLE } },
+  answers: {
+    200: { description: "The settings after the change.", schema: SCHEMA, example: EXAMPLE },
+  },
   errors: [
     "invalid_request",
     "not_leader",

@@ -1,6 +1,6 @@
 /**
- * `GET /health` (alive) and `GET /ready` (fit to serve), the two checks that container engines and
- * load balancers ask. They ignore query parameters, which such programs add.
+ * `GET /health` (liveness) and `GET /ready` (readiness), for container runtimes and load balancers.
+ * Both ignore query parameters, because those programs often add some.
  */
 import { Elysia } from "elysia";
 import type { Readiness } from "../../api/service.ts";
@@ -9,25 +9,26 @@ import { describeRoute } from "../openapi/openapi.ts";
 import type { ControllerParts, HttpParts } from "../parts.ts";
 import { jsonOf } from "../response/answers.ts";
 
-/** At a node of a group, and at a worker. */
+/** The checks of a group member or a worker. */
 export function health({ service }: HttpParts) {
   const node = service.nodeId;
   return checks(service, {
     health: () => ({ status: "ok", node, role: service.status().role }),
     example: { status: "ok", node: "leader", role: "leader" },
     ready: {
-      summary: "Is the node fit to serve?",
+      summary: "Check that the node is ready",
       description:
-        "A leader: enough synced followers for its quorum, and room for more writes. A " +
-        "follower: connected and synced. Nobody whose disk fails. At a leader `error` is the " +
-        "code that a write is refused with.",
+        "A leader is ready if it has enough synced followers for its quorum and capacity " +
+        "for more writes. A follower is ready if it is connected and synced. A node with a " +
+        "failing disk is never ready. On a leader, `error` is the code that a write would " +
+        "fail with.",
       node: "leader",
       not: { reason: exampleOf("not_enough_replicas").message, error: "not_enough_replicas" },
     },
   });
 }
 
-/** At a controller. */
+/** The checks of a controller. */
 export function controllerHealth({ service }: ControllerParts) {
   const node = service.nodeId;
   const up = { status: "controller up", role: "controller" };
@@ -37,23 +38,30 @@ export function controllerHealth({ service }: ControllerParts) {
       const { status, role } = up;
       return { status, workers_count: alive, node, role, problem: service.problem() };
     },
-    description: "`workers_count` counts the living; `problem` says why nothing can be decided.",
+    description:
+      "`workers_count` is the number of live workers. `problem` explains why the controller " +
+      "can't make decisions, if that is the case.",
     example: { ...up, workers_count: 4, node: "controller" },
     ready: {
-      summary: "Is the controller fit to judge?",
-      description: "Its disk works, and it has listened to the workers for one HEARTBEAT_TIMEOUT.",
+      summary: "Check that the controller is ready",
+      description:
+        "The controller is ready if its disk works and it has been collecting heartbeats for " +
+        "one HEARTBEAT_TIMEOUT.",
       node: "controller",
-      not: { reason: "It has listened to the workers for 2s of 6s.", error: "recovering" },
+      not: {
+        reason: "The controller has been collecting heartbeats for 2s of 6s.",
+        error: "recovering",
+      },
     },
   });
 }
 
 interface Checks {
-  /** The answer of `/health`, how it is described, and an example. */
+  /** The response of `/health`, followed by its OpenAPI description and example. */
   readonly health: () => object;
   readonly description?: string;
   readonly example: object;
-  /** How `/ready` is described; `not` is an example of why a node is not. */
+  /** The OpenAPI description of `/ready`. `not` is an example of a failed check. */
   readonly ready: {
     readonly summary: string;
     readonly description: string;
@@ -68,9 +76,9 @@ function checks(
 ) {
   const healthDoc = describeRoute({
     tag: "operation",
-    summary: "Is the process alive?",
+    summary: "Check that the process is alive",
     description,
-    answers: { 200: { description: "It is.", example } },
+    answers: { 200: { description: "The process is alive.", example } },
   });
   const { summary, description: fit, node, not } = ready;
   const readyDoc = describeRoute({
@@ -78,9 +86,9 @@ function checks(
     summary,
     description: fit,
     answers: {
-      200: { description: "It is.", example: { ready: true, node } },
+      200: { description: "The node is ready.", example: { ready: true, node } },
       503: {
-        description: "It is not; `reason` says why.",
+        description: "The node is not ready; `reason` explains why.",
         schema: ERROR,
         example: { ready: false, node, ...not, message: not.reason },
       },

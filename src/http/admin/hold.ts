@@ -1,4 +1,4 @@
-/** `POST /hold`: what workers ask of each other so that a backup is of one moment. */
+/** `POST /hold`: workers pause each other's writes, so that a backup is consistent. */
 import { Elysia } from "elysia";
 import { HOLD_MS_MAX, type HoldCall } from "../../api/hold.ts";
 import type { PartitionedService } from "../../api/service.ts";
@@ -25,7 +25,7 @@ function readCall(body: string): HoldCall {
   onlyFields(parseFields(body), ["id", "does"]);
   const { id, does } = JSON.parse(body) as Record<string, unknown>;
   if (typeof id !== "string" || id.length > ID_LENGTH_MAX) {
-    throw invalidRequest('The field "id" must be a short text.', { field: "id" });
+    throw invalidRequest('The field "id" must be a short string.', { field: "id" });
   }
   if (does !== "hold" && does !== "release") {
     throw invalidRequest('The field "does" must be hold or release.', { field: "does" });
@@ -35,16 +35,17 @@ function readCall(body: string): HoldCall {
 
 const DOC = describeRoute({
   tag: "cluster",
-  summary: "Hold writes back for a moment",
+  summary: "Pause writes briefly",
   description:
-    "What workers ask of each other, so that a backup is of one moment: new writes wait, and the " +
-    `answer comes when those under way are done. After ${HOLD_MS_MAX} ms they go on by themselves.`,
+    "Internal: workers use this to take a consistent backup. New writes wait, and the " +
+    "response is sent when the writes in progress have finished. Writes resume " +
+    `automatically after ${HOLD_MS_MAX} ms.`,
   body: {
     schema: {
       type: "object",
       required: ["id", "does"],
       properties: {
-        id: { type: "string", description: "Who asks." },
+        id: { type: "string", description: "Identifies the requester." },
         does: { type: "string", enum: ["hold", "release"] },
       },
     },
@@ -52,7 +53,8 @@ const DOC = describeRoute({
   },
   answers: {
     200: answerLike(
-      "What this worker leads, and at a release whether writes were held until then.",
+      "The partitions that this worker leads. For a release, `held` reports whether writes " +
+        "were still paused.",
       { held: false, partitions: [{ partition: 7, generation: 3 }] },
       ["held", "partitions"],
     ),

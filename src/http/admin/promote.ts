@@ -1,4 +1,4 @@
-/** `POST /admin/promote`: this node takes over its group. */
+/** `POST /admin/promote`: makes this node the leader of its group. */
 
 import { Elysia } from "elysia";
 import { generationOf } from "../../entries/epoch.ts";
@@ -10,7 +10,7 @@ import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 import { readForce } from "./config.ts";
 
-/** The call that `kvnode promote` makes; it answers when the node leads. */
+/** The endpoint behind `kvnode promote`. It responds once the node is the leader. */
 export function promote(parts: HttpParts) {
   const { service } = parts;
   return new Elysia({ name: "promote" }).post(
@@ -44,11 +44,12 @@ const DOC = describeRoute({
   tag: "cluster",
   summary: "Make this node the leader",
   description:
-    "The node asks the others for their promises, takes the newest state from them and leads in " +
-    "a new epoch; the old leader, where it lives, becomes a follower. 409 `unsafe` changes " +
-    "nothing and names in `missing` the nodes whose promise is needed so that no acknowledged " +
-    "write can be lost. With `force` it goes on without them, which is logged as possible loss. " +
-    "A node that leads already answers at once.",
+    "The node collects votes from the other members, merges their newest state and becomes " +
+    "leader in a new epoch. If the old leader is still running, it becomes a follower. 409 " +
+    "`unsafe` means that nothing changed; `missing` lists the nodes whose votes are needed " +
+    "to rule out losing acknowledged writes. With `force` the election proceeds without " +
+    "them and is logged as possible data loss. A node that is already the leader responds " +
+    "immediately.",
   body: {
     required: false,
     schema: {
@@ -60,7 +61,7 @@ const DOC = describeRoute({
   },
   answers: {
     200: {
-      description: "It leads.",
+      description: "This node is the leader.",
       schema: schemaOf(EXAMPLE, Object.keys(EXAMPLE), {
         role: { enum: ["leader"] },
         leader: { description: "This node's own address." },

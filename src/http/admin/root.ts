@@ -1,4 +1,4 @@
-/** `GET /`: what answers here, as a page for a browser and as a few lines for everybody else. */
+/** `GET /`: the web page for browsers, and a short text summary for other clients. */
 
 import { Elysia } from "elysia";
 import type { ControllerService } from "../../api/controller-service.ts";
@@ -9,17 +9,17 @@ import { type PageKind, pageFor } from "../pages/ui.ts";
 import type { ControllerParts, HttpParts } from "../parts.ts";
 import { NO_STORE } from "../response/answers.ts";
 
-/** At a node of a group, and at a worker. */
+/** The root route of a group member or a worker. */
 export function root({ service }: HttpParts) {
   const shows =
-    "write, read and list keys, watch the followers, turn the quorum. A worker's leads to the " +
-    "controller's, which shows the whole cluster";
+    "write, read and list keys, monitor the followers and set the quorum. A worker's page " +
+    "links to the controller's, which shows the whole cluster";
   return front("group", shows, () => linesOf(service));
 }
 
-/** At a controller. */
+/** The root route of a controller. */
 export function controllerRoot({ service }: ControllerParts) {
-  const shows = "the workers and the map, what moves and what happened, keys to write and read";
+  const shows = "inspect workers, partitions, replica moves and events, and write and read keys";
   return front("cluster", shows, () => linesOfController(service));
 }
 
@@ -33,13 +33,13 @@ function front(kind: PageKind, shows: string, lines: () => readonly string[]) {
     {
       detail: describeRoute({
         tag: "operation",
-        summary: "What this is",
+        summary: "Get the web page or a summary",
         description:
-          `A page for a browser, which accepts \`text/html\`: ${shows}. A few lines of text for ` +
-          "everybody else.",
+          `Clients that accept \`text/html\` get a page where you can ${shows}. Other ` +
+          "clients get a short text summary.",
         answers: {
           200: {
-            description: "A page, or a few lines of text.",
+            description: "The page or the summary.",
             contentType: "text/plain",
             schema: { type: "string" },
           },
@@ -49,8 +49,8 @@ function front(kind: PageKind, shows: string, lines: () => readonly string[]) {
   );
 }
 
-/** A token with a prefix is told nothing about the whole store. */
-const WITHOUT_STATS = "kvnode: a replicated key-value store. GET /swagger shows every call.";
+/** A token with a key prefix must not see statistics about the whole store. */
+const WITHOUT_STATS = "kvnode: a replicated key-value store. GET /swagger lists all endpoints.";
 
 const TEXT_HEADERS = {
   "content-type": "text/plain; charset=utf-8",
@@ -65,7 +65,7 @@ function linesOf(service: KvService): string[] {
     whereToWrite(service),
     "",
     'PUT /kv/{key} {"value": …}   write       GET /kv/{key}   read',
-    "GET /status                   this node   GET /swagger    every call, to try out",
+    "GET /status                   this node   GET /swagger    API reference",
   ];
 }
 
@@ -76,18 +76,20 @@ function whereToWrite(service: KvService): string {
     return `Write and read any key here; the cluster's page is at ${controller}.`;
   }
   const { role, leader } = service.status();
-  return role === "leader" ? "Write here." : `Write at the leader: ${leader ?? "none known yet"}.`;
+  return role === "leader"
+    ? "Write here."
+    : `Send writes to the leader: ${leader ?? "none known yet"}.`;
 }
 
 function linesOfController(service: ControllerService): string[] {
   const workers = service.workers();
   const up = workers.filter(({ status }) => status !== "down").length;
   return [
-    `kvnode: the controller of a partitioned key-value store, with ${up} workers of ` +
-      `${workers.length} up.`,
-    "Write and read at any worker; no data passes through here.",
+    `kvnode: the controller of a partitioned key-value store, with ${up} of ` +
+      `${workers.length} workers up.`,
+    "Send reads and writes to any worker; the controller stores no keys.",
     "",
-    "GET /status   workers and partitions       GET /map?key=…   who keeps a key",
-    "GET /events   what has happened            GET /swagger     every call, to try out",
+    "GET /status   workers and partitions       GET /map?key=…   where a key is stored",
+    "GET /events   recent events                GET /swagger     API reference",
   ];
 }

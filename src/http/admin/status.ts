@@ -1,4 +1,4 @@
-/** `GET /status`: what this node is, and what it knows of its group. */
+/** `GET /status`: this node's state and its view of the group. */
 import { Elysia } from "elysia";
 import type { Readiness } from "../../api/service.ts";
 import type { NodeStatus } from "../../api/status.ts";
@@ -10,13 +10,13 @@ import { invalidRequest } from "../request/body.ts";
 import { strictQuery } from "../request/query.ts";
 import { jsonText } from "../response/answers.ts";
 
-/** More members of the answer, as JSON text without braces, and how to describe them. */
+/** Extra response fields, as JSON text without braces, and an example for OpenAPI. */
 export interface StatusExtra {
   readonly members: (options: { withData: boolean }) => string;
   readonly example: Readonly<Record<string, unknown>>;
 }
 
-/** The status, with what another feature wants to stand in it. */
+/** The status route, extended with the fields of another feature. */
 export function status({ service, address }: HttpParts, extra: StatusExtra) {
   return new Elysia({ name: "status" }).get(
     "/status",
@@ -30,7 +30,7 @@ export function status({ service, address }: HttpParts, extra: StatusExtra) {
   );
 }
 
-/** The canonical fields of the answer. */
+/** The status fields of the native API. */
 export function statusFields(status: NodeStatus, address: string | undefined) {
   const { node, minDelayMs, maxDelayMs, ...rest } = status;
   return {
@@ -44,14 +44,14 @@ export function statusFields(status: NodeStatus, address: string | undefined) {
   };
 }
 
-/** The field `reason` as OpenAPI describes it. */
+/** The OpenAPI schema of the field `reason`. */
 export const WHY_NOT_READY = {
   type: "string",
   nullable: true,
-  description: "Why it is not ready.",
+  description: "Why the node is not ready.",
 };
 
-/** What `/ready` says, for who looks at the status. */
+/** The result of `/ready`, as status fields. */
 export function readinessFields(readiness: Readiness) {
   return { ready: readiness.ready, reason: readiness.ready ? null : readiness.reason };
 }
@@ -65,28 +65,29 @@ function readFlag(text: string | undefined): boolean {
 function docOf(extra: StatusExtra) {
   return describeRoute({
     tag: "cluster",
-    summary: "Status of this node and its followers",
+    summary: "Get the status of this node and its followers",
     description:
-      "`ready` and `reason` are as in `/ready`. `followers` is empty at a follower; `lagEntries` " +
-      "says how many writes each has not confirmed, `lagMs` how old the oldest of them is, and " +
-      "`queueBytes` what is on its way; of one that is not `connected` nobody knows what it " +
-      "holds by now. `members` are the addresses of the whole group, as far as this node has " +
-      "heard of them; a `blank` node never was synced or has lost what it held; `possibleLoss` " +
-      "says in sentences what may have been lost, and is empty in good times. `node_type`, " +
-      "`data_count` and `data` (at most 1,000 keys; `data_truncated`) are report 000's; " +
-      "`?data=false` leaves the data out.",
+      "`ready` and `reason` are the same as in `/ready`. `followers` is empty on a " +
+      "follower. For each follower, `lagEntries` is the number of writes it has not " +
+      "acknowledged, `lagMs` the age of the oldest one, and `queueBytes` the data in " +
+      "flight; these may be out of date if it is not `connected`. `members` lists the " +
+      "group's addresses as known to this node. A `blank` node has never been synced or has " +
+      "lost its data. `possibleLoss` describes any writes that may have been lost, and is " +
+      "normally empty. `node_type`, `data_count`, `data` and `data_truncated` are " +
+      "compatibility fields. `data` contains up to 1,000 keys with their values; add " +
+      "`?data=false` to omit it.",
     parameters: [
       {
         name: "data",
         in: "query",
-        description: "Whether keys and values stand in the answer.",
+        description: "Whether to include keys and values in the response.",
         example: false,
         schema: { type: "boolean", default: true },
       },
     ],
     answers: {
       200: {
-        description: "What the node knows now.",
+        description: "The node's current status.",
         schema: schemaOf({ ...EXAMPLE, ...extra.example }, REQUIRED, FIELDS),
         example: { ...EXAMPLE, ...extra.example },
       },
@@ -134,16 +135,16 @@ const EXAMPLE = {
 const REQUIRED = ["node", "role", "leader", "epoch", "watermark", "writeQuorum", "keys"];
 
 const FIELDS = {
-  address: { nullable: true, description: "Where others reach this node." },
+  address: { nullable: true, description: "The address at which other nodes reach this node." },
   role: {
     enum: ["leader", "follower", "candidate"],
-    description: "A candidate wants to lead and asks for promises.",
+    description: "A candidate is requesting votes to become leader.",
   },
   leader: { nullable: true },
   writeQuorum: { nullable: true },
-  durable: { description: "What it holds survives its process." },
-  automaticFailover: { description: "It has FAILOVER_TIMEOUT." },
-  storageFailed: { description: "Its disk is full or failing." },
-  promised: { description: "The highest epoch it has promised." },
+  durable: { description: "Whether the node's data survives a restart." },
+  automaticFailover: { description: "Whether FAILOVER_TIMEOUT is set." },
+  storageFailed: { description: "Whether the node's disk is full or failing." },
+  promised: { description: "The highest epoch that the node has voted for." },
   reason: WHY_NOT_READY,
 };

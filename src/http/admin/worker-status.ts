@@ -1,4 +1,4 @@
-/** `GET /status` of a worker: its replicas, and how it stands with its controller. */
+/** `GET /status` on a worker: its replicas and the state of its connection to the controller. */
 import { Elysia } from "elysia";
 import type { PartitionedService } from "../../api/service.ts";
 import { formatDuration } from "../../base/duration.ts";
@@ -8,12 +8,13 @@ import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 import { readinessFields, WHY_NOT_READY } from "./status.ts";
 
-/** Costs a walk over the replicas, and never over the keys. */
+/** The cost grows with the number of replicas, not with the number of keys. */
 export function workerStatus({ address, service }: HttpParts, partitioned: PartitionedService) {
   return new Elysia({ name: "worker-status" }).get(
     "/status",
     ({ request }) => {
-      // `data` is allowed, so that one call fits every kind of node; a worker never sends its data.
+      // `data` is accepted so that the same request works on any node. A worker never sends its
+      // data.
       strictQuery(request.url, ["data"]);
       const { node, role, keys, minDelayMs, maxDelayMs, ...rest } = partitioned.status();
       return jsonOf({
@@ -50,10 +51,10 @@ const REPLICA_SCHEMA = schemaOf(
   REPLICA,
   ["partition", "generation", "role", "primary", "synced", "watermark"],
   {
-    generation: { description: "Of what the controller has decided for it." },
+    generation: { description: "The generation of the controller's assignment." },
     role: { enum: ["primary", "candidate", "replica", "learner", "away"] },
-    primary: { nullable: true, description: "URL of who leads it." },
-    followers: { description: "At the primary." },
+    primary: { nullable: true, description: "The URL of the partition's primary." },
+    followers: { description: "Only reported by the primary." },
   },
 );
 
@@ -80,24 +81,24 @@ const EXAMPLE = {
 
 const DOC = describeRoute({
   tag: "cluster",
-  summary: "Status of this worker and its copies",
+  summary: "Get the status of this worker and its replicas",
   description:
-    "`ready` and `reason` are as in `/ready`. `cluster` is null until a controller has taken the " +
-    "worker in; `controllerState` says how it stands with it now, and `controllerReason` why " +
-    "where that is `lost` or `refused`: reads and writes go on meanwhile. The controller's " +
-    "`/status` shows the whole cluster.",
+    "`ready` and `reason` are the same as in `/ready`. `cluster` is null until the worker " +
+    "has registered with a controller. `controllerState` is the state of the connection to " +
+    "the controller; if it is `lost` or `refused`, `controllerReason` explains why, and " +
+    "reads and writes continue. For the whole cluster, use the controller's `/status`.",
   parameters: [
     {
       name: "data",
       in: "query",
-      description: "Ignored: a worker's status never holds keys and values.",
+      description: "Ignored: a worker's status never includes keys and values.",
       example: false,
       schema: { type: "boolean" },
     },
   ],
   answers: {
     200: {
-      description: "What the worker knows now.",
+      description: "The worker's current status.",
       schema: schemaOf(EXAMPLE, ["node", "role", "controller", "cluster", "partitions"], {
         address: { nullable: true },
         role: { enum: ["worker"] },

@@ -1,7 +1,7 @@
 /**
- * Report 004's calls at a worker beside the canonical ones: `GET /keys`, `POST /replicate/{key}`
- * and `POST /pull`. The last two were its workers' own ways; here they are for hand-made use, and
- * what they bring is below everything that the cluster itself has written.
+ * Compatibility endpoints `GET /keys`, `POST /replicate/{key}` and `POST /pull`. Replication does
+ * not use the last two. They are for manual use, and the entries that they insert have lower
+ * versions than anything written through the cluster.
  */
 import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
@@ -13,11 +13,11 @@ import { invalidRequest, parseFields, readBody } from "../request/body.ts";
 import { errorFields, jsonOf, quote } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
 import { answering, type ErrorForm, failures, readVersion, valueField } from "./shared.ts";
+import { COMPAT_TAGS } from "./tags.ts";
 
-/** More keys than this nobody types. */
+/** Far more keys than a manual request needs. */
 const PULLED_KEYS_MAX = 10_000;
 
-/** The calls of report 004 at a worker. */
 export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" | "pull">) {
   const { service } = parts;
 
@@ -54,7 +54,7 @@ function* quoted(keys: Iterable<string>): Iterable<string> {
 function readSource(text: string | undefined): string {
   const source: unknown = text === undefined ? undefined : JSON.parse(text);
   if (typeof source === "string" && source !== "") return source;
-  throw invalidRequest('The field "source" must be the URL or the id of another worker.', {
+  throw invalidRequest('The field "source" must be the URL or ID of another worker.', {
     field: "source",
   });
 }
@@ -65,33 +65,37 @@ function readKeys(text: string | undefined): string[] | undefined {
   const isList = Array.isArray(keys) && keys.every((key) => typeof key === "string");
   if (isList && keys.length <= PULLED_KEYS_MAX) return keys.map(checkKey);
   throw invalidRequest(
-    `The field "keys" must be a list of at most ${PULLED_KEYS_MAX} keys; leave it out for all.`,
+    `The field "keys" must be a list of at most ${PULLED_KEYS_MAX} keys; omit it to pull ` +
+      "all keys.",
     { field: "keys" },
   );
 }
 
-/** `detail` is where the report's framework puts its sentence. */
+/** Clients of these endpoints expect the error message in `detail`. */
 const toError: ErrorForm = (error) => {
   const fields = { ...errorFields(error), success: false, status: "error", detail: error.message };
   return [fields, error.status];
 };
 
 const KEYS_DOC = describeRoute({
-  tag: "report 004",
-  summary: "The keys of every copy that this worker holds (report 004)",
-  description: "Streamed, in key order. GET /kv lists the keys of the whole cluster.",
+  tag: COMPAT_TAGS.keysPull.name,
+  summary: "List the keys stored on this node",
+  description:
+    "Streams the keys of all local replicas in key order. To list the keys of a whole " +
+    "partitioned cluster, use GET /kv.",
   answers: {
     200: answerLike("Live keys.", { keys: ["greeting"] }, ["keys"]),
-    ...failures(toError, { storage_failed: "The disk fails." }),
+    ...failures(toError, { storage_failed: "The disk is failing." }),
   },
 });
 
 const REPLICATE_KEY_DOC = describeRoute({
-  tag: "report 004",
-  summary: "Put an entry into this worker's copy by hand (report 004)",
+  tag: COMPAT_TAGS.keysPull.name,
+  summary: "Insert an entry into a local replica manually",
   description:
-    "As POST /replicate: a hand-made version n is 0.n, below every version of the cluster; an " +
-    "older one than what stands there changes nothing, and linearizable reads never show one.",
+    "Works like POST /replicate. Version n is stored as 0.n, which is lower than any " +
+    "version assigned by the cluster. If the stored version is newer, nothing changes. " +
+    "Linearizable reads never return manual entries.",
   parameters: [KEY_IN_PATH],
   body: {
     schema: {
@@ -103,34 +107,35 @@ const REPLICATE_KEY_DOC = describeRoute({
     example: { value: "hello", version: 7 },
   },
   answers: {
-    200: answerLike("Taken in, or older than what stands there.", {
+    200: answerLike("The entry was stored, or a newer one exists.", {
       success: true,
       key: "greeting",
       status: "replicated",
     }),
     ...failures(toError, {
-      invalid_request: "Bad input.",
-      not_follower: "The primary takes none.",
-      not_member: "The key is not this worker's.",
+      invalid_request: "Invalid request.",
+      not_follower: "This node is the key's primary.",
+      not_member: "This worker has no replica of the key's partition.",
       too_large: "The value is too large.",
     }),
   },
 });
 
 const PULL_DOC = describeRoute({
-  tag: "report 004",
-  summary: "Take from another worker what should be here and is newer there (report 004)",
+  tag: COMPAT_TAGS.keysPull.name,
+  summary: "Pull newer entries from another worker",
   description:
-    "Copies bring themselves up to date; this waits until that has happened for what the source " +
-    "holds newer, and takes what was put there by hand. `pulled` counts the keys.",
+    "Replicas catch up automatically. This request waits until the local replicas have the " +
+    "entries that are newer on the source, and also copies the source's manual entries. " +
+    "`pulled` is the number of keys.",
   body: {
     schema: {
       type: "object",
       required: ["source"],
       additionalProperties: true,
       properties: {
-        source: { type: "string", description: "URL or id of another worker." },
-        keys: { type: "array", items: { type: "string" }, description: "Default: all." },
+        source: { type: "string", description: "The URL or ID of another worker." },
+        keys: { type: "array", items: { type: "string" }, description: "Default: all keys." },
       },
     },
     example: { source: "http://worker2:8002" },
@@ -138,9 +143,9 @@ const PULL_DOC = describeRoute({
   answers: {
     200: answerLike("Done.", { pulled: 3, success: true, status: "ok" }, ["pulled"]),
     ...failures(toError, {
-      invalid_request: "Bad input.",
-      not_member: "The source is no worker of this cluster.",
-      worker_unreachable: "The source does not answer.",
+      invalid_request: "Invalid request.",
+      not_member: "The source is not a worker of this cluster.",
+      worker_unreachable: "The source did not respond.",
     }),
   },
 });

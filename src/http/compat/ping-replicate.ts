@@ -1,7 +1,4 @@
-/**
- * Report 003: `GET /ping`, and `POST /replicate` as all four reports have it. Its `/write` and
- * `/read` stand in report-001.ts, and `/dump` is canonical.
- */
+/** Compatibility endpoints `GET /ping` and `POST /replicate`. */
 import { Elysia } from "elysia";
 import { answerLike, describeRoute } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
@@ -15,8 +12,8 @@ import {
   readItemOrQuery,
   readVersion,
 } from "./shared.ts";
+import { COMPAT_TAGS } from "./tags.ts";
 
-/** The calls of report 003. */
 export function pingReplicate(parts: HttpParts) {
   const { service } = parts;
 
@@ -39,19 +36,21 @@ const replicateError: ErrorForm = (error) => {
 };
 
 const PING_DOC = describeRoute({
-  tag: "report 003",
-  summary: "Is the process alive? (report 003)",
-  answers: { 200: { description: "It is.", example: { status: "ok", node: "leader" } } },
+  tag: COMPAT_TAGS.pingReplicate.name,
+  summary: "Ping the node",
+  answers: {
+    200: { description: "The process is alive.", example: { status: "ok", node: "leader" } },
+  },
 });
 
 const REPLICATE_DOC = describeRoute({
-  tag: "report 003",
-  summary: "Put an entry into a follower by hand (reports 000 to 003)",
+  tag: COMPAT_TAGS.pingReplicate.name,
+  summary: "Insert an entry into a follower manually",
   description:
-    "For hand-made tests. A hand-made version n is 0.n, below every version of a leader; an " +
-    "older one than what stands there changes nothing; none given means one above what stands " +
-    "there by hand. Key, value and version may stand in the query instead, where the value is " +
-    "a text.",
+    "For manual tests. Version n is stored as 0.n, which is lower than any version assigned " +
+    "by a leader. If the stored version is newer, nothing changes. The default is one more " +
+    "than the key's last manual version. The key, value and version can also be query " +
+    "parameters; a value in the query is stored as a string.",
   parameters: ITEM_IN_QUERY,
   body: {
     required: false,
@@ -62,14 +61,14 @@ const REPLICATE_DOC = describeRoute({
     example: { key: "greeting", value: "hello", version: 7 },
   },
   answers: {
-    200: answerLike("Taken in, or older than what stands there.", {
+    200: answerLike("The entry was stored, or a newer one exists.", {
       success: true,
       key: "greeting",
       status: "replicated",
     }),
     ...failures(replicateError, {
-      invalid_request: "Bad input.",
-      not_follower: "A leader takes none.",
+      invalid_request: "Invalid request.",
+      not_follower: "This node is the leader.",
       too_large: "The value is too large.",
     }),
   },

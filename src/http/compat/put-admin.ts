@@ -1,6 +1,6 @@
 /**
- * Report 002: `PUT` or `POST /put/{key}`, `POST /admin/set_quorum`, `GET /admin/store`; its
- * `GET /get/{key}` stands in report-000.ts.
+ * Compatibility endpoints `PUT` or `POST /put/{key}`, `POST /admin/set_quorum` and `GET
+ * /admin/store`. The matching read, `GET /get/{key}`, is in set-get.ts.
  */
 
 import { Elysia } from "elysia";
@@ -23,8 +23,8 @@ import {
   isQuorumFailure,
   valueField,
 } from "./shared.ts";
+import { COMPAT_TAGS } from "./tags.ts";
 
-/** The calls of report 002. */
 export function putAdmin(parts: HttpParts) {
   const { service } = parts;
 
@@ -80,9 +80,11 @@ const adminError: ErrorForm = (error) => {
 };
 
 const PUT_DOC = describeRoute({
-  tag: "report 002",
-  summary: "Write a value (report 002)",
-  description: "A failed quorum is 500 here; `outcome` says whether the write may survive.",
+  tag: COMPAT_TAGS.putAdmin.name,
+  summary: "Write a value with /put",
+  description:
+    "Returns 500 if the quorum is not reached; `outcome` tells you whether the write may have " +
+    "been applied.",
   parameters: [KEY_IN_PATH],
   body: {
     schema: { type: "object", required: ["value"], properties: { value: ANY_VALUE } },
@@ -96,18 +98,18 @@ const PUT_DOC = describeRoute({
       version: "1.42",
     }),
     ...failures(putError, {
-      invalid_request: "Bad input.",
-      not_leader: "Not the leader.",
+      invalid_request: "Invalid request.",
+      not_leader: "This node is not the leader.",
       too_large: "The value is too large.",
-      quorum_timeout: "The quorum failed.",
-      stopping: "Not ready to serve.",
+      quorum_timeout: "The quorum was not reached.",
+      stopping: "The node is not ready.",
     }),
   },
 });
 
 const QUORUM_DOC = describeRoute({
-  tag: "report 002",
-  summary: "Set the write quorum (report 002)",
+  tag: COMPAT_TAGS.putAdmin.name,
+  summary: "Set the write quorum",
   body: {
     schema: {
       type: "object",
@@ -117,18 +119,18 @@ const QUORUM_DOC = describeRoute({
     example: { quorum: 3 },
   },
   answers: {
-    200: answerLike("It holds from now on.", { status: "ok", quorum: 3 }),
+    200: answerLike("The new quorum is in effect.", { status: "ok", quorum: 3 }),
     ...failures(adminError, {
-      invalid_request: "Bad input; nothing changed.",
-      not_leader: "Not the leader.",
+      invalid_request: "Invalid request; nothing changed.",
+      not_leader: "This node is not the leader.",
     }),
   },
 });
 
 const STORE_DOC = describeRoute({
-  tag: "report 002",
-  summary: "All keys and values (report 002)",
-  description: "Streamed, in no order, while writes go on.",
+  tag: COMPAT_TAGS.putAdmin.name,
+  summary: "Get all keys and values",
+  description: "The response is streamed in no particular order, while writes continue.",
   answers: {
     200: {
       description: "All live keys.",
@@ -138,6 +140,6 @@ const STORE_DOC = describeRoute({
       },
       example: { store: { greeting: "hello" } },
     },
-    ...failures(adminError, { recovering: "Nothing known yet." }),
+    ...failures(adminError, { recovering: "The node has no data yet." }),
   },
 });

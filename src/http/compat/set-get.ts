@@ -1,6 +1,7 @@
 /**
- * Report 000: `POST /set`, `GET /get/{key with slashes}`, and its fields of `/status`. Every answer
- * says `success`; an error is a sentence. `GET /get/{key}` is report 002's too: it reads `found`.
+ * Compatibility endpoints `POST /set` and `GET /get/{key}`, and the data fields of `/status`. Every
+ * response has `success`, and `error` is a message instead of a code. Clients of `/put/{key}` also
+ * use `GET /get/{key}`, and read its `found` field.
  */
 import { Elysia } from "elysia";
 import type { KvService } from "../../api/service.ts";
@@ -19,13 +20,13 @@ import {
   isQuorumFailure,
   readItem,
 } from "./shared.ts";
+import { COMPAT_TAGS } from "./tags.ts";
 
-/** Most keys that the status shows. */
+/** The maximum number of keys in the status. */
 const STATUS_KEYS = 1000;
-/** And about the most text, since a thousand values may be a gigabyte. */
+/** The approximate size limit of those keys and values. A thousand values can take a gigabyte. */
 const STATUS_TEXT = 4 * 1024 * 1024;
 
-/** The calls of report 000. */
 export function setGet(parts: HttpParts) {
   const { service } = parts;
   const node = quote(service.nodeId);
@@ -72,9 +73,11 @@ const getError: ErrorForm = (error) => {
 };
 
 const SET_DOC = describeRoute({
-  tag: "report 000",
-  summary: "Write a value (report 000)",
-  description: "A failed quorum is 500 here; `outcome` says whether the write may survive.",
+  tag: COMPAT_TAGS.setGet.name,
+  summary: "Write a value with /set",
+  description:
+    "Returns 500 if the quorum is not reached; `outcome` tells you whether the write may have " +
+    "been applied.",
   body: { schema: ITEM_SCHEMA, example: { key: "greeting", value: "hello" } },
   answers: {
     200: answerLike("Acknowledged.", {
@@ -84,18 +87,18 @@ const SET_DOC = describeRoute({
       replicas: 3,
     }),
     ...failures(setError, {
-      invalid_request: "Bad input.",
-      not_leader: "Not the leader.",
+      invalid_request: "Invalid request.",
+      not_leader: "This node is not the leader.",
       too_large: "The value is too large.",
-      quorum_timeout: "The quorum failed.",
-      stopping: "Not ready to serve.",
+      quorum_timeout: "The quorum was not reached.",
+      stopping: "The node is not ready.",
     }),
   },
 });
 
 const GET_DOC = describeRoute({
-  tag: "report 000",
-  summary: "Read what this node holds (reports 000 and 002)",
+  tag: COMPAT_TAGS.setGet.name,
+  summary: "Read a local value with /get",
   parameters: [KEY_IN_PATH],
   answers: {
     200: answerLike("The value.", {
@@ -107,18 +110,18 @@ const GET_DOC = describeRoute({
     }),
     404: answerLike("No such key.", noSuchKey("greeting"), ["success", "found", "error", "key"]),
     ...failures(getError, {
-      invalid_request: "Bad input.",
-      recovering: "Nothing known yet.",
+      invalid_request: "Invalid request.",
+      recovering: "The node has no data yet.",
     }),
   },
 });
 
-/** What report 000's clients read in `/status`: all data, up to a bound. */
+/** The compatibility fields of `/status`, which include all data up to the limits above. */
 export function statusData(service: KvService): StatusExtra {
   return {
     members({ withData }) {
       const { role, keys } = service.status();
-      // The report knows two kinds of nodes.
+      // Clients of these fields know only two roles.
       const type = role === "leader" ? role : "follower";
       const head = `"node_type":"${type}","data_count":${keys}`;
       if (!withData) return head;
@@ -141,10 +144,10 @@ export function statusData(service: KvService): StatusExtra {
   };
 }
 
-/** A node that knows nothing yet has a status all the same. */
+/** A node that has no data yet can't list keys, but must still report its status. */
 function readableItems(service: KvService) {
   if (service.status().keys === 0) return [];
   const page = service.list({ prefix: "", after: null, limit: STATUS_KEYS });
-  // Only a worker asks others for its list, and its status is another one.
+  // Only a worker lists keys asynchronously, and workers have their own status route.
   return page instanceof Promise ? [] : page.items;
 }

@@ -1,6 +1,7 @@
 /**
- * What the reports' dialects share: a dialect reads a request in its report's words, calls the
- * canonical service, and answers (also errors) in its report's words. Unknown fields are ignored.
+ * Helpers for the compatibility endpoints. Each family of endpoints parses its own request format,
+ * calls the same service as the native API, and formats its own responses and errors. Unknown
+ * fields are ignored.
  */
 
 import { checkKey } from "../../api/keys.ts";
@@ -13,10 +14,10 @@ import { checkValue, invalidRequest, parseFields, readBody } from "../request/bo
 import { queryOf } from "../request/query.ts";
 import { jsonOf, toKvError } from "../response/answers.ts";
 
-/** An error in a report's words, and the status that the report has for it. */
+/** Maps an error to the response body and status that a family of endpoints uses. */
 export type ErrorForm = (error: KvError) => readonly [fields: object, status: number];
 
-/** A body with key and value, as OpenAPI describes it; more fields are ignored. */
+/** The OpenAPI schema of a body with a key and a value. Other fields are ignored. */
 export const ITEM_SCHEMA = {
   type: "object",
   required: ["key", "value"],
@@ -24,13 +25,13 @@ export const ITEM_SCHEMA = {
   properties: { key: { type: "string" }, value: ANY_VALUE },
 };
 
-/** The same as query parameters. */
+/** The key and value as query parameters. */
 export const ITEM_IN_QUERY: readonly ParameterDoc[] = [
-  { name: "key", in: "query", description: "Instead of the body.", example: "greeting" },
-  { name: "value", in: "query", description: "Instead of the body.", example: "hello" },
+  { name: "key", in: "query", description: "An alternative to the body.", example: "greeting" },
+  { name: "value", in: "query", description: "An alternative to the body.", example: "hello" },
 ];
 
-/** The answers to errors in a report's form; `meanings` says for each code what it means there. */
+/** Describes error responses in the given format. `meanings` has a description for each code. */
 export function failures(
   form: ErrorForm,
   meanings: Partial<Record<ErrorCode, string>>,
@@ -44,7 +45,7 @@ export function failures(
   return Object.fromEntries(answers);
 }
 
-/** A handler that answers its failures in a report's form. */
+/** Wraps a handler so that its errors are returned in the given format. */
 export function answering(
   parts: HttpParts,
   form: ErrorForm,
@@ -59,18 +60,18 @@ export function answering(
   };
 }
 
-/** A write's quorum was not there or did not answer; each report has one status for both. */
+/** Whether a write's quorum was unavailable or timed out. Both cases share one status here. */
 export function isQuorumFailure(error: KvError): boolean {
   return error.code === "not_enough_replicas" || error.outcome === "indeterminate";
 }
 
-/** Acknowledgements that a failed write had, as far as the error says. */
+/** The number of acknowledgements that a failed write received, if the error reports it. */
 export function acksOf(error: KvError): number {
   const { acks } = error.details;
   return typeof acks === "number" ? acks : 0;
 }
 
-/** Key and value of a body `{"key", "value"}`; the value as its own text. */
+/** Reads a body `{"key", "value"}`. The value is returned as its original JSON text. */
 export async function readItem(
   request: Request,
   parts: HttpParts,
@@ -81,8 +82,8 @@ export async function readItem(
 }
 
 /**
- * Key and value of a body or, as report 001 does it, of the query, whose value is a text. Fields
- * beside them come as raw JSON text.
+ * Reads the key and value from the body or the query. A value in the query is always a string.
+ * Other fields are returned as raw JSON text.
  */
 export async function readItemOrQuery(
   request: Request,
@@ -99,26 +100,26 @@ export async function readItemOrQuery(
   };
 }
 
-/** The raw text of the field "value", which may be kept. */
+/** Validates the field "value" and returns its raw JSON text. */
 export function valueField(fields: ReadonlyMap<string, string>, parts: HttpParts): string {
   const value = fields.get("value");
   if (value === undefined) throw missing("value", "the body");
   return checkValue(value, parts.maxValueBytes);
 }
 
-/** A query parameter that must be there. */
+/** Returns a query parameter, or throws `invalid_request` if it is missing. */
 export function requiredParameter(query: ReadonlyMap<string, string>, name: string): string {
   const value = query.get(name);
   if (value === undefined) throw missing(name, "the query");
   return value;
 }
 
-/** A hand-made version from JSON text, undefined where none is given. */
+/** Parses a manually assigned version from JSON text. Returns undefined if there is none. */
 export function readVersion(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const version = wholeNumberOf(text) ?? 0;
   if (version >= 1) return version;
-  throw invalidRequest("The version must be a whole number from 1.", { field: "version" });
+  throw invalidRequest("The version must be a whole number of at least 1.", { field: "version" });
 }
 
 function stringField(fields: ReadonlyMap<string, string>, name: string): string {

@@ -1,6 +1,6 @@
 /**
- * Report 001: `POST /write`, as JSON or as query parameters, and `GET /read?key=`. Report 003 has
- * the same two calls; its integer `version` stands beside.
+ * Compatibility endpoints `POST /write`, which takes JSON or query parameters, and `GET
+ * /read?key=`. Their `version` is an integer: the sequence number.
  */
 import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
@@ -19,8 +19,8 @@ import {
   readItemOrQuery,
   requiredParameter,
 } from "./shared.ts";
+import { COMPAT_TAGS } from "./tags.ts";
 
-/** The calls of report 001. */
 export function writeRead(parts: HttpParts) {
   const { service } = parts;
   const node = quote(service.nodeId);
@@ -55,18 +55,19 @@ function noSuchKey(key: string) {
   return { status: "error", error: "not_found", detail: message, message, key };
 }
 
-/** `detail` is where report 001's framework puts its sentence. */
+/** Clients of these endpoints expect the error message in `detail`. */
 const toError: ErrorForm = (error) => {
   const fields = { ...errorFields(error), status: "error", detail: error.message };
   return [fields, isQuorumFailure(error) ? 503 : error.status];
 };
 
 const WRITE_DOC = describeRoute({
-  tag: "report 001",
-  summary: "Write a value (reports 001 and 003)",
+  tag: COMPAT_TAGS.writeRead.name,
+  summary: "Write a value with /write",
   description:
-    "Key and value as JSON or as query parameters, where the value is a text. A failed quorum is " +
-    "503 here; `outcome` says whether the write may survive.",
+    "Send the key and value as JSON or as query parameters; a value in the query is stored " +
+    "as a string. Returns 503 if the quorum is not reached; `outcome` tells you whether the " +
+    "write may have been applied.",
   parameters: ITEM_IN_QUERY,
   body: { required: false, schema: ITEM_SCHEMA, example: { key: "greeting", value: "hello" } },
   answers: {
@@ -79,17 +80,17 @@ const WRITE_DOC = describeRoute({
       acks: 3,
     }),
     ...failures(toError, {
-      invalid_request: "Bad input.",
-      not_leader: "Not the leader.",
+      invalid_request: "Invalid request.",
+      not_leader: "This node is not the leader.",
       too_large: "The value is too large.",
-      quorum_timeout: "The quorum failed, or the node is not ready.",
+      quorum_timeout: "The quorum was not reached, or the node is not ready.",
     }),
   },
 });
 
 const READ_DOC = describeRoute({
-  tag: "report 001",
-  summary: "Read what this node holds (reports 001 and 003)",
+  tag: COMPAT_TAGS.writeRead.name,
+  summary: "Read a local value with /read",
   parameters: [
     { name: "key", in: "query", required: true, description: "The key.", example: "greeting" },
   ],
@@ -102,8 +103,8 @@ const READ_DOC = describeRoute({
     }),
     404: answerLike("No such key.", noSuchKey("greeting"), ["status", "error", "detail"]),
     ...failures(toError, {
-      invalid_request: "Bad input.",
-      recovering: "Nothing known yet.",
+      invalid_request: "Invalid request.",
+      recovering: "The node has no data yet.",
     }),
   },
 });

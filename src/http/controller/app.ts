@@ -1,4 +1,4 @@
-/** The whole HTTP surface of a controller, one feature a part. Serve it with its `fetch`. */
+/** The HTTP API of a controller, composed of one plugin per feature. */
 
 import type { ControllerService } from "../../api/controller-service.ts";
 import { controllerHealth } from "../admin/health.ts";
@@ -17,7 +17,7 @@ import { status } from "./status.ts";
 import { VIA_TEMPLATE, via } from "./worker-proxy.ts";
 import { workers } from "./workers.ts";
 
-/** Composes the app; it does not listen. */
+/** Builds the app without opening a port. Serve it through its `fetch`. */
 export function createControllerApp(options: AppOptions<ControllerService, ControllerMetrics>) {
   const { metrics = createControllerMetrics() } = options;
   const parts = { ...options, metrics, bodies: new BodyBudget(options.pendingBytes) };
@@ -41,7 +41,7 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
     elsewhere: KEYS_ELSEWHERE,
     docs: {
       version: options.version,
-      description: "The controller of a partitioned cluster: who keeps which keys.",
+      description: "The controller of a partitioned cluster. It assigns partitions to workers.",
       tags: TAGS,
       templates: { "/via/*": VIA_TEMPLATE },
     },
@@ -50,11 +50,11 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
 
 const KEYS_ELSEWHERE = {
   paths: ["/kv", "/kv/*", "/batch", "/settle"],
-  message: "A controller keeps no keys: ask any of its workers; GET /workers lists them.",
+  message: "A controller stores no keys; send this request to any worker. GET /workers lists them.",
 };
 
 const TAGS = [
-  { name: "cluster", description: "Who keeps which keys, and what can be changed about it." },
+  { name: "cluster", description: "Inspect and change the placement of partitions." },
   { name: "operation", description: "Health and metrics." },
-  { name: "workers", description: "What the workers call, and calls that are passed on to them." },
+  { name: "workers", description: "Heartbeats from workers, and requests proxied to them." },
 ];

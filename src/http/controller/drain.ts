@@ -1,4 +1,4 @@
-/** `POST /admin/drain`: what `kvnode drain` calls. */
+/** `POST /admin/drain`: the endpoint behind `kvnode drain`. */
 
 import { Elysia } from "elysia";
 import { noteAudited } from "../access/audit.ts";
@@ -9,7 +9,7 @@ import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 import { WORKER_EXAMPLE, WORKER_SCHEMA } from "./workers.ts";
 
-/** Answers when it is stored; the partitions move afterwards. */
+/** Responds once the request is stored. The partitions move afterward. */
 export function drain(parts: ControllerParts) {
   return new Elysia({ name: "controller-drain" }).post(
     "/admin/drain",
@@ -29,7 +29,7 @@ export function drain(parts: ControllerParts) {
 function readText(fields: ReadonlyMap<string, string>, name: string): string {
   const value: unknown = JSON.parse(fields.get(name) ?? "null");
   if (typeof value === "string" && value !== "") return value;
-  throw invalidRequest(`The field "${name}" must be the id of a worker, such as "w1".`, {
+  throw invalidRequest(`The field "${name}" must be a worker ID, such as "w1".`, {
     field: name,
   });
 }
@@ -42,17 +42,18 @@ function readBoolean(fields: ReadonlyMap<string, string>, name: string): boolean
 
 const DOC = describeRoute({
   tag: "cluster",
-  summary: "Empty a worker, or stop doing so",
+  summary: "Drain a worker, or cancel a drain",
   description:
-    "Its copies move to others, each once the new one is up to date, and it gets no new ones. " +
-    "The order is stored. With `undo` the worker gets its share back.",
+    "Moves the worker's replicas to other workers and assigns it no new ones. Each replica " +
+    "is removed only after its replacement has caught up. The drain is stored durably. With " +
+    "`undo`, the worker gets its share of partitions back.",
   body: {
     schema: {
       type: "object",
       additionalProperties: false,
       required: ["worker"],
       properties: {
-        worker: { type: "string", description: "The worker's id." },
+        worker: { type: "string", description: "The worker's ID." },
         undo: { type: "boolean" },
       },
     },
@@ -60,7 +61,7 @@ const DOC = describeRoute({
   },
   answers: {
     200: {
-      description: "It is stored; the worker as it is now.",
+      description: "The request is stored. Returns the worker's current state.",
       schema: WORKER_SCHEMA,
       example: { ...WORKER_EXAMPLE, status: "draining" },
     },

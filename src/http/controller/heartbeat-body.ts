@@ -1,6 +1,6 @@
 /**
- * A heartbeat as it comes: from a worker of this program, whole and strict; or as report 004 has
- * it, an id and an address, where all else gets a default. Fields that nobody knows are ignored.
+ * Validates the body of a heartbeat. A kvnode worker sends every field. For compatibility, only
+ * `id` and `address` are required, and the other fields have defaults. Unknown fields are ignored.
  */
 
 import {
@@ -13,27 +13,31 @@ import {
 import { withoutHttps } from "../../base/loopback.ts";
 import { invalidRequest } from "../request/body.ts";
 
-/** The settings of a worker whose heartbeat names none: those that a worker has by default. */
+/** Used if a heartbeat has no settings. These are a worker's defaults. */
 const DEFAULT_SETTINGS = { partitions: 64, replicas: 3, writeQuorum: 2 };
 
-/** The bounds that the settings have, too. */
+/** The same limits as for the corresponding settings. */
 const PARTITIONS_MAX = 65_536;
 const REPLICAS_MAX = 31;
 const NAME = /^[A-Za-z0-9._-]{1,64}$/;
 const ADDRESS_CHARACTERS_MAX = 300;
-/** More than the members and learners of any partition. A bound, since reports are kept. */
+/**
+ * More than the members and learners of any partition. Reports are retained, so they need a limit.
+ */
 const FOLLOWERS_MAX = 1_000;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Reads a JSON text; throws `invalid_request` that names the field. */
+/**
+ * Parses a heartbeat from JSON text. Throws `invalid_request` with the name of the invalid field.
+ */
 export function readHeartbeat(text: string): Heartbeat {
   const fields = asFields(parse(text), "The heartbeat");
   const protocol = fields.protocol ?? HEARTBEAT_PROTOCOL;
   if (protocol !== HEARTBEAT_PROTOCOL) {
     throw invalidRequest(
-      `This controller speaks version ${HEARTBEAT_PROTOCOL} of the heartbeat, and the worker ` +
-        `${show(protocol)}; run the same kvnode on both.`,
+      `This controller uses heartbeat protocol version ${HEARTBEAT_PROTOCOL}, but the ` +
+        `worker uses ${show(protocol)}; run the same kvnode version on both.`,
       { field: "protocol" },
     );
   }
@@ -70,7 +74,7 @@ function nameIn(fields: Fields, name: string): string {
   throw invalidField(name, "1 to 64 letters, digits, dots, hyphens and underscores", value);
 }
 
-/** `http://host:port` as workers write it of themselves. */
+/** Returns the address as `http://host:port`, the form that workers use for themselves. */
 function addressIn(fields: Fields): string {
   const value = fields.address;
   const text = typeof value === "string" ? withoutHttps(value).replace(/\/$/, "") : "";
@@ -133,19 +137,19 @@ function followerOf(value: unknown): FollowerReport {
 
 function asFields(value: unknown, what: string): Fields {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value as Fields;
-  throw invalidRequest(`${what} must be a JSON object, and is ${show(value)}.`);
+  throw invalidRequest(`${what} must be a JSON object, but is ${show(value)}.`);
 }
 
 function listIn(fields: Fields, name: string, max: number): readonly unknown[] {
   const value = fields[name] ?? [];
   if (Array.isArray(value) && value.length <= max) return value;
-  throw invalidField(name, `a list of at most ${max}`, value);
+  throw invalidField(name, `a list of at most ${max} items`, value);
 }
 
 function textIn(fields: Fields, name: string, fallback: string): string {
   const value = fields[name] ?? fallback;
   if (typeof value === "string" && value.length <= 64) return value;
-  throw invalidField(name, "a text of at most 64 characters", value);
+  throw invalidField(name, "a string of at most 64 characters", value);
 }
 
 function booleanIn(fields: Fields, name: string, fallback?: boolean): boolean {
@@ -157,13 +161,13 @@ function booleanIn(fields: Fields, name: string, fallback?: boolean): boolean {
 function numberIn(fields: Fields, name: string): number {
   const value = fields[name];
   if (typeof value === "number" && Number.isFinite(value) && value >= 0) return value;
-  throw invalidField(name, "a number from 0 up", value);
+  throw invalidField(name, "a non-negative number", value);
 }
 
 interface Limits {
   readonly min?: number;
   readonly max: number;
-  /** What a missing field means; undefined: it may not be missing. */
+  /** The default for a missing field. If undefined, the field is required. */
   readonly fallback?: number;
 }
 
@@ -176,12 +180,12 @@ function wholeIn(fields: Fields, name: string, { min = 0, max, fallback }: Limit
 }
 
 function invalidField(field: string, allowed: string, value: unknown) {
-  return invalidRequest(`The field "${field}" must be ${allowed}, and is ${show(value)}.`, {
+  return invalidRequest(`The field "${field}" must be ${allowed}, but is ${show(value)}.`, {
     field,
   });
 }
 
-/** What came, short enough for a sentence. */
+/** Formats a received value, truncated for use in an error message. */
 function show(value: unknown): string {
   if (value === undefined) return "missing";
   const text = JSON.stringify(value);

@@ -1,4 +1,4 @@
-/** `POST /heartbeat`: how workers register, say that they live, and hear what is decided. */
+/** `POST /heartbeat`: workers register, report their state and receive their assignments. */
 
 import { Elysia } from "elysia";
 import { KvError } from "../../base/errors.ts";
@@ -12,7 +12,7 @@ import { readHeartbeat } from "./heartbeat-body.ts";
 /** Enough for the reports of 65,536 replicas. */
 const HEARTBEAT_BYTES_MAX = 64 * 1024 ** 2;
 
-/** `status` stands in the answer for clients of report 004. */
+/** The response includes `status` for compatibility. */
 export function heartbeat(parts: ControllerParts) {
   const { service, bodies } = parts;
   return new Elysia({ name: "controller-heartbeat" }).post(
@@ -23,7 +23,7 @@ export function heartbeat(parts: ControllerParts) {
       const { id: worker, address } = received;
       const joinsOrMoves = service.addressOf(worker) !== address;
       const answer = await service.heartbeat(received);
-      // One that is refused comes again each second: `heartbeat.refused` tells of it once.
+      // A rejected worker retries every second, so `heartbeat.refused` logs that once instead.
       if (joinsOrMoves) noteAudited(request, { worker, address });
       return jsonOf({ status: "ok", ...answer });
     },
@@ -36,7 +36,9 @@ async function readLarge(request: Request, limits: BodyLimits): Promise<string> 
     return await readBody(request, limits);
   } catch (error) {
     if (error instanceof KvError && error.code === "too_large") {
-      throw invalidRequest("The heartbeat is larger than 64 MiB; send reports of own copies only.");
+      throw invalidRequest(
+        "The heartbeat is larger than 64 MiB; report only the worker's own replicas.",
+      );
     }
     throw error;
   }
@@ -46,24 +48,30 @@ const BODY_SCHEMA = {
   type: "object",
   required: ["id", "address"],
   properties: {
-    id: { type: "string", description: "The worker's name, its own for good." },
-    address: { type: "string", description: "Where the others reach it." },
+    id: { type: "string", description: "The worker's permanent, unique name." },
+    address: { type: "string", description: "The address at which other nodes reach the worker." },
     protocol: { type: "integer" },
-    cluster: { type: "string", description: "Another one than the controller's is refused." },
-    instance: { type: "string", description: "Another one means that it was restarted." },
-    clusterId: { type: "string", description: "The cluster that its data belongs to." },
+    cluster: { type: "string", description: "The cluster name. It must match the controller's." },
+    instance: { type: "string", description: "Changes when the worker restarts." },
+    clusterId: { type: "string", description: "The cluster that the worker's data belongs to." },
     settings: {
       type: "object",
-      description: "partitions, replicas and writeQuorum, as it has them.",
+      description: "The worker's partitions, replicas and writeQuorum settings.",
     },
-    mapVersion: { type: "integer", description: "The newest that it has taken in." },
+    mapVersion: {
+      type: "integer",
+      description: "The newest map version that the worker has applied.",
+    },
     stopping: { type: "boolean" },
     copies: {
       type: "array",
       items: ANY_OBJECT,
-      description: "What it says of its copies.",
+      description: "Reports on the worker's replicas.",
     },
-    complete: { type: "boolean", description: "`copies` are all that it has." },
+    complete: {
+      type: "boolean",
+      description: "Whether `copies` covers all of the worker's replicas.",
+    },
   },
 };
 
@@ -77,22 +85,23 @@ const ANSWER = {
 
 const DOC = describeRoute({
   tag: "workers",
-  summary: "A worker says that it lives",
+  summary: "Send a worker's heartbeat",
   description:
-    "A worker registers with its first heartbeat. The answer has the assignments that have " +
-    "changed since `mapVersion`. What a worker says of itself makes it no copy of anything: that " +
-    "counts only as primaries report it.",
+    "A worker registers with its first heartbeat. The response contains the assignments " +
+    "that have changed since `mapVersion`. A worker's own report never makes its replica " +
+    "count; only the primary's report does.",
   body: { schema: BODY_SCHEMA, example: { id: "w1", address: "http://worker1:8001" } },
   answers: {
     200: {
-      description: "It is heard, and what follows from that is stored.",
+      description: "The heartbeat was accepted, and any resulting decisions are stored.",
       schema: schemaOf(ANSWER, Object.keys(ANSWER), {
         status: { enum: ["ok"] },
         assignments: { items: ANY_OBJECT },
-        wantsAll: { description: "Send all reports with the next one." },
+        wantsAll: { description: "Asks for all replica reports in the next heartbeat." },
         successors: {
           type: "boolean",
-          description: "To a worker that stops: somebody is left who could lead what it leads.",
+          description:
+            "For a worker that is stopping: whether another worker could lead its partitions.",
         },
       }),
       example: ANSWER,

@@ -1,4 +1,4 @@
-/** `GET /map`: who keeps a key, or every partition. */
+/** `GET /map`: which workers store a key, or the placement of all partitions. */
 import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
 import type { PartitionView } from "../../api/status.ts";
@@ -7,7 +7,7 @@ import type { ControllerParts } from "../parts.ts";
 import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 
-/** With `?key=` one partition, else all. */
+/** Returns the key's partition with `?key=`, and all partitions without it. */
 export function map({ service }: ControllerParts) {
   return new Elysia({ name: "controller-map" }).get(
     "/map",
@@ -23,7 +23,7 @@ export function map({ service }: ControllerParts) {
   );
 }
 
-/** Where a partition's replicas are, as URLs; `replicas` without the primary. */
+/** The URLs of a partition's replicas. `replicas` excludes the primary. */
 function placeOf({ partition, generation, primary, members, state }: PartitionView) {
   const counted = members.filter(({ role }) => role === "primary" || role === "replica");
   return {
@@ -57,19 +57,19 @@ const EXAMPLE = {
 
 const DOC = describeRoute({
   tag: "cluster",
-  summary: "Who keeps a key, or everything",
+  summary: "Find the workers that store a key",
   description:
-    "The primary and the replicas of a key's partition. Without `key` the answer has " +
-    "`mapVersion` and all `partitions`, each with the same fields; `primary` is null before the " +
-    "first placement.",
+    "Returns the primary and replicas of the key's partition. Without `key`, returns " +
+    "`mapVersion` and all `partitions`, each with the same fields. `primary` is null until " +
+    "the partition is first placed.",
   parameters: [
     { name: "key", in: "query", description: "1 to 1,024 bytes of UTF-8.", example: "demo-key" },
   ],
   answers: {
     200: {
-      description: "Where its copies are.",
+      description: "The location of the replicas.",
       schema: schemaOf(EXAMPLE, [], {
-        epoch: { description: "Rises with each change of primary or members." },
+        epoch: { description: "Increases whenever the primary or the members change." },
         primary: { nullable: true },
         mapVersion: { type: "integer" },
         partitions: { type: "array", items: ANY_OBJECT },

@@ -1,4 +1,6 @@
-/** What a controller shows to Prometheus: counted by the controller, read when somebody asks. */
+/**
+ * A controller's Prometheus metrics. The controller keeps the counts, and each scrape reads them.
+ */
 import { type Gauge, Registry } from "prom-client";
 import { type ControllerCounters, HEARTBEAT_OUTCOMES } from "../../api/controller-service.ts";
 import { type ControllerStatus, PARTITION_STATES, type PartitionView } from "../../api/status.ts";
@@ -13,15 +15,15 @@ import {
 } from "../metrics/process-metrics.ts";
 
 export interface ControllerMetrics extends RequestCounter {
-  /** The whole exposition in Prometheus' text format. */
+  /** Renders all metrics in the Prometheus text format. */
   render(status: ControllerStatus, counters: ControllerCounters): Promise<string>;
   readonly contentType: string;
 }
 
-/** Always shown, also while they are 0, so that an alarm on them has something to look at. */
+/** Always exported, even at 0, so that alerts have a series to evaluate. */
 const WORKER_STATES = ["up", "down", "draining"];
 
-/** With a registry of their own, so that one process may hold several; `counts` is of its log. */
+/** Uses its own registry, so that a process can hold several. `counts` counts log events. */
 export function createControllerMetrics(counts: EventCounts = new Map()): ControllerMetrics {
   const registry = new Registry();
   const requests = defineRequests(registry);
@@ -46,17 +48,32 @@ export function createControllerMetrics(counts: EventCounts = new Map()): Contro
 function defineState(registry: Registry) {
   const { gauge } = metricsIn(registry);
   const by = (labelName: string, name: string, help: string) => gauge(name, help, [labelName]);
-  const workers = by("status", "kvnode_workers", "Workers that have registered, by status.");
-  const age = by("worker", "kvnode_worker_heartbeat_age_seconds", "Since its last heartbeat.");
-  const copies = by("worker", "kvnode_worker_partitions", "Partitions of which it keeps a copy.");
-  const primaries = by("worker", "kvnode_worker_primaries", "Partitions of which it is primary.");
+  const workers = by("status", "kvnode_workers", "Registered workers, by status.");
+  const age = by(
+    "worker",
+    "kvnode_worker_heartbeat_age_seconds",
+    "Seconds since the worker's last heartbeat.",
+  );
+  const copies = by(
+    "worker",
+    "kvnode_worker_partitions",
+    "Partitions with a replica on the worker.",
+  );
+  const primaries = by(
+    "worker",
+    "kvnode_worker_primaries",
+    "Partitions whose primary is the worker.",
+  );
   const partitions = by("state", "kvnode_partitions", "Partitions by state.");
-  const unavailable = gauge("kvnode_partitions_unavailable", "Placed, but refusing writes.");
-  const mapVersion = gauge("kvnode_map_version", "Rises with each decision.");
+  const unavailable = gauge(
+    "kvnode_partitions_unavailable",
+    "Placed partitions that reject writes.",
+  );
+  const mapVersion = gauge("kvnode_map_version", "Map version; increases with each decision.");
   const highest = gauge("kvnode_generation_max", "The highest generation of any partition.");
-  const moving = gauge("kvnode_moving_copies", "Copies that are being brought up to date.");
+  const moving = gauge("kvnode_moving_copies", "Replicas that are catching up.");
   const healthy = gauge("kvnode_storage_healthy", "1 if decisions can be stored, else 0.");
-  const uptime = gauge("kvnode_uptime_seconds", "Since this controller started.");
+  const uptime = gauge("kvnode_uptime_seconds", "Seconds since the controller started.");
   return {
     set(status: ControllerStatus): void {
       const livenesses = status.workers.map(({ status: liveness }) => liveness);
@@ -79,12 +96,12 @@ function defineState(registry: Registry) {
   };
 }
 
-/** It has no primary, or one with too few followers. */
+/** Whether the partition has no primary, or its primary has too few followers. */
 function refusesWrites({ state, needed }: PartitionView): boolean {
   return state === "lost" || state === "taking over" || (state !== "unplaced" && needed > 0);
 }
 
-/** How many there are of each label; those of `always` are shown also where there is none. */
+/** Sets the count of each label. Labels in `always` are exported even if their count is 0. */
 function setCounts(
   metric: Gauge,
   labelName: string,
@@ -99,13 +116,16 @@ function defineFlow(registry: Registry) {
   const { counter, total } = metricsIn(registry);
   const heartbeats = counter(
     "kvnode_heartbeats_total",
-    "Heartbeats, by what they were answered: taken, or the code of the refusal.",
+    "Heartbeats received, by outcome: taken, or the error code.",
     ["outcome"],
   );
-  const events = counter("kvnode_cluster_events_total", "What happened, by type.", ["type"]);
-  const assignments = total("kvnode_assignments_total", "Assignments that were decided.");
-  const commits = total("kvnode_controller_commits_total", "Decisions that were stored.");
-  const failures = total("kvnode_controller_commit_failures_total", "Decisions that were not.");
+  const events = counter("kvnode_cluster_events_total", "Cluster events, by type.", ["type"]);
+  const assignments = total("kvnode_assignments_total", "Partition assignments made.");
+  const commits = total("kvnode_controller_commits_total", "Decisions stored.");
+  const failures = total(
+    "kvnode_controller_commit_failures_total",
+    "Decisions that could not be stored.",
+  );
   return {
     set(counters: ControllerCounters): void {
       for (const metric of [heartbeats, events]) metric.reset();

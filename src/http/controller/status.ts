@@ -1,4 +1,4 @@
-/** `GET /status`, all that a controller knows, and `GET /events`, what has happened lately. */
+/** `GET /status`, the controller's view of the cluster, and `GET /events`, its recent events. */
 
 import { Elysia } from "elysia";
 import { PARTITION_STATES } from "../../api/status.ts";
@@ -12,13 +12,13 @@ import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 import { WORKER_EXAMPLE, WORKER_SCHEMA } from "./workers.ts";
 
-/** Both are for people and their tools; workers hear what they need in answers to heartbeats. */
+/** Both are for operators and their tools. Workers get what they need in heartbeat responses. */
 export function status({ service }: ControllerParts) {
   return new Elysia({ name: "controller-status" })
     .get(
       "/status",
       ({ request }) => {
-        // `data` is allowed, so that one call fits every kind of node.
+        // `data` is accepted so that the same request works on any node.
         strictQuery(request.url, ["data"]);
         const { partitions, ...rest } = service.status();
         const shown = partitions.map(({ epoch, ...partition }) => {
@@ -42,7 +42,7 @@ function readNumber(text: string | undefined): number {
   if (text === undefined) return 0;
   const number = wholeNumberOf(text);
   if (number !== undefined && number >= 0) return number;
-  throw invalidRequest("The parameter after must be the number of an event, such as 42.", {
+  throw invalidRequest("The parameter after must be an event number, such as 42.", {
     field: "after",
   });
 }
@@ -51,7 +51,7 @@ const EVENT_EXAMPLE = {
   number: 42,
   at: "2025-01-01T12:00:00.000Z",
   type: "worker_down",
-  message: "w2 has not been heard for 6s.",
+  message: "w2 has sent no heartbeat for 6s.",
   worker: "w2",
 };
 
@@ -60,19 +60,20 @@ const EVENTS_SCHEMA = {
   items: schemaOf({ ...EVENT_EXAMPLE, partition: 7 }, ["number", "at", "type", "message"], {
     at: { format: "date-time" },
     type: { enum: Object.keys(CLUSTER_EVENTS) },
-    message: { description: "One sentence." },
+    message: { description: "A one-sentence description." },
   }),
 };
 
 const EVENTS_DOC = describeRoute({
   tag: "cluster",
-  summary: "What has happened lately",
-  description: "At most the last 200 events, oldest first; `after` leaves out what is known.",
+  summary: "List recent events",
+  description:
+    "Returns up to the last 200 events, oldest first. Use `after` to skip events you have seen.",
   parameters: [
     {
       name: "after",
       in: "query",
-      description: "Only events with a higher number.",
+      description: "Return only events with a higher number.",
       example: 41,
       schema: { type: "integer", default: 0 },
     },
@@ -104,9 +105,9 @@ const PARTITION_SCHEMA = schemaOf(
   PARTITION_EXAMPLE,
   ["partition", "generation", "epoch", "primary", "members", "state", "missing"],
   {
-    generation: { description: "The number of the decision that holds." },
-    epoch: { nullable: true, description: "As its primary reports it." },
-    primary: { nullable: true, description: "The worker's id." },
+    generation: { description: "The number of the current assignment." },
+    epoch: { nullable: true, description: "The epoch reported by the primary." },
+    primary: { nullable: true, description: "The worker's ID." },
     state: { enum: PARTITION_STATES },
   },
 );
@@ -128,17 +129,18 @@ const STATUS_EXAMPLE = {
 
 const STATUS_DOC = describeRoute({
   tag: "cluster",
-  summary: "The whole cluster",
+  summary: "Get the status of the cluster",
   description:
-    "`cluster` holds from the cluster's first day on, and is null before the first worker " +
-    "registers. Of each partition: who keeps it as what, its `state`, `missing`, the members " +
-    "that are down or have lost what they held, and `needed`: so many of them must come back " +
-    "before it can be written. `moving` are copies that are being brought up to date, " +
-    "`refused` heartbeats that were refused lately, `problem` why nothing can be decided, and " +
-    "`advice` whom to start so that all partitions can be written.",
+    "`cluster` is fixed when the cluster is created, and is null until the first worker " +
+    "registers. Each partition lists its members with their roles, its `state`, the members " +
+    "that are down or have lost their data (`missing`), and how many of those must return " +
+    "before it accepts writes (`needed`). `moving` lists replicas that are catching up, and " +
+    "`refused` lists recently rejected heartbeats. `problem` explains why the controller " +
+    "can't make decisions, and `advice` names the workers to start so that all partitions " +
+    "accept writes.",
   answers: {
     200: {
-      description: "What the controller knows now.",
+      description: "The controller's current view of the cluster.",
       schema: schemaOf(
         STATUS_EXAMPLE,
         ["node", "role", "cluster", "workers", "partitions", "moving", "events"],

@@ -1,6 +1,6 @@
 /**
- * `/via/{worker}/…`: passes a person's call on to a worker, for a browser that can't reach
- * addresses inside a container network. The cluster itself never needs it.
+ * `/via/{worker}/…`: proxies a client's request to a worker, for browsers that can't reach
+ * addresses inside a container network. The cluster itself does not use it.
  */
 import { Elysia } from "elysia";
 import { refusal } from "../../base/errors.ts";
@@ -11,16 +11,16 @@ import type { ControllerParts } from "../parts.ts";
 
 const PREFIX = "/via/";
 
-/** How the path is written where the API is described. */
+/** The path as it appears in the OpenAPI document. */
 export const VIA_TEMPLATE = "/via/{worker}/{path}";
 
-/** Calls of a worker that people make; nothing else, so that this is no way into other servers. */
+/** Only a worker's client endpoints are allowed, so that the proxy can't reach other services. */
 const PROXIED_ROUTES = new Set([
   ...["kv", "keys", "status", "digest", "dump", "health", "ready", "metrics", "config", "pull"],
   ...["replicate", "map"],
 ]);
 
-/** Any method that a worker takes; bodies stream through in both directions. */
+/** Accepts the methods that a worker does. Bodies are streamed in both directions. */
 export function via({ service, forwardTimeoutMs }: ControllerParts) {
   const proxy = createProxy(forwardTimeoutMs);
   const pass = ({ request }: { request: Request }) => {
@@ -31,7 +31,8 @@ export function via({ service, forwardTimeoutMs }: ControllerParts) {
         "not_found",
         address === undefined
           ? `There is no worker ${JSON.stringify(worker.slice(0, 64))}; GET /workers lists them.`
-          : "That is no call of a worker that can be passed on; such as /via/w1/kv/greeting.",
+          : "This path can't be proxied to a worker; use a client endpoint such as " +
+              "/via/w1/kv/greeting.",
       );
     }
     const target = {
@@ -43,13 +44,15 @@ export function via({ service, forwardTimeoutMs }: ControllerParts) {
     return proxy(request, target, rest);
   };
   return new Elysia({ name: "worker-proxy" })
-    .get("/via/*", pass, { detail: docOf("Read at a worker") })
-    .put("/via/*", pass, { parse: "none", detail: docOf("Write at a worker", BODY) })
-    .post("/via/*", pass, { parse: "none", detail: docOf("Call a worker", BODY) })
-    .delete("/via/*", pass, { parse: "none", detail: docOf("Remove at a worker") });
+    .get("/via/*", pass, { detail: docOf("Proxy a GET to a worker") })
+    .put("/via/*", pass, { parse: "none", detail: docOf("Proxy a PUT to a worker", BODY) })
+    .post("/via/*", pass, { parse: "none", detail: docOf("Proxy a POST to a worker", BODY) })
+    .delete("/via/*", pass, { parse: "none", detail: docOf("Proxy a DELETE to a worker") });
 }
 
-/** The worker's id and what stands behind it, byte for byte: a key's escapes must stay. */
+/**
+ * Splits the URL into the worker ID and the rest, without decoding: a key's escapes must be kept.
+ */
 function targetOf(url: string): { worker: string; rest: string } {
   const path = url.slice(url.indexOf(PREFIX, url.indexOf("://") + 3) + PREFIX.length);
   const [worker = ""] = path.split(/[/?]/, 1);
@@ -61,14 +64,14 @@ const PARAMETERS: readonly ParameterDoc[] = [
     name: "worker",
     in: "path",
     required: true,
-    description: "The id of a worker that has registered.",
+    description: "The ID of a registered worker.",
     example: "w1",
   },
   {
     name: "path",
     in: "path",
     required: true,
-    description: "A call of that worker, with its query.",
+    description: "The path on that worker, including the query.",
     example: "kv/greeting",
   },
 ];
@@ -80,11 +83,11 @@ function docOf(summary: string, body?: typeof BODY) {
     tag: "workers",
     summary,
     description:
-      "The call is passed on as it is, and so is the worker's answer, its errors too: for the " +
-      "page, whose browser may not reach the workers' addresses.",
+      "The request and the worker's response, including errors, are relayed unchanged. The " +
+      "web page uses this because the browser may not be able to reach the workers.",
     parameters: PARAMETERS,
     ...(body && { body }),
-    answers: { 200: { description: "Whatever the worker answers.", example: {} } },
+    answers: { 200: { description: "The worker's response.", example: {} } },
     errors: [
       "invalid_request",
       "not_found",

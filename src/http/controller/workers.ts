@@ -1,11 +1,11 @@
-/** `GET /workers`: who has registered, and who lives. */
+/** `GET /workers`: the registered workers and their liveness. */
 import { Elysia } from "elysia";
 import { describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
 import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 
-/** All of them, by slot. */
+/** Lists all workers in slot order. */
 export function workers({ service }: ControllerParts) {
   return new Elysia({ name: "controller-workers" }).get(
     "/workers",
@@ -17,7 +17,7 @@ export function workers({ service }: ControllerParts) {
   );
 }
 
-/** One worker, as `/workers` and `/status` show it. */
+/** An example of a worker in `/workers` and `/status`. */
 export const WORKER_EXAMPLE = {
   id: "w1",
   address: "http://worker1:8001",
@@ -28,26 +28,26 @@ export const WORKER_EXAMPLE = {
   primaries: 16,
 };
 
-/** The same as a schema. */
+/** The OpenAPI schema of a worker. */
 export const WORKER_SCHEMA = schemaOf(WORKER_EXAMPLE, Object.keys(WORKER_EXAMPLE), {
-  slot: { description: "Given once, never to another." },
+  slot: { description: "Assigned once and never reused." },
   status: { enum: ["up", "down", "draining"] },
   heartbeatAgeMs: {
     type: "number",
     nullable: true,
-    description: "Null: not heard since this controller started.",
+    description: "Null if no heartbeat has arrived since the controller started.",
   },
-  partitions: { description: "Of how many it keeps a copy." },
-  primaries: { description: "Of how many it is the primary." },
+  partitions: { description: "The number of partitions with a replica on this worker." },
+  primaries: { description: "The number of partitions whose primary is this worker." },
 });
 
 const DOC = describeRoute({
   tag: "cluster",
-  summary: "The workers",
-  description: "Every worker that has registered, with the age of its last heartbeat.",
+  summary: "List the workers",
+  description: "Returns every registered worker with the age of its last heartbeat.",
   answers: {
     200: {
-      description: "All of them.",
+      description: "The workers.",
       schema: {
         type: "object",
         required: ["workers"],

@@ -1,4 +1,4 @@
-/** Lets a follower serve a request that only the leader can, for clients that reach one address. */
+/** Lets a follower serve leader-only requests, for clients that can reach only one address. */
 import type { KvService } from "../../api/service.ts";
 import { KvError } from "../../base/errors.ts";
 import { pathOf } from "../metrics/requests.ts";
@@ -8,8 +8,8 @@ import { PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
 export type LeaderFallback = (request: Request, here: () => Promise<Response>) => Promise<Response>;
 
 /**
- * For requests that change nothing and have no query. If the leader can't be reached, the client
- * gets the original `not_leader` with its address, and may have a route to it.
+ * Only for read-only requests without a query. If the leader is unreachable, the client gets the
+ * original `not_leader` error with the leader's address, which it may be able to reach itself.
  */
 export function createLeaderFallback(service: KvService, proxy: ProxyRequest): LeaderFallback {
   /** With automatic failover, a linearizable read waits for an election to finish. */

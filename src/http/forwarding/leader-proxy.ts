@@ -1,6 +1,6 @@
 /**
- * `/via/leader/kv/{key}`: passes a person's write on to the leader, for the page of a follower: a
- * browser lets it ask no other node, and may not reach the leader's address at all.
+ * `/via/leader/kv/{key}`: proxies a write to the leader for a follower's web page. The browser does
+ * not let that page call other nodes, and may have no route to the leader.
  */
 
 import { Elysia } from "elysia";
@@ -16,7 +16,7 @@ import { createProxy } from "./proxy.ts";
 const PREFIX = "/via/leader/";
 const ROUTE = `${PREFIX}kv/*`;
 
-/** Writing and removing a key at the leader, at any node of a group. */
+/** The routes to write and delete a key through any group member. */
 export function leaderProxy({ service, forwardTimeoutMs }: HttpParts) {
   const proxy = createProxy(forwardTimeoutMs);
   const pass = ({ request }: { request: Request }) => {
@@ -24,7 +24,7 @@ export function leaderProxy({ service, forwardTimeoutMs }: HttpParts) {
     if (token !== undefined) checkScope(token, keyOfPath(request.url, `${PREFIX}kv/`));
     const { leader } = service.status();
     if (leader === null) {
-      throw refusal("recovering", "No leader is known here at the moment; try again soon.");
+      throw refusal("recovering", "This node currently knows of no leader; try again soon.");
     }
     const target = {
       address: leader,
@@ -32,13 +32,13 @@ export function leaderProxy({ service, forwardTimeoutMs }: HttpParts) {
       details: { leader },
       unreachable: "leader_unreachable",
     } as const;
-    // Byte for byte as it was sent: a key's escapes must stay.
+    // Pass the path on without decoding it: a key's escapes must be kept.
     const { url } = request;
     return proxy(request, target, url.slice(url.indexOf(PREFIX) + PREFIX.length));
   };
   return new Elysia({ name: "leader-proxy" })
-    .put(ROUTE, pass, { parse: "none", detail: docOf("Write at the leader", PUT_BODY) })
-    .delete(ROUTE, pass, { parse: "none", detail: docOf("Remove at the leader") });
+    .put(ROUTE, pass, { parse: "none", detail: docOf("Proxy a write to the leader", PUT_BODY) })
+    .delete(ROUTE, pass, { parse: "none", detail: docOf("Proxy a delete to the leader") });
 }
 
 function docOf(summary: string, body?: typeof PUT_BODY) {
@@ -46,13 +46,14 @@ function docOf(summary: string, body?: typeof PUT_BODY) {
     tag: "keys",
     summary,
     description:
-      "The call is passed on to the leader that this node knows, and so is its answer, errors " +
-      "too: for a follower's page, whose browser may not ask the leader.",
+      "The request is sent to the current leader, and its response, including errors, is " +
+      "relayed unchanged. A follower's web page uses this because the browser can't call " +
+      "the leader directly.",
     parameters: [
       { name: "key", in: "path", required: true, description: "The key.", example: "greeting" },
     ],
     ...(body && { body }),
-    answers: { 200: { description: "Whatever the leader answers.", example: {} } },
+    answers: { 200: { description: "The leader's response.", example: {} } },
     errors: [
       "invalid_request",
       "not_leader",

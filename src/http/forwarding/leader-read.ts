@@ -1,4 +1,4 @@
-/** A follower sends a linearizable read on to its leader. */
+/** Forwards a linearizable read from a follower to its leader. */
 import { FORWARDED_HEADER, forwardedBy } from "../../api/forward-port.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { requestTo } from "../../base/http-connection.ts";
@@ -9,10 +9,10 @@ import { isRaw, rawAnswer } from "../kv/raw.ts";
 import type { HttpParts } from "../parts.ts";
 import { NO_STORE } from "../response/answers.ts";
 
-/** The leader may take the whole time-out to say what went wrong; its answer is the better one. */
+/** Wait longer than the leader's own timeout, because its error is more informative than ours. */
 const MARGIN_MS = 500;
 
-/** Headers of the leader's answer that the client sees. */
+/** The leader's response headers that are relayed to the client. */
 const PASSED_HEADERS = new Set(["content-type", "etag", "cache-control"]);
 
 const CONDITIONS = ["if-match", "if-none-match"];
@@ -20,9 +20,9 @@ const CONDITIONS = ["if-match", "if-none-match"];
 export type LeaderRead = (request: Request, key: string) => Promise<Response>;
 
 /**
- * Reads a key linearizably at the leader and passes its answer on. Rejects with `recovering` where
- * no leader is known or the request was sent here in the belief that this node leads, and with
- * `leader_unreachable` where the leader does not answer.
+ * Reads a key linearizably on the leader and relays the response. Rejects with `recovering` if no
+ * leader is known or the request was already forwarded, and with `leader_unreachable` if the leader
+ * does not respond.
  */
 export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts): LeaderRead {
   const pool = new HttpPool();
@@ -32,7 +32,7 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts): Lead
     if (leader === null || request.headers.has(FORWARDED_HEADER)) {
       throw refusal(
         "recovering",
-        "No leader is known here at the moment; try again soon, or read with level=local.",
+        "This node currently knows of no leader; try again soon, or read with level=local.",
       );
     }
     const path = pathOfKey("/kv/", key);
@@ -46,7 +46,7 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts): Lead
     if (exchange.kind !== "answer") {
       throw new KvError({
         code: "leader_unreachable",
-        message: `The leader at ${leader} did not answer; try again, or read with level=local.`,
+        message: `The leader at ${leader} did not respond; try again, or read with level=local.`,
         details: { leader },
       });
     }
@@ -62,12 +62,12 @@ function rawAnswerOf(body: string): Response {
   const base64 = fields.get("base64");
   const stored =
     base64 === undefined ? { value: fields.get("value") } : { value: base64, raw: true as const };
-  // As JSON, the version is in quotes already.
+  // As JSON text, the version already has the quotes of an entity tag.
   return rawAnswer(stored, fields.get("version") ?? "");
 }
 
 function passedHeaders(head: string): Headers {
-  // A leader of an older version names none.
+  // Leaders of earlier releases send no Cache-Control.
   const headers = new Headers({ "cache-control": NO_STORE });
   for (const [, name = "", value = ""] of head.matchAll(/^([\w-]+): *(.*)\r$/gm)) {
     if (PASSED_HEADERS.has(name.toLowerCase())) headers.set(name, value);

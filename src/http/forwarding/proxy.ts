@@ -1,4 +1,4 @@
-/** Passes a person's call on to another node, body and answer byte for byte. */
+/** Proxies a client's request to another node. Both bodies are relayed byte for byte. */
 import { DialBackoff, tlsFor } from "../../base/dial.ts";
 import { KvError } from "../../base/errors.ts";
 import { NO_STORE } from "../response/answers.ts";
@@ -7,41 +7,41 @@ const CONNECT_MS_MAX = 1_000;
 
 const REQUEST_HEADERS = [
   ...["content-type", "content-encoding", "if-match", "if-none-match", "accept"],
-  // The other node checks the token itself: this one lends the call none of its own rights.
+  // The target checks the client's token. A proxied request gets none of this node's privileges.
   ...["idempotency-key", "authorization"],
 ];
 const ANSWER_HEADERS = ["content-type", "etag", "allow", "cache-control"];
 
-/** A write waits for its quorum at the other node, which then says what went wrong. */
+/** Wait longer than the target's quorum timeout, so that it can report its own error. */
 const MARGIN_MS = 1_000;
-/** An answer may be long: a dump of everything. */
+/** A response can be large, such as a full dump. */
 const BODY_MS_MAX = 120_000;
 
-/** Marks a request that was passed on, so that it is not passed on again. It grants nothing. */
+/** Marks a proxied request so that it is not proxied again. It grants no privileges. */
 export const PROXIED_HEADER = "x-kvnode-passed-on";
 
 export interface ProxyOptions {
-  /** How long the body of a response may take; null: for as long as the client waits for it. */
+  /** Time limit for a response body. Null means for as long as the client keeps waiting. */
   readonly bodyMsMax: number | null;
 }
 
-/** Who is asked. */
+/** The node that receives the request. */
 export interface Target {
   readonly address: string;
-  /** At the beginning of a sentence: `The worker w1`. */
+  /** The subject of error messages, such as `The worker w1`. */
   readonly name: string;
-  /** What an error says beside its sentence. */
+  /** Extra fields for error responses. */
   readonly details: Readonly<Record<string, string>>;
-  /** Of the error where nobody was reached. */
+  /** The error code to use if the target is unreachable. */
   readonly unreachable: "worker_unreachable" | "leader_unreachable";
 }
 
-/** Sends the request to that path of the target, which begins behind the address's slash. */
+/** Sends the request to `path` on the target. `path` has no leading slash. */
 export type ProxyRequest = (request: Request, target: Target, path: string) => Promise<Response>;
 
 /**
- * Follows no redirect, and is bounded in time. A call that reached nobody is refused; a write that
- * was sent and not answered is `forward_lost`, indeterminate.
+ * The proxy has a timeout and follows no redirects. A request that never reached the target is
+ * refused. A write that was sent but got no response fails with `forward_lost` (indeterminate).
  */
 export function createProxy(
   forwardTimeoutMs: number,
@@ -69,8 +69,8 @@ export function createProxy(
         headers,
         body: method === "GET" ? null : request.body,
         redirect: "manual",
-        // On a connection that was used before, the runtime sends a write again by itself when that
-        // one closes under it: it might be carried out twice.
+        // If a reused connection closes, the runtime resends the request automatically, which could
+        // apply a write twice.
         keepalive: false,
         signal: abort.signal,
         tls: (tlsFor(target.address) ?? {}) as BunFetchRequestInitTLS,
@@ -82,7 +82,7 @@ export function createProxy(
           : bounded(answer.body, bodyMsMax, () => abort.abort()),
         {
           status: answer.status,
-          // A worker of an older version names no cache-control.
+          // Workers of earlier releases send no Cache-Control.
           headers: chosen(answer.headers, ANSWER_HEADERS, { "cache-control": NO_STORE }),
         },
       );
@@ -102,10 +102,10 @@ function chosen(headers: Headers, names: readonly string[], byDefault = {}): Hea
   return picked;
 }
 
-/** What the runtime says where no connection came about. */
+/** The runtime's error codes for a connection that was never established. */
 const NOT_REACHED = new Set(["ECONNREFUSED", "ConnectionRefused", "ENOTFOUND", "EHOSTUNREACH"]);
 
-/** A call that did not reach the other node changed nothing; of any other write nobody knows. */
+/** A request that never reached the target changed nothing. Any other write is indeterminate. */
 function noAnswer(target: Target, method: string, error: unknown): KvError {
   const { name, address, details } = target;
   if (method === "GET" || NOT_REACHED.has(String((error as { code?: unknown } | null)?.code))) {
@@ -113,9 +113,7 @@ function noAnswer(target: Target, method: string, error: unknown): KvError {
   }
   return new KvError({
     code: "forward_lost",
-    message:
-      `${name} at ${address} was sent the call and did not answer; what was asked for may have ` +
-      "happened.",
+    message: `The request was sent, but no response came. ${name} at ${address} may have applied it.`,
     outcome: "indeterminate",
     details,
   });
@@ -124,20 +122,20 @@ function noAnswer(target: Target, method: string, error: unknown): KvError {
 function notReached({ name, address, details, unreachable }: Target, method: string): KvError {
   return new KvError({
     code: unreachable,
-    message: `${name} at ${address} did not answer; is it running?`,
+    message: `${name} at ${address} did not respond; check that it is running.`,
     ...(method === "GET" ? {} : { outcome: "refused" as const }),
     details,
   });
 }
 
-/** The body, read as fast as the client takes it; if the other node breaks off, so does this. */
+/** Streams the body at the client's pace, and aborts it if the target does. */
 function relayed(body: Response["body"]): Response["body"] {
   if (body === null) return null;
   const reader = body.getReader();
   return new ReadableStream({
     async pull(controller) {
       const read = await reader.read().catch(() => undefined);
-      // With a reason, the runtime would print a stack trace into the log.
+      // Passing a reason would make the runtime print a stack trace to the log.
       if (read === undefined) controller.error();
       else if (read.done) controller.close();
       else controller.enqueue(read.value);
@@ -146,13 +144,13 @@ function relayed(body: Response["body"]): Response["body"] {
   });
 }
 
-/** The body, which is given up when it takes too long. */
+/** Streams the body, and aborts it after `msMax`. */
 function bounded(body: Response["body"], msMax: number, abort: () => void): Response["body"] {
   if (body === null) return null;
   const timer = setTimeout(abort, msMax);
   timer.unref();
   const end = () => clearTimeout(timer);
-  // `cancel` comes where either side breaks off; the types do not know it yet.
+  // `cancel` is called when either side aborts. The type definitions don't include it yet.
   const ends: Transformer & { cancel(): void } = { flush: end, cancel: end };
   return body.pipeThrough(new TransformStream(ends));
 }

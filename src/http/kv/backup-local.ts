@@ -1,6 +1,6 @@
 /**
- * `GET /backup?level=local`: a backup from whatever copies are reachable, for when there is no
- * leader. It reads replicas directly, because a watch waits for a leader to say what is committed.
+ * `GET /backup?level=local`: a backup from any reachable replicas, for when there is no leader. It
+ * reads replicas directly, because a watch waits for a leader to report what is committed.
  */
 import type { KvService, PartitionedService } from "../../api/service.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
@@ -19,11 +19,11 @@ export interface LocalBackupOptions {
   /** Its token is passed on to other workers. */
   readonly request: Request;
   readonly proxy: ProxyRequest;
-  /** At a worker: only its own copy of this partition. */
+  /** On a worker, limits the backup to the local replica of this partition. */
   readonly partition: number | undefined;
 }
 
-/** Every entry, then `caught-up`. Rejects if some keys have no readable copy. */
+/** Yields every entry, then `caught-up`. Rejects if some keys have no readable replica. */
 export async function localBackup(options: LocalBackupOptions): Promise<Watch> {
   const { service, partition } = options;
   const { partitioned } = service;
@@ -33,7 +33,9 @@ export async function localBackup(options: LocalBackupOptions): Promise<Watch> {
   return watchOf([pagesOf(partitioned.entries(partition))]);
 }
 
-/** Finds a copy of every partition before the response starts, so that an error can name one. */
+/**
+ * Finds a replica of every partition before the response starts, so that errors can be reported.
+ */
 async function findReplicas(
   partitioned: PartitionedService,
   { request, proxy }: LocalBackupOptions,
@@ -69,8 +71,8 @@ async function findReplicas(
 function noReplica(partition: number): KvError {
   return refusal(
     "recovering",
-    `No reachable worker has a readable copy of partition ${partition}, so the result would be ` +
-      "incomplete; start one of its workers and try again.",
+    `No reachable worker has a readable replica of partition ${partition}, so the result ` +
+      "would be incomplete; start one of its workers and try again.",
     { partition },
   );
 }
@@ -88,7 +90,7 @@ function* pagesOf(entries: Iterable<ReadEntry>): Generator<readonly ReadEntry[]>
   yield page;
 }
 
-/** The entries in another worker's backup; throws if that ends before its last line. */
+/** Yields the entries in another worker's backup. Throws if the backup is truncated. */
 async function* remotePages(open: () => Promise<Response>): AsyncGenerator<readonly ReadEntry[]> {
   const { ok, body } = await open();
   const beganAtMs = performance.now();
@@ -102,7 +104,7 @@ async function* remotePages(open: () => Promise<Response>): AsyncGenerator<reado
       .map((line) => entryOf(line, elapsedMs));
     if (lines.at(-1)?.startsWith('{"moment":')) return;
   }
-  throw refusal("worker_unreachable", "A worker stopped sending its copy.");
+  throw refusal("worker_unreachable", "A worker stopped sending its replica.");
 }
 
 function entryOf(line: string, elapsedMs: number): ReadEntry {
@@ -118,7 +120,7 @@ function entryOf(line: string, elapsedMs: number): ReadEntry {
   };
 }
 
-/** Ends without `caught-up` if a copy is lost on the way. */
+/** Ends without `caught-up` if a replica becomes unavailable. */
 function watchOf(copies: readonly Pages[]): Watch {
   async function* read(): AsyncGenerator<WatchEvent, undefined> {
     try {

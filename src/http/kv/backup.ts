@@ -1,4 +1,6 @@
-/** `GET /backup`: everything at one moment. `POST /restore`: whether a backup may come here. */
+/**
+ * `GET /backup` streams a point-in-time backup. `POST /restore` checks that a restore is allowed.
+ */
 import { createHash } from "node:crypto";
 import { Elysia } from "elysia";
 import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup.ts";
@@ -20,16 +22,16 @@ import { partitionOfQuery } from "./contents.ts";
 
 const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 
-/** While others ask for something, a page is followed by a pause so many times as long. */
+/** While other requests are active, pause after each page for this multiple of the time it took. */
 const PAUSE = { times: 20, msMax: 250 };
-/** Most of the work for a cluster's page is done before it is asked for, and by other workers. */
+/** In a partitioned cluster, other workers do most of a page's work in advance, so pause longer. */
 const CLUSTER_PAUSE = { times: 80, msMax: 1_000 };
 
 const FIRST_KEY = { prefix: "", after: null, limit: 1 };
 
 const encoder = new TextEncoder();
 
-/** The routes for backup and restore, at any node of a group or any worker. */
+/** The backup and restore routes of a group member or a worker. */
 export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
   const proxy = createProxy(forwardTimeoutMs, { bodyMsMax: null });
   const orAtLeader = createLeaderFallback(service, proxy);
@@ -66,8 +68,7 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
       if (items.length === 0 && next === null) return jsonOf({ empty: true });
       throw refusal(
         "not_empty",
-        "There are keys here already, and a backup is restored only where there are none: " +
-          "begin with an empty group or cluster.",
+        "The store already contains keys; restore the backup into an empty group or cluster.",
       );
     };
     // A follower that rejects writes rejects this too, which sends the client to the leader.
@@ -97,11 +98,11 @@ class BackupText {
   readonly #moment: Watch;
   readonly #checksum = createHash("sha256");
   readonly #beganAtMs = performance.now();
-  /** Undefined while nobody else asks for anything. */
+  /** Returns undefined if no other requests are active. */
   readonly #currentPause: () => typeof PAUSE | undefined;
   #entries = 0;
   #resets = 0;
-  /** What the last page took of the node's time. */
+  /** How long the last page took to produce. */
   #pageMs = 0;
 
   constructor(moment: Watch, currentPause: () => typeof PAUSE | undefined) {
@@ -109,7 +110,7 @@ class BackupText {
     this.#currentPause = currentPause;
   }
 
-  /** Breaks off without a last line where the node can't go on. */
+  /** The stream aborts without its last line if the node can't continue. */
   stream(stale: boolean): ReadableStream<Uint8Array> {
     const made = new Date().toISOString();
     const head: BackupHead = {
@@ -125,7 +126,7 @@ class BackupText {
         const beganAtMs = performance.now();
         const events = await this.#moment.next();
         if (events.length === 0) {
-          // With a reason, the runtime would print a stack trace into the log.
+          // Passing a reason would make the runtime print a stack trace to the log.
           controller.error();
           return;
         }
@@ -141,7 +142,7 @@ class BackupText {
     });
   }
 
-  /** Leaves most of the node's time to those who write and read. */
+  /** Leaves most of the node's time for reads and writes. */
   async #pause(): Promise<void> {
     const pause = this.#currentPause();
     if (pause === undefined) return yieldToEventLoop();
@@ -174,7 +175,7 @@ class BackupText {
     const { key, value, ttlMs } = entry;
     if (value === undefined) return `{"key":${quote(key)}}\n`;
     const ends = ttlMs === undefined ? "" : `,"ends":${Math.ceil(this.#sinceMs() + ttlMs)}`;
-    // JSON text may have line feeds between its values.
+    // JSON text may contain line breaks between tokens.
     const valueText = valueField(entry).replace(/[\r\n]+/g, " ");
     return `{"key":${quote(key)},${valueText}${ends}}\n`;
   }
@@ -192,18 +193,19 @@ class BackupText {
 
 const BACKUP_DOC = describeRoute({
   tag: "cluster",
-  summary: "Back everything up",
+  summary: "Download a backup",
   description:
-    "Everything that stood at one moment, while writes go on: lines of JSON, the last one with a " +
-    "sum over all others. `kvnode backup` saves it, and `kvnode restore` brings it back. " +
-    "A follower forwards the request to its leader.",
+    "Streams a point-in-time copy of all keys while writes continue. The format is JSON " +
+    "lines, and the last line has a checksum of the others. `kvnode backup` saves it to a " +
+    "file, and `kvnode restore` loads it. A follower forwards the request to its leader.",
   parameters: [
     {
       name: "level",
       in: "query",
       description:
-        "`local` needs no leader: it reads this node's copy, which may lack recent writes. A " +
-        "worker fetches the partitions that it lacks from others, unless `partition` names one.",
+        "`local` needs no leader: it reads this node's replica, which may lack recent " +
+        "writes. A worker fetches the partitions that it lacks from other workers, unless " +
+        "`partition` selects one.",
       example: "linearizable",
       schema: { type: "string", enum: ["linearizable", "local"] },
     },
@@ -221,8 +223,10 @@ const BACKUP_DOC = describeRoute({
 
 const RESTORE_DOC = describeRoute({
   tag: "cluster",
-  summary: "Ask whether a backup may be restored here",
-  description: "Only where there are no keys. `kvnode restore` asks first, and then writes them.",
-  answers: { 200: answerLike("There are no keys.", { empty: true }, ["empty"]) },
+  summary: "Check that a backup can be restored",
+  description:
+    "Succeeds only if the store has no keys. `kvnode restore` calls this before it writes the " +
+    "keys.",
+  answers: { 200: answerLike("The store has no keys.", { empty: true }, ["empty"]) },
   errors: ["invalid_request", "not_empty", "not_leader", "recovering", "storage_failed"],
 });

@@ -1,4 +1,4 @@
-/** `GET /digest` and `GET /dump`: what a node holds, as one short text and as a whole. */
+/** `GET /digest` and `GET /dump`: a node's contents, as a hash or in full. */
 import { Elysia } from "elysia";
 import { wholeNumberOf } from "../../base/json-text.ts";
 import { generationOf } from "../../entries/epoch.ts";
@@ -12,7 +12,7 @@ import { jsonOf, quote } from "../response/answers.ts";
 import { streamMembers, yieldToEventLoop } from "../response/stream.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 
-/** A worker answers with all its replicas, or with that of one partition. */
+/** A worker covers all of its replicas, or one if `partition` is given. */
 export function contents({ service }: HttpParts) {
   const { partitioned } = service;
   const ofWorker = partitioned && { parameters: [PARTITION_IN_QUERY] };
@@ -30,13 +30,12 @@ export function contents({ service }: HttpParts) {
       {
         detail: describeRoute({
           tag: "cluster",
-          summary: "Compare nodes quickly",
-          description:
-            "Two nodes that hold the same keys, values and versions give the same digest.",
+          summary: "Get a digest to compare nodes",
+          description: "Nodes with the same keys, values and versions return the same digest.",
           ...ofWorker,
           answers: {
             200: answerLike(
-              "Live keys and the digest over them.",
+              "The number of live keys and their digest.",
               { keys: 100, digest: "9c1f04d2a7b35e68" },
               ["keys", "digest"],
             ),
@@ -48,7 +47,7 @@ export function contents({ service }: HttpParts) {
     .get(
       "/dump",
       ({ request }) => {
-        // Report 003 calls this too, so parameters that are unknown here are ignored.
+        // This is also a compatibility endpoint, so unknown parameters are ignored.
         const partition = partitioned && partitionOfQuery(queryOf(request.url, ["partition"]));
         const own = partition === undefined ? undefined : partitioned?.entries(partition);
         return streamMembers("{", members(own ?? service.entries()), "}");
@@ -56,10 +55,11 @@ export function contents({ service }: HttpParts) {
       {
         detail: describeRoute({
           tag: "cluster",
-          summary: "Every key with value and version",
+          summary: "Dump all keys with their values and versions",
           description:
-            "Streamed, in no order, while writes go on. `version` is the sequence, a whole " +
-            "number as report 003 expects it; `epoch` completes it.",
+            "The response is streamed in no particular order, while writes continue. " +
+            "`version` is the sequence number as an integer; the full version also includes " +
+            "`epoch`.",
           ...ofWorker,
           answers: { 200: DUMPED },
           errors: ["recovering", ...notMember],
@@ -71,7 +71,8 @@ export function contents({ service }: HttpParts) {
 const PARTITION_IN_QUERY = {
   name: "partition",
   in: "query",
-  description: "Only this worker's copy of that partition; default: all its copies.",
+  description:
+    "Use only this worker's replica of the given partition. Default: all of its replicas.",
   example: 7,
   schema: { type: "integer", minimum: 0 },
 } as const;
@@ -89,16 +90,18 @@ const DUMPED = {
   example: { greeting: { value: "hello", version: 42, epoch: 1 } },
 };
 
-/** Undefined where the query names none; whether the worker has a replica is its own to say. */
+/** Returns undefined if the query has no partition. The worker checks that it has the replica. */
 export function partitionOfQuery(query: ReadonlyMap<string, string>): number | undefined {
   const text = query.get("partition");
   if (text === undefined) return undefined;
   const partition = wholeNumberOf(text);
   if (partition !== undefined && partition >= 0) return partition;
-  throw invalidRequest("The partition must be a whole number from 0.", { field: "partition" });
+  throw invalidRequest("The partition must be a whole number of at least 0.", {
+    field: "partition",
+  });
 }
 
-/** Carries the steps out, and lets other calls be served between two of them. */
+/** Runs a generator to completion, and serves other requests between its steps. */
 async function runInSteps<T>(steps: Generator<undefined, T>): Promise<T> {
   for (;;) {
     const step = steps.next();

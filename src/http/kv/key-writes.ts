@@ -1,6 +1,6 @@
 /**
- * `PUT` and `DELETE /kv/{key}`. Nearly all writes are plain ones, the hot path; those with terms
- * (a condition, a time to live, an idempotency key) are transactions of one operation.
+ * `PUT` and `DELETE /kv/{key}`. Plain writes are the hot path. A write with a precondition, a TTL
+ * or an idempotency key runs as a transaction with one operation.
  */
 import { formatVersion } from "../../entries/version.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
@@ -16,7 +16,7 @@ import { writeConditionally } from "./transactions.ts";
 const PREFIX = "/kv/";
 const PARAMETERS = ["key"];
 
-/** The two calls. */
+/** Creates the handlers for `PUT` and `DELETE`. */
 export function createKeyWrites(parts: HttpParts) {
   const { service, maxValueBytes } = parts;
   const ownNode = quote(service.nodeId);

@@ -1,12 +1,12 @@
-/** Keys as they come in paths, queries and bodies. */
+/** Converts between keys and request paths. */
 import { checkKey } from "../../api/keys.ts";
 import { invalidRequest } from "../request/body.ts";
 import { decodeEscapes, queryOf } from "../request/query.ts";
 
 /**
- * The key that stands in a request's path behind `prefix` (such as `/kv/`). It is read from the raw
- * path, since routers turn a broken escape into something else; a key of exactly `.` or `..` can't
- * stand in a path at all, so behind an empty one `?key=` names it.
+ * Returns the key that follows `prefix` (such as `/kv/`) in a request's path. It decodes the raw
+ * path itself, because routers turn an invalid escape into a different key. The keys `.` and `..`
+ * can't appear in a path, so they are given as `?key=` after an empty key.
  */
 export function keyOfPath(url: string, prefix: string): string {
   const pathStart = url.indexOf("/", url.indexOf("://") + 3);
@@ -15,14 +15,14 @@ export function keyOfPath(url: string, prefix: string): string {
   const raw = queryStart === -1 ? url.slice(keyStart) : url.slice(keyStart, queryStart);
   if (raw === "") return checkKey(queryOf(url, ["key"]).get("key") ?? "");
   if (queryStart !== -1 && queryOf(url, ["key"]).has("key")) {
-    throw invalidRequest("The key stands both in the path and in the query; name it once.", {
+    throw invalidRequest("The key appears in both the path and the query; specify it only once.", {
       field: "key",
     });
   }
   return checkKey(raw.includes("%") ? decodeEscapes(raw, "key") : raw);
 }
 
-/** The path and query that name a key in any call under `prefix`, also `.` and `..`. */
+/** Returns the path and query for a key under `prefix`. Handles `.` and `..`. */
 export function pathOfKey(prefix: string, key: string): string {
   const isDotSegment = key === "." || key === "..";
   return isDotSegment ? `${prefix}?key=${key}` : prefix + encodeURIComponent(key);

@@ -1,4 +1,4 @@
-/** `PUT`, `GET` and `DELETE /kv/{key}`: the canonical calls on one key, and the hot path. */
+/** `PUT`, `GET` and `DELETE /kv/{key}`: the native single-key API, and the hot path. */
 import { Elysia } from "elysia";
 import type { FoundEntry, ReadLevel } from "../../api/service.ts";
 import { KvError, refusal } from "../../base/errors.ts";
@@ -28,13 +28,13 @@ import { isRaw, rawAnswer } from "./raw.ts";
 const PREFIX = "/kv/";
 const READ_PARAMETERS = ["key", "level", "raw", "atleast", "wait"];
 
-/** No path begins before. */
+/** The search for a URL's path starts here, after the slashes of the scheme. */
 const ORIGIN_MIN = "https://".length;
 
-/** The calls on one key, by their method. */
+/** The single-key handlers, by HTTP method. */
 export type KeyHandlers = Readonly<Record<"GET" | "PUT" | "DELETE", Fetch>>;
 
-/** Makes them for a node. */
+/** Creates the single-key handlers of a node. */
 export function keyHandlers(parts: HttpParts): KeyHandlers {
   const { service } = parts;
   const { put, remove } = createKeyWrites(parts);
@@ -68,7 +68,7 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     return answerRead(request, key, entry, nameOf(entry?.node));
   }
 
-  /** A local read that waits for something first. */
+  /** A local read that first waits for a version or a change. */
   async function getBlocking(
     request: Request,
     key: string,
@@ -83,12 +83,12 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     );
   }
 
-  /** As JSON text; another node's where that one has answered. */
+  /** The name of the node that served the read, as JSON text. */
   function nameOf(node: string | undefined): string {
     return node === undefined ? ownNode : quote(node);
   }
 
-  /** The same, with why this node's own replica may be old, where it may. */
+  /** This node's name as JSON text, plus a `warning` field if its replica may be stale. */
   function ownName(): string {
     const { warning } = service;
     return warning === undefined ? ownNode : `${ownNode},"warning":${quote(warning)}`;
@@ -97,7 +97,7 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
   return { GET: get, PUT: put, DELETE: remove };
 }
 
-/** The same calls as a feature of an app. */
+/** Registers the single-key handlers as routes. */
 export function kv(calls: KeyHandlers) {
   const put = ({ request }: Called) => calls.PUT(request);
   const get = ({ request }: Called) => calls.GET(request);
@@ -110,8 +110,8 @@ export function kv(calls: KeyHandlers) {
       .delete("/kv/*", remove, { parse: "none", detail: DELETE_DOC })
       .put("/kv", failWithoutKey, hidden)
       .delete("/kv", failWithoutKey, hidden)
-      // An empty key in the path: `?key=` may name one, else it is an empty key. The wildcard does
-      // not take these, since the routes without a slash at their end do.
+      // The path has an empty key, but `?key=` may supply one. The wildcard does not match these
+      // paths, because the routes without a trailing slash take precedence.
       .put("/kv/", put, hidden)
       .get("/kv/", get, hidden)
       .delete("/kv/", remove, hidden)
@@ -123,8 +123,8 @@ interface Called {
 }
 
 /**
- * Answers calls on one key at once, and leaves all others to the app: its router and what it makes
- * for each call take a tenth of a read.
+ * Handles single-key requests directly and passes all others to the app. Elysia's router and
+ * per-request context would take a tenth of the time of a read.
  */
 export function keysFirst(calls: KeyHandlers, logger: Logger, app: Fetch): Fetch {
   const byMethod = new Map<string, Fetch>(Object.entries(calls));
@@ -164,7 +164,7 @@ function answerRead(
   if (wanted !== null && !acceptsVersion(wanted, version)) throw otherVersion(key, version);
   const known = request.headers.get("if-none-match");
   const tag = `"${version}"`;
-  // The time to live changes while the tag stays, so a cached copy would show an old one.
+  // The TTL changes while the entity tag stays the same, so a cached response would be wrong.
   const caching = entry.ttlMs === undefined ? REVALIDATE : NO_STORE;
   if (known !== null && namesTag(known, tag)) {
     return new Response(null, { status: 304, headers: { etag: tag, "cache-control": caching } });
@@ -180,7 +180,7 @@ function answerRead(
 }
 
 function otherVersion(key: string, version: string): KvError {
-  const message = `The key has version ${version}, which If-Match does not name.`;
+  const message = `The key has version ${version}, which is not listed in If-Match.`;
   return refusal("condition_failed", message, { key, version });
 }
 
@@ -193,5 +193,5 @@ function notFound(key: string, version: string | undefined): KvError {
 }
 
 function failWithoutKey(): never {
-  throw invalidRequest("The key is missing; name it in the path: /kv/{key}.", { field: "key" });
+  throw invalidRequest("The key is missing; put it in the path: /kv/{key}.", { field: "key" });
 }

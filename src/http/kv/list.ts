@@ -13,10 +13,9 @@ import { ttlField, valueField } from "../response/transaction-text.ts";
 const DEFAULT_LIMIT = 100;
 const MAX_LIMIT = 1000;
 
-/** A page ends early behind this much text: a thousand of the largest values are a gigabyte. */
+/** A page ends early after this much text. A thousand values can take a gigabyte. */
 const PAGE_TEXT_BUDGET = 8 * 1024 * 1024;
 
-/** The ordered list. */
 export function list(parts: HttpParts) {
   return new Elysia({ name: "list" }).get(
     "/kv",

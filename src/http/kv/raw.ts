@@ -1,4 +1,4 @@
-/** `?raw`: a value as its bytes, without JSON around it. */
+/** `?raw`: reads and writes a value as plain bytes, without a JSON envelope. */
 
 import type { FoundEntry } from "../../api/service.ts";
 import { toBytes } from "../../base/value-bytes.ts";
@@ -10,11 +10,11 @@ import { REVALIDATE } from "../response/answers.ts";
 import { keyOfPath } from "./keys.ts";
 import { writeConditionally } from "./transactions.ts";
 
-/** Whether the query asks for the value as it is. */
+/** Whether the query has the `raw` parameter. */
 export function isRaw(url: string): boolean {
   const raw = queryOf(url, ["raw"]).get("raw");
   if (raw !== undefined && raw !== "" && raw !== "true") {
-    throw invalidRequest("The parameter raw takes no value; leave it out for JSON.", {
+    throw invalidRequest("The parameter raw takes no value; omit it to get JSON.", {
       field: "raw",
     });
   }
@@ -31,7 +31,7 @@ export async function putRaw(request: Request, parts: HttpParts): Promise<Respon
   return writeConditionally(request, parts, { do: "put", key, value, raw: true, ...expiry });
 }
 
-/** The bytes of a raw value, a text without its quotes, any other value as its JSON text. */
+/** Responds with a raw value's bytes, a string without its quotes, or any other value as JSON. */
 export function rawAnswer(
   { value = "null", raw }: Pick<FoundEntry, "value" | "raw">,
   etag: string,
@@ -39,7 +39,7 @@ export function rawAnswer(
   const isText = value.startsWith('"');
   const body = toBytes(value, raw);
   const type = raw ? "application/octet-stream" : isText ? "text/plain" : "application/json";
-  // A browser must not take what somebody has stored here for a page.
+  // A browser must not interpret a stored value as HTML.
   const headers = { etag, "cache-control": REVALIDATE, "x-content-type-options": "nosniff" };
   return new Response(body, { headers: { ...headers, "content-type": type } });
 }

@@ -1,4 +1,4 @@
-/** `POST /transact`: how a node sends on a lenient transaction, which `POST /batch` can't say. */
+/** `POST /transact`: forwards lenient transactions, which `POST /batch` can't express. */
 import { Elysia, getSchemaValidator, t } from "elysia";
 import { checkKey } from "../../api/keys.ts";
 import {
@@ -13,14 +13,14 @@ import { checkValue, invalidRequest, readBody } from "../request/body.ts";
 import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 
-/** A byte of a command may take so many here: values are JSON text within JSON. */
+/** Maximum growth of a Redis command in this body, where values are JSON text nested in JSON. */
 const GROWTH_MAX = 8;
 
-/** At every node with keys. */
+/** Served by every node that stores keys. */
 export function transact(parts: HttpParts) {
   const { maxValueBytes, service } = parts;
   const limits = { ...parts, maxValueBytes: GROWTH_MAX * (BATCH_BYTES_MAX + maxValueBytes) };
-  // Compiled when it is first needed, which at most nodes is never.
+  // Compiled on first use, because most nodes never need it.
   let validator: ReturnType<typeof createValidator> | undefined;
   return new Elysia({ name: "transact" }).post(
     "/transact",
@@ -76,7 +76,7 @@ function createValidator() {
   return getSchemaValidator(t.Object(transaction, closed));
 }
 
-/** Where no secret is set anybody may call, so keys and values are checked as a client's are. */
+/** Without PEER_SECRET any client can call this, so keys and values get the usual validation. */
 function checked(transaction: Transaction, maxValueBytes: number): Transaction {
   if (transaction.conditions.length + transaction.operations.length === 0)
     throw invalidTransaction();
@@ -103,13 +103,15 @@ function parse(text: string): unknown {
 }
 
 function invalidTransaction() {
-  return invalidRequest("That is no transaction as nodes send them on; clients use POST /batch.");
+  return invalidRequest(
+    "The body is not a valid forwarded transaction; clients should use POST /batch.",
+  );
 }
 
 const DOC = describeRoute({
   tag: "cluster",
-  summary: "Carry out what a Redis client has asked of another node",
-  description: "For nodes alone; its form may change. Clients use `POST /batch`.",
+  summary: "Run a Redis command forwarded by another node",
+  description: "Internal: only for nodes, and the format may change. Clients use `POST /batch`.",
   body: {
     schema: ANY_OBJECT,
     example: { conditions: [], operations: [{ do: "get", key: "greeting" }], lenient: true },

@@ -23,7 +23,7 @@ import {
 } from "../response/transaction-text.ts";
 import { keyOfPath } from "./keys.ts";
 
-/** Does one operation on the key of a request, on the terms that its headers name. */
+/** Runs one operation with the preconditions and idempotency key in the request's headers. */
 async function transactOne(
   request: Request,
   parts: HttpParts,
@@ -34,7 +34,7 @@ async function transactOne(
   return await keysFor(request, parts).writes.transact(transaction);
 }
 
-/** Writes one value, on the terms that the request's headers name, if any. */
+/** Writes one value, honoring any preconditions and idempotency key in the request's headers. */
 export async function writeItem(
   request: Request,
   parts: HttpParts,
@@ -45,11 +45,11 @@ export async function writeItem(
     return { version: entry, acks };
   }
   const { version, acks } = await transactOne(request, parts, { do: "put", key, value });
-  invariant(version !== null, "what was put has a version");
+  invariant(version !== null, "a put returns a version");
   return { version, acks };
 }
 
-/** A `PUT` or `DELETE` that a plain write is not enough for, answered as one. */
+/** Runs a `PUT` or `DELETE` as a transaction, and responds in the format of a plain write. */
 export async function writeConditionally(
   request: Request,
   parts: HttpParts,
@@ -64,7 +64,7 @@ export async function writeConditionally(
   );
 }
 
-/** Everything that is done whole or not at all. */
+/** The routes for atomic updates and for `POST /settle`. */
 export function transactions(parts: HttpParts) {
   const ownNode = quote(parts.service.nodeId);
   const nodeOf = ({ node }: TransactionAnswer) => (node === undefined ? ownNode : quote(node));
@@ -134,5 +134,5 @@ function textOf(fields: ReadonlyMap<string, string>, name: string): string {
   const text = fields.get(name);
   const value: unknown = text === undefined ? undefined : JSON.parse(text);
   if (typeof value === "string") return value;
-  throw invalidRequest(`The field "${name}" must be there, as a text.`, { field: name });
+  throw invalidRequest(`The field "${name}" is required and must be a string.`, { field: name });
 }

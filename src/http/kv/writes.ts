@@ -1,10 +1,10 @@
-/** The service's two writes, with what they took and how they ended counted. */
+/** Wraps the service's writes to record their latency and outcome. */
 
 import type { KvService, Writes } from "../../api/service.ts";
 import { KvError, withOutcome } from "../../base/errors.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 
-/** Every HTTP route that writes goes through here, whatever its dialect. */
+/** Every HTTP route that writes uses this, including the compatibility endpoints. */
 export function countWrites(service: KvService, metrics: Metrics): Writes {
   async function count<T extends { readonly acks: number }>(start: () => Promise<T>): Promise<T> {
     const startedAtMs = performance.now();

@@ -1,6 +1,6 @@
 /**
- * A histogram for what happens at every write. That of the Prometheus client looks labels and
- * buckets up by name whenever it is told something; this one counts in plain numbers.
+ * A histogram for the write path. The Prometheus client's histogram looks up labels and buckets by
+ * name on every observation; this one only increments numbers.
  */
 
 export interface DurationHistogramOptions {
@@ -12,7 +12,7 @@ export interface DurationHistogramOptions {
 
 export class DurationHistogram {
   readonly #options: DurationHistogramOptions;
-  /** By the first bound that is not below them; the last: beyond all bounds. */
+  /** Each duration counts in the first bucket that fits it. The last bucket is +Inf. */
   readonly #counts: number[];
   #sumSeconds = 0;
 
@@ -32,7 +32,7 @@ export class DurationHistogram {
     this.#sumSeconds += seconds;
   }
 
-  /** In Prometheus' text format. */
+  /** Renders the histogram in the Prometheus text format. */
   render(): string {
     const { name, help, bucketsSeconds } = this.#options;
     let count = 0;

@@ -1,31 +1,31 @@
-/** What goes over the links to other nodes, in plain numbers until somebody asks. */
+/** Traffic on the links to other nodes, kept in plain counters between scrapes. */
 import type { Registry } from "prom-client";
 import { metricsIn } from "./process-metrics.ts";
 
-/** Takes note of messages to and from other nodes, in bytes as they leave and come. */
+/** Records the size in bytes of each message to or from another node. */
 export interface LinkMeter {
   sent(bytes: number): void;
   received(bytes: number): void;
 }
 
-/** The metrics of the links; `set` hands over what was counted. */
+/** Defines the link metrics. `set` copies the counts to the registry. */
 export function defineLinks(registry: Registry): LinkMeter & { set(): void } {
   const { total } = metricsIn(registry);
   const sent = total(
     "kvnode_link_sent_bytes_total",
-    "Bytes of messages to other nodes of the cluster, without the network's own.",
+    "Message bytes sent to other nodes, excluding network overhead.",
   );
   const received = total(
     "kvnode_link_received_bytes_total",
-    "Bytes of messages from other nodes of the cluster, without the network's own.",
+    "Message bytes received from other nodes, excluding network overhead.",
   );
   const messagesSent = total(
     "kvnode_link_sent_messages_total",
-    "Messages to other nodes of the cluster; what a turn says to one of them is one.",
+    "Messages sent to other nodes; one event loop turn sends one message per node.",
   );
   const messagesReceived = total(
     "kvnode_link_received_messages_total",
-    "Messages from other nodes of the cluster.",
+    "Messages received from other nodes.",
   );
   const outgoing = { bytes: 0, messages: 0 };
   const incoming = { bytes: 0, messages: 0 };

@@ -1,10 +1,10 @@
-/** `GET /metrics`: Prometheus' text format, with states as they are at this moment. */
+/** `GET /metrics`: current metrics in the Prometheus text format. */
 import { Elysia } from "elysia";
 import { describeRoute } from "../openapi/openapi.ts";
 import type { ControllerParts, HttpParts } from "../parts.ts";
 import { NO_STORE } from "../response/answers.ts";
 
-/** At a node of a group, and at a worker. */
+/** The metrics route of a group member or a worker. */
 export function metricsRoute({ service, metrics, connections }: HttpParts) {
   return exposition(metrics.contentType, 'kvnode_writes_total{outcome="acknowledged"} 42', () => {
     const [status, counters] = [service.status(), service.counters?.()];
@@ -13,7 +13,7 @@ export function metricsRoute({ service, metrics, connections }: HttpParts) {
   });
 }
 
-/** At a controller. */
+/** The metrics route of a controller. */
 export function controllerMetricsRoute({ service, metrics }: ControllerParts) {
   return exposition(metrics.contentType, 'kvnode_workers{status="up"} 4', () =>
     metrics.render(service.status(), service.counters()),
@@ -28,10 +28,10 @@ function exposition(contentType: string, example: string, render: () => Promise<
     {
       detail: describeRoute({
         tag: "operation",
-        summary: "Metrics for Prometheus",
+        summary: "Get Prometheus metrics",
         answers: {
           200: {
-            description: "Prometheus' text format, version 0.0.4.",
+            description: "The Prometheus text format, version 0.0.4.",
             contentType: "text/plain",
             schema: { type: "string" },
             example,

@@ -1,6 +1,6 @@
 /**
- * What a node counts and shows to Prometheus. What happens at every write or request is gathered in
- * plain numbers and handed to the registry when somebody asks; what is a state is read then.
+ * A node's Prometheus metrics. Per-request counts are kept in plain numbers and copied to the
+ * registry on each scrape. Gauges are read from the node at the same time.
  */
 
 import { Registry } from "prom-client";
@@ -20,7 +20,7 @@ import { defineRedis } from "./redis-metrics.ts";
 import { defineState, type Limits, type NodeState } from "./state-metrics.ts";
 import { defineStorage, type StorageMeter } from "./storage-metrics.ts";
 
-/** From a write on an idle local group (0.2 ms) to the default time-out (2 s) and beyond. */
+/** Covers a write on an idle local group (0.2 ms) up to the default timeout (2 s) and beyond. */
 const LATENCY_BUCKETS_SECONDS = [
   0.0001, 0.0002, 0.0003, 0.0005, 0.00075, 0.001, 0.0015, 0.002, 0.003, 0.005, 0.0075, 0.01, 0.025,
   0.05, 0.1, 0.25, 0.5, 1, 2, 5,
@@ -31,20 +31,20 @@ const WRITE_OUTCOMES = ["acknowledged", "refused", "indeterminate", "failed"] as
 export interface Metrics extends RequestCounter, WriteMeter {
   readonly storage: StorageMeter;
   readonly links: LinkMeter;
-  /** The node has a Redis port, whose metrics are shown from now on. */
+  /** Starts exporting the metrics of the node's Redis port. */
   addRedis(count: () => RedisCounts): void;
-  /** The whole exposition in Prometheus' text format. */
+  /** Renders all metrics in the Prometheus text format. */
   render(state: NodeState): Promise<string>;
   readonly contentType: string;
 }
 
 export interface MetricsOptions extends Limits {
   readonly role?: "leader" | "follower" | "worker";
-  /** Of this process's log; where nobody counts them there is no such metric. */
+  /** Counts of this process's log events. If undefined, the metric is not exported. */
   readonly events?: EventCounts;
 }
 
-/** Metrics with a registry of their own, so that one process may hold several nodes. */
+/** Creates metrics with their own registry, so that one process can run several nodes. */
 export function createMetrics(options: MetricsOptions = {}): Metrics {
   const registry = new Registry();
   const flow = defineFlow(registry);
@@ -96,16 +96,16 @@ function defineFlow(registry: Registry) {
   return {
     writes: counter(
       "kvnode_writes_total",
-      "Writes and removals that clients asked this node for, by what they were told.",
+      "Writes and deletes that clients sent to this node, by outcome.",
       ["outcome"],
     ),
     acknowledgements: total(
       "kvnode_write_acknowledgements_total",
-      "Followers' acknowledgements that stood when clients were answered.",
+      "Follower acknowledgements received by the time writes were answered.",
     ),
     latency: new DurationHistogram({
       name: "kvnode_write_duration_seconds",
-      help: "From the moment a write is asked for until its outcome is known; not refusals.",
+      help: "Time from receiving a write until its outcome is known, excluding refused writes.",
       bucketsSeconds: LATENCY_BUCKETS_SECONDS,
     }),
   };

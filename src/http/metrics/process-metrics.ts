@@ -1,9 +1,9 @@
-/** What every process shows to Prometheus, a node's and a controller's. */
+/** The Prometheus metrics that nodes and controllers have in common. */
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { EventCounts } from "../../base/log.ts";
 import { type EventSource, eventsOf } from "../../base/log-events.ts";
 
-/** Short ways to define metrics whose values come from elsewhere when somebody asks. */
+/** Shorthands for defining metrics whose values are supplied at scrape time. */
 export function metricsIn(registry: Registry) {
   const registers = [registry];
   return {
@@ -11,7 +11,7 @@ export function metricsIn(registry: Registry) {
       new Gauge({ name, help, labelNames, registers }),
     counter: (name: string, help: string, labelNames: string[] = []) =>
       new Counter({ name, help, labelNames, registers }),
-    /** A counter as a function that is given its whole value. */
+    /** Defines a counter and returns a function that sets its total. */
     total(name: string, help: string): (value: number) => void {
       const counter = new Counter({ name, help, registers });
       return (value) => {
@@ -23,8 +23,8 @@ export function metricsIn(registry: Registry) {
 }
 
 /**
- * The few standard process metrics that hold in Bun; `set` reads them now. The client library's own
- * set runs a timer for event-loop lag and reports heap spaces that do not exist here.
+ * Defines the standard process metrics that apply to Bun; `set` refreshes them. The client
+ * library's default metrics run a timer for event loop lag and report heap spaces that Bun lacks.
  */
 export function defineProcess(registry: Registry) {
   const { gauge, total } = metricsIn(registry);
@@ -32,9 +32,9 @@ export function defineProcess(registry: Registry) {
   const memory = gauge("process_resident_memory_bytes", "Resident memory size, in bytes.");
   const heap = gauge(
     "process_heap_bytes",
-    "Memory that JavaScript objects take, in bytes, those not yet collected too.",
+    "Memory used by JavaScript objects, in bytes, including garbage not yet collected.",
   );
-  gauge("process_start_time_seconds", "When the process started, in seconds since 1970.").set(
+  gauge("process_start_time_seconds", "Process start time, in seconds since the Unix epoch.").set(
     Math.round(performance.timeOrigin / 1000),
   );
   return {
@@ -48,18 +48,18 @@ export function defineProcess(registry: Registry) {
   };
 }
 
-/** Counts the answers to requests. */
+/** Counts HTTP responses. */
 export interface RequestCounter {
-  /** A request of a route class (`/kv`, `/get`, …) was answered. */
+  /** Records a response for a route class (`/kv`, `/get`, …). */
   requestAnswered(route: string, status: number): void;
 }
 
-/** The metric of requests, counted in plain numbers; `set` hands them to the registry. */
+/** Defines the request counter. `set` copies the counts to the registry. */
 export function defineRequests(registry: Registry): RequestCounter & { set(): void } {
   const counted = new Map<string, Map<number, number>>();
   const requests = metricsIn(registry).counter(
     "kvnode_http_requests_total",
-    "HTTP requests answered, by the first segment of a known route, and status.",
+    "HTTP requests served, by first path segment and status code.",
     ["route", "status"],
   );
   return {
@@ -81,13 +81,13 @@ export function defineRequests(registry: Registry): RequestCounter & { set(): vo
 }
 
 /**
- * What the log has told so far: a series for each event that it can name, those that never happened
- * as 0. `set` hands over what `counts` says now.
+ * Defines one series for each log event, including events that have not occurred. `set` copies
+ * `counts` to the registry.
  */
 export function defineEvents(registry: Registry, source: EventSource, counts: EventCounts) {
   const events = metricsIn(registry).counter(
     "kvnode_events_total",
-    "What happened, by the name that the log gives it (docs/events.md), from 0 on.",
+    "Log events, by name (see docs/events.md). Every series starts at 0.",
     ["event"],
   );
   return {

@@ -1,20 +1,20 @@
-/** What the Redis port counts, for Prometheus. */
+/** The Prometheus metrics of the Redis port. */
 import type { Registry } from "prom-client";
 import type { RedisCounts } from "../../api/service.ts";
 import { metricsIn } from "./process-metrics.ts";
 
-/** Gives the function that reads them now. */
+/** Defines the metrics and returns a function that refreshes them. */
 export function defineRedis(registry: Registry, count: () => RedisCounts): () => void {
   const { gauge, total } = metricsIn(registry);
-  const open = gauge("kvnode_redis_connections", "Open connections at the Redis port.");
+  const open = gauge("kvnode_redis_connections", "Open connections on the Redis port.");
   const refused = total(
     "kvnode_redis_connections_refused_total",
-    "Connections that the Redis port has refused at MAX_CONNECTIONS.",
+    "Redis connections refused because MAX_CONNECTIONS was reached.",
   );
-  const commands = total("kvnode_redis_commands_total", "Commands that came by the Redis port.");
+  const commands = total("kvnode_redis_commands_total", "Commands received on the Redis port.");
   const held = gauge(
     "kvnode_redis_pending_bytes",
-    "Bytes of Redis commands that wait to be carried out; PENDING_BYTES bounds them.",
+    "Bytes of Redis commands waiting to run, limited by PENDING_BYTES.",
   );
   return () => {
     const now = count();

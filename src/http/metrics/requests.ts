@@ -1,18 +1,18 @@
-/** What happens to every request and answer, whatever its route. */
+/** Middleware that applies to every request, regardless of its route. */
 import type { KvService } from "../../api/service.ts";
 import type { RequestCounter } from "./process-metrics.ts";
 
-/** Answers requests. */
+/** A request handler. */
 export type Fetch = (request: Request) => Response | Promise<Response>;
 
-/** The path of a request's URL as routers match it: with its escapes, without the query. */
+/** Returns a URL's path as routers match it: not decoded, and without the query. */
 export function pathOf(url: string): string {
   const start = url.indexOf("/", "https://".length);
   const query = url.indexOf("?", start);
   return query === -1 ? url.slice(start) : url.slice(start, query);
 }
 
-/** First segments that are counted by name; all else is `other`, or strangers could fill memory. */
+/** First path segments that get their own label. The rest are `other`, to limit memory use. */
 const COUNTED_SEGMENTS = [
   ...["kv", "status", "config", "digest", "dump", "health", "ready", "metrics", "swagger"],
   ...["set", "get", "write", "read", "put", "admin", "ping", "replicate"],
@@ -35,7 +35,7 @@ const ROUTE_CLASSES: ReadonlyMap<string, string> = new Map([
   ...COUNTED_SEGMENTS.map((segment) => [segment, `/${segment}`] as const),
 ]);
 
-/** Counts answers by route class and status. */
+/** Counts responses by route class and status. */
 export function countRequests(metrics: RequestCounter, handle: Fetch): Fetch {
   return (request) => {
     const answer = handle(request);
@@ -63,8 +63,8 @@ function routeClass(url: string): string {
 }
 
 /**
- * What a follower answers that no leader reaches may be old. So each of its answers has the header
- * `Warning: 110` (stale, RFC 7234, section 5.5.1) as long as there is reason.
+ * A follower that has lost contact with its leader may serve stale data. During that time, every
+ * response gets the header `Warning: 110` (RFC 7234, section 5.5.1).
  */
 export function addStaleWarning(service: KvService, fetch: Fetch): Fetch {
   return (request) => {

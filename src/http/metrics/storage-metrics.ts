@@ -1,24 +1,26 @@
-/** What the disk costs: each commit of a storage is measured around it, outside of the node. */
+/**
+ * Disk metrics. A wrapper around the storage measures each commit, so the node needs no metrics.
+ */
 import { Histogram, type Registry } from "prom-client";
 import type { GroupChange, Storage } from "../../api/storage.ts";
 import { metricsIn } from "./process-metrics.ts";
 
-/** From a commit on a fast disk (50 µs) to one that hangs. */
+/** Covers a commit on a fast disk (50 µs) up to a stalled one. */
 const COMMIT_BUCKETS_SECONDS = [
   0.00005, 0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5,
 ];
 
-/** Takes note of a storage's commits. */
+/** Records storage commits. */
 export interface StorageMeter {
-  /** There is a disk: its metrics are shown from now on, as 0. */
+  /** Starts exporting the disk metrics, at 0. */
   opened(): void;
-  /** A commit of so many entries has come through after so many milliseconds. */
+  /** Records a successful commit. */
   committed(elapsedMs: number, entries: number): void;
-  /** A commit has failed: nothing of it was kept. */
+  /** Records a failed commit, which stored nothing. */
   failed(): void;
 }
 
-/** The same storage, measured; one that keeps nothing has nothing to measure. */
+/** Wraps a durable storage to measure its commits. In-memory storage is returned unchanged. */
 export function measureStorage(storage: Storage, meter: StorageMeter): Storage {
   if (!storage.durable) return storage;
   meter.opened();
@@ -47,7 +49,7 @@ function countEntries(changes: readonly GroupChange[]): number {
   return count;
 }
 
-/** The metrics of a disk; in memory mode there are none. */
+/** Defines the disk metrics. They are not exported in memory mode. */
 export function defineStorage(registry: Registry): StorageMeter {
   let disk: ReturnType<typeof defineDisk> | undefined;
   return {
@@ -71,21 +73,18 @@ function defineDisk(registry: Registry) {
   return {
     seconds: new Histogram({
       name: "kvnode_storage_commit_seconds",
-      help: "Transactions on the disk, by how long each took; one holds a whole turn's writes.",
+      help: "Duration of disk commits. One commit holds all writes of an event loop turn.",
       buckets: COMMIT_BUCKETS_SECONDS,
       registers: [registry],
     }),
     entries: counter(
       "kvnode_storage_entries_total",
-      "Entries committed; divided by the commits, how many share one.",
+      "Entries committed. Divide by the number of commits for the mean batch size.",
     ),
-    failures: counter(
-      "kvnode_storage_failures_total",
-      "Commits that the disk has failed; each is tried again.",
-    ),
+    failures: counter("kvnode_storage_failures_total", "Failed disk commits. Each one is retried."),
     failed: gauge(
       "kvnode_storage_failed",
-      "1 while the disk fails and this node acknowledges nothing, else 0.",
+      "1 while the disk is failing and this node acknowledges no writes, else 0.",
     ),
   };
 }

@@ -1,6 +1,6 @@
 /**
- * `GET /swagger`: every route as OpenAPI, and a page to read and try them. The page's script comes
- * from this executable, and all that would ask or tell another host is off.
+ * `GET /swagger`: the OpenAPI document and an interactive page for it. The page's script is
+ * embedded in the executable, and every feature that would contact another host is disabled.
  */
 
 import { resolve } from "node:path";
@@ -17,7 +17,7 @@ import scalarPath from "./scalar/standalone.js.br" with { type: "file" };
 const SCRIPT_ROUTE = "/swagger/scalar.js";
 const SCRIPT_TYPE = "text/javascript; charset=utf-8";
 
-/** No fonts, assistant, telemetry, proxy or editor from elsewhere. */
+/** Disables external fonts, the assistant, telemetry, the proxy and the editor. */
 const OFFLINE_PAGE = {
   spec: { url: "/swagger/json" },
   agent: { disabled: true },
@@ -29,7 +29,7 @@ const OFFLINE_PAGE = {
   proxyUrl: "",
 };
 
-/** The browser's own lock on the page: whatever the script tries, nothing leaves this node. */
+/** Makes the browser block all requests to other hosts, whatever the script attempts. */
 const CONTENT_SECURITY_POLICY = [
   "default-src 'self'",
   "script-src 'self' 'unsafe-inline' 'unsafe-eval'",
@@ -40,7 +40,7 @@ const CONTENT_SECURITY_POLICY = [
   "form-action 'none'",
 ].join("; ");
 
-/** The page's script, from the first time that somebody asks for it. */
+/** The page's script, cached after the first request. */
 let scalar: Promise<Buffer> | undefined;
 
 interface DescribedRoute {
@@ -49,18 +49,18 @@ interface DescribedRoute {
   readonly hooks: { detail?: DocumentDecoration };
 }
 
-/** What stands above the routes. */
+/** The general information in the OpenAPI document. */
 export interface DocsOptions {
-  /** Of the executable. */
+  /** The executable's version. */
   readonly version: string;
   readonly description: string;
-  /** Every tag that a route may have; those without a route are left out. */
+  /** All tags that routes may use. Unused tags are omitted. */
   readonly tags: readonly { readonly name: string; readonly description: string }[];
-  /** How the path of a route with a wildcard is written; default: the wildcard is `{key}`. */
+  /** Path templates for wildcard routes. By default the wildcard becomes `{key}`. */
   readonly templates?: Readonly<Record<string, string>>;
 }
 
-/** The page, its script, and `/swagger/json`, which describes the given routes. */
+/** Serves the page, its script, and `/swagger/json`, which describes the given routes. */
 export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
   const { version, description, tags, templates = {} } = options;
   for (const { method, path, hooks } of routes) {
@@ -70,7 +70,7 @@ export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
   return new Elysia({ name: "docs" })
     .onBeforeHandle(({ set }) => {
       set.headers["content-security-policy"] = CONTENT_SECURITY_POLICY;
-      // The next executable at this address describes other calls.
+      // After an upgrade, the same address may describe different endpoints.
       set.headers["cache-control"] = REVALIDATE;
     })
     .get(SCRIPT_ROUTE, ({ request }) => script(request), { detail: { hide: true } })
@@ -103,11 +103,11 @@ async function script(request: Request): Promise<Response> {
 }
 
 async function unpack(path: string): Promise<Buffer> {
-  // In a bundle the path begins at the bundle.
+  // In a bundle, the path is relative to the bundle.
   return promisify(brotliDecompress)(await Bun.file(resolve(import.meta.dir, path)).bytes());
 }
 
-/** The plugin leaves out routes that end in a wildcard; they are described as `{key}`. */
+/** Describes the routes that end in a wildcard, which the plugin omits. */
 function wildcardPaths(
   routes: readonly DescribedRoute[],
   templates: Readonly<Record<string, string>>,
@@ -118,7 +118,7 @@ function wildcardPaths(
     const template = templates[path] ?? `${path.slice(0, -1)}{key}`;
     const name = method.toLowerCase();
     paths[template] ??= {};
-    // Generators make function names of it, so it has no slashes.
+    // Client generators use the ID as a function name, so it must not contain slashes.
     const operationId = `${name + path.slice(1, -2).replaceAll("/", "_")}ByKey`;
     paths[template][name] = { operationId, ...hooks.detail };
   }

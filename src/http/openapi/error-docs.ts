@@ -1,23 +1,23 @@
-/** How failed calls are described in OpenAPI: one example for each code, as a node says it. */
+/** The OpenAPI description of errors, with a realistic example for each code. */
 import { ERROR_STATUS, type ErrorCode, KvError, type Outcome } from "../../base/errors.ts";
 import { errorFields } from "../response/answers.ts";
 
 type Schema = Record<string, unknown>;
 
-/** The canonical error, as `components.schemas.Error`. */
+/** The native API's error format, published as `components.schemas.Error`. */
 export const ERROR_SCHEMA: Schema = {
   type: "object",
   required: ["error", "message"],
   additionalProperties: true,
   properties: {
-    error: { type: "string", enum: Object.keys(ERROR_STATUS), description: "Stable code." },
-    message: { type: "string", description: "One sentence that says what to do." },
+    error: { type: "string", enum: Object.keys(ERROR_STATUS), description: "A stable error code." },
+    message: { type: "string", description: "What went wrong and what to do about it." },
     outcome: {
       type: "string",
       enum: ["refused", "indeterminate"],
       description:
-        "What the failure means for the data: refused, certainly not applied and safe to retry; " +
-        "indeterminate, accepted but not confirmed.",
+        "The effect on the data. `refused`: not applied, and safe to retry. " +
+        "`indeterminate`: accepted but not confirmed, so it may have been applied.",
     },
   },
 };
@@ -28,71 +28,73 @@ export const ERROR: Schema = { $ref: "#/components/schemas/Error" };
 type Example = readonly [message: string, outcome?: Outcome | undefined, details?: Schema];
 
 const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
-  invalid_request: ["The key is empty; a key has 1 to 1,024 bytes.", "refused", { field: "key" }],
+  invalid_request: [
+    "The key is empty; a key must have 1 to 1,024 bytes.",
+    "refused",
+    { field: "key" },
+  ],
   many_partitions: [
-    "a and b are in different partitions, and a batch has one; put the same text in braces into " +
-      "both, such as {user7}/a and {user7}/b.",
+    "a and b are in different partitions, but a batch must stay in one; give both keys the " +
+      "same tag in braces, such as {user7}/a and {user7}/b.",
     "refused",
     { keys: ["a", "b"] },
   ],
   unauthenticated: [
-    "The token is unknown here or was revoked; send a valid one as Authorization: Bearer TOKEN.",
+    "The token is unknown or was revoked; send a valid one as Authorization: Bearer TOKEN.",
     "refused",
   ],
-  forbidden: ["The token shop has the role read; use one with write.", "refused"],
+  forbidden: ["The token shop has the role read; use one with the role write.", "refused"],
   not_leader: [
-    "This node is a follower; ask the leader at http://127.0.0.1:5000.",
+    "This node is a follower; send the request to the leader at http://127.0.0.1:5000.",
     "refused",
     { leader: "http://127.0.0.1:5000" },
   ],
-  not_follower: [
-    "This node is the leader, and only followers take entries made by hand.",
-    "refused",
-  ],
+  not_follower: ["This node is the leader; only followers accept manual entries.", "refused"],
   foreign_page: [
-    "A page of https://example.org asked for this; use kvnode's own page or command instead.",
+    "A page from https://example.org sent this cross-site request; use kvnode's own page or " +
+      "CLI instead.",
     "refused",
   ],
   not_found: ["There is no such key.", undefined, { key: "greeting", version: "1.42" }],
   method_not_allowed: ["POST is not allowed here; allowed: GET.", "refused", { allow: ["GET"] }],
   unsafe: [
-    "Acknowledged writes could be lost if this node led now: start http://127.0.0.1:5002.",
+    "Promoting this node could lose acknowledged writes; start http://127.0.0.1:5002 first.",
     "refused",
     { missing: ["http://127.0.0.1:5002"] },
   ],
   id_taken: [
-    "The id w1 belongs to the worker at http://worker1:8001: give this one another NODE_ID.",
+    "The ID w1 belongs to the worker at http://worker1:8001; give this worker a different " +
+      "NODE_ID.",
     "refused",
     { reason: "id_taken" },
   ],
   not_member: [
-    "This worker keeps no copy of partition 7; the controller's /map says who does.",
+    "This worker has no replica of partition 7; the controller's /map lists the workers that do.",
     "refused",
     { partition: 7 },
   ],
   not_empty: [
-    "There are keys here already, and a backup is restored only where there are none: begin with " +
-      "an empty group or cluster.",
+    "The store already contains keys; restore the backup into an empty group or cluster.",
     "refused",
   ],
   upgrade_first: [
-    "http://127.0.0.1:5002 runs a kvnode that can't keep this; upgrade it first.",
+    "http://127.0.0.1:5002 runs a kvnode version that does not support this; upgrade it first.",
     "refused",
     { nodes: ["http://127.0.0.1:5002"] },
   ],
   settled_void: [
-    "POST /settle has declared this request void, so it is not carried out; send it anew with " +
-      "another Idempotency-Key if it is still wanted.",
+    "POST /settle declared this request void, so it was not applied; to retry it, use a new " +
+      "Idempotency-Key.",
     "refused",
   ],
   condition_failed: [
-    "The condition on the key does not hold: version 1.43 stands. Nothing was changed; read it " +
-      "and decide anew.",
+    "The precondition failed: the key has version 1.43. Nothing was changed; read the key " +
+      "and try again.",
     "refused",
     { key: "greeting", version: "1.43", value: "hello" },
   ],
   key_reused: [
-    "This Idempotency-Key belongs to another request; use a new key for each request.",
+    "This Idempotency-Key was used for a different request; use a new key for each request.",
     "refused",
   ],
   too_large: [
@@ -111,16 +113,16 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     },
   ],
   recovering: [
-    "This node holds nothing yet; read at another one, or again when it is up to date.",
+    "This node has no data yet; read from another node, or try again when it has caught up.",
     "refused",
   ],
   overloaded: [
-    "Too many writes wait for their followers; write again in a moment, or raise PENDING_BYTES.",
+    "Too many writes are waiting for followers; try again soon, or raise PENDING_BYTES.",
     "refused",
   ],
   storage_failed: [
-    "The disk of /data/kvnode.db is full (ENOSPC); make room on it. This node goes on by itself " +
-      "when that is mended.",
+    "The disk that holds /data/kvnode.db is full (ENOSPC); free some space. The node then " +
+      "resumes automatically.",
     "refused",
   ],
   stopping: [
@@ -128,49 +130,49 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     "refused",
   ],
   quorum_timeout: [
-    "2 of 3 followers confirmed within 2000 ms; the write may survive, so read the key before " +
-      "you write it again.",
+    "2 of 3 followers acknowledged within 2000 ms; the write may have been applied, so read " +
+      "the key before you retry.",
     "indeterminate",
     { acks: 2, required: 3, version: "1.42" },
   ],
   quorum_unreachable: [
-    "Followers were lost and 3 confirmations can't be reached any more, 2 came; the write may " +
-      "survive, so read the key before you write it again.",
+    "Followers disconnected after 2 of 3 required acknowledgements; the write may have been " +
+      "applied, so read the key before you retry.",
     "indeterminate",
     { acks: 2, required: 3, version: "1.42" },
   ],
   leader_changed: [
-    "This node leads no more, 2 of 3 followers had confirmed; the write may survive, so read the " +
-      "key at the new leader before you write it again.",
+    "This node lost leadership after 2 of 3 followers acknowledged; the write may have been " +
+      "applied, so read the key from the new leader before you retry.",
     "indeterminate",
     { acks: 2, required: 3, version: "1.42" },
   ],
   leader_unreachable: [
-    "The leader at http://127.0.0.1:5000 did not answer; try again, or read with level=local.",
+    "The leader at http://127.0.0.1:5000 did not respond; try again, or read with level=local.",
     undefined,
     { leader: "http://127.0.0.1:5000" },
   ],
   forward_lost: [
-    "http://worker1:8001 was sent the write and did not answer; it may survive, so read the key " +
-      "before you write it again.",
+    "The write was sent to http://worker1:8001, which did not respond; it may have been " +
+      "applied, so read the key before you retry.",
     "indeterminate",
     { partition: 7, primary: "http://worker1:8001" },
   ],
   worker_unreachable: [
-    "The worker w1 at http://worker1:8001 did not answer; is it running?",
+    "The worker w1 at http://worker1:8001 did not respond; check that it is running.",
     undefined,
     { worker: "w1", address: "http://worker1:8001" },
   ],
-  internal: ["Something went wrong inside the node; its log says more."],
+  internal: ["An internal error occurred; see the node's log for details."],
 };
 
-/** An error of that code, as a node might answer with it. */
+/** Returns an example error with the given code. */
 export function exampleOf(code: ErrorCode): KvError {
   const [message, outcome, details = {}] = EXAMPLES[code];
   return new KvError({ code, message, details, ...(outcome === undefined ? {} : { outcome }) });
 }
 
-/** The answers to canonical errors, by status; those of one status share an answer. */
+/** Describes the error responses by status. Codes with the same status share one response. */
 export function errorAnswers(codes: readonly ErrorCode[]): Record<string, Schema> {
   const byStatus = Map.groupBy(codes, (code) => ERROR_STATUS[code]);
   const answers = [...byStatus].map(([status, group]) => {

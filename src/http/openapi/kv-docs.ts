@@ -1,15 +1,19 @@
-/** How the calls on one key and the list are described in OpenAPI. */
+/** The OpenAPI descriptions of the single-key endpoints and the key list. */
 import type { Deleted, Entry, Written } from "../../api/answers.ts";
 import { ANY_VALUE, closedObject, describeRoute, KEY_IN_PATH, schemaOf } from "./openapi.ts";
 import { IF_MATCH, PRECONDITION_ERRORS, PRECONDITION_HEADERS, TTL } from "./precondition-docs.ts";
 
-const ETAG = { etag: "The version as entity tag." };
+const ETAG = { etag: "The version as an entity tag." };
 export const VERSION = { type: "string", description: "epoch.sequence", example: "1.42" };
 
 /** The fields that describe a stored value. */
 export const STORED = {
   value: { description: "Any JSON value; absent if the key holds bytes." },
-  base64: { type: "string", format: "byte", description: "Instead of `value`: the key's bytes." },
+  base64: {
+    type: "string",
+    format: "byte",
+    description: "Replaces `value` if the key holds bytes.",
+  },
   ttl: { type: "string", description: "The remaining time to live, if any.", example: "30s" },
 };
 
@@ -18,16 +22,16 @@ const WRITTEN = {
 } satisfies Written;
 const WRITTEN_FIELDS = {
   version: VERSION,
-  acks: { description: "Followers that hold the entry by now." },
-  required: { description: "The write quorum that held for this write." },
-  node: { description: "Who answered." },
+  acks: { description: "The number of followers that have stored the write so far." },
+  required: { description: "The write quorum that applied to this write." },
+  node: { description: "The node that handled the write." },
 };
 
-/** No write and no confirmed read is possible now. */
+/** Errors for when writes and linearizable reads are temporarily unavailable. */
 export const UNAVAILABLE = [
   ...(["not_enough_replicas", "recovering", "overloaded", "storage_failed", "stopping"] as const),
 ];
-/** The write may have been applied. */
+/** Errors after which the write may have been applied. */
 export const INDETERMINATE = [
   ...(["quorum_timeout", "quorum_unreachable", "leader_changed", "forward_lost"] as const),
 ];
@@ -42,16 +46,17 @@ export const PUT_DOC = describeRoute({
   tag: "keys",
   summary: "Write a value",
   description:
-    "Answers when the write quorum has acknowledged. 400, 403, 413 and 503 mean that nothing was " +
-    "applied; 504 means that the write may survive. Leader only; in a partitioned cluster any " +
-    "worker takes it and sends it on to the key's primary. Of a field that stands twice the last " +
-    "one counts. The body may come as gzip, deflate, br or zstd. With `?raw` it is the value, " +
-    "byte for byte.",
+    "Responds once the write quorum has acknowledged the write. 400, 403, 413 and 503 mean " +
+    "that nothing was applied; 504 means that the write may have been applied. Send it to " +
+    "the leader. In a partitioned cluster, any worker accepts it and forwards it to the " +
+    "key's primary. If a field appears twice, the last one is used. The body may be " +
+    "compressed with gzip, deflate, br or zstd. With `?raw`, the body itself is stored as " +
+    "the value, byte for byte.",
   parameters: [KEY_IN_PATH, ...PRECONDITION_HEADERS],
   body: PUT_BODY,
   answers: {
     200: {
-      description: "Acknowledged: the leader and at least `required` followers hold it.",
+      description: "Acknowledged: the leader and at least `required` followers have stored it.",
       schema: schemaOf(WRITTEN, Object.keys(WRITTEN), WRITTEN_FIELDS),
       example: WRITTEN,
     },
@@ -71,17 +76,18 @@ export const GET_DOC = describeRoute({
   tag: "keys",
   summary: "Read a value",
   description:
-    "`local` answers what this node holds now, which may be stale at a follower. `linearizable` " +
-    "answers what is committed, confirmed by the group after the request came; a follower sends " +
-    "it on to the leader, a worker to the key's primary.",
+    "A `local` read returns this node's current value, which may be stale on a follower. A " +
+    "`linearizable` read returns the committed value, confirmed by the group after the " +
+    "request arrived. A follower forwards it to the leader, and a worker to the key's " +
+    "primary.",
   parameters: [
     KEY_IN_PATH,
     {
       name: "level",
       in: "query",
       description:
-        "How fresh the answer must be: by default local (see READ_LEVEL), and at a worker of a " +
-        "partitioned cluster linearizable.",
+        "The consistency level. The default is local (see READ_LEVEL), or linearizable in a " +
+        "partitioned cluster.",
       example: "local",
       schema: { type: "string", enum: ["local", "linearizable"] },
     },
@@ -89,15 +95,15 @@ export const GET_DOC = describeRoute({
       name: "atleast",
       in: "query",
       description:
-        "A version that a write was answered with: a local read waits until this node holds it.",
+        "A version returned by a write. A local read waits until this node has that version.",
       example: "1.1",
     },
     {
       name: "wait",
       in: "query",
       description:
-        "How long to wait until another value is committed than that of `If-None-Match` (then " +
-        "304), or until there is one. At most 10m.",
+        "How long to wait for a committed version other than the one in `If-None-Match`, or " +
+        "for the key to exist. Returns 304 if the version is unchanged by then. At most 10m.",
       example: "30s",
     },
     {
@@ -112,7 +118,8 @@ export const GET_DOC = describeRoute({
     {
       name: "if-none-match",
       in: "header",
-      description: "An ETag that the client has: 304 without a body while it holds.",
+      description:
+        "An ETag that the client has cached. Returns 304 without a body if it is still current.",
       example: '"1.41"',
     },
   ],
@@ -126,13 +133,13 @@ export const GET_DOC = describeRoute({
         warning: {
           type: "string",
           description:
-            "Where no leader reaches the follower that answers: why this may be old. Each of " +
-            "its answers says so in the header Warning, too.",
+            "Present if the follower has lost contact with the leader; explains why the " +
+            "value may be stale. All of its responses then also have a Warning header.",
         },
       }),
       example: READ,
     },
-    304: { description: "The client's version still holds.", headers: ETAG },
+    304: { description: "The client's version is still current.", headers: ETAG },
   },
   errors: [
     "invalid_request",
@@ -150,15 +157,18 @@ const DELETED = { ...WRITTEN, version: "1.43", existed: true } satisfies Deleted
 
 export const DELETE_DOC = describeRoute({
   tag: "keys",
-  summary: "Remove a key",
-  description: "As a write. An absent key costs no write; `existed` says which it was.",
+  summary: "Delete a key",
+  description:
+    "Behaves like a write. Deleting an absent key writes nothing; `existed` tells you whether " +
+    "the key was present.",
   parameters: [KEY_IN_PATH, ...PRECONDITION_HEADERS],
   answers: {
     200: {
-      description: "Acknowledged: the key is gone at the leader and at least `required` followers.",
+      description:
+        "Acknowledged: the key is deleted on the leader and at least `required` followers.",
       schema: schemaOf(DELETED, Object.keys(WRITTEN), {
         ...WRITTEN_FIELDS,
-        version: { ...VERSION, nullable: true, description: "Of the tombstone, if there is one." },
+        version: { ...VERSION, nullable: true, description: "The tombstone's version, if any." },
       }),
       example: DELETED,
     },
@@ -175,22 +185,22 @@ export const LIST_DOC = describeRoute({
   tag: "keys",
   summary: "List keys in order",
   description:
-    "A page may hold fewer than `limit` keys; go on with `after` = `next` until null. A worker " +
-    "lists all partitions, each as its primary has it now.",
+    "A page may contain fewer than `limit` keys. Pass `next` as `after` until `next` is " +
+    "null. A worker lists all partitions, reading each from its primary.",
   parameters: [
-    { name: "prefix", in: "query", description: "Only keys that begin so.", example: "user:" },
-    { name: "after", in: "query", description: "Only keys behind this one.", example: "user:7" },
+    { name: "prefix", in: "query", description: "Only keys with this prefix.", example: "user:" },
+    { name: "after", in: "query", description: "Only keys after this one.", example: "user:7" },
     {
       name: "limit",
       in: "query",
-      description: "Most keys in the page.",
+      description: "The maximum number of keys in the page.",
       example: 100,
       schema: { type: "integer", minimum: 1, maximum: 1000, default: 100 },
     },
   ],
   answers: {
     200: {
-      description: "A page of live keys in the order of their code points.",
+      description: "A page of live keys in code point order.",
       schema: {
         type: "object",
         required: ["items", "next"],

@@ -1,11 +1,11 @@
-/** Short ways to describe a route for OpenAPI; the descriptions stand beside the routes. */
+/** Helpers for describing routes in OpenAPI. Most descriptions are next to their routes. */
 import type { DocumentDecoration } from "elysia";
 import type { ErrorCode } from "../../base/errors.ts";
 import { errorAnswers } from "./error-docs.ts";
 
 type Schema = Record<string, unknown>;
 
-/** A parameter in the path or in the query, always a text on the wire. */
+/** A path, query or header parameter. It is always a string on the wire. */
 export interface ParameterDoc {
   readonly name: string;
   readonly in: "path" | "query" | "header";
@@ -15,14 +15,14 @@ export interface ParameterDoc {
   readonly schema?: Schema;
 }
 
-/** What a call answers with one status. */
+/** An endpoint's response for one status code. */
 export interface AnswerDoc {
   readonly description: string;
   readonly example?: unknown;
   readonly schema?: Schema;
   /** Default: JSON. */
   readonly contentType?: string;
-  /** Names of headers, each with its meaning. */
+  /** Response headers, each with its description. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
@@ -36,16 +36,16 @@ export interface RouteDoc {
     readonly example: unknown;
     readonly required?: boolean;
   };
-  /** By status, the errors left out. */
+  /** Responses by status code, excluding those in `errors`. */
   readonly answers: Readonly<Record<number, AnswerDoc>>;
-  /** Canonical errors; each falls under the status of its code. */
+  /** Native error codes. Each is listed under its HTTP status. */
   readonly errors?: readonly ErrorCode[];
 }
 
 /** Any JSON value. */
 export const ANY_VALUE: Schema = { description: "Any JSON value." };
 
-/** Any JSON object. Generators take a bare `type: "object"` for one that has no fields. */
+/** Any JSON object. Client generators treat a bare `type: "object"` as having no fields. */
 export const ANY_OBJECT: Schema = { type: "object", additionalProperties: true };
 
 /** An object with these fields and no others. */
@@ -59,13 +59,14 @@ export const KEY_IN_PATH: ParameterDoc = {
   in: "path",
   required: true,
   description:
-    "1 to 1,024 bytes of UTF-8. Slashes may stand as they are, a backslash is %5C; send `.` or " +
-    "`..` between slashes with %2F (`a%2F..%2Fb`), since clients resolve them otherwise. A key " +
-    "of exactly `.` or `..` goes into the query behind an empty path key: `/kv/?key=..`.",
+    "1 to 1,024 bytes of UTF-8. Slashes need no escaping; write a backslash as %5C. Escape " +
+    "the slashes around a `.` or `..` segment as %2F (`a%2F..%2Fb`), or clients will " +
+    "normalize the path. To use the key `.` or `..` itself, leave the path key empty and " +
+    "use the query: `/kv/?key=..`.",
   example: "greeting",
 };
 
-/** Turns a description into what Elysia and OpenAPI want. */
+/** Converts a route description to the form that Elysia and OpenAPI expect. */
 export function describeRoute(doc: RouteDoc): DocumentDecoration {
   const responses: Record<string, unknown> = errorAnswers(doc.errors ?? []);
   for (const [status, answer] of Object.entries(doc.answers)) {
@@ -106,9 +107,9 @@ function toResponse(answer: AnswerDoc): Schema {
 }
 
 /**
- * A schema read off an example: every field has the type of what stands there, and a `value` is any
- * JSON. `more` says what an example can't: null, a list of words, a meaning, fields that are not
- * always there.
+ * Infers a schema from an example. Each field gets the type of its example, except that `value` is
+ * any JSON. `more` adds what an example can't show: nullability, enums, descriptions and optional
+ * fields.
  */
 export function schemaOf(
   example: object,
@@ -128,7 +129,7 @@ function typeOf(value: unknown): Schema {
   return { type: Number.isInteger(value) ? "integer" : typeof value };
 }
 
-/** An answer whose schema is read off its example. */
+/** Describes a response whose schema is inferred from its example. */
 export function answerLike(
   description: string,
   example: object,

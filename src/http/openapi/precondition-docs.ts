@@ -1,6 +1,6 @@
-/** How the terms of a write are described in OpenAPI. */
+/** The OpenAPI descriptions of preconditions, idempotency keys and TTLs. */
 
-/** A header that any write takes. */
+/** Accepted by every write. */
 export const IDEMPOTENCY_KEY = {
   name: "idempotency-key",
   in: "header",
@@ -10,27 +10,30 @@ export const IDEMPOTENCY_KEY = {
   example: "b1f6c1d2-7a6e-4f0e-9a57-0d2f3a9a1c55",
 } as const;
 
-/** A header of requests for one key. */
+/** Accepted by single-key requests. */
 export const IF_MATCH = {
   name: "if-match",
   in: "header",
-  description: "Only if the key has one of these versions, or with `*` any. Weak tags never match.",
+  description:
+    "Proceed only if the key has one of these versions, or with `*`, if it exists. Weak tags " +
+    "never match.",
   example: '"1.42"',
 } as const;
 
-/** Headers of writes to one key. */
+/** Accepted by single-key writes. */
 export const PRECONDITION_HEADERS = [
   IF_MATCH,
   {
     name: "if-none-match",
     in: "header",
-    description: "Only if the key has none of these versions, or with `*` does not exist.",
+    description:
+      "Proceed only if the key has none of these versions, or with `*`, if it does not exist.",
     example: "*",
   } as const,
   IDEMPOTENCY_KEY,
 ];
 
-/** A text with a unit. */
+/** A duration string with a unit. */
 export const TTL = {
   type: "string",
   nullable: true,
@@ -38,7 +41,7 @@ export const TTL = {
   example: "30s",
 };
 
-/** Refusals that only changes with terms know. */
+/** Errors that only writes with a precondition, TTL or idempotency key can return. */
 export const PRECONDITION_ERRORS = [
   ...(["condition_failed", "upgrade_first", "settled_void", "key_reused"] as const),
 ];

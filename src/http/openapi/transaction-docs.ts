@@ -1,4 +1,4 @@
-/** How conditional changes, batches and settled doubts are described in OpenAPI. */
+/** The OpenAPI descriptions of `PATCH /kv/{key}`, `POST /batch` and `POST /settle`. */
 import type { BatchAnswer, Confirmed, Entry, Settled } from "../../api/answers.ts";
 import { OPERATIONS_MAX } from "../request/batch-body.ts";
 import { INDETERMINATE, STORED, UNAVAILABLE, VERSION } from "./kv-docs.ts";
@@ -24,11 +24,11 @@ const PATCHED = {
 
 export const PATCH_DOC = describeRoute({
   tag: "keys",
-  summary: "Add to a number, or renew a time to live",
+  summary: "Increment a number or renew a TTL",
   description:
-    "`add` takes a whole number; an absent key is 0, and its time to live stays unless `ttl` " +
-    "stands beside it. `ttl` alone renews the time to live (null removes it) and keeps value and " +
-    "version.",
+    "`add` takes a whole number, and treats an absent key as 0. It keeps the key's TTL " +
+    "unless you also send `ttl`. `ttl` alone renews the TTL (null removes it) and keeps the " +
+    "value and version.",
   parameters: [KEY_IN_PATH, ...PRECONDITION_HEADERS],
   body: {
     schema: {
@@ -40,7 +40,7 @@ export const PATCH_DOC = describeRoute({
   },
   answers: {
     200: {
-      description: "What stands there now.",
+      description: "The key after the change.",
       schema: schemaOf(PATCHED, ["key", "version", "acks", "required", "node"], {
         ...STORED,
         version: VERSION,
@@ -103,12 +103,13 @@ const DONE = {
 
 export const BATCH_DOC = describeRoute({
   tag: "keys",
-  summary: "Change several keys, all or nothing",
+  summary: "Change several keys atomically",
   description:
-    "Conditions name a key and `version`, `exists` or `value`. Operations apply in order under " +
-    "one version: `put` with `value` (or `base64`) and `ttl`, `delete`, `add` with `by`, `get`, " +
-    "`renew` with `ttl`. Up to 1,000 operations and 4 MiB. In a partitioned cluster all keys " +
-    "must be in one partition: a part in braces chooses it.",
+    "Each precondition in `if` has a key and one of `version`, `exists` and `value`. The " +
+    "operations in `do` apply in order under one version: `put` with `value` (or `base64`) " +
+    "and `ttl`, `delete`, `add` with `by`, `get`, and `renew` with `ttl`. The limits are " +
+    "1,000 operations and 4 MiB. In a partitioned cluster all keys must be in one " +
+    "partition; give them the same tag in braces.",
   parameters: [IDEMPOTENCY_KEY],
   body: {
     schema: closedObject(["do"], {
@@ -119,7 +120,7 @@ export const BATCH_DOC = describeRoute({
   },
   answers: {
     200: {
-      description: "All of it is done; a result for each operation, in order.",
+      description: "The batch was applied. There is one result per operation, in order.",
       schema: schemaOf(DONE, Object.keys(DONE), {
         version: { ...VERSION, nullable: true },
         results: { type: "array", items: RESULT },
@@ -134,11 +135,12 @@ const OUTCOMES = ["applied", "void", "unknown"] satisfies Settled["outcome"][];
 
 export const SETTLE_DOC = describeRoute({
   tag: "keys",
-  summary: "Find out what became of a request",
+  summary: "Find out whether a request was applied",
   description:
-    "For a request with an idempotency key whose answer was lost. `void` is final: should the " +
-    "request arrive later, it is refused. `unknown` where its key may have been forgotten; `age` " +
-    "(how long ago it was sent) makes that rarer.",
+    "Use this if you lost the response to a request with an idempotency key. `void` is " +
+    "final: if the request arrives later, it is refused. `unknown` means that the " +
+    "idempotency key may have expired; sending `age` (how long ago you sent the request) " +
+    "makes this less likely.",
   body: {
     schema: {
       type: "object",
@@ -146,7 +148,7 @@ export const SETTLE_DOC = describeRoute({
       additionalProperties: false,
       properties: {
         idempotencyKey: { type: "string" },
-        key: { type: "string", description: "A key that the request named." },
+        key: { type: "string", description: "Any key used in the request." },
         age: { type: "string", example: "5s" },
       },
     },
@@ -154,7 +156,7 @@ export const SETTLE_DOC = describeRoute({
   },
   answers: {
     200: {
-      description: "What became of it, for good.",
+      description: "The final outcome of the request.",
       schema: {
         type: "object",
         required: ["outcome"],

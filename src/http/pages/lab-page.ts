@@ -1,7 +1,7 @@
 /**
- * The page on which people break a cluster of their own machine, and who may use it: a browser on
- * this machine that shows this very page. A name of another site that leads here (DNS rebinding)
- * stands in `Host`, and is refused; see also foreign-pages.ts.
+ * The page for injecting faults into a local cluster. Only a browser on this machine may use it,
+ * and only from this page. In a DNS rebinding attack `Host` holds another site's name, so the
+ * request is rejected. See also server/cross-site.ts.
  */
 import { refusal } from "../../base/errors.ts";
 import icon from "../../ui/icon.svg" with { type: "text" };
@@ -35,10 +35,10 @@ const PARTS: Readonly<Record<string, PagePart>> = {
   "/ui/icon.svg": { text: () => icon, type: "image/svg+xml" },
 };
 
-/** Answers a request that is its own; undefined for all others. */
+/** Handles a request, or returns undefined if the request is not for this handler. */
 export type LabHandler = (request: Request) => Promise<Response | undefined>;
 
-/** The page, its parts and what these handlers answer. */
+/** Serves the page, its assets and the routes of the given handlers. */
 export function labPage(handlers: readonly LabHandler[]): Fetch {
   const answer = refuseCrossSiteWrites(async (request) => {
     const { pathname } = new URL(request.url);
@@ -55,12 +55,12 @@ export function labPage(handlers: readonly LabHandler[]): Fetch {
       const answered = await handler(request);
       if (answered !== undefined) return answered;
     }
-    return errorAnswer(refusal("not_found", "There is nothing here; the page is at /."));
+    return errorAnswer(refusal("not_found", "This path does not exist; the page is at /."));
   });
   return (request) => {
     const host = request.headers.get("host") ?? "";
     if (THIS_MACHINE.test(host)) return answer(request);
-    const message = `This page is for this machine alone, not for ${JSON.stringify(host)}.`;
+    const message = `This page is only available on localhost, not on ${JSON.stringify(host)}.`;
     return errorAnswer(refusal("foreign_page", message));
   };
 }

@@ -1,9 +1,9 @@
-/** The scripts of the pages, each as one text. */
+/** Bundles the script of each web page into one string. */
 
-/** Set in what is built for people (scripts/program.ts); the sources alone don't have them. */
+/** Defined in release builds (scripts/program.ts), but not when running from source. */
 declare const KVNODE_PAGE_SCRIPTS: Readonly<Record<PageScript, string>> | undefined;
 
-/** What a browser runs, by where it begins. */
+/** The entry point of each browser script. */
 const ENTRIES = {
   page: "ui/main.ts",
   stories: "ui/stories/main.ts",
@@ -14,7 +14,7 @@ export type PageScript = keyof typeof ENTRIES;
 
 const bundled = new Map<PageScript, Promise<string>>();
 
-/** What was built in, else bundled when it is first asked for. */
+/** Returns the embedded script, or bundles it on first use. */
 export function pageScript(name: PageScript): Promise<string> {
   if (typeof KVNODE_PAGE_SCRIPTS !== "undefined") return Promise.resolve(KVNODE_PAGE_SCRIPTS[name]);
   const script = bundled.get(name) ?? bundle(ENTRIES[name]);
@@ -22,7 +22,7 @@ export function pageScript(name: PageScript): Promise<string> {
   return script;
 }
 
-/** All of them, to be built in. */
+/** Bundles all scripts for embedding in the executable. */
 export async function bundlePageScripts(): Promise<Readonly<Record<string, string>>> {
   const scripts = Object.entries(ENTRIES).map(async ([name, entry]) => [name, await bundle(entry)]);
   return Object.fromEntries(await Promise.all(scripts));
@@ -32,12 +32,12 @@ async function bundle(entry: string): Promise<string> {
   const { outputs, logs } = await Bun.build({
     entrypoints: [`${import.meta.dir}/../../${entry}`],
     target: "browser",
-    // Not as a module: browsers load none from a file, and the stories may be one.
+    // Browsers do not load modules from file URLs, and the stories can be opened as a file.
     format: "iife",
     minify: true,
     throw: false,
   });
   const [script] = outputs;
-  if (script === undefined) throw new Error(`A page's script can't be bundled: ${logs.join()}`);
+  if (script === undefined) throw new Error(`Could not bundle a page script: ${logs.join()}`);
   return await script.text();
 }

@@ -1,4 +1,4 @@
-/** The page of stories at `/stories`, the same at every node and in a folder of files. */
+/** The stories page. Every node serves it at `/stories`, and it can be exported as static files. */
 import { Elysia } from "elysia";
 import base from "../../ui/styles/base.css" with { type: "text" };
 import forms from "../../ui/styles/forms.css" with { type: "text" };
@@ -10,7 +10,7 @@ import { describeRoute } from "../openapi/openapi.ts";
 import { pageScript } from "./page-script.ts";
 import { PAGE_HEADERS, type PagePart, part, SCRIPT_TYPE, STYLE_TYPE } from "./ui.ts";
 
-/** What the document loads, by the name that stands in it. */
+/** The page's assets, by file name. */
 export const STORY_PARTS = {
   "stories.js": { text: () => pageScript("stories"), type: SCRIPT_TYPE },
   "stories.css": {
@@ -28,10 +28,10 @@ export function stories() {
       {
         detail: describeRoute({
           tag: "operation",
-          summary: "Replication stories",
+          summary: "View the replication stories",
           description:
-            "A page for a browser. It shows, message by message, how replication behaves, how " +
-            "each of the mistakes that the simulator knows breaks a promise, and what prevents it.",
+            "A web page that replays replication message by message. It shows how each of " +
+            "the simulator's injected bugs violates a guarantee, and what prevents that.",
           answers: {
             200: {
               description: "The page.",
@@ -46,7 +46,9 @@ export function stories() {
     .get("/ui/stories.css", ({ request }) => part(request, STORY_PARTS["stories.css"]), hidden);
 }
 
-/** The HTML, with where its parts are, and the page that it leads back to. */
+/**
+ * Returns the HTML. `parts` is the base URL of the assets, and `home` the target of the back link.
+ */
 export function storiesDocument(where: { readonly parts: string; readonly home?: string }): string {
   const { parts, home } = where;
   const back = home === undefined ? "" : ` data-home="${home}"`;
@@ -62,7 +64,7 @@ export function storiesDocument(where: { readonly parts: string; readonly home?:
     <script defer src="${parts}stories.js"></script>
   </head>
   <body>
-    <noscript>This page needs its script.</noscript>
+    <noscript>This page requires JavaScript.</noscript>
   </body>
 </html>
 `;

@@ -1,4 +1,4 @@
-/** The page in the browser: its document at `/`, its parts below `/ui/`, all from this process. */
+/** Serves the web page at `/` and its assets under `/ui/`. */
 import { Elysia } from "elysia";
 import icon from "../../ui/icon.svg" with { type: "text" };
 import base from "../../ui/styles/base.css" with { type: "text" };
@@ -14,7 +14,7 @@ import { tagOf, unchanged } from "../request/entity-tags.ts";
 import { REVALIDATE } from "../response/answers.ts";
 import { pageScript } from "./page-script.ts";
 
-/** The browser's own lock on the page: nothing comes from or goes to anybody but this node. */
+/** Makes the browser block all traffic to and from hosts other than this node. */
 const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -29,7 +29,7 @@ const POLICY = [
 ].join("; ");
 
 const SHARED_HEADERS = {
-  // Asked for again each time, since the next executable at this address brings another page.
+  // Revalidate on every use, because the page changes when the node is upgraded.
   "cache-control": REVALIDATE,
   "x-content-type-options": "nosniff",
 };
@@ -42,10 +42,10 @@ export const PAGE_HEADERS = {
   vary: "accept",
 };
 
-/** In the order in which they may overrule one another. */
+/** Later style sheets override earlier ones. */
 const STYLES = [base, forms, frame, tables, map, lab, writeTrace, changes, phone].join("\n");
 
-/** What a page is made of beside its document. */
+/** An asset of a page: a script, style sheet or image. */
 export interface PagePart {
   readonly text: () => string | Promise<string>;
   readonly type: string;
@@ -58,7 +58,7 @@ const SCRIPT: PagePart = { text: () => pageScript("page"), type: SCRIPT_TYPE };
 const STYLE: PagePart = { text: () => STYLES, type: STYLE_TYPE };
 const ICON: PagePart = { text: () => icon, type: "image/svg+xml" };
 
-/** The parts of the page. */
+/** The routes for the page's assets. */
 export function ui() {
   const hidden = { detail: { hide: true } } as const;
   return new Elysia({ name: "ui" })
@@ -67,13 +67,13 @@ export function ui() {
     .get("/ui/icon.svg", ({ request }) => part(request, ICON), hidden);
 }
 
-/** The page where the client prefers one to a text, as browsers do and curl does not. */
+/** Returns the page if the client accepts HTML, as browsers do and curl does not. */
 export function pageFor(request: Request, kind: PageKind): Response | undefined {
   if (!wantsPage(request.headers.get("accept") ?? "")) return undefined;
   return new Response(pageDocument(kind), { headers: PAGE_HEADERS });
 }
 
-/** Answers with a part, or says that the browser has it. */
+/** Responds with an asset, or with 304 if the browser has it cached. */
 export async function part(request: Request, { text: read, type }: PagePart): Promise<Response> {
   const text = await read();
   const headers = { ...SHARED_HEADERS, etag: tagOf(text) };
@@ -83,7 +83,7 @@ export async function part(request: Request, { text: read, type }: PagePart): Pr
   );
 }
 
-/** Whether `text/html` is named and not refused (RFC 9110, "Accept"); `*` alone is anybody. */
+/** Whether Accept lists `text/html` with a nonzero weight (RFC 9110). Wildcards do not count. */
 function wantsPage(accept: string): boolean {
   return accept.split(",").some((range) => {
     const [type = "", ...parameters] = range.split(";").map((each) => each.trim().toLowerCase());
@@ -91,15 +91,14 @@ function wantsPage(accept: string): boolean {
   });
 }
 
-/** A partitioned cluster, at its controller; or a leader/follower group, at any of its nodes. */
+/** `cluster` is the page of a controller, and `group` the page of a group member. */
 export type PageKind = "cluster" | "group";
 
-/** The HTML of a page of that kind. */
 function pageDocument(kind: PageKind): string {
   return documentOf({ part: "page", title: "kvnode", kind });
 }
 
-/** The HTML of a page whose script and styles are the parts of this name. */
+/** Returns the HTML of a page that loads the script and style sheet named `part`. */
 export function documentOf(options: {
   readonly part: string;
   readonly title: string;
@@ -118,7 +117,7 @@ export function documentOf(options: {
     <script defer src="/ui/${part}.js"></script>
   </head>
   <body>
-    <noscript>This page needs its script. Without it, see /swagger for the calls.</noscript>
+    <noscript>This page requires JavaScript. The HTTP API is described at /swagger/json.</noscript>
   </body>
 </html>
 `;

@@ -1,4 +1,4 @@
-/** `GET /lab/write`: one write under the microscope, at the leader. */
+/** `GET /lab/write`: the trace of one write on the leader. */
 import { Elysia } from "elysia";
 import type { SeenWrite, WriteTrace } from "../../api/write-trace.ts";
 import { formatDuration } from "../../base/duration.ts";
@@ -9,7 +9,7 @@ import type { HttpParts } from "../parts.ts";
 import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 
-/** What became of the last write, copy by copy. */
+/** Returns the timeline of the last traced write at each follower. */
 export function writeTrace({ service }: HttpParts) {
   return new Elysia({ name: "write-trace" }).get(
     "/lab/write",
@@ -19,8 +19,8 @@ export function writeTrace({ service }: HttpParts) {
         throw new KvError({
           code: "not_found",
           message:
-            "A worker of a partitioned cluster has no write under the microscope; " +
-            "`kvnode cluster` starts a group whose leader has one.",
+            "Workers of a partitioned cluster do not trace writes; use the leader of a " +
+            "group, such as one started by `kvnode cluster`.",
         });
       }
       return jsonOf(answerOf(service.lookAtWrite()));
@@ -29,7 +29,7 @@ export function writeTrace({ service }: HttpParts) {
   );
 }
 
-const AGAIN = "The next write is looked at: write a key, then ask again.";
+const AGAIN = "The next write will be traced: write a key, then repeat this request.";
 
 function answerOf(trace: WriteTrace | undefined) {
   if (trace === undefined) return { write: null, next: AGAIN };
@@ -55,7 +55,7 @@ function answerOf(trace: WriteTrace | undefined) {
   return { write, next: AGAIN };
 }
 
-/** To a microsecond; null where it has not happened or is not known. */
+/** Rounds to a microsecond. Returns null if the step has not happened or is unknown. */
 function rounded(ms: number | undefined): number | null {
   return ms === undefined ? null : Math.round(ms * 1_000) / 1_000;
 }
@@ -97,14 +97,21 @@ const COPY_SCHEMA = {
   type: "object",
   properties: {
     node: { type: "string" },
-    delayMs: { ...MS, description: "How long the simulated network held it back." },
-    leftMs: { ...MS, description: "It left the leader; null where that follower was away." },
-    arrivedMs: { ...MS, description: "Estimated: half of the link's round trip after it left." },
+    delayMs: { ...MS, description: "The delay added by the simulated network." },
+    leftMs: {
+      ...MS,
+      description: "When it left the leader; null if the follower was disconnected.",
+    },
+    arrivedMs: {
+      ...MS,
+      description: "When it arrived, estimated as half a round trip after it left.",
+    },
     heldMs: {
       ...MS,
-      description: "Estimated: the follower has stored it, half a round trip before it said so.",
+      description:
+        "When the follower stored it, estimated as half a round trip before `confirmedMs`.",
     },
-    confirmedMs: { ...MS, description: "The follower's confirmation reached the leader." },
+    confirmedMs: { ...MS, description: "When the follower's acknowledgement reached the leader." },
   },
 };
 
@@ -118,15 +125,16 @@ const SCHEMA = {
       properties: {
         key: { type: "string" },
         version: { type: "string" },
-        required: { type: "integer", description: "Followers that had to confirm it." },
+        required: { type: "integer", description: "The write quorum." },
         minDelay: { type: "string" },
         maxDelay: { type: "string" },
-        storedMs: { ...MS, description: "The leader's own storage had it." },
-        answeredMs: { ...MS, description: "Its client was answered; null: not, or not yet." },
+        storedMs: { ...MS, description: "When the leader stored it." },
+        answeredMs: { ...MS, description: "When the client got its response; null if it has not." },
         releasedBy: {
           type: "string",
           nullable: true,
-          description: "Whose confirmation the answer waited for last; the leader for its disk.",
+          description:
+            "The node whose acknowledgement completed the write; the leader if its disk was last.",
         },
         copies: { type: "array", items: COPY_SCHEMA },
       },
@@ -137,13 +145,14 @@ const SCHEMA = {
 
 const DOC = describeRoute({
   tag: "cluster",
-  summary: "Look at one write under the microscope",
+  summary: "Trace one write",
   description:
-    "Says when each copy of a write left, arrived and was confirmed, and which confirmation " +
-    "released the answer. Each call also has the next write of a client looked at, and no other, " +
-    "so plain writes cost nothing more: ask, write, ask again. Times are ms since the leader " +
-    "took the write, on its own clock; followers' clocks can't be compared with it, so what " +
-    "happened there is estimated from the round trip of the link. Leader only.",
-  answers: { 200: { description: "The last one.", schema: SCHEMA, example: EXAMPLE } },
+    "Leader only. Shows when a write was sent to each follower, arrived and was " +
+    "acknowledged, and which acknowledgement completed it. Each request enables tracing for " +
+    "the next client write only, so other writes are not slowed down: call this endpoint, " +
+    "write a key, then call it again. Times are milliseconds since the leader accepted the " +
+    "write, on the leader's clock. Times on followers are estimated from the link's " +
+    "round-trip time, because their clocks are not comparable.",
+  answers: { 200: { description: "The last traced write.", schema: SCHEMA, example: EXAMPLE } },
   errors: ["invalid_request", "not_leader", "not_found"],
 });

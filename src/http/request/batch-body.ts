@@ -1,4 +1,4 @@
-/** The body of `POST /batch` as a transaction: `{"if": […], "do": […]}`. */
+/** Parses the body of `POST /batch`, `{"if": […], "do": […]}`, into a transaction. */
 
 import { checkKey } from "../../api/keys.ts";
 import type { Condition, Operation, Transaction } from "../../api/transaction.ts";
@@ -7,12 +7,12 @@ import { checkValue, invalidRequest, onlyFields, parseFields } from "./body.ts";
 import { VERSION_FORM } from "./preconditions.ts";
 import { ttlOfJson } from "./ttl.ts";
 
-/** How many operations and conditions a batch may have. */
+/** The maximum number of operations in a batch, and of preconditions. */
 export const OPERATIONS_MAX = 1_000;
 
 type Fields = ReadonlyMap<string, string>;
 
-/** By the field that names the operation, those that may stand beside it. */
+/** The extra fields that each operation accepts. */
 const OPERATIONS = {
   put: ["value", "base64", "ttl"],
   delete: [],
@@ -23,7 +23,7 @@ const OPERATIONS = {
 
 type Name = keyof typeof OPERATIONS;
 
-/** Throws `invalid_request`, which names the place, where the batch is not in order. */
+/** Throws `invalid_request` with the location of the error if the batch is invalid. */
 export function readBatch(text: string, maxValueBytes: number): Omit<Transaction, "once"> {
   const fields = parseFields(text);
   onlyFields(fields, ["if", "do"]);
@@ -32,11 +32,14 @@ export function readBatch(text: string, maxValueBytes: number): Omit<Transaction
     readOperation(item, `do[${at}]`, maxValueBytes),
   );
   if (operations.length === 0) {
-    throw invalidRequest('The batch is empty; name what to do in "do".', { field: "do" });
+    throw invalidRequest('The batch is empty; list at least one operation in "do".', {
+      field: "do",
+    });
   }
   if (operations.length > OPERATIONS_MAX || conditions.length > OPERATIONS_MAX) {
     throw invalidRequest(
-      `A batch has at most ${OPERATIONS_MAX} operations and as many conditions; send several.`,
+      `A batch can have at most ${OPERATIONS_MAX} operations and as many conditions; split ` +
+        "it into several.",
       { field: operations.length > OPERATIONS_MAX ? "do" : "if" },
     );
   }
@@ -67,10 +70,10 @@ function readCondition(fields: Fields, place: string): Condition {
   const exists = fields.get("exists");
   const value = fields.get("value");
   if (version !== undefined && !/^"\d+\.\d+"$/.test(version)) {
-    throw invalidRequest(`${place}: a version is a text such as "1.42".`, { field: place });
+    throw invalidRequest(`${place}: version must be a string such as "1.42".`, { field: place });
   }
   if (exists !== undefined && exists !== "true" && exists !== "false") {
-    throw invalidRequest(`${place}: exists is true or false.`, { field: place });
+    throw invalidRequest(`${place}: exists must be true or false.`, { field: place });
   }
   // The order of the fields is part of a request's fingerprint; see `conditionsOf`.
   return {
@@ -99,7 +102,7 @@ function readOperation(fields: Fields, place: string, maxValueBytes: number): Op
   const [name] = names;
   if (name === undefined || names.length > 1) {
     throw invalidRequest(
-      `${place} must have one of ${Object.keys(OPERATIONS).join(", ")}, with the key.`,
+      `${place} must have exactly one of ${Object.keys(OPERATIONS).join(", ")}, set to the key.`,
       { field: place },
     );
   }
@@ -127,25 +130,28 @@ function readPut(fields: Fields, place: string, maxValueBytes: number) {
   const value = fields.get("value");
   const base64 = fields.get("base64");
   if ((value === undefined) === (base64 === undefined)) {
-    throw invalidRequest(`${place} needs a value, or bytes as base64, and not both.`, {
+    throw invalidRequest(`${place} needs either value or base64, but not both.`, {
       field: place,
     });
   }
   if (base64 === undefined) return { value: checkValue(value as string, maxValueBytes) };
   const text: unknown = JSON.parse(base64);
   if (typeof text !== "string" || Buffer.from(text, "base64").toString("base64") !== text) {
-    throw invalidRequest(`${place}: base64 is a text of letters, digits, + and /, padded with =.`, {
-      field: place,
-    });
+    throw invalidRequest(
+      `${place}: base64 must be a string of letters, digits, + and /, padded with =.`,
+      {
+        field: place,
+      },
+    );
   }
   return { value: checkValue(base64, maxValueBytes), raw: true } as const;
 }
 
-/** A whole number that a double keeps, from its JSON text. */
+/** Parses a safe integer from JSON text. */
 export function wholeNumber(text: string, place: string): number {
   const number = wholeNumberOf(text);
   if (number !== undefined) return number;
-  throw invalidRequest(`${place}: what is added must be a whole number below 2^53.`, {
+  throw invalidRequest(`${place}: the increment must be a whole number below 2^53.`, {
     field: place,
   });
 }
@@ -154,7 +160,7 @@ function keyOf(fields: Fields, name: string, place: string): string {
   const text = fields.get(name);
   const key: unknown = text === undefined ? undefined : JSON.parse(text);
   if (typeof key !== "string") {
-    throw invalidRequest(`${place}: the key must be a text.`, { field: place });
+    throw invalidRequest(`${place}: the key must be a string.`, { field: place });
   }
   return checkKey(key);
 }

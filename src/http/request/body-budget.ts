@@ -1,10 +1,10 @@
 /**
- * A bound on the large bodies that are being received. Many senders, each of which sends most of a
- * large body and then nothing, would otherwise make this node hold all that they have sent.
+ * Limits the memory held by large bodies that are still being received. Otherwise, many clients
+ * that each send most of a large body and then stall could exhaust the node's memory.
  */
 import { refusal } from "../../base/errors.ts";
 
-/** Counts the bytes of bodies that are not whole yet. */
+/** Counts the bytes of incomplete bodies. */
 export class BodyBudget {
   readonly #bytesMax: number;
   #bytes = 0;
@@ -13,28 +13,28 @@ export class BodyBudget {
     this.#bytesMax = bytesMax;
   }
 
-  /** Bytes that have come and belong to bodies that are not whole yet. */
+  /** The bytes received so far for all incomplete bodies. */
   get bytes(): number {
     return this.#bytes;
   }
 
   /**
-   * Counts bytes that have come; throws `overloaded`, and has counted nothing, above the bound.
-   * What comes while nothing else is under way is taken, so that no bound locks a body out.
+   * Counts received bytes. Above the limit it throws `overloaded` and counts nothing. A body is
+   * always accepted if it is the only one, so that a low limit can't block it forever.
    */
   take(bytes: number, ownBytes: number): void {
     const others = this.#bytes - ownBytes;
     if (others > 0 && this.#bytes + bytes > this.#bytesMax) {
       throw refusal(
         "overloaded",
-        "Too many large bodies are being received at the moment; try again soon.",
+        "Too many large request bodies are being received; try again soon.",
         { receivingBytes: this.#bytes, pendingBytes: this.#bytesMax },
       );
     }
     this.#bytes += bytes;
   }
 
-  /** Takes back what was counted for a body, whatever became of it. */
+  /** Releases the bytes counted for a body, whether or not it completed. */
   release(bytes: number): void {
     this.#bytes -= bytes;
   }

@@ -1,34 +1,34 @@
-/** Reading request bodies: bounded, strict UTF-8, JSON with fields as raw text. */
+/** Reads request bodies with a size limit and strict UTF-8, and keeps JSON fields as raw text. */
 import { type KvError, refusal } from "../../base/errors.ts";
 import { findUnkeepable, memberTexts } from "../../base/json-text.ts";
 import type { BodyBudget } from "./body-budget.ts";
 import { decompress, KNOWN_ENCODINGS } from "./content-encoding.ts";
 
-/** Room in a body for everything but the value: field names, white space, an escaped key. */
+/** Allowance for everything in a body except the value: field names, whitespace, an escaped key. */
 const BODY_OVERHEAD_BYTES = 16 * 1024;
 
-/** Announced bodies up to this are received whole, which is quicker, and are not counted. */
+/** Bodies with a Content-Length up to this size are read in one step and bypass the budget. */
 const SMALL_BODY_BYTES = 64 * 1024;
 
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true });
 
-/** `{"value": …}` and nothing before it, which is what nearly every client sends. */
+/** Matches a body whose first field is "value", which is what nearly every client sends. */
 const VALUE_FIELD_FIRST = /^[ \t\n\r]*\{[ \t\n\r]*"value"[ \t\n\r]*:/;
 const LAST_BRACE_AND_SPACE = /^\}[ \t\n\r]*$/;
 
-/** The most ordinary body: a value that is a string of ASCII without escapes. It may be kept. */
+/** The most common body: an ASCII string without escapes. It needs no further validation. */
 const PLAIN_STRING_BODY = /^\{"value": ?"[ !#-[\]-~]*"\}$/;
-/** Where a string value can begin at the earliest. */
+/** The earliest offset at which a string value can start. */
 const PLAIN_STRING_FROM = '{"value":'.length;
-/** Above this length parsing is quicker than matching. */
+/** Above this length, parsing is faster than matching. */
 const PLAIN_STRING_BODY_MAX = 512;
 
-/** How forms begin: `name=value`, or the boundary before the first part. */
+/** The start of form data: `name=value`, or a multipart boundary. */
 const FORM = /^(?:[\w.%+-]+=|--)/;
 
-/** What bounds a body. */
+/** The limits that apply to a body. */
 export interface BodyLimits {
-  /** Longest value, in bytes of JSON text as UTF-8. */
+  /** The maximum size of a value, in bytes of UTF-8 JSON text. */
   readonly maxValueBytes: number;
   readonly bodies: BodyBudget;
 }
@@ -47,16 +47,16 @@ function tooLarge(maxValueBytes: number): KvError {
 }
 
 /**
- * Reads a body that carries at most one value, as text; an absent body is the empty text.
- * Rejects with `too_large` without reading where the length is announced, `overloaded` where too
- * much is being received, and `invalid_request` for bytes that are not UTF-8 or a body that ends
- * early. A small body takes one promise behind the runtime's own.
+ * Reads a body that carries at most one value. An absent body is the empty string. Rejects with
+ * `too_large` (before reading, if Content-Length is set), `overloaded` if the budget is used up,
+ * and `invalid_request` for invalid UTF-8 or a truncated body. A small body allocates only one
+ * promise besides the runtime's own.
  */
 export function readBody(request: Request, limits: BodyLimits): Promise<string> {
   return readBytes(request, limits, (bytes) => textOf(bytes, limits, request));
 }
 
-/** As `readBody`, of a body that is kept byte for byte. */
+/** Like `readBody`, but returns the bytes unchanged. */
 export function readRawBody(request: Request, limits: BodyLimits): Promise<Buffer> {
   return readBytes(request, limits, (bytes) => {
     const buffer = Buffer.from(bytes as Uint8Array);
@@ -81,7 +81,7 @@ function readBytes<T>(
   return readStream(request.body, limitBytes, limits).then(make);
 }
 
-/** Compressed JSON is never UTF-8, so a body that is needs no second look. */
+/** Compressed JSON is never valid UTF-8, so Content-Encoding is checked only if decoding fails. */
 function textOf(bytes: Uint8Array | ArrayBuffer, limits: BodyLimits, request?: Request): string {
   try {
     return strictUtf8.decode(bytes);
@@ -98,8 +98,9 @@ function unpack(packed: Uint8Array | ArrayBuffer, encoding: string, limits: Body
   if (bytes === "too large") throw tooLarge(maxValueBytes);
   if (bytes !== undefined) return bytes;
   throw invalidRequest(
-    `The body is not what its Content-Encoding says, ${JSON.stringify(encoding.slice(0, 64))}; ` +
-      `send it as it is, or as ${KNOWN_ENCODINGS}.`,
+    "The body can't be decoded with its Content-Encoding, " +
+      `${JSON.stringify(encoding.slice(0, 64))}; send it uncompressed, or as ` +
+      `${KNOWN_ENCODINGS}.`,
   );
 }
 
@@ -133,8 +134,8 @@ function failCutOff(): never {
 }
 
 /**
- * The value's JSON text, byte for byte, from a canonical body `{"value": …}`. Throws
- * `invalid_request` or `too_large`. `takeTtl` gets the text of a field "ttl" if there is one.
+ * Extracts the value's exact JSON text from a body `{"value": …}`. Throws `invalid_request` or
+ * `too_large`. If there is a "ttl" field, its text is passed to `takeTtl`.
  */
 export function valueOfBody(
   text: string,
@@ -150,7 +151,7 @@ export function valueOfBody(
   return checkValue(quickValue(text) ?? strictValue(text, takeTtl), maxValueBytes);
 }
 
-/** Most bodies in one step: what stands between the first colon and the last brace is the value. */
+/** Fast path: in most bodies, the value is the text between the first colon and the last brace. */
 function quickValue(text: string): string | undefined {
   const start = VALUE_FIELD_FIRST.exec(text)?.[0].length;
   if (start === undefined) return undefined;
@@ -178,18 +179,20 @@ function strictValue(text: string, takeTtl?: (text: string) => void): string {
   return value;
 }
 
-/** Gives the value's text back if it may be kept; else throws `too_large` or `invalid_request`. */
+/** Returns the value if it can be stored. Otherwise throws `too_large` or `invalid_request`. */
 export function checkValue(value: string, maxValueBytes: number): string {
   const mayBeTooLarge = value.length * 3 > maxValueBytes;
   if (mayBeTooLarge && Buffer.byteLength(value) > maxValueBytes) throw tooLarge(maxValueBytes);
   const reason = findUnkeepable(value);
   if (reason !== undefined) {
-    throw invalidRequest(`The value can't be kept exactly: ${reason}.`, { field: "value" });
+    throw invalidRequest(`The value can't be stored exactly: ${reason}.`, { field: "value" });
   }
   return value;
 }
 
-/** The raw texts of a JSON object's fields by name. Throws `invalid_request` for anything else. */
+/**
+ * Returns the raw text of each field of a JSON object. Throws `invalid_request` for other input.
+ */
 export function parseFields(text: string): Map<string, string> {
   if (text.trim() === "") throw invalidRequest("The body is empty; send a JSON object.");
   let parsed: unknown;
@@ -197,7 +200,9 @@ export function parseFields(text: string): Map<string, string> {
     parsed = JSON.parse(text);
   } catch (error) {
     if (text.includes("\0")) {
-      throw invalidRequest("The body holds NULs, as UTF-16 does; send JSON text encoded as UTF-8.");
+      throw invalidRequest(
+        "The body contains NUL bytes and may be UTF-16; send JSON text encoded as UTF-8.",
+      );
     }
     if (FORM.test(text)) throw invalidRequest("The body is a form; send a JSON object instead.");
     const reason = error instanceof Error ? error.message.slice(0, 120) : "";
@@ -209,7 +214,7 @@ export function parseFields(text: string): Map<string, string> {
   return memberTexts(text);
 }
 
-/** Throws `invalid_request` for the first field that the call does not know. */
+/** Throws `invalid_request` for the first field that is not allowed. */
 export function onlyFields(fields: ReadonlyMap<string, string>, allowed: readonly string[]): void {
   for (const field of fields.keys()) {
     if (!allowed.includes(field)) {

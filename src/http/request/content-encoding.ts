@@ -1,4 +1,4 @@
-/** Bodies that come compressed. */
+/** Decompresses request bodies. */
 import { brotliDecompressSync, inflateRawSync, unzipSync, zstdDecompressSync } from "node:zlib";
 
 type Limits = { readonly maxOutputLength: number };
@@ -12,12 +12,12 @@ const DECODERS: ReadonlyMap<string, Decode> = new Map<string, Decode>([
   ["zstd", zstdDecompressSync],
 ]);
 
-/** The names that `Content-Encoding` may have. */
+/** The supported values of `Content-Encoding`, for error messages. */
 export const KNOWN_ENCODINGS = "gzip, deflate, br or zstd";
 
 /**
- * What a compressed body holds, or `too large` above the limit, at which it stops. Undefined where
- * the encoding is unknown or the bytes are not in it.
+ * Returns the decompressed body, or stops with `too large` at the limit. Returns undefined if the
+ * encoding is unknown or the data is invalid.
  */
 export function decompress(
   bytes: Uint8Array,
@@ -31,7 +31,9 @@ export function decompress(
   }
 }
 
-/** Behind the two bytes of zlib, as the standard has it, or without them, as some send it. */
+/**
+ * Accepts deflate with the standard two-byte zlib header, or without it, as some clients send it.
+ */
 function inflate(bytes: Uint8Array, limits: Limits): Uint8Array {
   const [first = 0, second = 0] = bytes;
   const isZlib = first % 16 === 8 && (first * 256 + second) % 31 === 0;

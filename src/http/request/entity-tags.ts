@@ -32,7 +32,7 @@ export function acceptsVersion(header: string, version: string): boolean {
   return tags === "*" || tags.some(({ text, weak }) => !weak && text === version);
 }
 
-/** Whether the If-None-Match header of a read names this tag. Malformed members name nothing. */
+/** Whether a read's If-None-Match header lists this tag. Malformed members match nothing. */
 export function namesTag(header: string, tag: string): boolean {
   return header.split(",").some((each) => {
     const candidate = each.trim();
@@ -40,12 +40,14 @@ export function namesTag(header: string, tag: string): boolean {
   });
 }
 
-/** The tag of a part of a page: another executable brings another one where the part differs. */
+/**
+ * Returns a content-based tag for a page asset, which changes only if an upgrade changes the asset.
+ */
 export function tagOf(content: string | Uint8Array): string {
   return `"${Bun.hash(content).toString(16)}"`;
 }
 
-/** 304 if the client has what has this tag, else undefined. */
+/** Returns 304 if the client already has this tag, or else undefined. */
 export function unchanged(
   request: Request,
   headers: { readonly etag: string; readonly "cache-control": string },
@@ -56,8 +58,8 @@ export function unchanged(
 }
 
 /**
- * Refuses writes with a condition where nobody would look at it, and the write would be done: only
- * the canonical calls on one key do.
+ * Rejects writes with If-Match or If-None-Match on routes that would ignore the header and apply
+ * the write anyway. Only `/kv/{key}` evaluates these headers.
  */
 export function refuseConditionalWrites(handle: Fetch): Fetch {
   return (request) => {
@@ -69,12 +71,13 @@ export function refuseConditionalWrites(handle: Fetch): Fetch {
     if (name === undefined) return handle(request);
     return errorAnswer(
       invalidRequest(
-        `Only /kv/{key} takes ${name}; send ${method} without it, or conditions in POST /batch.`,
+        `Only /kv/{key} supports ${name}; send this ${method} without it, or use conditions ` +
+          "in POST /batch.",
       ),
     );
   };
 }
 
-/** Behind the scheme's slashes. */
+/** The search for a URL's path starts here, after the slashes of the scheme. */
 const ORIGIN_MIN = "https://".length;
 const CONDITIONS = ["If-Match", "If-None-Match"];

@@ -1,4 +1,4 @@
-/** The headers of a write that set conditions, or ask for it to be applied only once. */
+/** Parses a write's precondition and idempotency headers. */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import { ALIAS_HEADER, parseRequestId, type RequestId } from "../../api/idempotency-key.ts";
 import type { Condition, Transaction } from "../../api/transaction.ts";
@@ -13,14 +13,15 @@ const IDEMPOTENCY_KEY = "idempotency-key";
 /** A version as clients write it. */
 export const VERSION_FORM = /^\d+\.\d+$/;
 
-/** Whether a write has any such header. */
+/** Whether a write has a precondition or an idempotency key. */
 export function hasPreconditions({ headers }: Request): boolean {
   return headers.has(IF_MATCH) || headers.has(IF_NONE_MATCH) || headers.has(IDEMPOTENCY_KEY);
 }
 
 /**
- * The conditions on this key that the headers name. Their fields are in the order that `readBatch`
- * gives them: a request must have the same fingerprint whether or not it was forwarded as a batch.
+ * Returns the preconditions that the headers set on this key. Their fields are in the same order as
+ * in `readBatch`: a request must have the same fingerprint whether or not it was forwarded as a
+ * batch.
  */
 export function conditionsOf({ headers }: Request, key: string): Condition[] {
   const match = headers.get(IF_MATCH);
@@ -64,7 +65,8 @@ export function requestIdOf({ headers }: Request, text: string): RequestId {
   const id = parseRequestId(text);
   if (id === undefined) {
     throw invalidRequest(
-      "An idempotency key has 1 to 64 visible ASCII characters and no spaces, such as a UUID.",
+      "An idempotency key must have 1 to 64 visible ASCII characters and no spaces, such as " +
+        "a UUID.",
       { field: "Idempotency-Key" },
     );
   }

@@ -1,21 +1,24 @@
-/** Query parameters and escapes, decoded strictly: what is broken is refused, not replaced. */
+/**
+ * Decodes query parameters and percent-escapes strictly: invalid input is rejected, not replaced.
+ */
 import { invalidRequest } from "./body.ts";
 
 const NONE: ReadonlyMap<string, string> = new Map();
 
 /**
- * The decoded parameters of a URL that have one of these names; others are passed over. Throws
- * `invalid_request`, also where one is given twice and differs: nobody knows which was meant.
+ * Returns the decoded parameters with the given names and ignores the others. Throws
+ * `invalid_request` if one is malformed or is repeated with different values.
  */
 export function queryOf(url: string, names: readonly string[]): ReadonlyMap<string, string> {
   return parametersOf(url, (name) => names.includes(name));
 }
 
-/** The parameters of a canonical call; a name that it does not know is `invalid_request`. */
+/** Returns the parameters of a native endpoint. An unknown name throws `invalid_request`. */
 export function strictQuery(url: string, allowed: readonly string[]): ReadonlyMap<string, string> {
   return parametersOf(url, (name) => {
     if (allowed.includes(name)) return true;
-    const known = allowed.length === 0 ? "this call takes none" : `known: ${allowed.join(", ")}`;
+    const known =
+      allowed.length === 0 ? "this endpoint takes none" : `known: ${allowed.join(", ")}`;
     throw invalidRequest(
       `The query parameter ${JSON.stringify(name.slice(0, 64))} is unknown; ${known}.`,
       { field: name.slice(0, 64) },
@@ -34,9 +37,12 @@ function parametersOf(url: string, isRead: (name: string) => boolean): ReadonlyM
     if (!isRead(name)) continue;
     const value = equals === -1 ? "" : decodeWords(pair.slice(equals + 1));
     if ((parameters.get(name) ?? value) !== value) {
-      throw invalidRequest(`The query names ${name} twice, and differently; name it once.`, {
-        field: name,
-      });
+      throw invalidRequest(
+        `The query parameter ${name} appears twice with different values; specify it only once.`,
+        {
+          field: name,
+        },
+      );
     }
     parameters.set(name, value);
   }
@@ -48,7 +54,7 @@ function decodeWords(text: string): string {
   return decodeEscapes(text.replaceAll("+", " "));
 }
 
-/** A part of a URL as text, decoded strictly; `field` is what it names. */
+/** Decodes part of a URL strictly. `field` identifies that part in the error. */
 export function decodeEscapes(text: string, field?: string): string {
   try {
     return decodeURIComponent(text);
@@ -56,7 +62,7 @@ export function decodeEscapes(text: string, field?: string): string {
     const isBroken = /%(?![\da-f]{2})/i.test(text);
     throw invalidRequest(
       isBroken
-        ? "In a URL a % begins an escape of two digits; write % itself as %25."
+        ? "A % in a URL must be followed by two hex digits; write a literal % as %25."
         : "The URL's percent-escapes are not UTF-8; encode it as UTF-8.",
       field === undefined ? undefined : { field },
     );

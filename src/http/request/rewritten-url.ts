@@ -1,21 +1,21 @@
 /**
- * Whether a request's URL says what the client has sent. The runtime shows a URL as a browser would
- * write it: `\` has become `/`, `.` and `..` are resolved, and what is not UTF-8 is an escaped
- * U+FFFD. The call would be about another key, without a word; so it is refused.
+ * Rejects requests whose URL the runtime has rewritten. The runtime normalizes URLs like a browser:
+ * `\` becomes `/`, `.` and `..` are resolved, and invalid UTF-8 becomes an escaped U+FFFD. Such a
+ * request would silently operate on a different key.
  *
- * The runtime's router still sees the path as it came. So there is a route for each shape of
- * path, and the segments that it has matched are compared with the URL.
+ * The runtime's router still sees the original path. We therefore register a route for each path
+ * shape, and compare the matched segments with the normalized URL.
  */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import { errorAnswer } from "../response/answers.ts";
 import { invalidRequest } from "./body.ts";
 
-/** What stood between the slashes of a path as it was sent, decoded: `s0`, `s1` and so on. */
+/** The decoded segments of the original path: `s0`, `s1` and so on. */
 export type Segments = Readonly<Record<string, string>>;
 
-/** How many segments are compared; deeper paths pass unchecked. */
+/** The maximum number of segments to compare. Deeper paths are not checked. */
 const SEGMENTS_MAX = 32;
-/** The same for paths with an empty segment (`a//b`). */
+/** The same limit for paths with an empty segment (`a//b`). */
 const WITH_EMPTY_MAX = 5;
 
 /** U+FFFD, as the runtime and nearly all programs escape it. */
@@ -23,7 +23,7 @@ const REPLACEMENT = "%EF%BF%BD";
 
 const BACKSLASHES = /\\|%5c/gi;
 
-/** Routes for the runtime's server that lead longer paths to one handler, with their segments. */
+/** Builds server routes that send every path shape to one handler, and capture its segments. */
 export function routesBySegments<Handler>(handler: Handler): Record<string, Handler> {
   const routes: Record<string, Handler> = { "/": handler };
   let patterns = [""];
@@ -41,7 +41,7 @@ export function routesBySegments<Handler>(handler: Handler): Record<string, Hand
   return routes;
 }
 
-/** The refusal of a request whose URL says something else than what was sent, or undefined. */
+/** Returns an error response if the URL differs from what the client sent, or else undefined. */
 export function refuseRewrittenUrl(
   request: Request,
   segments: Segments | undefined,
@@ -57,21 +57,21 @@ export function refuseRewrittenUrl(
   return reason === undefined ? undefined : errorAnswer(invalidRequest(reason));
 }
 
-/** The quick check for `/kv/{key}`: two segments sent, two shown, no backslash and no escape. */
+/** Fast path for `/kv/{key}`: two segments before and after, with no backslash or escape. */
 function isPlain(url: string, start: number, { s0, s1, s2 }: Segments): boolean {
   if (s1 === undefined || s2 !== undefined || s1.includes("\\") || s0?.includes("\\")) return false;
   const second = url.indexOf("/", start + 1);
   return second !== -1 && isLast(url, second) && !url.includes("%");
 }
 
-/** No route took the path as it was sent. If one would take it as it is shown, it was changed. */
+/** No route matched the original path. If one would match the normalized path, it was rewritten. */
 function misreadUnrouted(path: string): string | undefined {
   const shown = path.slice(1).split("/");
   const isUnknown = shown.length > (shown.includes("") ? WITH_EMPTY_MAX : SEGMENTS_MAX);
   return isUnknown || path.startsWith("//") ? undefined : DOTS;
 }
 
-/** Whether one segment follows the slash, and no other slash. */
+/** Whether exactly one segment follows the slash. */
 function isLast(path: string, slash: number): boolean {
   return slash < path.length - 1 && path.indexOf("/", slash + 1) === -1;
 }
@@ -84,14 +84,14 @@ function misreadRouted(path: string, segments: Segments): string | undefined {
   return shown.length === sent.length ? undefined : DOTS;
 }
 
-const BACKSLASH = "A backslash in a path is taken for a slash; write it as %5C.";
+const BACKSLASH = "A backslash in a path would be treated as a slash; write it as %5C.";
 const DOTS =
-  "A path with . or .. between its slashes is taken for a shorter one; write a key that has them " +
-  "with %2F for its slashes, and . or .. alone as /kv/?key=..";
+  "A . or .. segment would be removed from the path; escape the key's slashes as %2F, or " +
+  "pass . or .. alone as /kv/?key=..";
 
 /**
- * Nearly all clients escape a URL themselves, from text: there, U+FFFD was meant. curl does so with
- * the path and sends a query as it was typed; of those that don't say who they are nobody knows.
+ * Nearly all clients escape URLs themselves, so their U+FFFD is intentional. curl escapes the path
+ * but sends the query as typed, and a client without a User-Agent might do either.
  */
 function misreadBytes(url: string, headers: Headers): string | undefined {
   if (!url.includes(REPLACEMENT) || headers.has(FORWARDED_HEADER)) return undefined;
@@ -100,7 +100,7 @@ function misreadBytes(url: string, headers: Headers): string | undefined {
   const isTyped = agent === "" || (/curl/i.test(agent) && query.includes(REPLACEMENT));
   if (!isTyped) return undefined;
   return (
-    "The URL holds what is not UTF-8, or an escaped U+FFFD, which can't be told apart: encode it " +
-    `as UTF-8, or write U+FFFD as ${REPLACEMENT.toLowerCase()}.`
+    "The URL contains invalid UTF-8 or an escaped U+FFFD, which can't be told apart; encode " +
+    `the URL as UTF-8, or write U+FFFD as ${REPLACEMENT.toLowerCase()}.`
   );
 }

@@ -1,11 +1,11 @@
-/** Times to live as clients write them. */
+/** Parses the TTLs in requests. */
 
 import type { TimeToLive } from "../../api/transaction.ts";
 import { TTL_MS_MAX } from "../../api/transaction.ts";
 import { durationMs, readDuration } from "../../base/duration.ts";
 import { invalidRequest } from "./body.ts";
 
-/** A time to live from a JSON text: `"30s"`, or null for none. */
+/** Parses a TTL from JSON text: `"30s"`, or null for none. */
 export function ttlOfJson(text: string): TimeToLive {
   const value: unknown = JSON.parse(text);
   if (value === null) return null;
@@ -13,7 +13,7 @@ export function ttlOfJson(text: string): TimeToLive {
   throw invalidTtl(text);
 }
 
-/** `30s`, `5m`, `1h30m` → ms. */
+/** Converts a duration such as `30s`, `5m` or `1h30m` to milliseconds. */
 export function ttlOf(text: string, name = "ttl"): number {
   const read = readDuration(text);
   if (read?.unit === undefined) throw invalidTtl(text, name);
@@ -24,7 +24,8 @@ export function ttlOf(text: string, name = "ttl"): number {
 
 function invalidTtl(text: string, name = "ttl") {
   return invalidRequest(
-    `The ${name} ${text.slice(0, 32)} is no duration; write a number with its unit, such as "30s".`,
+    `The ${name} ${text.slice(0, 32)} is not a duration; write a number with its unit, such ` +
+      'as "30s".',
     { field: name },
   );
 }

@@ -1,15 +1,15 @@
-/** Large JSON objects, sent piece by piece: never the whole store as one text in memory. */
+/** Streams large JSON objects in chunks, so that the whole store is never one string in memory. */
 import { NO_STORE } from "./answers.ts";
 
-/** About how much text one chunk holds. */
+/** The approximate length of one chunk. */
 const CHUNK_TEXT = 64 * 1024;
 
 const encoder = new TextEncoder();
 
 /**
- * A JSON object whose members come from an iterable, each as `"name":value` text, between `head`
- * and `tail`. The first chunk is made at once, so that what the source throws at its start is
- * thrown here and can still become an error answer. A client that goes away ends the iteration.
+ * Streams `head`, the comma-separated `members` (each `"name":value`), and `tail`. The first chunk
+ * is built synchronously, so an early error from the source can still become an error response. The
+ * iteration ends if the client disconnects.
  */
 export function streamMembers(head: string, members: Iterable<string>, tail: string): Response {
   const iterator = members[Symbol.iterator]();
@@ -37,7 +37,7 @@ export function streamMembers(head: string, members: Iterable<string>, tail: str
   let waiting: Uint8Array | undefined = first;
   const body = new ReadableStream<Uint8Array>({
     async pull(controller) {
-      // A client that reads quickly would else be sent everything before anybody else is served.
+      // Without this, a fast reader would block all other requests until it had everything.
       if (waiting === undefined) await yieldToEventLoop();
       if (done) return;
       const chunk = waiting ?? nextChunk("");
@@ -53,7 +53,7 @@ export function streamMembers(head: string, members: Iterable<string>, tail: str
   return new Response(body, { headers });
 }
 
-/** Resolves when other calls that wait have been served: for work that is done piece by piece. */
+/** Resolves after other pending requests have had a turn. Use it between the steps of long work. */
 export function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,6 +1,6 @@
 /**
- * What every app is made of, whatever it answers: its features, each a named Elysia instance, and
- * what all of them share: errors as JSON, the count of requests, and the page that describes them.
+ * Assembles an app from its features, each a named Elysia instance, and adds what all apps share:
+ * JSON errors, request metrics and the API documentation.
  */
 
 import { type AnyElysia, Elysia } from "elysia";
@@ -20,7 +20,7 @@ import { createNoRoute, type Elsewhere } from "./not-found.ts";
 export interface ComposeOptions
   extends Pick<AppOptions<unknown, unknown>, "logger" | "access" | "connections" | "overTls"> {
   readonly features: readonly AnyElysia[];
-  /** Takes the calls that are not to wait for the router. */
+  /** Intercepts the requests that bypass the router. */
   readonly around?: (routed: Fetch) => Fetch;
   readonly requests: RequestCounter;
   readonly docs: DocsOptions;
@@ -32,7 +32,7 @@ export interface App {
   readonly routes: readonly { readonly method: string; readonly path: string }[];
 }
 
-/** Composes the app; it does not listen. */
+/** Builds the app without opening a port. */
 export function composeApp(options: ComposeOptions): App {
   const {
     features,
@@ -49,7 +49,7 @@ export function composeApp(options: ComposeOptions): App {
   const app = new Elysia({
     name: "kvnode",
     strictPath: true,
-    // Where it begins to look for the path: behind `http://`, or three letters behind `https://`.
+    // Elysia looks for the path right after `http://`, or three characters after `https://`.
     handler: { standardHostname: overTls },
   }).onError(({ code, error, request, path }) => {
     if (code === "NOT_FOUND") return noRoute(path, request.method);
@@ -58,12 +58,12 @@ export function composeApp(options: ComposeOptions): App {
   for (const feature of features) app.use(feature);
   app.use(docs(app.routes, about));
   noRoute = createNoRoute(app.routes, elsewhere);
-  // Around it and not as its own wrappers, which it would make anew for each request.
+  // Wrap `fetch` directly, because Elysia would rebuild its own wrappers for every request.
   const audit = new Audit(options);
   const calls = refuseConditionalWrites(around(audit.around(app.fetch)));
   let fetch = refuseCrossSiteWrites(overTls ? showHttps(calls) : calls);
   if (access !== undefined) {
-    invariant(connections !== undefined, "a guard knows where requests come from");
+    invariant(connections !== undefined, "the guard needs the connections to identify clients");
     fetch = guard({ access, connections, audit, noRoute }, fetch);
   }
   return { fetch: countRequests(requests, fetch), routes: app.routes };

@@ -1,17 +1,16 @@
 /**
- * Bounds on connections. What there is to know of the runtime's server, which has no hook for a
- * connection that opens:
+ * Limits connections. The runtime's server has no hook for new connections, so the design relies on
+ * these properties:
  *
- * - One connection has one request under way at most: it is cut off when it sends the next one
- *   before the answer to the last has come (unless that is there at once). So the requests under
- *   way, which are counted exactly, are the connections that are in use.
- * - A connection that has not sent a whole head is closed after about 12 seconds, whether it goes
- *   on sending or not. Until then nothing can be done about it.
- * - Idle connections can be closed, all of them at once.
+ * - A connection has at most one request in progress. It is closed if it sends another before the
+ *   response is ready, unless that response is immediate. The exact count of pending requests is
+ *   therefore the number of active connections.
+ * - A connection that has not sent complete headers is closed after about 12 seconds, even if it
+ *   keeps sending. It can't be closed earlier.
+ * - Idle connections can be closed, but only all at once.
  *
- * So: a request above the bound is refused; with more connections open than that, idle ones are
- * closed; and links of other nodes are neither counted nor refused for it, and have a bound of
- * their own.
+ * Requests above the limit are rejected, and idle connections are closed when too many are open.
+ * Links from other nodes are exempt and have their own limit.
  */
 
 import type { Server } from "bun";
@@ -21,41 +20,41 @@ import type { Logger } from "../../base/log.ts";
 import { errorAnswer } from "../response/answers.ts";
 import { countOpenFiles, openFilesMax } from "./open-files.ts";
 
-/** What bounds connections, and what came of it so far; for the metrics. */
+/** Connection limits and counters, for metrics. */
 export interface ConnectionCounts {
-  /** About how many clients are connected; undefined where the system does not say. */
+  /** The approximate number of client connections. Undefined if the OS does not report it. */
   readonly open: number | undefined;
   readonly openMax: number;
   /** Requests that are being received or answered. */
   readonly underWay: number;
   /** Other nodes that are connected to this one. */
   readonly links: number;
-  /** Connections that were closed because they were idle and there were too many. */
+  /** Idle connections that were closed because the limit was exceeded. */
   readonly closed: number;
-  /** Requests that were refused because too many were under way. */
+  /** Requests that were rejected because too many were in progress. */
   readonly refused: number;
 }
 
-/** The servers of the port: more than one for a while after a certificate was replaced. */
+/** The port's servers. There are several for a while after a certificate is replaced. */
 type Watched = Pick<Listeners<Server<unknown>>, "all" | "newest">;
 
-/** More nodes than a group can have, each of them connected twice. */
+/** Enough for two connections from every member of the largest group. */
 export const LINKS_MAX = 64;
 
 const POLL_INTERVAL_MS = 250;
 const WARN_EVERY_MS = 10_000;
-/** Files that clients may not take: links to and from other nodes, the storage's, the log. */
+/** File descriptors reserved for links between nodes, storage and the log. */
 const OTHER_FILES = 256;
 
-/** Calls of monitoring, which are always answered: they cost next to nothing. */
+/** Monitoring endpoints are cheap, so they are always served. */
 const ALWAYS_ANSWERED = /^\w+:\/\/[^/]+\/(?:health|ready|metrics)(?:\?|$)/;
 
-/** One node's bounds on connections. */
+/** Enforces one node's connection limits. */
 export class Connections {
   readonly #openMax: number;
   readonly #logger: Logger;
   #servers: Watched | undefined;
-  /** The runtime knows the connection only of requests that it has made itself. */
+  /** The runtime can find the connection only for the Request objects that it created. */
   readonly #originals = new WeakMap<Request, Request>();
   #filesAtStart = 0;
   #open: number | undefined;
@@ -71,7 +70,7 @@ export class Connections {
     this.#logger = options.logger;
   }
 
-  /** Begins to look after a server, until `stop`. */
+  /** Monitors the servers until `stop` is called. */
   watch(servers: Watched): void {
     this.#servers = servers;
     void countOpenFiles().then((files) => {
@@ -85,35 +84,35 @@ export class Connections {
     clearInterval(this.#timer);
   }
 
-  /** Whether other requests are under way than that of the one who asks. */
+  /** Whether any request other than the caller's is in progress. */
   get busy(): boolean {
     return this.#underWay() > 1;
   }
 
-  /** This request may be silent for as long as it likes. */
+  /** Disables the idle timeout for this request. */
   disableTimeout(request: Request): void {
     this.#servers?.newest.timeout(this.#originals.get(request) ?? request, 0);
   }
 
-  /** The same request with another URL, still known by its connection. */
+  /** Copies the request with another URL, keeping its association with the connection. */
   withUrl(request: Request, url: string): Request {
     const copy = new Request(url, request);
     this.#originals.set(copy, request);
     return copy;
   }
 
-  /** The IP address that a request comes from. */
+  /** Returns the client's IP address. */
   addressOf(request: Request): string {
     return this.#farEndOf(request)?.address.replace(/^::ffff:(?=\d+\.)/, "") ?? "unknown";
   }
 
-  /** Tells the request's connection from all others that are open. */
+  /** Returns an ID for the request's connection that is unique among open connections. */
   nameOf(request: Request): string {
     const end = this.#farEndOf(request);
     return `${end?.address} ${end?.port}`;
   }
 
-  /** The refusal of a client's request, or undefined where it may go on. */
+  /** Returns an error response if too many requests are in progress, or else undefined. */
   refuseRequest(request: Request): Response | undefined {
     const underWay = this.#underWay();
     if (underWay <= this.#openMax || ALWAYS_ANSWERED.test(request.url)) return undefined;
@@ -121,20 +120,21 @@ export class Connections {
     return closing(
       refusal(
         "overloaded",
-        "Too many requests are under way; try again soon, or set MAX_CONNECTIONS higher.",
+        "Too many requests are in progress; try again soon, or raise MAX_CONNECTIONS.",
         { maxConnections: this.#openMax },
       ),
     );
   }
 
-  /** The refusal of another node's link, or undefined where there is room for it. */
+  /** Returns an error response if too many links are open, or else undefined. */
   refuseLink(): Response | undefined {
     if (this.#links() < LINKS_MAX) return undefined;
     this.#refused += 1;
     return closing(
       refusal(
         "overloaded",
-        `More than ${LINKS_MAX} nodes are connected; check who takes this one for theirs.`,
+        `More than ${LINKS_MAX} nodes are connected; check which nodes are configured with ` +
+          "this node's address.",
       ),
     );
   }
@@ -188,7 +188,7 @@ export class Connections {
   }
 }
 
-/** Closes the connection as well, since there are too many. */
+/** Responds with the error and closes the connection to free a slot. */
 function closing(error: KvError): Response {
   const answer = errorAnswer(error);
   answer.headers.set("connection", "close");

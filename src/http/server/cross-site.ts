@@ -1,26 +1,26 @@
 /**
- * A page of any site that a person looks at may have the browser call this node, with the person's
- * way into the network and without asking. It can't read the answers, but what it asks for would be
- * done. So what a browser sends for a page of another site changes nothing here, and opens no link.
+ * Protects against cross-site request forgery. Any page that a user visits can make the browser
+ * send requests to this node from inside the user's network. The page can't read the responses, but
+ * the requests would take effect. Cross-site requests therefore may not write or open a link.
  *
- * - `Sec-Fetch-Site` is the browser's own word on it. Another port or another host of the same site
- *   is foreign too. Browsers leave it out where the address is neither https nor this machine.
- * - Without it, methods other than `POST` are left alone: for them browsers ask first, with
- *   `OPTIONS`, and no answer of ours permits them. The same holds for headers that a page adds, so
- *   PAGE_HEADER marks the calls of our own page, whatever a reverse proxy has made of `Host`.
- * - All else is a page's own where `Origin` and `Host` agree.
+ * - `Sec-Fetch-Site` decides if it is present. Another port or host of the same site also counts as
+ *   cross-site. Browsers omit the header unless the address is HTTPS or localhost.
+ * - Without it, only `POST` is checked. Other writes need an `OPTIONS` preflight, which this server
+ *   never approves. Custom headers need one too, so PAGE_HEADER identifies kvnode's own page even
+ *   if a reverse proxy has changed `Host`.
+ * - Any other request is accepted if `Origin` matches `Host`.
  *
- * A name of another site that was made to point to this node passes as its own address
- * (DNS rebinding): only a list of permitted names could tell. Links are safe from that, too.
+ * This does not stop DNS rebinding, which would need a list of allowed host names. Links between
+ * nodes are safe from that too, because all browser requests for one are rejected.
  */
 import { type KvError, refusal } from "../../base/errors.ts";
 import type { Fetch } from "../metrics/requests.ts";
 import { errorAnswer, READS } from "../response/answers.ts";
 
-/** Sent by the script of kvnode's own page with every call. */
+/** kvnode's own page sends this header with every request. */
 export const PAGE_HEADER = "x-kvnode-page";
 
-/** Refuses what a browser sends on behalf of another site's page. */
+/** Rejects writes that a browser sends on behalf of another site. */
 export function refuseCrossSiteWrites(handle: Fetch): Fetch {
   return (request) => {
     const { method } = request;
@@ -31,24 +31,25 @@ export function refuseCrossSiteWrites(handle: Fetch): Fetch {
 }
 
 /**
- * Throws where another site's page has the browser read with a person's password: as a script or a
- * frame it would learn whether a key is there. A link that the person follows is let through.
+ * Throws if another site makes the browser read with the user's saved password: a script or frame
+ * could reveal whether a key exists. Top-level navigation is allowed.
  */
 export function refuseCrossSiteRead({ headers }: Request): void {
   const site = headers.get("sec-fetch-site");
   const isForeign = site === "cross-site" || site === "same-site";
   if (!isForeign || headers.get("sec-fetch-dest") === "document") return;
   throw foreignPage(
-    `${nameOf(headers.get("origin"))} asked for this; use kvnode's own page or command instead.`,
+    `${nameOf(headers.get("origin"))} sent this cross-site request; use kvnode's own page ` +
+      "or CLI instead.",
   );
 }
 
-/** The refusal of a link that a page wants to open; nodes name no origin when they open one. */
+/** Rejects a browser's attempt to open a link. Nodes send no Origin header when they open one. */
 export function refuseBrowserLink({ headers }: Request): Response | undefined {
   const origin = headers.get("origin");
   if (origin === null && !headers.has("sec-fetch-site")) return undefined;
   return errorAnswer(
-    foreignPage(`${nameOf(origin)} asked for a link between nodes; only nodes open those.`),
+    foreignPage(`${nameOf(origin)} tried to open a link between nodes; only nodes may do that.`),
   );
 }
 
@@ -57,7 +58,8 @@ function errorOf(method: string, headers: Headers): KvError | undefined {
   if (site === "same-origin" || site === "none") return undefined;
   if (site !== null) {
     return foreignPage(
-      `${nameOf(headers.get("origin"))} asked for this; use kvnode's own page or command instead.`,
+      `${nameOf(headers.get("origin"))} sent this cross-site request; use kvnode's own page ` +
+        "or CLI instead.",
     );
   }
   if (method !== "POST") return undefined;
@@ -66,13 +68,13 @@ function errorOf(method: string, headers: Headers): KvError | undefined {
   const host = headers.get("host") ?? "";
   if (isAt(origin, host)) return undefined;
   return foreignPage(
-    `${nameOf(origin)} asked for this, and the Host header says ${JSON.stringify(host)}: use ` +
-      "kvnode's own page or command instead; or, if a reverse proxy stands between, have it pass " +
-      "Host on as it came (nginx: proxy_set_header Host $http_host;).",
+    `${nameOf(origin)} sent this request, but the Host header is ${JSON.stringify(host)}; ` +
+      "use kvnode's own page or CLI instead. If you use a reverse proxy, make it preserve " +
+      "Host (nginx: proxy_set_header Host $http_host;).",
   );
 }
 
-/** Whether that is the origin of what is served at that host; a default port may be left out. */
+/** Whether the origin matches the host. Default ports may be omitted. */
 function isAt(origin: string, host: string): boolean {
   const page = URL.parse(origin);
   return page !== null && page.host === URL.parse(`${page.protocol}//${host}`)?.host;
@@ -80,7 +82,9 @@ function isAt(origin: string, host: string): boolean {
 
 /** Pages from files and sandboxed frames have the origin `null`. */
 function nameOf(origin: string | null): string {
-  return origin === null || origin === "null" ? "A page of another site" : `A page of ${origin}`;
+  return origin === null || origin === "null"
+    ? "A page from another site"
+    : `A page from ${origin}`;
 }
 
 function foreignPage(message: string): KvError {

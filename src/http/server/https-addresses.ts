@@ -1,6 +1,6 @@
 /**
- * Nodes know one another as `http://host:port` whatever they speak, so that a group keeps its
- * members when it turns TLS on. Clients of a TLS port are told the addresses that they can call.
+ * Nodes always identify each other as `http://host:port`, so that enabling TLS does not change a
+ * group's members. Responses on a TLS port are rewritten to show `https://` addresses instead.
  */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import { memberTexts } from "../../base/json-text.ts";
@@ -8,12 +8,12 @@ import { withHttps } from "../../base/loopback.ts";
 import { ruleOf } from "../access/rules.ts";
 import { type Fetch, pathOf } from "../metrics/requests.ts";
 
-/** Members of an answer with what clients have stored, which is never touched. */
+/** Response fields that contain client data. These are never rewritten. */
 const DATA = new Set(["key", "keys", "value", "base64", "data"]);
-/** Of errors that may say which node to ask or to start. */
+/** Statuses of errors that may contain node addresses. */
 const NAMING_STATUSES = new Set([403, 409, 500, 503, 504]);
 
-/** For a port that speaks TLS. */
+/** Wraps the handler of a TLS port. */
 export function showHttps(handle: Fetch): Fetch {
   return (request) => {
     const answer = handle(request);

@@ -1,6 +1,6 @@
 /**
- * What stands for a request that no route takes: 404, 405 where another method would do, and the
- * answer to `OPTIONS`, which no route has for itself.
+ * Responds to requests that match no route: 404, 405 if the path supports other methods, or the
+ * allowed methods for `OPTIONS`, which no route handles itself.
  */
 import { KvError, refusal } from "../../base/errors.ts";
 import { errorAnswer, NO_STORE } from "../response/answers.ts";
@@ -10,13 +10,13 @@ interface Route {
   readonly path: string;
 }
 
-/** Paths that another kind of node answers, and the sentence that leads there. */
+/** Paths served by another kind of node, and the message that points clients there. */
 export interface Elsewhere {
   readonly paths: readonly string[];
   readonly message: string;
 }
 
-/** Makes what answers a path and method that no route takes. */
+/** Creates the handler for requests that match no route. */
 export function createNoRoute(routes: readonly Route[], elsewhere?: Elsewhere) {
   return (path: string, method: string): Response => {
     const allow = allowedAt(routes, path);
@@ -37,8 +37,8 @@ export function createNoRoute(routes: readonly Route[], elsewhere?: Elsewhere) {
 }
 
 /**
- * Load balancers ask `OPTIONS` to find out who lives (HAProxy's plain `option httpchk`), and some
- * count nothing but 200. It permits no page of another site anything, see foreign-pages.ts.
+ * Load balancers use `OPTIONS` as a health check (HAProxy's plain `option httpchk`), and some
+ * accept only 200. The response grants no cross-site access; see cross-site.ts.
  */
 function optionsAnswer(allow: readonly string[]): Response {
   const headers = { allow: [...allow, "OPTIONS"].sort().join(", "), "cache-control": NO_STORE };
@@ -60,11 +60,11 @@ function fits(pattern: string, path: string): boolean {
   return path === pattern;
 }
 
-/** Base URLs with a slash at their end, or paths with one too many, are the usual cause. */
+/** The usual cause is an extra slash, often from a base URL that ends in one. */
 function adviceFor(routes: readonly Route[], path: string): string {
   const meant = path.replace(/^\/+/, "/").replace(/(.)\/+$/, "$1");
   const isSlashes = meant !== path && allowedAt(routes, meant).length > 0;
   return isSlashes
-    ? `There is no such route: the path has a slash too many; ask for ${meant.slice(0, 64)}.`
-    : "There is no such route; /swagger lists what there is.";
+    ? `There is no such route: the path has an extra slash; use ${meant.slice(0, 64)}.`
+    : "There is no such route; /swagger lists all endpoints.";
 }

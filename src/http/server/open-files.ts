@@ -1,29 +1,28 @@
 /**
- * How many files and sockets this process has open, and how many it may have. The runtime's server
- * does not tell how many connections it has, so that the system is asked; where it does not say,
- * nobody guesses.
+ * Reads the process's count and limit of open file descriptors from the OS, because the runtime's
+ * server does not report how many connections it has.
  */
 import { readFileSync } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
 
-/** Open files and sockets of this process; undefined where the system does not say. */
+/** Counts this process's open files and sockets. Undefined if the OS does not report them. */
 export async function countOpenFiles(): Promise<number | undefined> {
   try {
-    // Linux 6.2 and later: the directory's size is the number of its entries, and costs no listing.
+    // Since Linux 6.2, the directory's size is its number of entries, which avoids listing it.
     const { size } = await stat("/proc/self/fd");
     if (size > 0) return size;
   } catch {
-    // Another system.
+    // Not Linux.
   }
   try {
     return (await readdir("/dev/fd")).length;
   } catch (error) {
-    // To list a directory takes a file, and there is none left.
+    // Listing a directory needs a file descriptor, and none is left.
     return (error as { code?: string }).code === "EMFILE" ? Number.POSITIVE_INFINITY : undefined;
   }
 }
 
-/** How many files this process may have open; undefined where the system does not say. */
+/** Returns the limit on open files. Undefined if the OS does not report it. */
 export function openFilesMax(): number | undefined {
   try {
     const limits = readFileSync("/proc/self/limits", "utf8");

@@ -1,4 +1,4 @@
-/** The node's one port: HTTP for clients, and the links of other nodes. */
+/** The node's main port, which serves both HTTP clients and links from other nodes. */
 
 import type { BunRequest, Server, WebSocketHandler } from "bun";
 import { PEER_PATH } from "../../api/forward-port.ts";
@@ -10,47 +10,47 @@ import { refuseRewrittenUrl, routesBySegments } from "../request/rewritten-url.t
 import type { Connections } from "./connections.ts";
 import { refuseBrowserLink } from "./cross-site.ts";
 
-/** Takes over the requests that become links between nodes. */
+/** Handles the requests that are upgraded to links between nodes. */
 export interface PeerSockets<Data> {
   readonly handlers: WebSocketHandler<Data>;
-  /** True if the request has become a link. */
+  /** Returns true if the request was upgraded. */
   upgrade(request: Request, server: Server<Data>): boolean;
 }
 
 export interface ListenOptions<Data> {
   readonly host: string;
-  /** 0 takes a free one. */
+  /** 0 picks a free port. */
   readonly port: number;
   /** How long a request may take before its connection counts as idle. */
   readonly requestMsMax: number;
   readonly idleTimeoutMs: number;
   readonly connections: Connections;
-  /** Undefined where no links are taken: at a controller. */
+  /** Undefined on a controller, which accepts no links. */
   readonly peers?: PeerSockets<Data>;
   readonly certificates?: Certificates;
-  /** Undefined where everybody gets in. */
+  /** Undefined if access control is off. */
   readonly access?: Access | undefined;
   readonly fetch: (request: Request) => Response | Promise<Response>;
 }
 
 /** Bun closes a connection after at most this many seconds without traffic. */
 const IDLE_SECONDS_MAX = 255;
-/** Beyond the longest request: its answer must not be cut off by the idle time. */
+/** Added to the longest request time, so that the idle timeout never cuts off a response. */
 const IDLE_MARGIN_MS = 10_000;
-/** The app looks at the length itself and answers 413 in JSON; Bun's own answer has no body. */
+/** The app checks the size itself and returns 413 as JSON. Bun's own 413 has no body. */
 const REQUEST_BYTES_MAX = Number.MAX_SAFE_INTEGER;
 
-/** No request becomes a socket; a page that asks for one is told the same as elsewhere. */
+/** Upgrades nothing. A browser that asks for a link still gets the usual error. */
 const NO_SOCKETS = { handlers: { message() {} }, upgrade: () => false };
 
-/** Starts to listen; throws PortError if it can't. */
+/** Starts listening. Throws PortError on failure. */
 export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Data>> {
   const { host, peers = NO_SOCKETS, connections, certificates, access, fetch } = options;
   const withHost = certificates?.server === undefined ? withAnyHost : withLongHost;
 
   function answer(received: Request, server: Server<Data>) {
     const request = withHost(received, connections);
-    // Before anything else: however many clients there are, nodes must find each other.
+    // Handle peers first: nodes must be able to connect however many clients there are.
     if (isPath(request.url, PEER_PATH)) {
       const wantsLink = request.headers.has("upgrade");
       const answered =
@@ -82,10 +82,10 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
     }
   }
 
-  // Not shared: a second node on this port would take half of the connections without a word.
+  // No port reuse: a second node on this port would silently take half of the connections.
   const servers = new Listeners(open(options.port, certificates?.server, false));
   connections.watch(servers);
-  // By then each connection has had its last answer, or was closed for being idle.
+  // After this time, every connection has had its last response or has timed out.
   const drainMs = 1000 * (idleSeconds(options) || IDLE_SECONDS_MAX) + IDLE_MARGIN_MS;
   certificates?.onRenewal((tls) => {
     servers.replace((shared) => open(servers.port, tls, shared), drainMs);
@@ -93,22 +93,22 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
   return servers;
 }
 
-/** Tells the client to connect anew for its next request, and so to meet the new certificate. */
+/** Makes the client reconnect for its next request, so that it gets the new certificate. */
 async function withConnectionClose(answer: Response | Promise<Response>): Promise<Response> {
   const response = await answer;
   response.headers.set("connection", "close");
   return response;
 }
 
-/** A request without a usable Host header has a URL without a host, which routers can't read. */
+/** Without a valid Host header the URL has no host, and routers can't parse it. */
 function withAnyHost(request: Request, connections: Connections): Request {
   const { url } = request;
   return url.startsWith("/") ? connections.withUrl(request, `http://localhost${url}`) : request;
 }
 
 /**
- * The same with TLS, where Elysia takes a host to have three letters at least. Behind a shorter one
- * it would read another path than the guard has let through.
+ * With TLS, Elysia also assumes that the host has at least three characters. With a shorter one it
+ * would route a different path than the one the guard checked.
  */
 function withLongHost(request: Request, connections: Connections): Request {
   const { url } = request;
@@ -117,14 +117,16 @@ function withLongHost(request: Request, connections: Connections): Request {
   return connections.withUrl(request, `https://localhost${url.slice(start)}`);
 }
 
-/** 0, for never, where a request may take longer than the server can count. */
+/** Returns 0 (no timeout) if a request may take longer than the server's maximum timeout. */
 function idleSeconds(options: { requestMsMax: number; idleTimeoutMs: number }): number {
   const { requestMsMax, idleTimeoutMs } = options;
   const seconds = Math.ceil(Math.max(idleTimeoutMs, requestMsMax + IDLE_MARGIN_MS) / 1000);
   return seconds > IDLE_SECONDS_MAX ? 0 : seconds;
 }
 
-/** Whether a request's URL is exactly this path; a key may end like it. */
+/**
+ * Whether the URL's path is exactly `path`. A suffix check is not enough: a key can end like it.
+ */
 function isPath(url: string, path: string): boolean {
   return (
     url.endsWith(path) && url.indexOf("/", url.indexOf("://") + 3) === url.length - path.length

@@ -1,6 +1,6 @@
 /**
- * Local reads that wait: with `?atleast=1.42` until this node holds that version, with `?wait=30s`
- * until another value is committed than the client knows.
+ * Blocking local reads. `?atleast=1.42` waits until this node has that version. `?wait=30s` waits
+ * until a version that the client does not have is committed.
  */
 import type { FoundEntry } from "../../api/service.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
@@ -9,15 +9,15 @@ import { invalidRequest } from "../request/body.ts";
 import { namesTag } from "../request/entity-tags.ts";
 import { ttlOf } from "../request/ttl.ts";
 
-/** Ten minutes: proxies and clients seldom wait for longer. */
+/** Ten minutes. Proxies and clients rarely wait longer. */
 const WAIT_MS_MAX = 600_000;
 
-/** Whether a query asks for such a read. */
+/** Whether the query asks for a blocking read. */
 export function isBlocking(query: ReadonlyMap<string, string>): boolean {
   return query.has("wait") || query.has("atleast");
 }
 
-/** What stands at the key when the wait is over. */
+/** Returns the key's entry when the wait ends. */
 export async function blockingRead(
   request: Request,
   parts: KeyParts,
@@ -26,9 +26,12 @@ export async function blockingRead(
   const { service } = parts;
   const [atLeast, wait] = [query.get("atleast"), query.get("wait")];
   if (query.get("level") === "linearizable") {
-    throw invalidRequest("A read that waits is a local one; leave level out, or the wait.", {
-      field: "level",
-    });
+    throw invalidRequest(
+      "Blocking reads are always local; remove level, or remove wait and atleast.",
+      {
+        field: "level",
+      },
+    );
   }
   if (atLeast !== undefined) await service.holds(key, readVersion(atLeast));
   if (wait === undefined) return service.readLocal(key);
@@ -40,21 +43,23 @@ export async function blockingRead(
 function readVersion(text: string): Version {
   const [, epoch, sequence] = /^"?(\d{1,10})\.(\d{1,16})"?$/.exec(text) ?? [];
   if (epoch !== undefined) return { epoch: Number(epoch), sequence: Number(sequence) };
-  throw invalidRequest("atleast must be a version as writes answer it, such as 1.42.", {
+  throw invalidRequest("atleast must be a version returned by a write, such as 1.42.", {
     field: "atleast",
   });
 }
 
-/** How long the client wants to wait, in ms. */
+/** Parses `wait` into milliseconds. */
 function readWait(text: string): number {
   const waitMs = ttlOf(text, "wait");
   if (waitMs <= WAIT_MS_MAX) return waitMs;
-  throw invalidRequest("The wait must be at most 10m; ask again then.", { field: "wait" });
+  throw invalidRequest("The wait must be at most 10m; repeat the request to wait longer.", {
+    field: "wait",
+  });
 }
 
 /**
- * The committed entry once its version is none that `isKnown`, or after the time what stands then.
- * Of an absent key that the client does not know of, the first value is waited for.
+ * Returns the committed entry once its version is not `isKnown`, or the current entry on timeout.
+ * If the key is absent, waits for its first value.
  */
 async function readChanged(
   request: Request,
@@ -66,7 +71,7 @@ async function readChanged(
   const watching = service.watch(options);
   connections?.disableTimeout(request);
   let found: FoundEntry | undefined;
-  /** What was committed at the key when the watch was last outside a gap. */
+  /** The key's committed entry as of the last time the watch was caught up. */
   let committed: { readonly entry: FoundEntry | undefined } | undefined;
   let [caughtUp, timedOut] = [false, false];
   const end = () => {
@@ -96,9 +101,9 @@ async function readChanged(
     clearTimeout(timer);
     watching.close();
   }
-  // The node ended the watch. If that is because it is cut off, this throws the refusal.
+  // The node ended the watch. If it did so because it is cut off, this throws the error.
   if (!timedOut) service.watch(options).close();
-  // A node that does not know what is committed answers as any local read does.
+  // If the node does not know what is committed, fall back to an ordinary local read.
   return committed !== undefined && (caughtUp || timedOut)
     ? committed.entry
     : service.readLocal(key);

@@ -1,6 +1,6 @@
 /**
- * `POST /watch`: a worker tells another one, which is watched, what is committed in its own copies.
- * One stream carries all partitions that are asked of it, an event a line.
+ * `POST /watch`: streams the committed changes in this worker's replicas to another worker that is
+ * serving a watch. One stream carries all requested partitions, with one event per line.
  */
 import { Elysia } from "elysia";
 import type { PartitionedService } from "../../api/service.ts";
@@ -14,14 +14,13 @@ import { streamOf } from "./watch-stream.ts";
 
 /** Enough for 65,536 partitions. */
 const BODY_BYTES_MAX = 2 * 1024 ** 2;
-/** The other worker looks for another copy where it hears nothing for a few of these. */
+/** The other worker switches to another replica after it misses a few keep-alives. */
 const KEEP_ALIVE = { first: "\n", later: "\n", everyMs: 2_000 };
 
 const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 
 const encoder = new TextEncoder();
 
-/** Watching the copies of one worker. */
 export function watchReplicas(
   { bodies, connections }: HttpParts,
   { watchReplicas: watch }: PartitionedService,
@@ -49,15 +48,15 @@ function readOptions(body: string): ReplicasWatchOptions {
   const fields = parseFields(body);
   onlyFields(fields, ["prefix", "exact", "after"]);
   const { prefix = "", exact = false, after } = JSON.parse(body) as Record<string, unknown>;
-  if (typeof prefix !== "string") throw wrong("prefix", "a text");
+  if (typeof prefix !== "string") throw wrong("prefix", "a string");
   if (typeof exact !== "boolean") throw wrong("exact", "true or false");
   const positions = Object.entries(after ?? {}).map(([partition, position]) => {
     const isOne =
       position === NOW || position === ALL || (Number.isSafeInteger(position) && position >= 0);
     if (isOne && /^\d{1,5}$/.test(partition)) return [Number(partition), position] as const;
-    throw wrong("after", "a whole number, all or now for each partition");
+    throw wrong("after", 'a whole number, "all" or "now" for each partition');
   });
-  if (positions.length === 0) throw wrong("after", "an object that names a partition");
+  if (positions.length === 0) throw wrong("after", "an object with at least one partition");
   return { prefix, exact, after: new Map(positions) };
 }
 
@@ -77,18 +76,18 @@ function eventText(event: ReplicaEvent): string {
 
 const DOC = describeRoute({
   tag: "cluster",
-  summary: "Watch the copies of one worker",
+  summary: "Watch the replicas of one worker",
   description:
-    "What workers ask of each other, so that `GET /watch` shows the whole cluster at each. " +
-    "A line of JSON for each event, with its partition and the position there. `after` has the " +
-    "last position in each partition that is asked for; `all` begins with what stands, `now` " +
-    "with the next change. `gone` and `forgotten`: this worker can't tell of the partition. " +
-    "`begins` is repeated when the copy has to catch up again.",
+    "Internal: workers use this so that `GET /watch` on any of them covers the whole " +
+    "cluster. Each event is a line of JSON with its partition and position. `after` maps " +
+    "each requested partition to the last position seen; `all` starts with the current " +
+    "state, and `now` with the next change. `gone` and `forgotten` mean that this worker " +
+    "can't serve the partition. `begins` is repeated when the replica has to catch up again.",
   parameters: [
     {
       name: "stale",
       in: "query",
-      description: "`true`: also serve copies that are cut off from their partition.",
+      description: "If `true`, also serve replicas that are cut off from their partition.",
       example: "true",
     },
   ],
@@ -97,16 +96,16 @@ const DOC = describeRoute({
       type: "object",
       required: ["after"],
       properties: {
-        prefix: { type: "string", description: "Only keys that begin so." },
-        exact: { type: "boolean", description: "Only the key that is the prefix." },
-        after: { ...ANY_OBJECT, description: "The position by partition." },
+        prefix: { type: "string", description: "Only keys with this prefix." },
+        exact: { type: "boolean", description: "Only the key that equals the prefix." },
+        after: { ...ANY_OBJECT, description: "The position in each partition." },
       },
     },
     example: { prefix: "user/", after: { 7: 42 } },
   },
   answers: {
     200: {
-      description: "Events, without an end.",
+      description: "An endless stream of events.",
       contentType: "application/x-ndjson",
       schema: { type: "string" },
       example: '{"partition":7,"type":"caught-up","position":43}\n',

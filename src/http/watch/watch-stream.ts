@@ -1,17 +1,17 @@
-/** What a watch tells, as the body of an answer without an end: as fast as its client reads. */
+/** Turns a watch into an endless response body that is produced at the client's pace. */
 
-/** A watch of whatever kind. */
+/** Any kind of watch. */
 interface Watching<Event> {
-  /** Resolves with none where it has ended. */
+  /** Resolves with an empty array when the watch has ended. */
   next(): Promise<readonly Event[]>;
   close(): void;
 }
 
 export interface WatchStreamOptions<Event> {
-  /** Of the client: it has gone away. */
+  /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
   readonly bytesOf: (events: readonly Event[]) => Uint8Array;
-  /** What a silent stream says, to show that it is there. */
+  /** What to send first, and then periodically, to show that the stream is alive. */
   readonly keepAlive: { readonly first: string; readonly later: string; readonly everyMs: number };
 }
 
@@ -33,7 +33,7 @@ export function streamOf<Event>(
       timer = setInterval(() => {
         if ((controller.desiredSize ?? 0) > 0) controller.enqueue(encoder.encode(keepAlive.later));
       }, keepAlive.everyMs);
-      // The client may have left while its request was being read.
+      // The client may have disconnected while its request was being read.
       if (signal.aborted) end();
     },
     async pull(controller) {

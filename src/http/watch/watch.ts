@@ -1,4 +1,4 @@
-/** `GET /watch`: what is committed, as server-sent events that a browser's EventSource resumes. */
+/** `GET /watch`: committed changes as server-sent events, which an EventSource can resume. */
 import { Elysia } from "elysia";
 import type { WatchEvent } from "../../api/watch.ts";
 import type { ReadEntry } from "../../entries/sealed-value.ts";
@@ -10,26 +10,25 @@ import { NO_STORE, quote } from "../response/answers.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { streamOf } from "./watch-stream.ts";
 
-/** As the first one tells and the others repeat: proxies close what says nothing for long. */
+/** Comment lines, which stop proxies from closing an idle stream. */
 const KEEP_ALIVE = { first: ": kvnode\n\n", later: ":\n\n", everyMs: 10_000 };
 
 const HEADERS = {
   "content-type": "text/event-stream; charset=utf-8",
   "cache-control": NO_STORE,
-  // Some proxies would gather an answer before they pass it on.
+  // Some proxies would otherwise buffer the response.
   "x-accel-buffering": "no",
 };
 
 const encoder = new TextEncoder();
 
-/** Watching keys. */
 export function watch(parts: HttpParts) {
   const encoded = new Encoded();
   return new Elysia({ name: "watch" }).get(
     "/watch",
     ({ request }) => {
       const query = strictQuery(request.url, ["prefix", "after"]);
-      // A browser's EventSource repeats its URL, and says here how far it has come since.
+      // An EventSource reconnects with its original URL, and sends its position in this header.
       const after = request.headers.get("last-event-id") ?? query.get("after");
       const { service, connections } = keysFor(request, parts);
       const prefix = query.get("prefix") ?? "";
@@ -48,7 +47,7 @@ export function watch(parts: HttpParts) {
   );
 }
 
-/** Events as bytes. All who watch the same keys are told each in turn: it is written out once. */
+/** Encodes events. Watchers of the same keys get each event in turn, so the last one is cached. */
 class Encoded {
   #last: { readonly event: WatchEvent; readonly bytes: Uint8Array } | undefined;
 
@@ -80,8 +79,8 @@ function changesOf(entries: readonly ReadEntry[]): readonly [name: string, data:
 }
 
 /**
- * Line feeds can't stand in an event's data; JSON text may have them between its values. People are
- * told a time to live in seconds, other workers to the millisecond.
+ * Formats a change on one line, as event data requires; JSON text may contain line breaks. Clients
+ * get TTLs in seconds, and other workers in milliseconds.
  */
 export function changeText(entry: ReadEntry, ttlText = ttlField(entry)): string {
   const { key, value } = entry;
@@ -94,19 +93,25 @@ const WATCH_DOC = describeRoute({
   tag: "keys",
   summary: "Watch keys",
   description:
-    "Server-sent events: `put`, `delete`, `batch` (changes to apply together), `catching-up`, " +
-    "`caught-up` and `reset`. The whole state comes first, or with `after` what has changed " +
-    "since, then `caught-up`, then each committed write. From `catching-up` to the next " +
-    "`caught-up`, writes may be merged and the state may be incomplete. After `reset` the whole " +
-    "state follows. `after` (or `Last-Event-ID`) takes the id of an event from any node, or " +
-    "`now`. A worker reports the whole cluster. A node that is cut off ends the stream.",
+    "Streams server-sent events: `put`, `delete`, `batch` (changes to apply together), " +
+    "`catching-up`, `caught-up` and `reset`. The stream starts with the full state, or with " +
+    "the changes since `after`. Then it sends `caught-up`, followed by each committed " +
+    "write. Between `catching-up` and the next `caught-up`, writes may be merged and the " +
+    "state may be incomplete. `reset` is followed by the full state. `after` (or " +
+    "`Last-Event-ID`) takes an event ID from any node, or `now`. A worker reports changes " +
+    "in the whole cluster. A node that is cut off ends the stream.",
   parameters: [
-    { name: "prefix", in: "query", description: "Only keys that begin so.", example: "user:" },
-    { name: "after", in: "query", description: "The id of the last event.", example: "now" },
+    { name: "prefix", in: "query", description: "Only keys with this prefix.", example: "user:" },
+    {
+      name: "after",
+      in: "query",
+      description: "The ID of the last event received.",
+      example: "now",
+    },
   ],
   answers: {
     200: {
-      description: "Events, without an end.",
+      description: "An endless stream of events.",
       contentType: "text/event-stream",
       schema: { type: "string" },
       example:

@@ -1,4 +1,4 @@
-/** Commands that add to a number. */
+/** Commands that increment or decrement a number. */
 import { looksDecimal } from "../../base/long-double.ts";
 import { NO_INTEGER, toInteger } from "../arguments.ts";
 import type { Commands, Plan } from "../client.ts";

@@ -1,4 +1,4 @@
-/** Commands on a key's time to live. */
+/** Commands that read or change a key's TTL. */
 import type { KeyTest } from "../../api/transaction.ts";
 import { type TimeUnit, toInteger, toTtlMs } from "../arguments.ts";
 import type { Command, Commands } from "../client.ts";
@@ -6,7 +6,7 @@ import type { Args } from "../parser.ts";
 import { integer, ReplyError } from "../reply.ts";
 import { guarded, reading, renewal, whetherDone, writing } from "./shapes.ts";
 
-/** What each option asks of the key as it stands. */
+/** The test that each option applies to the key's current TTL. */
 const TESTS = new Map<string, KeyTest["is"]>([
   ["NX", "endless"],
   ["XX", "ending"],
@@ -32,7 +32,7 @@ function timeLeft(unitMs: number): Command {
     if (value === undefined) return integer(-2);
     return integer(ttlMs === undefined ? -1 : Math.round(Math.floor(ttlMs) / unitMs));
   });
-  // A follower's clock lags, so it would tell of more time than is left, or was ever given.
+  // A follower's clock lags, so it would report too long a TTL, even longer than the one set.
   return { ...command, local: false };
 }
 

@@ -6,14 +6,16 @@ import type { FollowerStatus, NodeStatus } from "../../api/status.ts";
 import { hostnameOf } from "../../base/loopback.ts";
 import type { Client, Server } from "../client.ts";
 
-/** The Redis whose replies these are. */
+/** The Redis version whose replies kvnode reproduces. */
 export const REDIS_VERSION = "7.0.15";
 
 type Fields = Readonly<Record<string, string | number>>;
 
 const SECONDS_A_DAY = 86_400;
 
-/** By their headings. A token with a prefix gets only what clients need for their handshake. */
+/**
+ * Returns the sections by heading. A token with a prefix gets only what clients need to connect.
+ */
 export function sectionsOf({ server, token }: Client): Readonly<Record<string, Fields>> {
   const uptime = Math.floor(process.uptime());
   const ofHandshakes = {

@@ -1,4 +1,6 @@
-/** Commands about the node. Each calls itself a master, since each takes every write. */
+/**
+ * Commands that describe the node. Every node reports itself as master, since all accept writes.
+ */
 import type { Client, Commands } from "../client.ts";
 import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";

@@ -1,4 +1,4 @@
-/** MULTI, EXEC and WATCH: one transaction of the store, with the watched keys as its conditions. */
+/** MULTI, EXEC and WATCH. They run as one transaction, with the watched keys as preconditions. */
 
 import type { Condition } from "../../api/transaction.ts";
 import { KvError } from "../../base/errors.ts";
@@ -20,7 +20,7 @@ export const TRANSACTIONS: Commands = {
   unwatch: { arity: 1, needs: "read", run: unwatch },
 };
 
-/** Keeps a command for EXEC; throws where too much is kept. */
+/** Queues a command for EXEC. Throws if the queue grows too large. */
 export function enqueue(client: Client, command: Command, args: Args): Reply {
   if (client.queue?.aborted === false) {
     hold(client, args);
@@ -60,7 +60,7 @@ async function watch(args: Args, client: Client): Promise<Reply> {
     .map((arg) => toKey(arg))
     .filter((key) => !watched.has(key));
   hold(client, keys);
-  // A WATCH can fail here, unlike in Redis: an EXEC that was sent behind it must not run unguarded.
+  // Unlike in Redis, WATCH can fail. An EXEC pipelined after it must then fail too.
   for (const key of keys) watched.set(key, { key, version: NEVER_GIVEN });
   for (const condition of await keyspace.watch(keys)) watched.set(condition.key, condition);
   return OK;
@@ -95,7 +95,7 @@ async function execute(_: Args, client: Client): Promise<Reply> {
   return array(replies);
 }
 
-/** The same plan; with its reply it puts into `changes` which keys it has made and removed. */
+/** Wraps a plan so that its `reply` also records the keys it created and deleted in `changes`. */
 function noting(plan: Plan, changes: Change[]): Plan {
   const { operations, ownOf, changesIn } = tested(plan.operations);
   return {
@@ -107,12 +107,12 @@ function noting(plan: Plan, changes: Change[]): Plan {
   };
 }
 
-/** The transaction is done by now, so no error of what follows it may ask to send it again. */
+/** The transaction has already committed, so a later error must not make the client retry it. */
 function afterwards(error: unknown): Reply {
   return errorReply(error instanceof KvError ? new ReplyError(`ERR ${error.message}`) : error);
 }
 
-/** A command with wrong words has its error as its reply, and leaves the others standing. */
+/** A command with invalid arguments gets an error reply, and the other commands still run. */
 function planOf({ command, args }: Queue["commands"][number], client: Client): Plan {
   try {
     return command.plan?.(args, client) ?? { operations: [], reply: () => "" };
@@ -121,7 +121,7 @@ function planOf({ command, args }: Queue["commands"][number], client: Client): P
   }
 }
 
-/** Undefined where a watched key has changed. */
+/** Returns undefined if a watched key has changed. */
 async function transact(plans: readonly Plan[], conditions: readonly Condition[], client: Client) {
   const operations = plans.flatMap((plan) => plan.operations);
   if (operations.length + conditions.length === 0) return [];

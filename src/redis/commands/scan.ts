@@ -1,4 +1,4 @@
-/** Commands that go through the keys; a token with a prefix sees its own. */
+/** Commands that iterate over keys. A token with a prefix sees only its own keys. */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { pushAll } from "../../base/arrays.ts";
@@ -11,7 +11,7 @@ import type { Args } from "../parser.ts";
 import { array, bulk, integer, type Reply, ReplyError } from "../reply.ts";
 import type { Rewind } from "../rewind.ts";
 
-/** A page of the store's list has the values too. */
+/** Pages are small because the store's list includes the values. */
 const PAGE_MAX = 250;
 
 interface Range {
@@ -59,21 +59,21 @@ async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
   if (service.partitioned !== undefined || client.token?.prefix) {
     return integer((await collect(client, rewind, ALL)).found.length);
   }
-  // It waits for the connection's writes, and refuses where this node knows nothing yet.
+  // Waits for the connection's own writes, and fails if this node has no data yet.
   await client.keyspace.list({ prefix: "", after: null, limit: 1 });
   const added = rewind ? rewind.made.size - rewind.removed.size : 0;
-  // Other clients may have removed them again.
+  // Other clients may have deleted the added keys since.
   return integer(Math.max(0, service.status().keys - added));
 }
 
-/** Those of the next `limit` keys that match, and the key behind which more may follow. */
+/** Returns the matches among the next `limit` keys, and the key after which to continue. */
 async function collect(client: Client, rewind: Rewind | undefined, range: Range) {
   const { pattern, after } = range;
   const glob = compileGlob(pattern);
   const matches = (key: string) => pattern === "*" || glob(Buffer.from(key).toString("latin1"));
   const { found, next } = await walk(client, range, matches);
   if (rewind === undefined) return { found, next };
-  // A MULTI may hold thousands of these, and each goes through all keys that it removes.
+  // A MULTI may contain thousands of scans, and each iterates over all keys that it deletes.
   await ownTurn();
   const isInPage = (key: string) =>
     (after === null || compareKeys(key, after) > 0) &&

@@ -1,4 +1,4 @@
-/** Commands about the connection itself: what client libraries say when they connect. */
+/** Connection commands, including those that client libraries send when they connect. */
 
 import { toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
@@ -87,13 +87,13 @@ async function auth(args: Args, client: Client): Promise<Reply> {
   return OK;
 }
 
-/** The password is a token, whatever the user's name. */
+/** The password is a token. The user name is ignored. */
 async function logIn(client: Client, password: string): Promise<void> {
   const { access } = client.server;
   if (access?.tokens === undefined) return;
   const token = access.tokens.find(password);
   if (token !== undefined) return client.useToken(token);
-  await access.authFailures.refuse(client.ip, "AUTH came with a token that is unknown here.");
+  await access.authFailures.refuse(client.ip, "AUTH was called with an unknown token.");
   throw new ReplyError("WRONGPASS invalid username-password pair or user is disabled.");
 }
 
@@ -135,7 +135,7 @@ function label(client: Client, name: keyof Client["labels"], text = ""): Reply {
   return OK;
 }
 
-/** A token sees its own connections, and an admin of the whole store all. */
+/** A token sees its own connections. An admin token without a prefix sees all of them. */
 function list(_: Args, { server, token, protocol }: Client): Reply {
   const seesAll = token?.role === "admin" && token.prefix === "";
   const shown = [...server.clients].filter((other) => seesAll || other.token === token);

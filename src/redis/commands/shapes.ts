@@ -1,4 +1,4 @@
-/** What commands on keys have in common. */
+/** Building blocks for key commands. */
 import type { KeyTest, Operation } from "../../api/transaction.ts";
 import { toBytes } from "../../base/value-bytes.ts";
 import { toKey } from "../arguments.ts";
@@ -39,7 +39,7 @@ export function writing(
   };
 }
 
-/** A command that does the same to each of its keys. */
+/** A command that applies the same operation to each of its keys. */
 export function forEachKey(does: "get" | "delete", reply: Plan["reply"]): Command {
   return {
     ...{ arity: -2, needs: does === "get" ? "read" : "write", keys: [1, -1, 1], divisible: true },
@@ -51,7 +51,7 @@ export function forEachKey(does: "get" | "delete", reply: Plan["reply"]): Comman
   };
 }
 
-/** Operations that are done only where all tests pass. */
+/** Returns operations that run only if all tests pass. */
 export function guarded(tests: readonly KeyTest[], operations: readonly Operation[]): Operation[] {
   const last = tests.length + operations.length - 1;
   return [
@@ -60,7 +60,7 @@ export function guarded(tests: readonly KeyTest[], operations: readonly Operatio
   ];
 }
 
-/** 1 where guarded operations were done, else 0. */
+/** Replies 1 if the guarded operations ran, or else 0. */
 export function whetherDone(results: readonly Found[]): Reply {
   return integer(results.at(-1)?.failed === undefined);
 }
@@ -69,12 +69,12 @@ export function valueOrNil({ value, raw }: Found, { protocol }: Client): Reply {
   return value === undefined ? nil(protocol) : bulk(toBytes(value, raw));
 }
 
-/** What the first operation has found. */
+/** Replies with the value that the first operation read. */
 export function firstValue(results: readonly Found[], client: Client): Reply {
   return valueOrNil(counted(results[0], client), client);
 }
 
-/** Another time to live; with none left the key goes. */
+/** Sets a new TTL. A TTL of 0 deletes the key. */
 export function renewal(key: string, ttlMs: number | null): Operation {
   return ttlMs === 0 ? { do: "delete", key } : { do: "renew", key, ttlMs };
 }

@@ -120,7 +120,7 @@ function getAndRenew(key: string, args: Args): Plan {
     const ttlMs = ttlMsOf(time.arg, time.unit, "getex");
     return getAnd(key, guarded([{ key, is: "present" }], [renewal(key, ttlMs)]));
   } catch (error) {
-    // Redis looks at the time only where there is such a key.
+    // Redis validates the expiry only if the key exists.
     const reply: Plan["reply"] = ([found], client) => {
       if (counted(found, client).value === undefined) return nil(client.protocol);
       throw error;
@@ -144,7 +144,7 @@ function lengthOf({ value, raw }: Found): Reply {
   return integer(value === undefined ? 0 : Buffer.byteLength(toBytes(value, raw)));
 }
 
-/** The options of SET and GETEX: these flags, and a time. */
+/** Parses the options of SET and GETEX: the `known` flags and an expiry. */
 function readOptions(args: Args, known: readonly string[]) {
   const flags = new Set<string>();
   let time: { readonly unit: TimeUnit; readonly arg: string | undefined } | undefined;

@@ -1,4 +1,4 @@
-/** Every command: the one table for the dispatcher, COMMAND and docs/redis.md. */
+/** The table of all commands, used by the dispatcher, COMMAND and docs/redis.md. */
 import type { Client, Command, Commands } from "../client.ts";
 import { wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
@@ -12,7 +12,7 @@ import { SESSION } from "./session.ts";
 import { STRINGS } from "./strings.ts";
 import { WAITS } from "./wait.ts";
 
-/** How much of a client's words an error repeats. */
+/** How many characters of the client's arguments an error message quotes. */
 const QUOTED_MAX = 128;
 
 const HELP: Command = { arity: 2, needs: "read", run: help };
@@ -24,7 +24,7 @@ export const COMMANDS: Commands = {
   "command|info": { arity: -2, needs: "read", run: describe },
   "command|count": { arity: 2, needs: "read", run: () => integer(NAMES.length) },
   "command|list": { arity: 2, needs: "read", run: () => array(NAMES.map(bulk)) },
-  // No DOCS: after an error redis-cli shows its own help and hints, after an empty reply none.
+  // DOCS is omitted: redis-cli uses its built-in help after an error, but not after an empty reply.
   ...{ "command|help": HELP, "client|help": HELP, "config|help": HELP },
 };
 
@@ -34,14 +34,14 @@ const WITH_SUBCOMMANDS = NAMES.filter((name) =>
   BY_NAME.keys().some((each) => each.startsWith(`${name}|`)),
 );
 
-/** Commands of one word as clients write them, so that most need no change of case. */
+/** Commands without subcommands in lowercase and uppercase, so most lookups need no conversion. */
 const AS_WRITTEN = new Map(
   NAMES.filter((name) => !WITH_SUBCOMMANDS.includes(name)).flatMap((name) =>
     [name, name.toUpperCase()].map((written) => [written, BY_NAME.get(name)]),
   ),
 );
 
-/** Throws where there is none, or the number of words is wrong. */
+/** Looks up a command. Throws if it is unknown or has the wrong number of arguments. */
 export function commandOf(args: Args): Command {
   const command = AS_WRITTEN.get(args[0] ?? "") ?? BY_NAME.get(nameOf(args));
   if (command !== undefined) {
@@ -51,7 +51,7 @@ export function commandOf(args: Args): Command {
   throw wrongArity(nameOf(args));
 }
 
-/** The words that are keys. */
+/** Returns the arguments that are keys. */
 export function keysOf({ keys }: Command, args: Args): Args {
   if (keys === undefined) return [];
   const [first, last, step] = keys;
@@ -59,7 +59,7 @@ export function keysOf({ keys }: Command, args: Args): Args {
   return args.slice(first, end).filter((_, at) => at % step === 0);
 }
 
-/** The table of docs/redis.md. */
+/** Renders the table in docs/redis.md. */
 export function commandsTable(): string {
   const rows = (["nothing", "read", "write"] as const).map((role) => {
     const names = [...BY_NAME].flatMap(([name, { needs }]) => (needs === role ? name : []));
@@ -105,7 +105,7 @@ function describe(args: Args, { protocol }: Client): Reply {
     if (!NAMES.includes(name)) return nil(protocol);
     const { arity = -2, needs, plan, keys = [0, 0, 0] } = BY_NAME.get(name) ?? {};
     const flags = plan === undefined ? [] : [needs === "write" ? "+write\r\n" : "+readonly\r\n"];
-    // Categories, tips, specifications of keys and subcommands.
+    // ACL categories, tips, key specifications and subcommands.
     const unreported = Array<Reply>(4).fill(set(protocol, []));
     return array([
       bulk(name),

@@ -1,11 +1,11 @@
-/** WAIT. A write is answered when its quorum has it, so only more than that is waited for. */
+/** WAIT. A write's reply already implies its quorum, so WAIT blocks only for more replicas. */
 import { KvError } from "../../base/errors.ts";
 import { toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
 import type { Args } from "../parser.ts";
 import { integer, type Reply, ReplyError } from "../reply.ts";
 
-/** Between two looks; each pause is twice the last one. */
+/** The longest pause between polls. The pause doubles each time. */
 const PAUSE_MS_MAX = 50;
 
 export const WAITS: Commands = {
@@ -40,7 +40,7 @@ async function waitFor(wanted: number, timeoutMs: number, client: Client): Promi
     try {
       holders = Math.max(holders, await client.keyspace.countHolders());
     } catch (error) {
-      // Without a leader the count stays what it was.
+      // Without a leader, keep the previous count.
       if (!(error instanceof KvError)) throw error;
     }
     polling = undefined;
