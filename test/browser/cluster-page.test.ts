@@ -136,7 +136,7 @@ describe.skipIf(!hasBrowser)("a controller's page", () => {
     await read.getByLabel("Key", { exact: true }).fill("before");
     await read.getByLabel("Send to").selectOption("worker2 (down)");
     await read.getByRole("button", { name: "Read" }).click();
-    await read.getByText("did not answer; is it running?").waitFor();
+    await read.getByText("did not respond; check that it is running").waitFor();
 
     cluster.restart("worker2");
     await rowOf(page, "worker2").getByText("up", { exact: true }).waitFor();

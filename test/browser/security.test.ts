@@ -20,7 +20,7 @@ setDefaultTimeout(60_000);
 const newDirectory = temporaryDirectories();
 const credentials = new Credentials(newDirectory());
 const nodes = new GuardedNodes(credentials);
-const ONLY_APP = 'The token app is only for keys that begin with "app/"';
+const ONLY_APP = 'The token app is limited to keys that start with "app/"';
 let browser: Browser;
 let leader: GroupNode;
 let follower: GroupNode;

@@ -89,6 +89,6 @@ describe("a client of a partitioned cluster", () => {
     const apart = { do: Array.from({ length: 20 }, (_, at) => ({ put: `k${at}`, value: at })) };
     expect(await errorOf(kv.batch(apart))).toMatchObject({ code: "many_partitions" });
     const error = await errorOf(connect(cluster.controller.url).add("sold"));
-    expect(error.message).toContain("A controller keeps no keys");
+    expect(error.message).toContain("A controller stores no keys");
   });
 });

@@ -153,7 +153,7 @@ describe("a cluster of four workers", () => {
     async (path) => {
       const { status, body } = await call("POST", url + path, {});
       expect(status).toBe(404);
-      expect(body.message).toStartWith("A controller keeps no keys: ask any of its workers");
+      expect(body.message).toStartWith("A controller stores no keys; send this request");
     },
   );
 
@@ -265,7 +265,7 @@ describe("a heartbeat", () => {
     ["an address with a line", { ...GOOD, address: "http://a:1\nx" }, '"address"'],
     ["a negative map", { ...GOOD, mapVersion: -1 }, '"mapVersion"'],
     ["a broken map", { ...GOOD, mapVersion: 1.5 }, '"mapVersion"'],
-    ["another protocol", { ...GOOD, protocol: 2 }, "version 1 of the heartbeat"],
+    ["another protocol", { ...GOOD, protocol: 2 }, "protocol version 1"],
     ["copies that are none", { ...GOOD, copies: {} }, '"copies"'],
     ["more copies than there can be", { ...GOOD, copies: Array(65_537).fill(0) }, "at most 65536"],
     ["a copy that is none", { ...GOOD, copies: [null] }, "A report in copies"],
@@ -381,7 +381,7 @@ test("a call about keys is told who keeps them", async () => {
   ] as const) {
     const answer = await call(method, `${cluster.url}${path}`);
     expect([answer.status, answer.body.error]).toEqual([404, "not_found"]);
-    expect(answer.body.message).toContain("ask any of its workers; GET /workers lists them");
+    expect(answer.body.message).toContain("to any worker. GET /workers lists them");
   }
   await cluster.stop();
 });

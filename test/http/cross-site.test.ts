@@ -56,7 +56,7 @@ describe("behind a reverse proxy that rewrites Host", () => {
     expect([own.status, own.body.role]).toEqual([200, "leader"]);
     const unmarked = await promote(page);
     expect(unmarked.status).toBe(403);
-    expect(unmarked.body.message).toContain(`Host header says "${host}"`);
+    expect(unmarked.body.message).toContain(`Host header is "${host}"`);
     expect(unmarked.body.message).toContain("proxy_set_header Host $http_host;");
   });
 });

@@ -62,8 +62,8 @@ describe("PATCH /config with force", () => {
   });
 
   test.each([
-    [{ force: true }, "The body names no setting"],
-    [{ force: true, minDelay: "1ms" }, "force only goes with a writeQuorum"],
+    [{ force: true }, "The body contains no setting"],
+    [{ force: true, minDelay: "1ms" }, "force is only valid together with writeQuorum"],
     [{ force: "true", writeQuorum: 0 }, "force must be true or false"],
   ])("refuses %p and changes nothing", async (body, sentence) => {
     const before = (await call("GET", `${group.leader.url}/config`)).body;

@@ -140,7 +140,7 @@ describe("a call that is passed on", () => {
     expect([read.status, read.body.error]).toEqual([504, "worker_unreachable"]);
     const write = await call("PUT", `${via}/gone/kv/a`, { value: 1 });
     expect(write.body).toMatchObject({ error: "worker_unreachable", outcome: "refused" });
-    expect(write.body.message).toContain("is it running?");
+    expect(write.body.message).toContain("check that it is running");
   });
 
   test("that is not answered in time is indeterminate where it could write", async () => {

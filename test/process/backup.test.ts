@@ -98,7 +98,7 @@ describe("a backup", () => {
     const mixed = await runKvnode(["restore", file, "--node", to.leader.url]);
     expect(mixed).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining("begin with an empty"),
+      stderr: expect.stringContaining("into an empty group"),
     });
     expect(await contentsOf(to.leader.url)).toEqual([{ key: "own", value: 1 }]);
   });

@@ -85,7 +85,7 @@ for (const { needs, withPrefix, commands } of COMMAND_RULES) {
     expect(less).toMatch(
       needs === "read" ? /^1 .*wants a token: set KVNODE_TOKEN/ : /^1 .*the role/,
     );
-    expect(prefixed ?? enough).toMatch(withPrefix ? /^done$/ : /^1 .*only for keys/);
+    expect(prefixed ?? enough).toMatch(withPrefix ? /^done$/ : /^1 .*limited to keys/);
   });
 }
 

@@ -112,7 +112,7 @@ test("a handshake that is relayed to another node opens no link", async () => {
   const follower = await startFollower({ PEER_SECRET });
   using _ = relay(port, follower);
   const leader = nodes.start({ PEER_SECRET, FOLLOWERS: `127.0.0.1:${port}` });
-  await untilLogged(leader, "does not know itself by that address");
+  await untilLogged(leader, "does not recognize that address as its own");
   expect(logged(follower, "peer.connected")).toEqual([]);
 });
 

@@ -78,10 +78,10 @@ test("files that do not fit change nothing at a running node, and stop a start",
   await nodes.ready(node);
   const { TLS_CERT, TLS_KEY } = credentials.tls;
   const mistakes = {
-    "is not the key of": () => writeFileSync(TLS_KEY, credentials.issue().key),
-    "whole certificates in PEM": () =>
+    "does not match the first certificate": () => writeFileSync(TLS_KEY, credentials.issue().key),
+    "complete PEM certificates": () =>
       writeFileSync(TLS_CERT, credentials.issue().cert.slice(0, 200)),
-    "has expired on": () => credentials.renew({ name: "old", ...EXPIRED }),
+    "expired on": () => credentials.renew({ name: "old", ...EXPIRED }),
   };
   for (const [sentence, make] of Object.entries(mistakes)) {
     make();

@@ -113,7 +113,7 @@ function noAnswer(target: Target, method: string, error: unknown): KvError {
   }
   return new KvError({
     code: "forward_lost",
-    message: `The request was sent, but no response came. ${name} at ${address} may have applied it.`,
+    message: `${name} at ${address} did not respond; it may have applied the request.`,
     outcome: "indeterminate",
     details,
   });

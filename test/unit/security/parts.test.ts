@@ -25,9 +25,9 @@ describe("a tokens file", () => {
   test.each([
     [`a read ${hash}`, "line 1 must have name, role, prefix and hash"],
     [`a root * ${hash}`, "one of the roles"],
-    [`a read app/* ${hash}`, "without a star"],
-    ["a read * kvn_abc", "not in the token itself"],
-    [`a read * ${hash}\nb admin * ${hash}`, "line 2 has the name or the hash"],
+    [`a read app/* ${hash}`, "without *"],
+    ["a read * kvn_abc", "not with the token itself"],
+    [`a read * ${hash}\nb admin * ${hash}`, "line 2 repeats the name or hash"],
     [Buffer.from(`a read * ${hash}`, "utf16le").toString(), "save the file as UTF-8"],
   ])("is refused (%#)", (text, sentence) => {
     expect(() => parseTokens(text)).toThrow(sentence);
