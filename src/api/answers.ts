@@ -1,66 +1,66 @@
 /**
- * What nodes answer to calls on keys, as a client reads it. The examples in the API's description
- * have these types, and the client gives them to programs.
+ * The responses to key requests, as a client sees them. The OpenAPI examples and the client library
+ * share these types.
  */
 
-/** What stands at a key. */
+/** A key with its value. */
 export interface Entry<Value = unknown> {
   readonly key: string;
   /** A JSON value; raw bytes are a `Uint8Array`. */
   readonly value: Value;
-  /** Opaque. Those of one key only rise. */
+  /** An opaque string. The versions of a key only increase. */
   readonly version: string;
-  /** The time to live that is left; absent: it has no end. */
+  /** The remaining TTL. Absent if the key does not expire. */
   readonly ttl?: string;
 }
 
-/** Who has confirmed a change. */
+/** The acknowledgement details of a write. */
 export interface Confirmed {
-  /** Followers that held it when it was answered. */
+  /** The number of followers that had the write when the response was sent. */
   readonly acks: number;
-  /** How many had to. */
+  /** The write quorum. */
   readonly required: number;
-  /** Who answered. */
+  /** The node that handled the write. */
   readonly node: string;
 }
 
-/** A value that was written. */
+/** The response to a write. */
 export interface Written extends Confirmed {
   readonly key: string;
   readonly version: string;
 }
 
-/** A key that was removed. */
+/** The response to a delete. */
 export interface Deleted extends Confirmed {
   readonly key: string;
-  /** Null where there has never been anything. */
+  /** Null if the key has no tombstone, for example because it never existed. */
   readonly version: string | null;
-  /** Whether there was something to remove. */
+  /** Whether the key existed. */
   readonly existed: boolean;
 }
 
-/** What stands at a key after an operation. */
+/** The state of a key after an operation. */
 export interface Result {
   readonly key: string;
-  /** Absent where there is nothing, and of a `put`. */
+  /** Absent if the key does not exist, and for a `put`. */
   readonly value?: unknown;
   readonly version: string | null;
   readonly ttl?: string;
-  /** Of a `delete`. */
+  /** For a `delete`: whether the key existed. */
   readonly existed?: boolean;
 }
 
-/** A batch that was done. */
+/** The response to a batch. */
 export interface BatchAnswer extends Confirmed {
-  /** Of all that it wrote; null where it wrote nothing. */
+  /** The version of all its writes. Null if it wrote nothing. */
   readonly version: string | null;
-  /** One for each operation, in order. */
+  /** One result per operation, in order. */
   readonly results: readonly Result[];
 }
 
-/** What became of a request, for good. */
+/** The final outcome of a request. */
 export interface Settled {
-  /** `unknown`: its idempotency key may have been forgotten since it was sent. */
+  /** `unknown` means that the idempotency key may have expired since the request was sent. */
   readonly outcome: "applied" | "void" | "unknown";
   readonly version?: string | null;
 }

@@ -1,70 +1,73 @@
 /**
- * Who keeps a partition, as the controller decides it (Lamport, Malkhi, Zhou: Vertical Paxos and
+ * The controller's assignment of a partition to workers (Lamport, Malkhi, Zhou: Vertical Paxos and
  * Primary-Backup Replication, 2009).
  *
- * The controller numbers its decisions: a *generation* is one primary with one set of members, and
- * its leader's epochs lie in [generation, generation + 1). A new generation may hold fewer of the
- * acknowledged writes than the one before until its primary is *open*: until then the earlier ones
- * are kept in `earlier`, and a takeover needs enough promises of each of them.
+ * The controller numbers its decisions. A *generation* is one primary with one set of members, and
+ * its leader's epochs lie in [generation, generation + 1). A new generation may lack some
+ * acknowledged writes until its primary is *open*. Until then, the previous generations are kept in
+ * `earlier`, and an election needs enough votes from each of them.
  */
 
 /** One worker's replica of a partition. */
 export interface Copy {
-  /** The worker's id. */
+  /** The worker's ID. */
   readonly worker: string;
-  /** URL of the worker. */
+  /** The worker's URL. */
   readonly address: string;
-  /** The worker's number in the cluster, given once: its slot in every group. */
+  /** The worker's permanent number in the cluster, which is its slot in every group. */
   readonly slot: number;
   /**
-   * Rises within the partition each time that a copy is ordered. What a worker still holds of an
-   * older order counts for nothing: tombstones that it needs may be gone.
+   * The replica number, which increases each time the partition gets a new replica. Data that a
+   * worker kept under an older number is invalid, because tombstones it needs may be gone.
    */
   readonly copy: number;
 }
 
-/** One set of members, and the number of the decision that made it. */
+/** A set of members, and the generation in which it was assigned. */
 export interface Configuration {
   readonly generation: number;
   readonly members: readonly Copy[];
 }
 
-/** What the controller has decided for one partition; later ones have higher generations. */
+/** The controller's decision for one partition. Later decisions have higher generations. */
 export interface Assignment extends Configuration {
   readonly partition: number;
-  /** Rises with each change of this assignment, also one within a generation. */
+  /** Increases with every change to the assignment, even within a generation. */
   readonly revision: number;
-  /** The id of the worker that leads; one of the members. */
+  /** The ID of the primary, which is one of the members. */
   readonly primary: string;
-  /** Generations whose acknowledged writes this one may not hold yet; oldest first. */
+  /** Generations whose acknowledged writes this one may still lack, oldest first. */
   readonly earlier: readonly Configuration[];
-  /** It has taken writes: where its members have disks, it is begun anew only if all are blank. */
+  /**
+   * The partition has accepted writes. With disks, it is bootstrapped again only if all members are
+   * empty.
+   */
   readonly begun: boolean;
-  /** They are brought up to date and do not count yet. */
+  /** Replicas that are catching up and do not count toward a quorum yet. */
   readonly learners: readonly Copy[];
-  /** They were members and are away; tombstones are kept for them, so that they may come back. */
+  /** Former members that are offline. Tombstones are kept so that they can return. */
   readonly retained: readonly Copy[];
 }
 
-/** Holds for a cluster from its first day on, the same at every node. */
+/** The properties that are fixed when a cluster is created. They are the same on every node. */
 export interface ClusterIdentity {
-  /** Random, made by the controller at its first start. */
+  /** A random ID that the controller generates on its first start. */
   readonly id: string;
-  /** As CLUSTER says. */
+  /** The value of CLUSTER. */
   readonly name: string;
   readonly partitions: number;
-  /** Copies of each partition. */
+  /** The number of replicas per partition. */
   readonly replicas: number;
-  /** Replicas behind an acknowledged write, the primary's included; at most `replicas`. */
+  /** Replicas needed to acknowledge a write, including the primary. At most `replicas`. */
   readonly writeQuorum: number;
   /**
-   * A part in braces places a key (see placement.ts). Absent in clusters whose first worker did not
-   * know of that; a worker that doesn't can't join one that has it.
+   * Keys are placed by their hash tag (see placement.ts). Absent if the cluster's first worker did
+   * not support hash tags. Such a worker can't join a cluster that uses them.
    */
   readonly hashTags?: true;
 }
 
-/** Whether the controller has decided the first after the second. */
+/** Whether `one` was decided after `other`. */
 export function isNewer(
   one: Pick<Assignment, "generation" | "revision">,
   other: Pick<Assignment, "generation" | "revision">,
@@ -75,12 +78,12 @@ export function isNewer(
   );
 }
 
-/** Nothing has been decided since the partition was first placed. */
+/** Whether the assignment is unchanged since the partition was first placed. */
 export function isFirst({ revision }: Pick<Assignment, "revision">): boolean {
   return revision === 1;
 }
 
-/** Who at which worker keeps a replica of this partition that may still be needed. */
+/** Returns each worker's newest replica of the partition that may still be needed. */
 export function replicasOf(assignment: Assignment): readonly Copy[] {
   const { members, learners, retained, earlier } = assignment;
   const known = new Map<string, Copy>();

@@ -1,24 +1,24 @@
 /**
- * What the HTTP surface of a controller needs of it. The controller implements it; nothing here
- * knows how. A method that fails for a reason that a client can cause throws a KvError.
+ * The interface between a controller and its HTTP API. Methods throw a KvError for any failure that
+ * a client can cause.
  */
 import type { Heartbeat, HeartbeatAnswer } from "./heartbeat.ts";
 import type { Readiness } from "./service.ts";
 import type { ControllerStatus, EventView, PartitionView, WorkerView } from "./status.ts";
 
-/** How a heartbeat can end: taken, or with the code of its refusal. */
+/** The outcomes of a heartbeat: `taken` if it was accepted, or else an error code. */
 export const HEARTBEAT_OUTCOMES = [
   ...(["taken", "invalid_request", "not_member", "id_taken"] as const),
   ...(["unsafe", "storage_failed", "stopping"] as const),
 ];
 
-/** How often what has happened, since this controller started. */
+/** Totals since the controller started. */
 export interface ControllerCounters {
-  /** Heartbeats by the code of their refusal; `taken` for the others. */
+  /** Heartbeats by outcome. */
   readonly heartbeats: Readonly<Record<string, number>>;
   /** Events by type. */
   readonly events: Readonly<Record<string, number>>;
-  /** Assignments that were decided. */
+  /** Partition assignments made. */
   readonly assignments: number;
   /** Transactions that were stored. */
   readonly commits: number;
@@ -32,17 +32,17 @@ export interface ControllerService {
   heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer>;
   status(): ControllerStatus;
   workers(): readonly WorkerView[];
-  /** Which partition a key belongs to; throws `recovering` before the first worker registers. */
+  /** Returns the key's partition. Throws `recovering` until the first worker registers. */
   partitionOf(key: string): PartitionView;
   partitions(): readonly PartitionView[];
   mapVersion(): number;
-  /** Those with a higher number, oldest first. */
+  /** Returns the events with a higher number than `after`, oldest first. */
   events(after: number): readonly EventView[];
-  /** Empties a worker, or stops doing so; resolves when that is stored. Rejects: `not_found`. */
+  /** Starts or cancels draining a worker, and resolves once stored. May reject with `not_found`. */
   drain(worker: string, draining: boolean): Promise<WorkerView>;
-  /** Undefined: no worker of that id has registered. */
+  /** Returns undefined if no worker with this ID has registered. */
   addressOf(worker: string): string | undefined;
-  /** Why nothing can be stored at the moment. */
+  /** Explains why the controller currently can't store decisions, if that is the case. */
   problem(): string | undefined;
   readiness(): Readiness;
   counters(): ControllerCounters;

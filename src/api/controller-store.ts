@@ -1,6 +1,6 @@
 /**
- * What a controller needs of a disk: records by kind and id, each a plain JSON value. Few and small
- * (one for each worker, partition and event), they all stand in memory too and are read once.
+ * The controller's storage interface: JSON records keyed by kind and ID. There is one small record
+ * per worker, partition and event, so they are all loaded once and kept in memory.
  */
 
 export type RecordKind = "cluster" | "worker" | "partition" | "event";
@@ -8,32 +8,32 @@ export type RecordKind = "cluster" | "worker" | "partition" | "event";
 export interface StoredRecord {
   readonly kind: RecordKind;
   readonly id: string;
-  /** Of JSON's kinds alone. */
+  /** Must be serializable as JSON. */
   readonly value: unknown;
 }
 
-/** Replaces the record of that kind and id; undefined removes it. */
+/** Replaces the record with this kind and ID. An undefined value deletes it. */
 export interface RecordChange extends StoredRecord {
-  /** A controller before this version of the file would misread it, and has to refuse the file. */
+  /** The file version that this record needs. Older controllers must reject the file. */
   readonly since?: number;
 }
 
 export interface ControllerStore {
-  /** All records, in no order; to be called once, before the first commit. */
+  /** Returns all records in no particular order. Call it once, before the first commit. */
   load(): Iterable<StoredRecord>;
   /**
-   * Keeps all changes or none; when it returns they have survived whatever this store can survive.
-   * Throws StorageError when the disk fails: nothing was kept, and the same call may be made again.
+   * Stores the changes atomically, and returns once they are as durable as this store allows.
+   * Throws StorageError if the disk fails; nothing is stored then, and the call may be retried.
    */
   commit(changes: readonly RecordChange[]): void;
   close(): void;
 }
 
-/** Keeps records as long as this object lives, for tests and the simulator. */
+/** An in-memory store for tests and the simulator. */
 export class MemoryControllerStore implements ControllerStore {
   readonly #records = new Map<string, StoredRecord>();
 
-  /** Each call gives copies, as a disk would. */
+  /** Returns deep copies, as a disk would. */
   load(): StoredRecord[] {
     return [...this.#records.values()].map((record) => structuredClone(record));
   }

@@ -1,6 +1,6 @@
 /**
- * How a worker sends a call on to another one, which answers it itself and never sends it further.
- * Nothing here is ever sent twice: whether a call may be made again is for its caller to say.
+ * The interface for forwarding a request to another node, which handles it without forwarding it
+ * again. This layer never retries: the caller decides whether a retry is safe.
  */
 
 import type { KvError } from "../base/errors.ts";
@@ -18,45 +18,45 @@ import type {
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";
 
-/** Where a node takes links, and the handshake of other nodes. */
+/** The path for links and handshakes between nodes. */
 export const PEER_PATH = "/peer";
 
-/** Marks a request that another node has sent on; its value is the sender's id. */
+/** Marks a request forwarded by another node. Its value is the sender's ID. */
 export const FORWARDED_HEADER = "x-kvnode-forwarded";
 
-/** That header as a line, for the node of this id. */
+/** Returns that header line for the given node. */
 export function forwardedBy(nodeId: string): string {
   return `${FORWARDED_HEADER}: ${encodeURIComponent(nodeId)}`;
 }
 
-/** What became of a call that was sent on. */
+/** The result of forwarding a request. */
 export type Sent<T> =
   | { readonly kind: "answer"; readonly answer: T }
-  /** The other worker says why not; what it says of the outcome holds. */
+  /** The other node returned an error, whose outcome is authoritative. */
   | { readonly kind: "error"; readonly error: KvError }
-  /** Certainly nothing was sent: nobody listens there, or no connection came about in time. */
+  /** Nothing was sent: the connection was refused or timed out. */
   | { readonly kind: "unsent" }
-  /** It was sent, in part at least, and no answer came: it may have been carried out. */
+  /** The request was at least partly sent but got no response, so it may have been applied. */
   | { readonly kind: "lost" };
 
-/** `to`: the other worker's URL. The promises never reject. */
+/** `to` is the other node's URL. The promises never reject. */
 export interface ForwardPort {
   write(to: string, key: string, value: string): Promise<Sent<WriteAnswer>>;
   transact(to: string, transaction: Transaction): Promise<Sent<TransactionAnswer>>;
   settle(to: string, doubtful: InDoubtRequest): Promise<Sent<Settled>>;
   remove(to: string, key: string): Promise<Sent<RemoveAnswer>>;
   read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
-  /** A page of what it leads, in key order. */
+  /** Returns a page of keys from the partitions that the worker leads, in key order. */
   list(to: string, options: ListOptions): Promise<Sent<ListPage>>;
-  /** The live entries of its own replica of that partition, in no order. */
+  /** Returns the live entries in the worker's replica of the partition, in no particular order. */
   dump(to: string, partition: number): Promise<Sent<readonly Entry[]>>;
   hold(to: string, call: HoldCall): Promise<Sent<Held>>;
-  /** Tells of its own replicas; ends where it can't be reached or is silent for too long. */
+  /** Watches the worker's replicas. Ends if the worker is unreachable or silent for too long. */
   watch(to: string, options: ReplicasWatchOptions): ReplicasWatch;
   close(): void;
 }
 
-/** The same in a group, where the leader alone also turns the settings of all. */
+/** Forwarding within a group, where settings changes must also go to the leader. */
 export interface LeaderForward extends ForwardPort {
   configure(
     to: string,

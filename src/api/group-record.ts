@@ -1,70 +1,71 @@
 /**
- * What a replica knows of its group beside the entries, and keeps as long as they: promises given,
- * where its state comes from, up to where it is complete. With a disk it is stored in the same
- * transaction as the entries that it speaks of.
+ * A replica's persistent metadata: its votes, the epoch that its state comes from, and its
+ * watermarks. On disk it is stored in the same transaction as the entries that it describes.
  *
- * Only grow while the memory lives: promised, led, synced. The watermarks grow too, except when the
- * replica is given another leader's state.
+ * Within one incarnation, `promised`, `led` and `synced` only increase. So do the watermarks,
+ * except when the replica adopts another leader's state.
  */
 import type { Version } from "../entries/version.ts";
 
 /**
- * Somebody's memory as somebody else has noted it (design, "Blank nodes"). Its version tells the
- * newer of two: the epoch of the leader that had it noted, and a number among that leader's
- * admissions. A candidate that lost its memory has its own noted, with its epoch and sequence 0.
+ * A member's incarnation ID, as recorded by another member. The version orders these records: it is
+ * the epoch of the admitting leader and the number of that admission. A candidate that lost its
+ * data has its own incarnation recorded, with its epoch and sequence 0.
  */
 export interface IncarnationRecord extends Version {
-  /** Which member that is: its place among them, or its worker's number. */
+  /** The member's position in the group, or its worker's number. */
   readonly slot: number;
-  /** The id of its memory. */
+  /** The member's incarnation ID. */
   readonly incarnation: string;
 }
 
-/** What holds for a group from its first day on, the same at every member. */
+/** The properties that are fixed when a group is created. They are the same on every member. */
 export interface GroupIdentity {
-  /** Random, made when the group began; tells it from another one of the same members. */
+  /** A random ID that distinguishes this group from another with the same members. */
   readonly groupId: string;
   /**
-   * URLs of the members. Where nobody appoints, a node's place in here is its slot, slot 0 led
-   * first, and they stay the same; else they are those of the last leader's generation.
+   * The members' URLs. Without a controller, a node's index is its slot, slot 0 was the first
+   * leader, and the slots never change. With one, these are the last leader's generation.
    */
   readonly members: readonly string[];
-  /** The write quorum with which it began; a quorum entry (see quorum-entry.ts) replaces it. */
+  /** The initial write quorum. A quorum entry (see quorum-entry.ts) overrides it. */
   readonly firstQuorum: number;
 }
 
 export interface GroupRecord {
-  /** Undefined as long as this node has not heard of a group. */
+  /** Undefined until this node has joined a group. */
   readonly identity: GroupIdentity | undefined;
-  /** Own slot, -1 while it is not known. */
+  /** This node's slot, or -1 if it is not known yet. */
   readonly slot: number;
-  /** Random, new whenever this node starts blank, kept as long as what it remembers. */
+  /** A random ID that is regenerated whenever the node starts empty, and stored with its data. */
   readonly incarnation: string;
-  /** The number of this copy, see Copy; 0 where nobody appoints. */
+  /** The replica number (see Copy), or 0 without a controller. */
   readonly copy: number;
-  /** The highest epoch that it has promised or followed; 0 none. */
+  /** The highest epoch that it has voted for or followed, or 0. */
   readonly promised: number;
-  /** What it had promised before that; tells a returning leader whether anybody led since. */
+  /**
+   * The previous value of `promised`. It shows a returning leader whether another has led since.
+   */
   readonly before: number;
-  /** The epoch that it led last; 0 none. */
+  /** The last epoch in which it was leader, or 0. */
   readonly led: number;
-  /** The epoch of the leader that its state comes from; 0: it is blank. */
+  /** The epoch of the leader that its state comes from, or 0 if it is empty. */
   readonly synced: number;
-  /** It holds everything up to this sequence. */
+  /** The replica has every write up to this sequence number. */
   readonly watermark: number;
-  /** Everything up to here is committed, as far as it has heard; ≤ watermark. */
+  /** Every write up to this sequence number is known to be committed. At most `watermark`. */
   readonly commitWatermark: number;
-  /** Catch-up had brought a part of what it was to bring: there may be half of a batch. */
+  /** Catch-up was interrupted, so the replica may contain part of a batch. */
   readonly half?: boolean;
   readonly incarnationRecords: readonly IncarnationRecord[];
   /**
-   * The last epoch known to begin with fewer promises than the promise needs (a person forced it);
-   * 0 none. What an older state calls committed may be gone from it, so nothing of one is kept.
+   * The last epoch known to have been won by a forced election, or 0. That epoch may lack writes
+   * that an older state considers committed, so no part of an older state is kept.
    */
   readonly forcedEpoch: number;
 }
 
-/** A node that remembers nothing, with a fresh memory. */
+/** Returns the record of an empty node with a new incarnation. */
 export function blankRecord(incarnation: string, copy = 0): GroupRecord {
   return {
     identity: undefined,

@@ -1,52 +1,52 @@
 /**
- * What a worker and its controller say to each other: the worker speaks, the controller answers.
- * Both are idempotent, so that a lost one is simply followed by the next.
+ * The heartbeat protocol: a worker sends its state, and the controller responds with assignments.
+ * Both messages are idempotent, so the next heartbeat makes up for a lost one.
  */
 import type { Assignment, ClusterIdentity } from "./assignment.ts";
 
-/** Of this form of heartbeat; a controller refuses others by name. */
+/** The protocol version. A controller rejects any other. */
 export const HEARTBEAT_PROTOCOL = 1;
 
-/** Of workers that know of hash tags, and each after them; those before say none. */
+/** The feature level of workers. Level 2 added hash tags; older workers send none. */
 export const WORKER_BUILD = 2;
 
-/** How one follower of a partition looks to its primary, on the primary's own links. */
+/** The state of one follower, as its primary sees it. */
 export interface FollowerReport {
-  /** The worker's id. */
+  /** The worker's ID. */
   readonly worker: string;
-  /** The number of the copy that the primary's link speaks of; see Copy. */
+  /** The replica number that the primary's link refers to (see Copy). */
   readonly copy: number;
   readonly connected: boolean;
-  /** It holds what its primary holds, up to `lagEntries`. */
+  /** The follower has everything that its primary has, except for `lagEntries`. */
   readonly synced: boolean;
   readonly lagEntries: number;
 }
 
-/** What a worker says of its replica of one partition. */
+/** A worker's report on its replica of one partition. */
 export interface ReplicaReport {
   readonly partition: number;
-  /** See Copy. */
+  /** The replica number (see Copy). */
   readonly copy: number;
-  /** It remembers nothing. */
+  /** The replica is empty. */
   readonly blank: boolean;
-  /** The generation that its state comes from; 0 blank. */
+  /** The generation that its state comes from, or 0 if it is empty. */
   readonly synced: number;
-  /** Set while it leads. */
+  /** Set while the replica is the primary. */
   readonly leads: LeadReport | undefined;
 }
 
 export interface LeadReport {
   readonly generation: number;
-  /** The exact epoch, as in versions. */
+  /** The exact epoch, as used in versions. */
   readonly epoch: number;
   /**
-   * As many members as a write needs hold all that earlier generations acknowledged: those are not
-   * needed any more.
+   * A write quorum has every write that earlier generations acknowledged, so those generations are
+   * no longer needed.
    */
   readonly open: boolean;
-  /** It began the group with nothing: no member that answered remembered anything. */
+  /** The primary bootstrapped the group, because every member that responded was empty. */
   readonly founded: boolean;
-  /** How often this process has said that acknowledged writes of the partition may be lost. */
+  /** How many times this process has reported possible data loss in the partition. */
   readonly possibleLosses: number;
   readonly followers: readonly FollowerReport[];
 }
@@ -55,28 +55,28 @@ export interface Heartbeat {
   readonly protocol: number;
   /** See WORKER_BUILD. */
   readonly build?: number;
-  /** The worker's id and URL. */
+  /** The worker's ID and URL. */
   readonly id: string;
   readonly address: string;
-  /** As CLUSTER says. */
+  /** The value of CLUSTER. */
   readonly cluster: string;
-  /** Of the worker's start: another one means that the worker was restarted. */
+  /** Identifies the worker's process. It changes when the worker restarts. */
   readonly instance: string;
-  /** The cluster that the worker's data belongs to; undefined: it has none. */
+  /** The cluster that the worker's data belongs to. Undefined if it has no data. */
   readonly clusterId: string | undefined;
-  /** As the worker's own settings say; those of the first one to register count. */
+  /** The worker's own settings. The cluster adopts those of the first worker to register. */
   readonly settings: {
     readonly partitions: number;
     readonly replicas: number;
     readonly writeQuorum: number;
   };
-  /** The newest `mapVersion` that this worker has taken in; 0 none. */
+  /** The newest `mapVersion` that this worker has applied, or 0. */
   readonly mapVersion: number;
-  /** It is about to stop and wants to hand its primaries over. */
+  /** The worker is about to stop and wants to hand over its primaries. */
   readonly stopping: boolean;
-  /** Its replicas: those whose report has changed since the last answered one, or all. */
+  /** The reports that have changed since the last successful heartbeat, or all reports. */
   readonly copies: readonly ReplicaReport[];
-  /** `copies` are all that it has. */
+  /** Whether `copies` covers all of the worker's replicas. */
   readonly complete: boolean;
 }
 
@@ -84,35 +84,36 @@ export interface HeartbeatAnswer {
   readonly cluster: ClusterIdentity;
   /** The version of the map after these assignments. */
   readonly mapVersion: number;
-  /** All that have changed since the worker's `mapVersion`, of every partition. */
+  /** Every assignment, of any partition, that has changed since the worker's `mapVersion`. */
   readonly assignments: readonly Assignment[];
-  /** Send all reports with the next heartbeat: this controller does not know them. */
+  /** Asks for all reports in the next heartbeat, because the controller does not have them. */
   readonly wantsAll: boolean;
   /**
-   * Said to a worker that is about to stop: others will soon lead what it leads, or hold what rests
-   * on its copy, so it is worth waiting for. Older controllers don't say it.
+   * Sent to a worker that is stopping. If true, it should wait: other workers will soon lead its
+   * partitions or hold the data that depends on its replicas. Older controllers omit this.
    */
   readonly successors?: boolean;
 }
 
-/** How a worker reaches its controller; rejects when it does not answer, or with its refusal. */
+/** A worker's client for the controller. Rejects on a timeout or an error response. */
 export interface ControllerPort {
   heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer>;
 }
 
 /**
- * What a worker is told whose data is of another cluster than the controller's; `own` is undefined
- * where the controller has none yet. Never to part with its data: that may be the only copy.
+ * The error message for a worker whose data belongs to another cluster. `own` is undefined if the
+ * controller has no cluster yet. It must never advise deleting the data, which may be the only
+ * copy.
  */
 export function keepsOtherData(
   worker: { readonly id: string; readonly clusterId: string },
   own: string | undefined,
 ): string {
   const { id, clusterId } = worker;
-  const controller = own === undefined ? "knows no cluster yet" : `belongs to cluster ${own}`;
+  const controller = own === undefined ? "has no cluster yet" : `belongs to cluster ${own}`;
   return (
-    `${id} keeps data of cluster ${clusterId}, and this controller ${controller}: start the ` +
-    `controller with the DATA_DIR of ${clusterId}, or give ${id} the CONTROLLER of that cluster. ` +
-    `Leave the data of ${id} as it is; it goes on serving it.`
+    `${id} has data from cluster ${clusterId}, but this controller ${controller}: start the ` +
+    `controller with the DATA_DIR of ${clusterId}, or set CONTROLLER on ${id} to that ` +
+    `cluster's controller. Do not delete the data on ${id}, which keeps serving it.`
   );
 }

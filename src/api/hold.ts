@@ -1,22 +1,22 @@
 /**
- * A short halt of all writes in a partitioned cluster, so that there is one moment at which nothing
- * changes anywhere. Who asks holds every primary, looks, and releases them; who forgets that is
- * forgotten: writes go on by themselves.
+ * Briefly pauses all writes in a partitioned cluster, to create a moment at which nothing changes.
+ * The requester holds every primary, reads, and then releases them. If it fails to release them,
+ * writes resume after a timeout.
  */
 import type { PartitionGeneration } from "./status.ts";
 
-/** After so long writes go on by themselves. */
+/** Writes resume automatically after this time. */
 export const HOLD_MS_MAX = 1_000;
 
 export interface HoldCall {
-  /** Who asks: several may hold at once. */
+  /** Identifies the requester. Several holds can be active at once. */
   readonly id: string;
   readonly does: "hold" | "release";
 }
 
 export interface Held {
-  /** Of a release: no write has begun here since the hold, and these partitions were led. */
+  /** For a release: no write started here during the hold, and the worker led these partitions. */
   readonly held: boolean;
-  /** What this worker leads; at a release others have confirmed that it still does. */
+  /** The partitions that this worker leads. For a release, other members have confirmed that. */
   readonly partitions: readonly PartitionGeneration[];
 }

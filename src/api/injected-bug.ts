@@ -1,57 +1,57 @@
 /**
- * The mistakes that the simulator can switch on, to show that it would find them. Which one is on
- * is fixed when a program is started or bundled: `--define KVNODE_SHORTCUT='"no-fence"'`.
- * Everywhere else none is, and what is built for people does not hold their code
- * (scripts/program.ts).
+ * The bugs that the simulator can inject, to show that it would detect them. The active bug is
+ * chosen when a program is started or bundled: `--define KVNODE_SHORTCUT='"no-fence"'`. By default
+ * none is active, and release builds do not contain their code (scripts/program.ts).
  */
 
 /**
- * Each loses acknowledged writes, brings dead values back, breaks a read's promise, or leaves a
- * group in unrest.
+ * Each loses acknowledged writes, revives deleted values, breaks a read guarantee, or disrupts a
+ * stable leader.
  */
 const GROUP_BUGS = {
-  "r-minus-1": "a takeover is content with one promise less than R",
-  "most-advanced": "a takeover takes the state of the most advanced node instead of merging all",
-  "merge-all": "a takeover merges nodes of every synced epoch, and a returning one merges back",
+  "r-minus-1": "a candidate wins an election with R − 1 votes",
+  "most-advanced": "a new leader copies the most advanced voter instead of merging all voters",
+  "merge-all":
+    "an election merges voters of every synced epoch, and a returning node merges its old state",
   "ack-unsynced": "a follower acknowledges before it is synced",
-  "no-fence": "a node takes messages of an epoch below its promise, and nobody steps down",
-  "blank-votes": "a node that lost its memory counts among the promises",
-  "forget-promise": "a promise is not stored before it is given",
-  "tombstone-at-quorum": "a tombstone goes once the quorum holds it",
-  "no-notes": "a blank node is admitted without its new memory being noted",
-  "notes-ignored": "a takeover ignores that others know another memory of a node",
-  "again-c-minus-1": "the last leader leads again with one promise less than C",
+  "no-fence": "a node accepts messages from an epoch below its vote, and no leader steps down",
+  "blank-votes": "the vote of a node that lost its data counts",
+  "forget-promise": "a vote is sent before it is stored",
+  "tombstone-at-quorum": "a tombstone is removed as soon as a quorum has it",
+  "no-notes": "an empty node is admitted without recording its new incarnation",
+  "notes-ignored": "an election ignores records of a voter's newer incarnation",
+  "again-c-minus-1": "the previous leader is re-elected with C − 1 votes",
   "quorum-early": "a lowered quorum is used before it is committed",
-  "ack-before-commit": "a follower acknowledges what is not on its disk yet",
-  "jump-early": "a catch-up's end raises the watermark before all live entries are there",
-  "by-address": "who is found at two addresses, one after the other, counts as two nodes",
-  "read-unconfirmed": "a linearizable read does not ask whether this leader still leads",
-  "stands-unasked": "a node stands for the lead although others hear a leader",
+  "ack-before-commit": "a follower acknowledges writes before they are on its disk",
+  "jump-early": "the end of catch-up raises the watermark before all live entries have arrived",
+  "by-address": "a node that moves to a new address counts as two nodes",
+  "read-unconfirmed": "a linearizable read does not confirm that the node is still the leader",
+  "stands-unasked": "a node starts an election although other nodes still have a leader",
 } as const;
 
-/** What conditions, batches, times to live, idempotency keys and watchers rest on. */
+/** Bugs in preconditions, batches, TTLs, idempotency keys and watches. */
 export const TRANSACTION_BUGS = {
-  "decided-on-uncommitted": "conditions and batches are decided on writes that are not committed",
-  "read-in-batch": "a batch is answered before what it has read is committed",
-  "batch-split": "a page of catch-up or of a takeover ends within a batch",
-  "shown-half-way": "a follower shows what catch-up has brought before all of it is there",
-  "lives-anew": "a time to live starts anew at a takeover",
-  "once-forgotten": "a takeover forgets the idempotency keys that it finds uncommitted",
-  "removal-unseen": "a key whose tombstone is gone counts as never written",
-  "watch-uncommitted": "who watches is shown writes that are not committed",
-  "watch-overtaken": "a watcher is shown a batch without the entries that later writes replaced",
+  "decided-on-uncommitted": "preconditions and batches are evaluated against uncommitted writes",
+  "read-in-batch": "a batch is answered before the values it read are committed",
+  "batch-split": "a catch-up or election page ends in the middle of a batch",
+  "shown-half-way": "a follower serves reads from an incomplete catch-up",
+  "lives-anew": "TTLs restart after an election",
+  "once-forgotten": "a new leader forgets uncommitted idempotency keys",
+  "removal-unseen": "a key whose tombstone was removed counts as never written",
+  "watch-uncommitted": "a watcher is sent uncommitted writes",
+  "watch-overtaken": "a watcher is sent a batch without the entries that later writes replaced",
   "gap-unannounced": "a watcher is sent merged writes or a reset without a catching-up event",
 } as const;
 
-/** Those that only a cluster with a controller can make. */
+/** Bugs that need a cluster with a controller. */
 export const CLUSTER_BUGS = {
-  "earlier-forgotten": "a takeover asks the members of the newest generation alone",
-  "learner-counts": "a learner's acknowledgement counts",
-  "read-by-min": "where members change, a read is confirmed by min(C, R) of them",
-  "open-too-early": "a primary says that it is open before its members hold what it began with",
-  "old-copy-kept": "what a worker still holds of an older order of its copy counts",
-  "tombstones-not-kept": "tombstones go although somebody who is away may come back",
-  "generation-reissued": "the controller answers before it has stored what it decided",
+  "earlier-forgotten": "an election asks only the members of the newest generation",
+  "learner-counts": "a learner's acknowledgement counts toward the quorum",
+  "read-by-min": "during a membership change, min(C, R) members confirm a read",
+  "open-too-early": "a primary reports that it is open before its members have its initial state",
+  "old-copy-kept": "data that a worker kept from an earlier replica of a partition counts",
+  "tombstones-not-kept": "tombstones are removed although an offline member may return",
+  "generation-reissued": "the controller responds before it has stored its decision",
 } as const;
 
 export const INJECTED_BUGS = { ...GROUP_BUGS, ...TRANSACTION_BUGS, ...CLUSTER_BUGS } as const;
@@ -60,6 +60,6 @@ export type InjectedBug = keyof typeof INJECTED_BUGS;
 
 declare const KVNODE_SHORTCUT: InjectedBug | undefined;
 
-/** The one that is on in this program; undefined in all but the simulator's test builds. */
+/** The active bug. Undefined except in the simulator's test builds. */
 export const INJECTED_BUG: InjectedBug | undefined =
   typeof KVNODE_SHORTCUT === "undefined" ? undefined : KVNODE_SHORTCUT;

@@ -1,16 +1,16 @@
-/** What a key may be, by whichever door it comes. */
+/** Key validation, shared by the HTTP API and the Redis port. */
 
 import { type KvError, refusal } from "../base/errors.ts";
 import { utf8Length } from "../base/utf8.ts";
 import { isInternal } from "../entries/internal-keys.ts";
 
-/** Longest key, in bytes of UTF-8. */
+/** The maximum key length, in bytes of UTF-8. */
 export const MAX_KEY_BYTES = 1024;
 
-/** Gives the key back if it is 1–1,024 bytes of well-formed UTF-8; else `invalid_request`. */
+/** Returns the key if it is 1–1,024 bytes of valid UTF-8. Otherwise throws `invalid_request`. */
 export function checkKey(key: string): string {
   if (key === "") {
-    throw invalidKey("The key is empty; a key has 1 to 1,024 bytes.");
+    throw invalidKey("The key is empty; a key must have 1 to 1,024 bytes.");
   }
   const mayBeTooLong = key.length * 3 > MAX_KEY_BYTES;
   if (mayBeTooLong && utf8Length(key) > MAX_KEY_BYTES) {
@@ -19,7 +19,7 @@ export function checkKey(key: string): string {
     );
   }
   if (isInternal(key)) {
-    throw invalidKey("The key begins with what kvnode keeps for itself; choose another.");
+    throw invalidKey("The key starts with a prefix that kvnode reserves; choose another.");
   }
   if (!key.isWellFormed()) {
     throw invalidKey("The key is not well-formed Unicode; send UTF-8.");

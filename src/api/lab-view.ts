@@ -1,19 +1,19 @@
-/** What the laboratory's page is told of a cluster on this machine, see cli/lab. */
+/** The state of a local cluster, as the fault injection page receives it from src/lab. */
 import type { ReplicaStatus } from "./status.ts";
 
 export interface SeenNode {
   readonly name: string;
   readonly url: string;
   readonly state: "running" | "frozen" | "stopped";
-  /** What its /status says; undefined where it does not answer. */
+  /** The node's /status. Undefined if it does not respond. */
   readonly status?: Readonly<Record<string, unknown>> | undefined;
-  /** What it answers when it is asked for the key; undefined without a key or an answer. */
+  /** The node's response to a read of the selected key. Undefined without a key or a response. */
   readonly held?: Readonly<Record<string, unknown>> | undefined;
-  /** Of a worker: what its copy of the key's partition is; null where it keeps none. */
+  /** For a worker: its role in the key's partition, or null if it has no replica. */
   readonly copy?: ReplicaStatus["role"] | null;
 }
 
-/** From one node to another; the way back is another link. */
+/** One direction between two nodes. The opposite direction is a separate link. */
 export interface SeenLink {
   readonly from: string;
   readonly to: string;
@@ -22,9 +22,9 @@ export interface SeenLink {
 }
 
 export interface LabView {
-  /** A controller and its workers; else a leader and its followers. */
+  /** True for a controller with workers, and false for a leader with followers. */
   readonly partitioned: boolean;
   readonly nodes: readonly SeenNode[];
-  /** Only those with a fault. */
+  /** Only the links that have a fault. */
   readonly links: readonly SeenLink[];
 }

@@ -1,10 +1,10 @@
-/** The lessons of a local cluster, as its process tells them and its page shows them. */
+/** The lessons of a local cluster, as its process sends them to the page. */
 
-/** What is known of a lesson before it runs. */
+/** The description of a lesson, shown before it runs. */
 export interface LessonView {
   readonly id: string;
   readonly title: string;
-  /** Where it stands in *Designing Data-Intensive Applications*. */
+  /** The related chapter of *Designing Data-Intensive Applications*. */
   readonly chapter: string;
   /** What is about to happen, in a few sentences. */
   readonly scene: string;
@@ -12,36 +12,36 @@ export interface LessonView {
   readonly choices: readonly string[];
 }
 
-/** Something that was done to the cluster, and what came of it. */
+/** An action on the cluster, and its result. */
 export interface LessonStep {
-  /** Who answered, or to whom it was done; empty: the cluster as a whole. */
+  /** The node that responded or was acted on. Empty for the whole cluster. */
   readonly node: string;
   readonly deed: string;
-  /** With the figures as they were measured. */
+  /** The result, including measured values. */
   readonly outcome: string;
-  /** `bad`: a client sees what it should not. */
+  /** `bad` means that a client saw an anomaly. */
   readonly tone: "plain" | "good" | "bad";
 }
 
 export interface LessonRun {
   readonly lesson: string;
-  /** `tidying`: all is shown, and the cluster is put back as it was. */
+  /** `tidying` means that all steps are done and the cluster is being restored. */
   readonly state: "running" | "tidying" | "done" | "stopped" | "failed";
   readonly steps: readonly LessonStep[];
-  /** Which of the choices came true, by what was measured; null until that is known. */
+  /** The index of the choice that the measurements confirmed. Null until it is known. */
   readonly answer: number | null;
   readonly explanation: string;
-  /** Why it failed, or what could not be put back; null in good times. */
+  /** Why the lesson failed, or what could not be restored. Normally null. */
   readonly problem: string | null;
 }
 
-/** The answer of every call about lessons. */
+/** The response of every lesson endpoint. */
 export interface LessonsAnswer {
   readonly lessons: readonly LessonView[];
-  /** Why none can run in this cluster at all; null where they can. */
+  /** Why this cluster can't run lessons, or null if it can. */
   readonly refused: string | null;
-  /** The one that runs, or the last one. */
+  /** The current or most recent run. */
   readonly run: LessonRun | null;
-  /** Grows with each change of the run. */
+  /** Increases with each change to the run. */
   readonly changes: number;
 }

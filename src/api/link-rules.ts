@@ -1,23 +1,23 @@
 /**
- * What a node is told of its ways to others where faults are tried out: by the command that started
- * it on this machine, see cli/local-cluster. Other nodes know no such thing.
+ * The network faults that a local cluster (src/lab) injects into its nodes' links. Nodes that were
+ * started any other way have no link rules.
  */
 
-/** What happens on one way between two nodes. */
+/** The faults in one direction between two nodes. */
 export interface WayFault {
-  /** Nothing arrives. */
+  /** All messages are dropped. */
   readonly cut: boolean;
-  /** Everything arrives so much later. */
+  /** The extra delay of every message. */
   readonly delayMs: number;
 }
 
-/** From this node to another one of this machine. */
+/** The faults from this node to another local node. */
 export interface LinkRule extends WayFault {
   /** The other node's port. */
   readonly port: number;
-  /** The way from there to here. */
+  /** The faults in the opposite direction. */
   readonly back: WayFault;
 }
 
-/** Calls `take` with all rules that hold, whenever they change; a way without one is whole. */
+/** Calls `take` with all current rules whenever they change. A link without a rule is healthy. */
 export type OnLinkRules = (take: (rules: readonly LinkRule[]) => void) => void;

@@ -1,26 +1,27 @@
 /**
- * Which partition a key belongs to, and which workers should keep a partition.
+ * Maps keys to partitions, and partitions to workers.
  *
- * Keys: SHA-256, so that no choice of keys can crowd one partition, modulo a number of partitions
- * that never changes. Partitions: rendezvous hashing (Thaler, Ravishankar, 1998). Each pair of
- * partition and worker has a fixed score; a partition is kept by the workers with the highest ones.
- * When a worker leaves, only what it kept moves; when one comes, it takes just its share.
+ * A key's partition is its SHA-256 modulo the fixed number of partitions, so that no pattern of
+ * keys overloads one partition. Partitions are placed by rendezvous hashing (Thaler, Ravishankar,
+ * 1998): each pair of partition and worker has a fixed score, and the workers with the highest
+ * scores store the partition. When a worker leaves, only its replicas move. When one joins, it
+ * takes only its share.
  *
- * A score is computed for every pair in a full plan (100 million for 1,000 workers and 100,000
- * partitions), so it is a short integer mix over numbers that are computed once for each side.
+ * A full plan scores every pair (100 million for 1,000 workers and 100,000 partitions), so a score
+ * is a cheap integer mix of seeds that are computed once per worker and partition.
  */
 import { sha256Prefix } from "../base/hash.ts";
 import type { ClusterIdentity } from "./assignment.ts";
 
-/** 0 … partitions − 1; the same for ever. */
+/** Returns a number from 0 to partitions − 1. This mapping must never change. */
 export function partitionOf(key: string, partitions: number): number {
   return sha256Prefix(key) % partitions;
 }
 
 /**
- * The key's partition in this cluster. Where keys have hash tags, as Redis Cluster calls them, it
- * is that of what stands between the first { and the next }, if anything does: so `{user7}/cart`
- * and `{user7}/name` are neighbours.
+ * Returns the key's partition in this cluster. With hash tags (as in Redis Cluster), only the text
+ * between the first { and the next } is hashed, unless it is empty. `{user7}/cart` and
+ * `{user7}/name` are therefore in the same partition.
  */
 export function partitionIn(
   { partitions, hashTags }: Pick<ClusterIdentity, "partitions" | "hashTags">,
@@ -30,7 +31,7 @@ export function partitionIn(
   return partitionOf(tag ?? key, partitions);
 }
 
-/** The one partition of all keys that begin so; undefined where they may be in any. */
+/** Returns the partition of all keys with this prefix, or undefined if they can be in any. */
 export function partitionOfPrefix(
   cluster: Pick<ClusterIdentity, "partitions" | "hashTags">,
   prefix: string,
@@ -38,27 +39,27 @@ export function partitionOfPrefix(
   return cluster.hashTags && HASH_TAG.test(prefix) ? partitionIn(cluster, prefix) : undefined;
 }
 
-/** An empty pair of braces is none, and what comes behind it does not count. */
+/** Empty braces are not a tag, and any braces after them are ignored. */
 const HASH_TAG = /^[^{]*\{([^}]+)\}/;
 
-/** A worker's side of its scores: 64 bits, so that no two workers ever score alike everywhere. */
+/** A worker's input to its scores. With 64 bits, no two workers tie on every partition. */
 export interface WorkerSeed {
   readonly first: number;
   readonly second: number;
 }
 
-/** Depends on the worker's id alone, so that the same worker gets the same share wherever it is. */
+/** Depends only on the worker's ID, so a worker gets the same partitions at any address. */
 export function workerSeed(id: string): WorkerSeed {
   const hash = sha256Prefix(id);
   return { first: Math.floor(hash / 2 ** 24) | 0, second: mix((hash % 2 ** 32) | 0) };
 }
 
-/** A partition's side of its scores, for `scoreOf`. */
+/** A partition's input to `scoreOf`. */
 export function partitionSeed(partition: number): number {
   return mix(Math.imul(partition + 1, 0x9e3779b1));
 }
 
-/** 0 … 2³² − 1; the worker with the highest one is the partition's first choice. */
+/** Returns 0 to 2³² − 1. The worker with the highest score is the partition's first choice. */
 export function scoreOf(partition: number, worker: WorkerSeed): number {
   return pairScore(partition, worker.first, worker.second);
 }
@@ -67,7 +68,7 @@ function pairScore(partition: number, first: number, second: number): number {
   return mix(mix(partition ^ first) + second) >>> 0;
 }
 
-/** Every bit of the outcome depends on every bit of the number (the finish of MurmurHash3). */
+/** The MurmurHash3 finalizer: every output bit depends on every input bit. */
 function mix(value: number): number {
   let mixed = value;
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);
@@ -75,14 +76,14 @@ function mix(value: number): number {
   return mixed ^ (mixed >>> 16);
 }
 
-/** The workers that partitions can be given to. */
+/** The workers that partitions can be assigned to. */
 export class Candidates {
-  /** In the order in which equal scores are decided. */
+  /** Sorted in tie-breaking order. */
   readonly #slots: Int32Array;
   readonly #first: Int32Array;
   readonly #second: Int32Array;
 
-  /** Equal scores go to the lower id, whatever the order given. */
+  /** Ties go to the lower ID, regardless of the input order. */
   constructor(workers: Iterable<{ readonly id: string; readonly slot: number }>) {
     const sorted = [...workers].sort((one, other) => (one.id < other.id ? -1 : 1));
     const seeds = sorted.map((worker) => workerSeed(worker.id));
@@ -96,8 +97,8 @@ export class Candidates {
   }
 
   /**
-   * Writes the slots of the best `count` into `slots` from `at` on, best first, and their scores
-   * into `scores`; −1 where there are fewer.
+   * Writes the slots and scores of the best `count` workers to `into`, best first. Unused places
+   * are set to −1.
    */
   best(partition: number, count: number, into: Choice): void {
     const { slots, scores, at } = into;
@@ -116,16 +117,16 @@ export class Candidates {
   }
 }
 
-/** Where the best workers of a partition are noted; several partitions share two arrays. */
+/** The best workers for a partition, stored in two arrays that several partitions share. */
 export interface Choice {
   readonly slots: Int32Array;
-  /** Of these slots; exact in a double, where −1 means nobody. */
+  /** The score of each slot, or −1 for none. Doubles hold them exactly. */
   readonly scores: Float64Array;
-  /** Where this partition's begin. */
+  /** The offset of this partition in both arrays. */
   readonly at: number;
 }
 
-/** Puts one in at its place, from the back: the last one falls out, equal ones stay before it. */
+/** Inserts a worker in score order, after any with an equal score. The last one is dropped. */
 export function insert(
   one: { readonly slot: number; readonly score: number },
   last: number,

@@ -1,4 +1,4 @@
-/** What a write quorum means for the loss of the leader. The page and `kvnode status` show it. */
+/** How the write quorum affects recovery from a lost leader, for the page and `kvnode status`. */
 
 export interface QuorumSetup {
   /** All members, including the leader. */
@@ -7,7 +7,7 @@ export interface QuorumSetup {
   readonly automaticFailover: boolean;
 }
 
-/** How many nodes that still have their data a takeover needs in order to lose nothing. */
+/** How many nodes with intact data an election needs to avoid losing writes. */
 export function nodesToPromote({ nodes, writeQuorum }: QuorumSetup): number {
   return nodes - writeQuorum;
 }

@@ -1,6 +1,6 @@
 /**
- * What the HTTP surface needs of a node. The node implements it; nothing in src/http knows how.
- * A method that fails for a reason that a client can cause throws (or rejects with) a KvError.
+ * The interface between a node and its HTTP and Redis listeners. Methods throw, or reject with, a
+ * KvError for any failure that a client can cause.
  */
 
 import type { ErrorCode } from "../base/errors.ts";
@@ -18,9 +18,9 @@ import type { WriteTrace } from "./write-trace.ts";
 
 export type ReadLevel = "local" | "linearizable";
 
-/** What stands at a key. */
+/** The result of a read. */
 export interface FoundEntry extends ReadEntry {
-  /** Who answered, where this node has sent the call on. */
+  /** The node that handled the request, if it was forwarded. */
   readonly node?: string;
 }
 
@@ -29,45 +29,45 @@ export interface WriteAnswer {
   readonly entry: Entry;
   /** As in FoundEntry. */
   readonly node?: string;
-  /** Followers that hold the entry by now; at least `required`. */
+  /** The number of followers that have the entry so far. At least `required`. */
   readonly acks: number;
-  /** The write quorum that held for this write. */
+  /** The write quorum that applied to this write. */
   readonly required: number;
 }
 
-/** An acknowledged removal; for a key that has no entry it writes nothing. */
+/** An acknowledged delete. Deleting a key that has no entry writes nothing. */
 export interface RemoveAnswer {
   readonly existed: boolean;
   /** As in FoundEntry. */
   readonly node?: string;
-  /** The tombstone that stands there now, or undefined where the key was never there. */
+  /** The key's tombstone, or undefined if the key has no entry. */
   readonly entry: Entry | undefined;
   readonly acks: number;
   readonly required: number;
 }
 
-/** Numbers for `/metrics` that no call brings; what a node leaves out is not shown there. */
+/** Values for `/metrics` that only the node knows. Omitted values are not exported. */
 export interface NodeCounters {
-  /** How often this node has become the leader. */
+  /** How many times this node has become leader. */
   readonly elections?: number;
-  /** How often it led and a higher epoch ended that. */
+  /** How many times it lost leadership to a higher epoch. */
   readonly fenced?: number;
-  /** The epoch that its state is based on; 0 none. */
+  /** The epoch that its state is based on, or 0. */
   readonly syncedEpoch?: number;
-  /** Writes that wait for their quorum. */
+  /** Writes that are waiting for their quorum. */
   readonly pendingWrites?: number;
-  /** Bytes of them, as bounded by PENDING_BYTES. */
+  /** The size of those writes, which PENDING_BYTES limits. */
   readonly pendingBytes?: number;
-  /** Warnings of possible loss that end if the members absent at the founding join empty. */
+  /** Possible losses that are cleared if the members absent at bootstrap join with no data. */
   readonly pendingLosses?: number;
-  /** At a worker: partitions that it has a replica of, and those of them that it leads. */
+  /** On a worker: the number of its replicas, and of its primaries. */
   readonly copies?: number;
   readonly primaries?: number;
-  /** Calls that were sent on to another worker. */
+  /** Requests forwarded to another worker. */
   readonly sentOn?: number;
 }
 
-/** What can be turned at run time, at the leader. */
+/** The settings that can be changed on the leader at run time. */
 export interface LabConfig {
   readonly writeQuorum: number;
   readonly minDelayMs: number;
@@ -78,7 +78,7 @@ export interface ListPage {
   readonly items: readonly ReadEntry[];
   /** The `after` of the next page, or null on the last one. */
   readonly next: string | null;
-  /** Of a worker that was asked by another one: whose keys these are, each in its generation. */
+  /** For a forwarded request: the partitions that these keys come from, with their generations. */
   readonly partitions?: readonly PartitionGeneration[];
 }
 
@@ -87,139 +87,143 @@ export type Readiness =
   | {
       readonly ready: false;
       readonly reason: string;
-      /** As that of a write which is refused for the same reason. */
+      /** The code that a write would fail with. */
       readonly error: ErrorCode;
     };
 
 export interface KvService {
   readonly nodeId: string;
-  /** A sentence for people: why what is read locally may be old. */
+  /** A human-readable reason why local reads may be stale. */
   readonly warning?: string | undefined;
-  /** Of reads that name none; undefined: local, at a worker linearizable. */
+  /** The default read level. If undefined, it is local, or linearizable on a worker. */
   readonly readLevel?: ReadLevel | undefined;
-  /** Leader only (else `not_leader`). Resolves at the k-th acknowledgement; value: JSON text. */
+  /** Leader only (else `not_leader`). Resolves at the write quorum. `value` is JSON text. */
   write(key: string, value: string): Promise<WriteAnswer>;
   /**
-   * Resolves when this node holds everything up to this version, so that a local read shows it;
-   * rejects with `recovering` where that takes too long. `key` is the one that was written.
+   * Resolves when this node has every write up to this version, so that a local read reflects it.
+   * Rejects with `recovering` on timeout. `key` is the key that was written.
    */
   holds(key: string, version: Version): Promise<void>;
-  /** Tells what is committed from now on, and first what has changed since `after`. */
+  /** Streams the changes since `after`, and then every committed write. */
   watch(options: WatchOptions): Watch;
   /**
-   * Leader only (else `not_leader`). Tells everything that stood at one moment, not before this
-   * call: what it has told when the first `caught-up` comes, which is its last event.
+   * Leader only (else `not_leader`). Streams the full state as of one moment, no earlier than this
+   * call. The state is complete at the first `caught-up`, which is the last event.
    */
   moment(): Promise<Watch>;
   /**
-   * Leader only (else `not_leader`). Done whole, or refused with `condition_failed`,
-   * `invalid_request`, `key_reused`, `settled_void`, `upgrade_first` or as a write is.
+   * Leader only (else `not_leader`). Applies the transaction atomically. Rejects with
+   * `condition_failed`, `invalid_request`, `key_reused`, `settled_void`, `upgrade_first` or any
+   * error of a write.
    */
   transact(transaction: Transaction): Promise<TransactionAnswer>;
   /**
-   * Leader only (else `not_leader`). Finds out what became of a request, for good; `key` is one
-   * that it named.
+   * Leader only (else `not_leader`). Determines the final outcome of a request. `key` is any key
+   * that the request used.
    */
   settle(doubtful: InDoubtRequest): Promise<Settled>;
   /** Leader only (else `not_leader`). */
   remove(key: string): Promise<RemoveAnswer>;
   /**
-   * What this node holds now; a tombstone's value is undefined. Throws `recovering` if blank. A
-   * promise where it holds no such part of the keys and asks another.
+   * Returns this node's current entry. A tombstone's value is undefined. Throws `recovering` if the
+   * node is empty. Returns a promise if the node has no replica for the key and must forward.
    */
   readLocal(key: string): FoundEntry | undefined | Promise<FoundEntry | undefined>;
-  /** The bytes of the value that `readLocal` would find; undefined: that one has to be asked. */
+  /** Returns the stored bytes of the value. If undefined, call `readLocal` instead. */
   peekLocal?(key: string): ValueBytes | undefined;
-  /** Leader only: committed, and the leadership confirmed after the call. */
+  /** Leader only. Returns the committed entry, after confirming that this node is still leader. */
   readLinearizable(key: string): Promise<FoundEntry | undefined>;
   /**
-   * Live keys in key order (code points), those that start with prefix and come behind after. A
-   * promise where others have to be asked.
+   * Lists the live keys that start with `prefix` and follow `after`, in code point order. Returns a
+   * promise if other nodes must be asked.
    */
   list(options: ListOptions): ListPage | Promise<ListPage>;
-  /** Every live key, in no order; safe to consume slowly while writes go on. */
+  /** Yields every live key in no particular order. Safe to consume slowly during writes. */
   entries(): Iterable<ReadEntry>;
   status(): NodeStatus;
   counters?(): NodeCounters;
-  /** For each replica on this node; of the keys that `status` counts. */
+  /** TTL statistics for each replica on this node, covering the keys that `status` counts. */
   expiryStats?(): readonly ExpiryStats[];
   /**
-   * Leader only (else `not_leader`). What was seen of the last write under the microscope, or
-   * undefined; the next write is put there. Left out by a worker of a partitioned cluster.
+   * Leader only (else `not_leader`). Returns the last write trace, if any, and enables tracing for
+   * the next write. Workers of a partitioned cluster do not implement it.
    */
   lookAtWrite?(): WriteTrace | undefined;
   config(): LabConfig;
   /**
-   * All or nothing; `invalid_request` names the field. Leader only (else `not_leader`). A lower
-   * quorum holds once that is committed under the old one, or else `not_enough_replicas` names who
-   * is missing; with `force` it holds at once, logged as possible loss.
+   * Leader only (else `not_leader`). The change is atomic; `invalid_request` names an invalid
+   * field. A lower quorum takes effect once it is committed under the old one. If that is
+   * impossible, `not_enough_replicas` lists the missing members. With `force` it takes effect
+   * immediately, and is logged as possible data loss.
    */
   configure(change: Partial<LabConfig>, options?: { readonly force: boolean }): Promise<LabConfig>;
   /**
-   * This node takes over and resolves when it leads (a node that leads already resolves at once).
-   * `unsafe` with `missing`, the members without whose promise an acknowledged write could be lost;
-   * with `force` it goes on with the promises there are, logged as possible loss.
+   * Starts an election and resolves once this node is leader (immediately if it already is).
+   * Rejects with `unsafe` if an acknowledged write could be lost; `missing` lists the members whose
+   * votes are needed. With `force` it proceeds without them, and logs possible data loss.
    */
   promote(options: { readonly force: boolean }): Promise<void>;
-  /** In steps between which other work may be done, see Replica.digesting. */
+  /**
+   * Computes the digest in steps, so that other work can run between them. See Replica.digesting.
+   */
   digest(): Generator<undefined, { readonly keys: number; readonly digest: string }>;
   readiness(): Readiness;
   /**
-   * A hand-made entry 0.n (reports 000–003, `POST /replicate`); `not_leader`'s counterpart on a
-   * leader is a KvError with status 403. Without version: one above what stands there by hand.
-   * An older one than what stands there changes nothing. Resolves when it is stored.
+   * Stores a manual entry with version 0.n, for `POST /replicate`. A leader rejects it with
+   * `not_follower` (403). The default version is one more than the key's last manual version. If
+   * the stored version is newer, nothing changes. Resolves once the entry is stored.
    */
   replicateByHand(item: { key: string; value: string; version?: number }): Promise<void>;
-  /** Set where this node sends calls on to the leader: the half that sends nothing on. */
+  /** The local-only service, which never forwards. Set if this node forwards to the leader. */
   readonly here?: KvService;
-  /** The same node's own copy, in the ways in which a worker lets people look at its copies. */
+  /** Gives a group member the `keys` and `pull` operations that a worker has. */
   readonly copies?: Pick<PartitionedService, "keys" | "pull">;
-  /** Set at a worker of a partitioned cluster. */
+  /** Set on a worker of a partitioned cluster. */
   readonly partitioned?: PartitionedService;
 }
 
-/** The calls that change keys. */
+/** The methods that change keys. */
 export type Writes = Pick<KvService, "write" | "remove" | "transact">;
 
-/** Where every door tells what became of its writes. */
+/** Records the outcome of writes from every listener. */
 export interface WriteMeter {
-  /** A write was acknowledged after so many milliseconds, with so many acknowledgements. */
+  /** Records an acknowledged write. */
   writeAcknowledged(elapsedMs: number, acks: number): void;
-  /** A write failed after so many milliseconds; what the error says becomes its outcome. */
+  /** Records a failed write. The error determines the outcome. */
   writeFailed(elapsedMs: number, error: unknown): void;
 }
 
-/** The calls on keys: what a token can be limited in. */
+/** The methods that access keys, which a token's prefix can restrict. */
 export type KeyService = Writes &
   Pick<
     KvService,
     "readLocal" | "peekLocal" | "readLinearizable" | "holds" | "list" | "watch" | "settle"
   >;
 
-/** What only a worker of a partitioned cluster can do: it has many groups, and others have more. */
+/** The extra methods of a worker, which holds replicas of some of the cluster's partitions. */
 export interface PartitionedService {
-  /** The half of the service that sends nothing on: for what another worker has sent here. */
+  /** The local-only service for forwarded requests. It never forwards. */
   readonly here: KvService;
-  /** Throws `recovering` while it knows no cluster. */
+  /** Throws `recovering` until the worker has joined a cluster. */
   partitionOf(key: string): number;
-  /** Live keys of every replica that it holds, in key order; safe to consume slowly. */
+  /** Yields the live keys of all local replicas in key order. Safe to consume slowly. */
   keys(): Iterable<string>;
-  /** Of its own replica, in steps; `not_member` where it has none, as below. */
+  /** Computes a local replica's digest in steps. Throws `not_member` if there is no replica. */
   digest(partition: number): Generator<undefined, PartitionDigest>;
-  /** As KvService.entries, of its own replica of one partition. */
+  /** Like KvService.entries, for one local replica. Throws `not_member` if there is none. */
   entries(partition: number): Iterable<ReadEntry>;
-  /** Whether its own replica of the partition holds data that may be read. */
+  /** Whether the local replica of the partition has data that may be read. */
   hasReadableCopy(partition: number): boolean;
   /** URLs of the workers that should have a replica of the partition. */
   workersWith(partition: number): readonly string[];
   status(): WorkerStatus;
-  /** Tells of its own replicas of these partitions. */
+  /** Watches the local replicas of the given partitions. */
   watchReplicas(options: ReplicasWatchOptions): ReplicasWatch;
-  /** Holds back every write to what it leads until those under way are done, or ends that. */
+  /** Pauses writes to its primaries and waits for those in progress, or releases the pause. */
   hold(call: HoldCall): Promise<Held>;
   /**
-   * Takes from that worker, by its URL or id, what this one should hold and what is newer there;
-   * all keys if none are named. Resolves with how many keys that were.
+   * Copies the entries that belong here and are newer on `source`, a worker's URL or ID. Covers all
+   * keys if `keys` is undefined. Resolves with the number of keys.
    */
   pull(options: { source: string; keys: readonly string[] | undefined }): Promise<number>;
 }
@@ -230,12 +234,12 @@ export interface PartitionDigest extends PartitionGeneration {
   readonly digest: string;
 }
 
-/** Of a node's Redis port. */
+/** The counters of a node's Redis port. */
 export interface RedisCounts {
-  /** Connections now, and those that were one too many since the start. */
+  /** The number of open connections. `refused` counts those rejected at the limit. */
   readonly open: number;
   readonly refused: number;
   readonly commands: number;
-  /** Of commands that have come and are not carried out yet. */
+  /** The size of commands that have been received but not run yet. */
   readonly heldBytes: number;
 }

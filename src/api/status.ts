@@ -1,70 +1,70 @@
 /**
- * What `/status` says of a node of a group, of a worker and of a controller. Whoever makes such an
- * answer, puts it on the network or reads it takes its types from here.
+ * The `/status` responses of group members, workers and controllers. Producers and consumers of
+ * these responses all use the types in this file.
  */
 import type { ClusterIdentity } from "./assignment.ts";
 
-/** A node of a group, as it knows itself. */
+/** The status of a group member. */
 export interface NodeStatus {
   readonly node: string;
-  /** A candidate wants to lead and asks for promises; a worker has many groups. */
+  /** A candidate is requesting votes. A worker belongs to many groups. */
   readonly role: "leader" | "follower" | "candidate" | "worker";
   /** URL of the leader, or null while none is known. */
   readonly leader: string | null;
   readonly epoch: number;
   readonly synced: boolean;
-  /** Sequence up to which it holds everything. */
+  /** The node has every write up to this sequence number. */
   readonly watermark: number;
   readonly commitWatermark: number;
-  /** At a follower: what its leader last told it, or null while it has heard of none. */
+  /** On a follower: the last quorum received from a leader, or null if there was none. */
   readonly writeQuorum: number | null;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
   /** Live keys. */
   readonly keys: number;
-  /** Empty at a follower. */
+  /** Empty on a follower. */
   readonly followers: readonly FollowerStatus[];
-  /** It never was synced, or has lost its memory: it knows that it knows nothing. */
+  /** The node is empty: it has never been synced, or has lost its data. */
   readonly blank: boolean;
-  /** What it holds survives the end of its process. */
+  /** The node's data survives a restart. */
   readonly durable: boolean;
-  /** The highest epoch that it has promised or followed. */
+  /** The highest epoch that it has voted for or followed. */
   readonly promised: number;
-  /** URLs of all members of the group; empty while it has not heard of one. */
+  /** The URLs of all members. Empty until the node has joined a group. */
   readonly members: readonly string[];
-  /** Sentences for people: what may have been lost, and through whom. Empty in good times. */
+  /** Human-readable reports of what may have been lost, and on which nodes. Normally empty. */
   readonly possibleLoss: readonly string[];
-  /** It has FAILOVER_TIMEOUT. Missing at workers and at nodes of earlier versions. */
+  /** FAILOVER_TIMEOUT is set. Absent on workers and on earlier releases. */
   readonly automaticFailover?: boolean;
-  /** Its disk is full or failing, so it can't be promoted. Missing as `automaticFailover` is. */
+  /** The disk is full or failing, so it can't be promoted. Absent like `automaticFailover`. */
   readonly storageFailed?: boolean;
 }
 
-/** What a leader says of one follower. */
+/** A leader's view of one follower. */
 export interface FollowerStatus {
   readonly node: string;
   readonly address: string;
   readonly connected: boolean;
   readonly synced: boolean;
-  /** Sequence up to which it holds everything. */
+  /** The follower has every write up to this sequence number. */
   readonly watermark: number;
   readonly lagEntries: number;
   readonly lagMs: number;
-  /** Bytes on their way to it that it has not confirmed. */
+  /** The unacknowledged bytes in flight to it. */
   readonly queueBytes: number;
 }
 
-/** A worker of a partitioned cluster, as it knows itself. */
+/** The status of a worker in a partitioned cluster. */
 export interface WorkerStatus {
   readonly node: string;
   readonly role: "worker";
-  /** URL. */
+  /** The controller's URL. */
   readonly controller: string;
-  /** `none`: it has not answered yet. Replicas are served whatever this says. */
+  /** `none` means no response yet. The worker serves its replicas in every state. */
   readonly controllerState: "none" | "heard" | "lost" | "refused";
-  /** A sentence on why, where it is lost or refuses. */
+  /** The reason, if the state is `lost` or `refused`. */
   readonly controllerReason: string | null;
-  /** Null until a controller has taken the worker in. */
+  /** Null until the worker has registered with a controller. */
   readonly cluster: ClusterIdentity | null;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
@@ -73,30 +73,30 @@ export interface WorkerStatus {
   readonly keys: number;
   /** How many partitions it leads. */
   readonly primaries: number;
-  /** Those that it has a replica of, in order. */
+  /** The worker's replicas, in partition order. */
   readonly partitions: readonly ReplicaStatus[];
   readonly possibleLoss: readonly string[];
 }
 
 export interface PartitionGeneration {
   readonly partition: number;
-  /** Of the primary that says so. */
+  /** The generation known to the reporting worker. */
   readonly generation: number;
 }
 
 /** A worker's replica of one partition. */
 export interface ReplicaStatus extends PartitionGeneration {
-  /** A candidate is to be the primary; one that is away was replaced and waits to come back. */
+  /** A candidate is becoming primary. An `away` replica was replaced, and may return. */
   readonly role: "primary" | "candidate" | "replica" | "learner" | "away";
-  /** URL of the primary, as far as this worker was told. */
+  /** The primary's URL, as last assigned. */
   readonly primary: string | null;
-  /** It holds what its primary holds, but for what is on its way. */
+  /** The replica has everything that its primary has, except for writes in flight. */
   readonly synced: boolean;
   readonly blank: boolean;
   readonly watermark: number;
   readonly commitWatermark: number;
   readonly keys: number;
-  /** At the primary. */
+  /** Only reported by the primary. */
   readonly followers: readonly {
     readonly worker: string;
     readonly connected: boolean;
@@ -105,14 +105,14 @@ export interface ReplicaStatus extends PartitionGeneration {
   }[];
 }
 
-/** The answer of `/status`: what a node or a worker knows of itself, and how others see it. */
+/** The response of `/status`: the node's own status, plus its address and readiness. */
 export type StatusAnswer<Status extends Delays = NodeStatus> = Omit<Status, keyof Delays> & {
-  /** URL under which others reach it; null where nobody can. */
+  /** The URL at which other nodes reach it, or null if there is none. */
   readonly address: string | null;
-  /** Of the simulated network, with their unit: `0.1ms`. */
+  /** The simulated network's delays, with a unit: `0.1ms`. */
   readonly minDelay: string;
   readonly maxDelay: string;
-  /** As `/ready` says it, and why not. */
+  /** The result of `/ready`, and the reason if it fails. */
   readonly ready: boolean;
   readonly reason: string | null;
 };
@@ -122,7 +122,7 @@ interface Delays {
   readonly maxDelayMs: number;
 }
 
-/** What a controller knows of its cluster; its `/status` answers with all of it. */
+/** The controller's view of its cluster, and the response of its `/status`. */
 export interface ControllerStatus {
   readonly node: string;
   readonly role: "controller";
@@ -134,11 +134,11 @@ export interface ControllerStatus {
   readonly partitions: readonly PartitionView[];
   readonly moving: readonly MoveView[];
   readonly refused: readonly RefusalView[];
-  /** The last ones, oldest first. */
+  /** The most recent events, oldest first. */
   readonly events: readonly EventView[];
-  /** Why nothing can be decided at the moment; null in good times. */
+  /** Why the controller currently can't make decisions. Normally null. */
   readonly problem: string | null;
-  /** Whom to start so that all partitions can be written; null where they can, or soon will. */
+  /** Which workers to start so that all partitions accept writes. Null if none are needed. */
   readonly advice: string | null;
 }
 
@@ -146,49 +146,52 @@ export interface ControllerStatus {
 export interface WorkerView {
   readonly id: string;
   readonly address: string;
-  /** Its number in the cluster, given once. */
+  /** The worker's permanent number in the cluster. */
   readonly slot: number;
   readonly status: "up" | "down" | "draining";
-  /** Null: not heard since this controller started. */
+  /** Null if no heartbeat has arrived since the controller started. */
   readonly heartbeatAgeMs: number | null;
-  /** Of how many it keeps a replica, its primaries included. */
+  /** The number of its replicas, including primaries. */
   readonly partitions: number;
-  /** Of how many it is the primary. */
+  /** The number of its primaries. */
   readonly primaries: number;
 }
 
 export interface PartitionView {
   readonly partition: number;
-  /** The number of the decision that holds; 0 before the first. */
+  /** The number of the current assignment, or 0 before the first. */
   readonly generation: number;
-  /** As the primary reports it; null while it does not. */
+  /** The epoch reported by the primary, or null if there is no report. */
   readonly epoch: number | null;
-  /** The worker's id; null before the first placement. */
+  /** The worker's ID, or null before the first placement. */
   readonly primary: string | null;
   readonly members: readonly MemberView[];
   readonly state: PartitionState;
-  /** Ids of members that are down or have lost what they held. */
+  /** The IDs of members that are down or have lost their data. */
   readonly missing: readonly string[];
-  /** How many of them have to come back before it can be written; 0: it can, or soon will. */
+  /** How many of them must return before it accepts writes. 0 if it does, or soon will. */
   readonly needed: number;
 }
 
-/** A worker that keeps a replica of the partition. */
+/** A worker that has a replica of the partition. */
 export interface MemberView {
   readonly id: string;
   readonly address: string;
-  /** A learner is brought up to date and does not count yet; who is away may come back. */
+  /** A learner is catching up and does not count yet. An `away` member may return. */
   readonly role: "primary" | "replica" | "learner" | "away";
   readonly state: "synced" | "catching up" | "down" | "unknown";
-  /** As the primary sees it; null while it does not say. */
+  /** The lag reported by the primary, or null if there is no report. */
   readonly lagEntries: number | null;
 }
 
 /**
- * unplaced: it waits for enough workers. taking over: nobody serves it yet. under-replicated:
- * members are missing and nobody can stand in. catching up: a member that is needed is brought up
- * to date. moving: it changes workers for balance. lost: nobody can take it over without those who
- * are missing.
+ * The states of a partition, besides `ok`:
+ * - unplaced: waiting for enough workers.
+ * - taking over: an election is in progress, and no primary serves it yet.
+ * - under-replicated: members are missing, and no worker can replace them.
+ * - catching up: a required member is catching up.
+ * - moving: a replica is moving to balance the cluster.
+ * - lost: no primary can be elected until missing members return.
  */
 export const PARTITION_STATES = [
   ...(["ok", "unplaced", "taking over", "under-replicated"] as const),
@@ -197,18 +200,18 @@ export const PARTITION_STATES = [
 
 export type PartitionState = (typeof PARTITION_STATES)[number];
 
-/** A replica that is brought up to date. */
+/** A replica that is catching up. */
 export interface MoveView {
   readonly partition: number;
-  /** The id of the worker that gets it. */
+  /** The ID of the worker that receives it. */
   readonly worker: string;
   /** ISO 8601. */
   readonly since: string;
 }
 
-/** Something that happened in the cluster. */
+/** An event in the cluster. */
 export interface EventView {
-  /** 1, 2, 3 … as long as the cluster lives. */
+  /** Counts up from 1 over the lifetime of the cluster. */
   readonly number: number;
   /** ISO 8601. */
   readonly at: string;
@@ -218,7 +221,7 @@ export interface EventView {
   readonly partition?: number;
 }
 
-/** A heartbeat that was refused lately. */
+/** A recently rejected heartbeat. */
 export interface RefusalView {
   readonly id: string;
   readonly address: string;

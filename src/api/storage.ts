@@ -1,27 +1,27 @@
 /**
- * What the engine needs of a disk. Declared here because the order *persist, send, apply, reply* is
- * the engine's; src/storage implements it.
+ * The storage interface, implemented in src/storage. It is declared here because the replication
+ * engine owns the order *persist, send, apply, reply*.
  *
- * For each group a storage keeps a record and the entries of two *sides*. The current side is what
- * the record speaks of. The incoming side is a state that is being built from nothing; `adopt`
- * makes it the current one and drops the other, in the same transaction as everything else in that
- * change. An incoming side that was never adopted is dropped when the storage is opened.
+ * For each group, a storage keeps a record and two sets of entries. The *live* state is the one
+ * that the record describes. The *staging* state (`incoming`) is a snapshot being received. `adopt`
+ * replaces the live state with it, in the same transaction as the rest of that change. A staging
+ * state that was never adopted is dropped when the storage is opened.
  */
 import type { Entry } from "../entries/entry.ts";
 import type { GroupRecord } from "./group-record.ts";
 
-/** What one turn of the event loop brought for one group; its parts apply in this order. */
+/** One group's changes in one event loop turn. The fields are applied in the order listed. */
 export interface GroupChange {
   readonly group: number;
-  /** Empties the incoming side first. */
+  /** Clears the staging state. */
   readonly clearIncoming?: boolean;
-  /** Each replaces what stands at its key on the incoming side, unless that is newer. */
+  /** Each replaces its key's entry in the staging state, unless that entry is newer. */
   readonly incoming?: readonly Entry[];
-  /** The incoming side becomes the current one. */
+  /** Makes the staging state the live state. */
   readonly adopt?: boolean;
-  /** Keys of the current side that are no longer there, with no tombstone either. */
+  /** Keys to remove from the live state, leaving no tombstone. */
   readonly forgotten?: readonly string[];
-  /** Each replaces what stands at its key on the current side, in this order. */
+  /** Each replaces its key's entry in the live state, in order. */
   readonly entries?: readonly Entry[];
   readonly record?: GroupRecord;
 }
@@ -29,25 +29,24 @@ export interface GroupChange {
 export interface StoredGroup {
   readonly group: number;
   readonly record: GroupRecord;
-  /** The current side, in no order. */
+  /** The live state, in no particular order. */
   readonly entries: Iterable<Entry>;
 }
 
 export interface Storage {
-  /** What it keeps survives the end of this process. If not, it need not be given entries. */
+  /** Whether data survives a restart. If not, callers may omit the entries from commits. */
   readonly durable: boolean;
-  /** Every group that was kept; to be called once, before the first commit. */
+  /** Returns every stored group. Call it once, before the first commit. */
   load(): Iterable<StoredGroup>;
   /**
-   * Keeps all changes or none; when it returns, they have survived whatever this storage can
-   * survive. Throws StorageError when the disk fails: nothing was kept, and the same call may be
-   * made again later.
+   * Stores the changes atomically, and returns once they are as durable as this storage allows.
+   * Throws StorageError if the disk fails; nothing is stored then, and the call may be retried.
    */
   commit(changes: readonly GroupChange[]): void;
   close(): void;
 }
 
-/** The disk is full or fails; says what a person can do. */
+/** The disk is full or failing. The message tells the operator what to do. */
 export class StorageError extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);

@@ -1,7 +1,6 @@
 /**
- * Changes with conditions: what clients ask of a group beyond plain writes. All of a transaction is
- * done or nothing, under one version. Every door (HTTP, the command line, the client, Redis) asks
- * for the same.
+ * Transactions: any request beyond a plain write. A transaction applies atomically, under one
+ * version. HTTP, Redis, the CLI and the client library all use this model.
  */
 
 import { type KvError, refusal } from "../base/errors.ts";
@@ -9,50 +8,53 @@ import type { StoredValue } from "../base/value-bytes.ts";
 import type { Version } from "../entries/version.ts";
 import type { RequestId } from "./idempotency-key.ts";
 
-/** Ten years: whoever asks for more means something else. */
+/** Ten years. A longer TTL is almost certainly a mistake. */
 export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
 
-/** How large the body of a batch may be. */
+/** The maximum size of a batch's body. */
 export const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Of the values that a lenient transaction reads and writes: the largest fits, and a frame. */
+/**
+ * Limits the values that a lenient transaction reads and writes. It is above the largest value and
+ * below the frame limit.
+ */
 export const TOUCHED_BYTES_MAX = 80 * 1024 * 1024;
 
-/** The refusal beyond that. */
+/** The error for exceeding TOUCHED_BYTES_MAX. */
 export function touchesTooMuch(): KvError {
-  return refusal("too_large", "These values are more than 80 MiB together; ask for fewer at once.");
+  return refusal("too_large", "These values exceed 80 MiB in total; request fewer at once.");
 }
 
-/** What must hold for a transaction to be done; everything that is named must. */
+/** A precondition of a transaction. Every field that is set must hold. */
 export interface Condition {
   readonly key: string;
-  /** The version that must stand there, as clients write it: `1.42`. */
+  /** The required version, in the client format: `1.42`. */
   readonly version?: string;
   /** The key exists and has one of these versions. */
   readonly versionIn?: readonly string[];
   /** The key is absent or has none of these versions. */
   readonly versionNotIn?: readonly string[];
   readonly exists?: boolean;
-  /** As JSON text; compared as a JSON value. */
+  /** The required value as JSON text. It is compared as a JSON value. */
   readonly value?: string;
-  /** Nothing was written or removed there above this sequence; only in a lenient transaction. */
+  /** The key was not written or deleted after this sequence number. Lenient transactions only. */
   readonly unchangedSince?: number;
 }
 
-/** A time to live in ms; null: without an end. */
+/** A TTL in ms, or null for no expiry. */
 export type TimeToLive = number | null;
 
-/** `sooner` and `later`: it ends before or after `ttlMs` from now; an endless key ends later. */
+/** `sooner` and `later` compare the expiry with `ttlMs` from now. No expiry counts as `later`. */
 export const KEY_STATES = ["absent", "present", "endless", "ending", "sooner", "later"] as const;
 
-/** A question about a key; an absent one is nothing but `absent`. */
+/** A test of a key's state. An absent key passes only `absent`. */
 export interface KeyTest {
   readonly key: string;
   readonly is: (typeof KEY_STATES)[number];
   readonly ttlMs?: number;
 }
 
-/** Why an operation of a lenient transaction did nothing. */
+/** Why an operation in a lenient transaction had no effect. */
 export type Failure = "skipped" | "no number" | "overflow" | "too large";
 
 /** One step of a transaction. Steps apply in order, and a key may occur more than once. */
@@ -60,37 +62,37 @@ export type Operation =
   | {
       readonly do: "put";
       readonly key: string;
-      /** JSON text; of raw bytes their base64 as a JSON string. */
+      /** JSON text. Raw bytes are a base64 JSON string. */
       readonly value: string;
       readonly raw?: true;
       readonly ttlMs?: TimeToLive;
-      /** The time to live stays as it is; only in a lenient transaction. */
+      /** Keeps the key's TTL. Lenient transactions only. */
       readonly keepsTtl?: true;
     }
   | { readonly do: "delete" | "get"; readonly key: string }
-  /** Adds a whole number; an absent key is 0. Without `ttlMs` the time to live stays. */
+  /** Adds a whole number, treating an absent key as 0. Without `ttlMs`, the TTL is kept. */
   | {
       readonly do: "add";
       readonly key: string;
       readonly by: number;
       readonly ttlMs?: TimeToLive;
     }
-  /** Renews the time to live; value and version stay. */
+  /** Sets the TTL, and keeps the value and version. */
   | { readonly do: "renew"; readonly key: string; readonly ttlMs: TimeToLive }
   | LenientOperation;
 
-/** Steps of lenient transactions alone. The time to live stays. */
+/** Operations that only lenient transactions allow. They keep the key's TTL. */
 type LenientOperation =
-  /** Where the answer is no, it and so many steps behind it are skipped. */
+  /** If the test fails, it and the next `guards` operations are skipped. */
   | ({ readonly do: "test"; readonly guards: number } & KeyTest)
-  /** Adds a number that is written with decimals, and leaves a text. */
+  /** Adds a decimal number, and stores the result as a string. */
   | { readonly do: "addDecimal"; readonly key: string; readonly by: string }
-  /** Puts bytes behind those that stand there, up to `bytesMax` of JSON text. */
+  /** Appends bytes to the value, up to `bytesMax` of JSON text. */
   | ({ readonly do: "append"; readonly key: string; readonly bytesMax: number } & StoredValue);
 
-/** A request that is carried out once, however often it comes. */
+/** Identifies a request that is applied only once, however often it is sent. */
 export interface Once extends RequestId {
-  /** Tells this request from others with the same key. */
+  /** Distinguishes this request from others with the same idempotency key. */
   readonly fingerprint: string;
 }
 
@@ -98,61 +100,61 @@ export interface Transaction {
   readonly conditions: readonly Condition[];
   readonly operations: readonly Operation[];
   readonly once?: Once;
-  /** An operation that fails says so in its result, and leaves the others standing. */
+  /** A failed operation reports that in its result, and the other operations still apply. */
   readonly lenient?: true;
-  /** Of a lenient one: the answer's `acks` are the followers that hold all up to this sequence. */
+  /** Lenient only: makes `acks` count the followers that have all writes up to this sequence. */
   readonly holdersOf?: number;
 }
 
-/** What stands at a key after an operation. */
+/** The state of a key after an operation. */
 export interface Result {
   readonly key: string;
-  /** JSON text; undefined: there is nothing, or it was put and the client has it. */
+  /** JSON text. Undefined if the key is absent, or after a put, since the client has the value. */
   readonly value: string | undefined;
-  /** The version that clients know; null where there is nothing. */
+  /** The client-visible version, or null if the key is absent. */
   readonly version: Version | null;
   readonly raw?: true;
-  /** The time to live that is left; absent: it has no end. */
+  /** The remaining TTL. Absent if the key does not expire. */
   readonly ttlMs?: number;
-  /** Of a `delete`: whether there was something. */
+  /** For a `delete`: whether the key existed. */
   readonly existed?: boolean;
   readonly failed?: Failure;
 }
 
-/** When a transaction was decided, by its leader's sequences. */
+/** When a transaction was evaluated, as a range of the leader's sequence numbers. */
 export interface Span {
-  /** It has seen all up to here, which was committed. */
+  /** It saw every write up to this committed sequence number. */
   readonly from: number;
-  /** It has seen nothing above. */
+  /** It saw no write after this version. */
   readonly to: Version;
 }
 
 /** An acknowledged transaction. */
 export interface TransactionAnswer {
-  /** Of what it wrote; null where it wrote nothing. */
+  /** The version of its writes, or null if it wrote nothing. */
   readonly version: Version | null;
-  /** One for each operation, in order. */
+  /** One result per operation, in order. */
   readonly results: readonly Result[];
   readonly acks: number;
   readonly required: number;
-  /** Of a lenient one; older leaders do not say it. */
+  /** Lenient transactions only. Older leaders omit it. */
   readonly span?: Span;
-  /** Who answered, where this node has sent the call on. */
+  /** The node that handled the request, if it was forwarded. */
   readonly node?: string;
 }
 
-/** A request whose answer was lost. */
+/** A request whose response was lost. */
 export interface InDoubtRequest extends RequestId {
-  /** A key that it named: in a partitioned cluster it says whom to ask. */
+  /** Any key that the request used. In a partitioned cluster it selects the partition. */
   readonly key: string;
-  /** How long ago it was sent, in ms; absent: nobody says. */
+  /** How long ago it was sent, in ms, if the client knows. */
   readonly ageMs?: number;
 }
 
-/** What became of a request whose answer was lost. */
+/** The final outcome of a request whose response was lost. */
 export type Settled =
   | { readonly outcome: "applied"; readonly version: Version | null }
-  /** It was not carried out, and never will be. */
+  /** It was not applied, and never will be. */
   | { readonly outcome: "void" }
-  /** Its key may have been forgotten since it was sent. */
+  /** Its idempotency key may have expired since it was sent. */
   | { readonly outcome: "unknown" };

@@ -1,4 +1,4 @@
-/** What somebody who watches a group is told. */
+/** The events and options of watches. */
 import type { ReadEntry } from "../entries/sealed-value.ts";
 
 /**
@@ -8,62 +8,61 @@ import type { ReadEntry } from "../entries/sealed-value.ts";
 export type WatchEvent =
   /** Writes may be skipped or merged until `caught-up`. It does not move the position. */
   | { readonly type: "catching-up"; readonly token?: undefined }
-  /** What came before may lack removals: the whole state follows. */
+  /** Earlier events may have missed deletes. Discard them; the full state follows. */
   | { readonly type: "reset"; readonly token: string }
-  /** All that was committed up to here has been told. */
+  /** Every write committed up to this position has been sent. */
   | { readonly type: "caught-up"; readonly token: string }
-  /** One write; of a removed key the value is undefined. Several entries were written together. */
+  /** One write. A deleted key's value is undefined. Multiple entries form one batch. */
   | {
       readonly type: "changes";
       readonly token: string;
       readonly entries: readonly ReadEntry[];
     };
 
-/** In the place of a token: only what changes from now on. */
+/** A special token that requests only future changes. */
 export const NOW = "now";
 
-/** In the place of a position: the whole state comes first. */
+/** A special position that requests the full state first. */
 export const ALL = "all";
 
 export interface WatchOptions {
-  /** The keys that begin so. */
+  /** Only keys with this prefix are watched. */
   readonly prefix: string;
-  /** Only the key that is the prefix; what is committed there comes first. */
+  /** Watch only the key that equals the prefix, starting with its committed value. */
   readonly exact?: boolean;
-  /**
-   * The token of the last event that was taken in, or NOW; undefined: the whole state comes first.
-   */
+  /** The token of the last event received, or NOW. If undefined, the full state comes first. */
   readonly after: string | undefined;
   /** Refuse the watch, or end it, when this node is cut off from the group's writes. */
   readonly requireLeader?: boolean;
-  /** How many watches its reader has, of one group each: they share what may wait for him. */
+  /** How many watches the reader has, one per group. They share one buffer limit. */
   readonly watches?: number;
 }
 
-/** One who watches. */
+/** An open watch. */
 export interface Watch {
-  /** Resolves with the next events, at least one; with none where the watch has ended. */
+  /** Resolves with at least one event, or with an empty array when the watch has ended. */
   next(): Promise<readonly WatchEvent[]>;
-  /** Ends it. */
+  /** Ends the watch. */
   close(): void;
 }
 
-/** What a worker is told who watches copies of another one. */
+/** An event that a worker receives when it watches another worker's replicas. */
 export type ReplicaEvent = { readonly partition: number } & (
   | {
       /**
-       * Opens a gap that `caught-up` closes, at the start and whenever the copy has to catch up
-       * again. Older workers ignore a repeated `begins`, but restart the watch at an unknown type.
+       * Opens a gap that `caught-up` closes. Sent at the start, and whenever the replica has to
+       * catch up again. Older workers ignore a repeated `begins`, but restart the watch on an
+       * unknown type.
        */
       readonly type: "begins";
-      /** Positions in the partition count for this life of it alone. */
+      /** The partition's group ID. Positions are valid only within it. */
       readonly life: string;
     }
-  /** This worker can't tell of the partition, or no longer. */
+  /** This worker can't serve the partition, or no longer can. */
   | { readonly type: "gone" }
-  /** Nor can it, since it may have forgotten removals that the watcher has not heard of. */
+  /** This worker can't serve it either: it may have dropped tombstones that the watcher needs. */
   | { readonly type: "forgotten" }
-  /** As WatchEvent, with the sequence up to which everything has been told. */
+  /** Like WatchEvent, with the sequence number up to which all changes have been sent. */
   | { readonly type: "caught-up"; readonly position: number }
   | {
       readonly type: "changes";
@@ -74,16 +73,16 @@ export type ReplicaEvent = { readonly partition: number } & (
 
 export interface ReplicasWatchOptions
   extends Pick<WatchOptions, "prefix" | "exact" | "requireLeader"> {
-  /** By partition. */
+  /** The starting point in each partition. */
   readonly after: ReadonlyMap<number, ReplicaStart>;
 }
 
-/** The position behind which a watcher goes on, or else what he begins with. */
+/** The position after which a watch resumes, or ALL or NOW for a new watch. */
 export type ReplicaStart = number | typeof ALL | typeof NOW;
 
-/** Watches many partitions at one worker. */
+/** A watch of several partitions on one worker. */
 export interface ReplicasWatch {
-  /** As Watch.next: none where the watch has ended or broken; never rejects. */
+  /** Like Watch.next. Resolves with an empty array if the watch ended or failed; never rejects. */
   next(): Promise<readonly ReplicaEvent[]>;
   close(): void;
 }

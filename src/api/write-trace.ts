@@ -1,44 +1,46 @@
-/** One write under the microscope: what its leader knows of each copy of it. */
+/** A write trace: the leader's timeline of one write at each follower. */
 import type { Entry } from "../entries/entry.ts";
 
-/** All times are ms since the leader took the write, on its own clock. */
+/** All times are in ms since the leader accepted the write, on the leader's clock. */
 export interface WriteTrace {
   readonly entry: Entry;
-  /** How many followers had to confirm it. */
+  /** The write quorum. */
   readonly required: number;
-  /** The bounds of the simulated network as it began. */
+  /** The simulated network's delay range when the write started. */
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
-  /** The leader's own storage has it; undefined: not yet. */
+  /** When the leader stored the write. Undefined until then. */
   readonly storedMs: number | undefined;
-  /** Undefined while it waits for its quorum, and for good where that took too long. */
+  /**
+   * When the client was answered. Undefined while it waits, and forever if the quorum timed out.
+   */
   readonly answeredMs: number | undefined;
-  /** The node whose confirmation was the last that the answer needed; the leader for its disk. */
+  /** The node whose acknowledgement completed the write, or the leader if its disk was last. */
   readonly releasedBy: string | undefined;
   /** One for each follower, in the order of the leader's list. */
   readonly copies: readonly ReplicaTrace[];
 }
 
-/** The copy for one follower. What has not happened, or is not known, is undefined. */
+/** The timeline for one follower. Steps that have not happened or are unknown are undefined. */
 export interface ReplicaTrace {
   readonly node: string;
-  /** How long the simulated network held it back. */
+  /** The delay added by the simulated network. */
   readonly delayMs: number | undefined;
-  /** Undefined also where it was not connected: catch-up brings the write then. */
+  /** Also undefined if the follower was disconnected, in which case catch-up delivers the write. */
   readonly leftMs: number | undefined;
-  /** An estimate: half of the link's round trip after it left. */
+  /** Estimated as half the link's round-trip time after the write was sent. */
   readonly arrivedMs: number | undefined;
-  /** An estimate: half of the link's round trip before the confirmation came. */
+  /** Estimated as half the link's round-trip time before the acknowledgement arrived. */
   readonly heldMs: number | undefined;
   readonly confirmedMs: number | undefined;
 }
 
-/** What `GET /lab/write` says of a write; null where a trace has undefined. */
+/** A write trace as `GET /lab/write` returns it, with null instead of undefined. */
 export interface SeenWrite {
   readonly key: string;
   readonly version: string;
   readonly required: number;
-  /** With their units, as in `/config`. */
+  /** The delays with a unit, as in `/config`. */
   readonly minDelay: string;
   readonly maxDelay: string;
   readonly storedMs: number | null;

@@ -95,7 +95,7 @@ describe.skipIf(!hasBrowser)("a leader's page", () => {
     const card = inCard(page, "Write Key");
     await card.getByLabel("TTL").fill("2 days");
     await write(page, "session", "Ada");
-    await card.getByText("The ttl 2 days is no duration").waitFor();
+    await card.getByText("The ttl 2 days is not a duration").waitFor();
     await card.getByLabel("TTL").fill("72h");
     await write(page, "session", "Ada");
     await card.getByText("Written.").waitFor();

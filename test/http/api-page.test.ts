@@ -1,4 +1,4 @@
-/** `/swagger`: complete, and without the Internet. */
+/** `/swagger` is complete and works offline. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { expectDescribed, type Operation } from "../support/described-routes.ts";
@@ -13,19 +13,19 @@ beforeAll(async () => {
 });
 afterAll(() => group.stop());
 
-describe("the description", () => {
-  test("lists every route, each with a summary, answers, examples and its errors", async () => {
+describe("the OpenAPI document", () => {
+  test("lists every route with a summary, responses, examples and errors", async () => {
     await expectDescribed(url, group.leader.routes);
   });
 
-  test("names only schemas that it has", async () => {
+  test("references only schemas that it defines", async () => {
     const { text, body } = await call("GET", `${url}/swagger/json`);
     const named = [...text.matchAll(/#\/components\/schemas\/(\w+)/g)].map((match) => match[1]);
     expect(new Set(named)).toEqual(new Set(["Error"]));
     expect(body.components.schemas.Error.properties.error.enum).toContain("quorum_timeout");
   });
 
-  test("says of reads and writes with which codes they can be refused", async () => {
+  test("lists the error codes of reads and writes", async () => {
     const { body } = await call("GET", `${url}/swagger/json`);
     const ofKey = body.paths["/kv/{key}"] as Record<string, Operation>;
     const refused = [
@@ -50,13 +50,13 @@ describe("the description", () => {
     }
   });
 
-  test("shows requests that work as they stand", async () => {
+  test("has example requests that work unchanged", async () => {
     const { body } = await call("GET", `${url}/swagger/json`);
     const paths = body.paths as Record<string, Record<string, Operation>>;
     for (const [path, operations] of Object.entries(paths)) {
       for (const [method, { requestBody }] of Object.entries(operations)) {
         const example = requestBody?.content["application/json"]?.example;
-        // Of no use at a leader without followers: a quorum of 3, and entries made by hand.
+        // These fail on a leader without followers: a quorum of 3, and manual entries.
         const needsFollowers = ["/config", "/admin/set_quorum", "/replicate"].includes(path);
         if (example === undefined || needsFollowers) continue;
         const answer = await call(
@@ -71,7 +71,7 @@ describe("the description", () => {
 });
 
 describe("the page", () => {
-  test("names no other host, and takes its script from the node", async () => {
+  test("references no other host, and loads its script from the node", async () => {
     const { status, text } = await call("GET", `${url}/swagger`);
     expect(status).toBe(200);
     expect(text.match(/https?:\/\/[^\s"'<)]+/g)).toBeNull();
@@ -83,7 +83,7 @@ describe("the page", () => {
     expect(script.text.length).toBeGreaterThan(1_000_000);
   });
 
-  test("may ask nobody but the node, whatever its script tries", async () => {
+  test("has a content security policy that blocks other hosts", async () => {
     const { headers } = await call("GET", `${url}/swagger`);
     const policy = headers.get("content-security-policy") ?? "";
     expect(policy).toStartWith("default-src 'self'");
@@ -91,7 +91,7 @@ describe("the page", () => {
     expect(policy).not.toMatch(/https?:|\*/);
   });
 
-  test("switches off what would ask or tell somebody else", async () => {
+  test("disables the features that would contact other hosts", async () => {
     const { text } = await call("GET", `${url}/swagger`);
     const configuration = /data-configuration='([^']*)'/.exec(text)?.[1] ?? "{}";
     expect(JSON.parse(configuration)).toMatchObject({

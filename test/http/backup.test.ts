@@ -1,4 +1,4 @@
-/** `GET /backup` while clients write: what it holds stood together at one moment. */
+/** `GET /backup` is consistent as of one moment, even while clients write. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { PROXIED_HEADER } from "../../src/http/forwarding/proxy.ts";
@@ -13,12 +13,12 @@ let cluster: HttpCluster;
 
 beforeAll(async () => {
   group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-  // What is near is newer than what comes from afar, unless writes are held.
+  // Unless writes are paused, local partitions would be newer than remote ones.
   cluster = await startHttpWorkers({ workers: 3, partitions: 8, watchLateMs: 30 });
 });
 afterAll(() => Promise.all([group.stop(), cluster.stop()]));
 
-/** What the lines say together, and their last line, which must be right about the others. */
+/** Downloads a backup, verifies its last line against the others, and returns its contents. */
 async function backUp(url: string): Promise<ReadonlyMap<string, unknown>> {
   const text = await (await fetch(`${url}/backup`)).text();
   const lines = text.trimEnd().split("\n");
@@ -35,14 +35,14 @@ async function backUp(url: string): Promise<ReadonlyMap<string, unknown>> {
   return held;
 }
 
-/** Writes 1, 2, 3 … until it is told to end; gives the last number. */
+/** Writes 1, 2, 3 … until stopped, and returns the last number. */
 function writeOn(write: (count: number) => Promise<{ status: number }>) {
   let goesOn = true;
   const ended = (async () => {
     let count = 0;
     while (goesOn) {
       const { status } = await write(++count);
-      if (status !== 200) throw new Error(`the write was answered with ${status}`);
+      if (status !== 200) throw new Error(`the write returned ${status}`);
     }
     return count;
   })();
@@ -52,7 +52,7 @@ function writeOn(write: (count: number) => Promise<{ status: number }>) {
   };
 }
 
-/** Enough that a backup has many pages. */
+/** Enough data for a backup of many pages. */
 const FILLING = Array.from({ length: 40 }, (_, index) => `filling/${index}`);
 
 async function fill(url: string) {
@@ -62,7 +62,7 @@ async function fill(url: string) {
 }
 
 describe("a backup", () => {
-  test("of a group has each batch whole, and everything that was acknowledged before", async () => {
+  test("of a group has only whole batches, and every write acknowledged before it", async () => {
     const { url } = group.leader;
     await fill(url);
     const keys = ["one", "two", "three"];
@@ -81,10 +81,10 @@ describe("a backup", () => {
     expect(await end()).toBeGreaterThan(20);
   });
 
-  test("of a cluster is of one moment across partitions", async () => {
+  test("of a cluster is consistent across partitions", async () => {
     const urls = cluster.workers.map(({ url }) => url);
     await fill(urls[0]!);
-    // Each is acknowledged before the next one is written, so no moment has a later one alone.
+    // Each write is acknowledged before the next starts, so a backup can't have only the later one.
     const chains = Array.from({ length: 12 }, (_, chain) =>
       Array.from({ length: 8 }, (_, index) => `chain${chain}/${index}`),
     );
@@ -108,14 +108,14 @@ describe("a backup", () => {
   });
 });
 
-test("what a backup may be restored into says so, and a store with keys refuses", async () => {
+test("POST /restore accepts an empty store and rejects one with keys", async () => {
   for (const { url } of [group.leader, cluster.workers[0]!]) {
     const { status, body } = await call("POST", `${url}/restore`);
     expect([status, body.error, body.outcome]).toEqual([409, "not_empty", "refused"]);
   }
 });
 
-test("a backup names the workers that have to be upgraded for it", async () => {
+test("a backup names the workers that must be upgraded first", async () => {
   const mixed = await startHttpWorkers({ workers: 3, withoutHold: ["w2", "w3"] });
   try {
     const [asked, ...old] = mixed.workers.map(({ url }) => url);

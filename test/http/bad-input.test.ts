@@ -1,6 +1,6 @@
 /**
- * Bad input, one table: each row is refused with a clear error in JSON, never a 500 and never a
- * stack trace, and nothing has changed after it. Then what comes before there is a request at all.
+ * A table of invalid requests. Each must get a clear JSON error, never a 500 or a stack trace, and
+ * must change nothing. Further tests send input that is not valid HTTP.
  */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
@@ -26,7 +26,7 @@ beforeAll(async () => {
 });
 afterAll(() => group.stop());
 
-/** All that a bad request could have changed. */
+/** Returns all state that an invalid request could have changed. */
 async function everything(): Promise<unknown> {
   await waitUntilEqual(group);
   const texts = group.nodes.map(async ({ url }) => [
@@ -68,22 +68,22 @@ type Row = readonly [
 
 const CANONICAL: readonly Row[] = [
   ["a body that is not JSON", "PUT", "/kv/a", "hello", 400, "invalid_request"],
-  ["half a JSON text", "PUT", "/kv/a", '{"value":', 400, "invalid_request"],
-  ["JSON with something behind it", "PUT", "/kv/a", '{"value":1} x', 400, "invalid_request"],
+  ["truncated JSON", "PUT", "/kv/a", '{"value":', 400, "invalid_request"],
+  ["JSON with trailing data", "PUT", "/kv/a", '{"value":1} x', 400, "invalid_request"],
   ["two JSON texts", "PUT", "/kv/a", '{"value":1}{"value":2}', 400, "invalid_request"],
   ["no body", "PUT", "/kv/a", undefined, 400, "invalid_request"],
   ["an empty body", "PUT", "/kv/a", "", 400, "invalid_request"],
   ["a body of white space", "PUT", "/kv/a", " \n ", 400, "invalid_request"],
   ["an array as body", "PUT", "/kv/a", "[1]", 400, "invalid_request"],
   ["null as body", "PUT", "/kv/a", "null", 400, "invalid_request"],
-  ["a text as body", "PUT", "/kv/a", '"value"', 400, "invalid_request"],
-  ["no field value", "PUT", "/kv/a", "{}", 400, "invalid_request"],
-  ["a misspelt field", "PUT", "/kv/a", '{"valeu":1}', 400, "invalid_request"],
+  ["a string as body", "PUT", "/kv/a", '"value"', 400, "invalid_request"],
+  ["no value field", "PUT", "/kv/a", "{}", 400, "invalid_request"],
+  ["a misspelled field", "PUT", "/kv/a", '{"valeu":1}', 400, "invalid_request"],
   ["one field too many", "PUT", "/kv/a", '{"value":1,"ttl":5}', 400, "invalid_request"],
-  ["a comma too many", "PUT", "/kv/a", '{"value":1,}', 400, "invalid_request"],
+  ["a trailing comma", "PUT", "/kv/a", '{"value":1,}', 400, "invalid_request"],
   ["a number that is infinite", "PUT", "/kv/a", '{"value":1e400}', 400, "invalid_request"],
   ["a number that becomes 0", "PUT", "/kv/a", '{"value":[1e-400]}', 400, "invalid_request"],
-  ["a lost number", "PUT", "/kv/a", '{"value":9007199254740993}', 400, "invalid_request"],
+  ["an imprecise number", "PUT", "/kv/a", '{"value":9007199254740993}', 400, "invalid_request"],
   ["NaN", "PUT", "/kv/a", '{"value":NaN}', 400, "invalid_request"],
   ["nesting beyond 512", "PUT", "/kv/a", DEEP.replace('"key":"a",', ""), 400, "invalid_request"],
   ["a body that is not UTF-8", "PUT", "/kv/a", BROKEN_UTF8, 400, "invalid_request"],
@@ -91,7 +91,7 @@ const CANONICAL: readonly Row[] = [
   ["an empty key to read", "GET", "/kv/", undefined, 400, "invalid_request"],
   ["an empty key in the query", "PUT", "/kv/?key=", '{"value":1}', 400, "invalid_request"],
   ["no key", "PUT", "/kv", '{"value":1}', 400, "invalid_request"],
-  ["no key to remove", "DELETE", "/kv", undefined, 400, "invalid_request"],
+  ["no key to delete", "DELETE", "/kv", undefined, 400, "invalid_request"],
   ["a key twice", "PUT", "/kv/a?key=b", '{"value":1}', 400, "invalid_request"],
   ["a key of 1,025 bytes", "PUT", `/kv/${LONG_KEY}`, '{"value":1}', 400, "invalid_request"],
   [
@@ -104,7 +104,7 @@ const CANONICAL: readonly Row[] = [
   ],
   ["a key that is not UTF-8", "PUT", "/kv/a%ff", '{"value":1}', 400, "invalid_request"],
   ["half an escape", "PUT", "/kv/a%zz", '{"value":1}', 400, "invalid_request"],
-  ["a cut escape", "GET", "/kv/a%c3", undefined, 400, "invalid_request"],
+  ["a truncated escape", "GET", "/kv/a%c3", undefined, 400, "invalid_request"],
   ["a lone surrogate", "GET", "/kv/%ED%A0%80", undefined, 400, "invalid_request"],
   ["a broken escape in the query", "GET", "/kv?prefix=%ff", undefined, 400, "invalid_request"],
   ["a value that is too large", "PUT", "/kv/a", `{"value":"${LARGE}"}`, 413, "too_large"],
@@ -113,8 +113,8 @@ const CANONICAL: readonly Row[] = [
   ["an unknown level", "GET", "/kv/a?level=strong", undefined, 400, "invalid_request"],
   ["limit 0", "GET", "/kv?limit=0", undefined, 400, "invalid_request"],
   ["limit 1001", "GET", "/kv?limit=1001", undefined, 400, "invalid_request"],
-  ["a limit that is no number", "GET", "/kv?limit=ten", undefined, 400, "invalid_request"],
-  ["a misspelt list parameter", "GET", "/kv?limits=10", undefined, 400, "invalid_request"],
+  ["a non-numeric limit", "GET", "/kv?limit=ten", undefined, 400, "invalid_request"],
+  ["a misspelled parameter", "GET", "/kv?limits=10", undefined, 400, "invalid_request"],
   ["quorum −1", "PATCH", "/config", '{"writeQuorum":-1}', 400, "invalid_request"],
   ["quorum 6 of 5", "PATCH", "/config", '{"writeQuorum":6}', 400, "invalid_request"],
   ["quorum 2.5", "PATCH", "/config", '{"writeQuorum":2.5}', 400, "invalid_request"],
@@ -122,7 +122,7 @@ const CANONICAL: readonly Row[] = [
   ["quorum null", "PATCH", "/config", '{"writeQuorum":null}', 400, "invalid_request"],
   ["quorum true", "PATCH", "/config", '{"writeQuorum":true}', 400, "invalid_request"],
   ["quorum 1e30", "PATCH", "/config", '{"writeQuorum":1e30}', 400, "invalid_request"],
-  ["a misspelt quorum", "PATCH", "/config", '{"writequorum":2}', 400, "invalid_request"],
+  ["a misspelled quorum", "PATCH", "/config", '{"writequorum":2}', 400, "invalid_request"],
   ["no setting at all", "PATCH", "/config", "{}", 400, "invalid_request"],
   [
     "a good quorum, a bad delay",
@@ -133,24 +133,17 @@ const CANONICAL: readonly Row[] = [
     "invalid_request",
   ],
   ["a delay below 0", "PATCH", "/config", '{"maxDelay":-1}', 400, "invalid_request"],
-  [
-    "a shortest delay above the longest",
-    "PATCH",
-    "/config",
-    '{"minDelay":"2ms"}',
-    400,
-    "invalid_request",
-  ],
-  ["config at a query", "GET", "/config?writeQuorum=2", undefined, 400, "invalid_request"],
+  ["minDelay above maxDelay", "PATCH", "/config", '{"minDelay":"2ms"}', 400, "invalid_request"],
+  ["config with a query", "GET", "/config?writeQuorum=2", undefined, 400, "invalid_request"],
   ["an unknown route", "GET", "/nowhere", undefined, 404, "not_found"],
   ["a path above the root", "GET", "/../../etc/passwd", undefined, 404, "not_found"],
   ["a wrong method on a key", "POST", "/kv/a", '{"value":1}', 405, "method_not_allowed"],
   ["a wrong method on a route", "DELETE", "/status", undefined, 405, "method_not_allowed"],
-  ["a method nobody uses", "PROPFIND", "/kv/a", undefined, 405, "method_not_allowed"],
+  ["an unusual method", "PROPFIND", "/kv/a", undefined, 405, "method_not_allowed"],
 ];
 
-/** In a dialect the code stands under `error` or, where that is a sentence, under `code`. */
-const DIALECTS: readonly Row[] = [
+/** Compatibility endpoints return the code in `error`, or in `code` if `error` is a message. */
+const COMPATIBILITY: readonly Row[] = [
   ...(["/set", "/write", "/put/a", "/admin/set_quorum", "/replicate"] as const).flatMap(
     (path): Row[] => [
       ["a body that is not JSON", "POST", path, "hello", 400, "invalid_request"],
@@ -169,7 +162,7 @@ const DIALECTS: readonly Row[] = [
     ["a key that is null", "POST", path, '{"key":null,"value":1}', 400, "invalid_request"],
     ["a key that is too long", "POST", path, { key: LONG_KEY, value: 1 }, 400, "invalid_request"],
     ["a surrogate as key", "POST", path, '{"key":"\\ud800","value":1}', 400, "invalid_request"],
-    ["a lost number", "POST", path, value("9007199254740993"), 400, "invalid_request"],
+    ["an imprecise number", "POST", path, value("9007199254740993"), 400, "invalid_request"],
     ["nesting beyond 512", "POST", path, DEEP, 400, "invalid_request"],
     ["a value that is too large", "POST", path, value(`"${LARGE}"`), 413, "too_large"],
   ]),
@@ -207,8 +200,8 @@ const DIALECTS: readonly Row[] = [
 
 describe.each([
   ["canonical", CANONICAL],
-  ["dialect", DIALECTS],
-])("bad %s input is refused and changes nothing:", (surface, rows) => {
+  ["compatibility", COMPATIBILITY],
+])("invalid %s input is rejected and changes nothing:", (surface, rows) => {
   for (const [what, method, path, body, status, code] of rows) {
     test(`${what} (${method} ${path.slice(0, 40)})`, async () => {
       const { url } = path === "/replicate" ? follower : leader;
@@ -230,7 +223,7 @@ describe.each([
   }
 });
 
-describe("what is no proper HTTP does no harm:", () => {
+describe("malformed HTTP does no harm:", () => {
   const put = (headers: string, body: string) =>
     `PUT /kv/a HTTP/1.1\r\nHost: node\r\n${headers}\r\n\r\n${body}`;
 
@@ -258,7 +251,7 @@ describe("what is no proper HTTP does no harm:", () => {
     expect(statusOf(raw)).toBe(431);
   });
 
-  test("a request to open a link under a key that ends like the peer route", async () => {
+  test("an upgrade request for a key that ends like the peer route", async () => {
     const upgrade =
       "Host: node\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
       "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n";
@@ -274,20 +267,20 @@ describe("what is no proper HTTP does no harm:", () => {
     }
   });
 
-  test("a length that is no number", async () => {
+  test("a non-numeric Content-Length", async () => {
     const raw = await sendRaw(leader.port, put("Content-Length: many", '{"value":1}'), {
       hangUpAfterMs: 200,
     });
     expect(statusOf(raw)).toBe(400);
   });
 
-  test("two lengths that differ", async () => {
+  test("two different Content-Lengths", async () => {
     const lengths = "Content-Length: 11\r\nContent-Length: 12";
     const raw = await sendRaw(leader.port, put(lengths, '{"value":1} '), { hangUpAfterMs: 200 });
     expect(statusOf(raw)).not.toBe(200);
   });
 
-  test("an announced length of a terabyte is refused before a byte of it comes", async () => {
+  test("a Content-Length of a terabyte is rejected before the body arrives", async () => {
     const raw = await sendRaw(leader.port, put("Content-Length: 1099511627776", "{"), {
       hangUpAfterMs: 300,
     });
@@ -295,7 +288,7 @@ describe("what is no proper HTTP does no harm:", () => {
     expect(raw).toContain('"error":"too_large"');
   });
 
-  test("a stream without end is cut at the limit", async () => {
+  test("an endless body is cut off at the limit", async () => {
     let pulled = 0;
     const endless = new ReadableStream({
       pull(controller) {
@@ -304,20 +297,20 @@ describe("what is no proper HTTP does no harm:", () => {
       },
     });
     const answer = await call("PUT", `${leader.url}/kv/a`, endless).catch(() => undefined);
-    // A client that is still sending may see the connection close before it reads the answer.
+    // A client that is still sending may see the connection close before it reads the response.
     if (answer !== undefined)
       expect([answer.status, answer.body.error]).toEqual([413, "too_large"]);
     expect(pulled).toBeLessThan(64 * 1024 * 1024);
   });
 
-  test("bytes that are no HTTP at all", async () => {
+  test("bytes that are not HTTP", async () => {
     const raw = await sendRaw(leader.port, "\u0000\u0001\u0002 rubbish\r\n\r\n", {
       hangUpAfterMs: 200,
     });
     expect(statusOf(raw)).not.toBe(200);
   });
 
-  test("a request without a host is served all the same", async () => {
+  test("a request without a Host header is still served", async () => {
     const raw = await sendRaw(leader.port, "GET /kv/standing/ HTTP/1.0\r\n\r\n");
     expect(statusOf(raw)).toBe(404);
     expect(raw).toContain('"key":"standing/"');
@@ -330,22 +323,25 @@ describe("what is no proper HTTP does no harm:", () => {
     ["no bytes", new Uint8Array(0)],
     ["random bytes", crypto.getRandomValues(new Uint8Array(4096))],
     ["zeros", new Uint8Array(1000)],
-    ["a length that promises more", new Uint8Array([1, 255, 255, 255, 255, 255, 255, 255, 255, 1])],
-  ])("a WebSocket client that sends %s to the peer route is shown out", async (_what, rubbish) => {
-    for (const node of [leader, follower]) {
-      const socket = new WebSocket(`${node.url.replace("http", "ws")}/peer`);
-      let closed = false;
-      socket.onclose = () => {
-        closed = true;
-      };
-      socket.onerror = () => {};
-      await waitUntil(() => closed || socket.readyState === WebSocket.OPEN, {
-        what: "the peer route to answer",
-      });
-      socket.send(rubbish);
-      await waitUntil(() => closed, { what: `${node.id} to close the link` });
-    }
-  });
+    ["a truncated frame", new Uint8Array([1, 255, 255, 255, 255, 255, 255, 255, 255, 1])],
+  ])(
+    "a WebSocket that sends %s to the peer route is disconnected",
+    async (_what, rubbish) => {
+      for (const node of [leader, follower]) {
+        const socket = new WebSocket(`${node.url.replace("http", "ws")}/peer`);
+        let closed = false;
+        socket.onclose = () => {
+          closed = true;
+        };
+        socket.onerror = () => {};
+        await waitUntil(() => closed || socket.readyState === WebSocket.OPEN, {
+          what: "the peer route to answer",
+        });
+        socket.send(rubbish);
+        await waitUntil(() => closed, { what: `${node.id} to close the link` });
+      }
+    },
+  );
 
   test("a plain request to the peer route", async () => {
     const answer = await call("GET", `${leader.url}/peer`);

@@ -1,4 +1,4 @@
-/** What many large bodies at once may cost. */
+/** The memory limit on concurrent large bodies. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { connect, type Socket } from "node:net";
 import { BodyBudget } from "../../src/http/request/body-budget.ts";
@@ -12,8 +12,8 @@ afterEach(() => {
   for (const socket of sockets.splice(0)) socket.destroy();
 });
 
-describe("the budget of bodies", () => {
-  test("takes up to its bound, and takes no more until some is given back", async () => {
+describe("the body budget", () => {
+  test("accepts bytes up to its limit, and no more until some are released", async () => {
     const budget = new BodyBudget(100);
     budget.take(60, 0);
     budget.take(40, 0);
@@ -24,7 +24,7 @@ describe("the budget of bodies", () => {
     expect(budget.bytes).toBe(41);
   });
 
-  test("takes a body above its bound where nothing else is under way", () => {
+  test("accepts a body above the limit if it is the only one", () => {
     const budget = new BodyBudget(100);
     budget.take(150, 0);
     budget.take(50, 150);
@@ -32,7 +32,7 @@ describe("the budget of bodies", () => {
   });
 });
 
-/** Sends all of a large body but its end. */
+/** Sends all of a large body except its end. */
 function sendMost(port: number, index: number): void {
   const body = Buffer.alloc(MAX_VALUE_BYTES + 12 * 1024, "a");
   body.write('{"value":"');
@@ -46,7 +46,7 @@ function sendMost(port: number, index: number): void {
 }
 
 describe("many senders of large bodies", () => {
-  test("are refused above the bound; small writes go on, and large ones when they go", async () => {
+  test("are rejected while the limit is exceeded, but small writes continue", async () => {
     const node = startHttpNode({ id: "leader", addresses: [], writeQuorum: 0 });
     const many = Math.ceil(PENDING_BYTES / MAX_VALUE_BYTES) + 4;
     for (let index = 0; index < many; index++) sendMost(node.port, index);
@@ -64,7 +64,7 @@ describe("many senders of large bodies", () => {
     for (const socket of sockets.splice(0)) socket.destroy();
     await waitUntil(
       async () => (await call("PUT", `${node.url}/kv/large`, { value })).status === 200,
-      { what: "a large write to be taken again" },
+      { what: "a large write to be accepted again" },
     );
     expect((await call("GET", `${node.url}/kv?limit=1000`)).body.items).toHaveLength(2);
     expect(node.errors).toEqual([]);

@@ -1,4 +1,4 @@
-/** The text of a value in a body, which nearly every write is read by. */
+/** Extracting the value from a request body, which nearly every write does. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { KvError } from "../../src/base/errors.ts";
@@ -7,23 +7,26 @@ import { kvErrorOf } from "../support/kv-error.ts";
 
 const PLAIN = ['""', '"a"', '"a b~!"', '":}"', '"{1e999}"', '"12345678901234567890"'];
 
-test.each(PLAIN)("a plain string is read as any other spelling of its body: %s", (value) => {
-  for (const body of [`{"value":${value}}`, `{"value": ${value}}`, ` { "value" : ${value} } `]) {
-    expect(valueOfBody(body, 100)).toBe(value);
-  }
-});
+test.each(PLAIN)(
+  "a plain string is read the same in any body format: %s",
+  (value) => {
+    for (const body of [`{"value":${value}}`, `{"value": ${value}}`, ` { "value" : ${value} } `]) {
+      expect(valueOfBody(body, 100)).toBe(value);
+    }
+  },
+);
 
 const NOT_PLAIN = ['"a"b"', '"a\\"', '"a\n"', '"a","value":"b"', '"\\x"', '"'];
 
 test.each(NOT_PLAIN)(
-  "what only looks like a plain string is looked at closely: %j",
+  "a body that only resembles a plain string is fully validated: %j",
   async (value) => {
     const body = `{"value":${value}}`;
     let parsed: { value: string } | undefined;
     try {
       parsed = JSON.parse(body);
     } catch {
-      // No JSON: refused below.
+      // Invalid JSON, which must be rejected below.
     }
     if (parsed === undefined) {
       expect(await kvErrorOf(() => valueOfBody(body, 100))).toMatchObject({
@@ -35,7 +38,7 @@ test.each(NOT_PLAIN)(
   },
 );
 
-test("a plain string has a longest length as everything has", async () => {
+test("the size limit also applies to plain strings", async () => {
   expect(valueOfBody('{"value":"12"}', 4)).toBe('"12"');
   expect(await kvErrorOf(() => valueOfBody('{"value":"123"}', 4))).toMatchObject({
     code: "too_large",
@@ -43,7 +46,7 @@ test("a plain string has a longest length as everything has", async () => {
 });
 
 test.each(["\u00a0", "\f", "\v", "\ufeff", "\u2028", "\u3000"])(
-  "a body with a space that JSON does not know is refused: %j",
+  "a body with whitespace that JSON does not allow is rejected: %j",
   async (space) => {
     for (const body of [
       `${space}{"value":1}`,
@@ -60,7 +63,7 @@ test.each(["\u00a0", "\f", "\v", "\ufeff", "\u2028", "\u3000"])(
   },
 );
 
-/** What becomes of a body: the value's text, or the error's code and message. */
+/** Returns the value's text, or the error's code and message. */
 function outcomeOf(read: () => string): string {
   try {
     return `taken ${read()}`;
@@ -70,7 +73,7 @@ function outcomeOf(read: () => string): string {
   }
 }
 
-/** One step after the other, and nothing that is quicker for ordinary bodies. */
+/** The reference implementation, without any fast paths. */
 function readSlowly(text: string, maxValueBytes: number): string {
   const fields = parseFields(text);
   onlyFields(fields, ["value"]);
@@ -104,7 +107,7 @@ const body = fc
     [before, "{", members.join(","), within, end, behind].join(""),
   );
 
-test("every body gives what it gives when it is read slowly", () => {
+test("the fast paths agree with the reference implementation on every body", () => {
   fc.assert(
     fc.property(body, fc.constantFrom(10, 60, 2_000), (each, maxValueBytes) => {
       const outcome = outcomeOf(() => valueOfBody(each, maxValueBytes));

@@ -1,4 +1,4 @@
-/** The canonical surface against a group of real nodes. */
+/** The native HTTP API, tested against a group of real nodes. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import {
@@ -21,8 +21,8 @@ beforeAll(async () => {
 });
 afterAll(() => group.stop());
 
-describe("one key", () => {
-  test("is written, read at every node, and removed", async () => {
+describe("a single key", () => {
+  test("can be written, read on every node, and deleted", async () => {
     const put = await call("PUT", `${leader.url}/kv/greeting`, { value: "hello" });
     expect(put.status).toBe(200);
     const { version } = put.body;
@@ -38,7 +38,7 @@ describe("one key", () => {
     }
 
     const removed = await call("DELETE", `${leader.url}/kv/greeting`);
-    // RFC 9110, section 9.3.4: what is kept is not the body as it came, so there is no validator.
+    // RFC 9110, section 9.3.4: the stored value is not the body as sent, so there is no ETag.
     for (const { headers } of [put, removed]) expect(headers.has("etag")).toBe(false);
     expect(removed.status).toBe(200);
     expect(removed.body).toMatchObject({ key: "greeting", existed: true, required: 2 });
@@ -47,7 +47,7 @@ describe("one key", () => {
     expect(gone.body).toMatchObject({ error: "not_found", version: removed.body.version });
   });
 
-  test("that is absent costs no write when removed, and is 404 without a version", async () => {
+  test("that is absent is deleted without a write, and reads as 404 with no version", async () => {
     const before = (await call("GET", `${leader.url}/status`)).body.watermark;
     const removed = await call("DELETE", `${leader.url}/kv/never-there`);
     expect(removed.status).toBe(200);
@@ -58,7 +58,7 @@ describe("one key", () => {
     expect(missing.body).not.toHaveProperty("version");
   });
 
-  test("answers 304 to a client that has its version, and 200 to one that has not", async () => {
+  test("returns 304 if the client has the current version, and 200 otherwise", async () => {
     const put = await call("PUT", `${leader.url}/kv/cached`, { value: 1 });
     const tag = `"${put.body.version}"`;
     for (const known of [tag, `W/${tag}`, `"0.1", ${tag}`, "*"]) {
@@ -74,14 +74,14 @@ describe("one key", () => {
     expect(newer.status).toBe(200);
   });
 
-  test("answers HEAD as GET without a body", async () => {
+  test("responds to HEAD like GET, without a body", async () => {
     await call("PUT", `${leader.url}/kv/headed`, { value: "x" });
     const head = await call("HEAD", `${leader.url}/kv/headed`);
     expect([head.status, head.text]).toEqual([200, ""]);
     expect(head.headers.get("etag")).toMatch(/^"\d+\.\d+"$/);
   });
 
-  test("is not written or removed at a follower, which names the leader", async () => {
+  test("can't be written or deleted on a follower, which names the leader", async () => {
     for (const answer of [
       await call("PUT", `${follower.url}/kv/refused`, { value: 1 }),
       await call("DELETE", `${follower.url}/kv/refused`),
@@ -98,7 +98,7 @@ describe("one key", () => {
 });
 
 describe("a linearizable read", () => {
-  test("sees the last write, at the leader and through a follower", async () => {
+  test("sees the last write, on the leader and through a follower", async () => {
     for (let round = 0; round < 20; round++) {
       await call("PUT", `${leader.url}/kv/fresh`, { value: round });
       for (const node of group.nodes) {
@@ -109,7 +109,7 @@ describe("a linearizable read", () => {
     }
   });
 
-  test("through a follower carries any key, a 404 and a 304", async () => {
+  test("through a follower works for any key, and relays 404 and 304", async () => {
     for (const path of ["/kv/a%2F..%2Fb%20%C3%A9?", "/kv/?key=..&"]) {
       const put = await call("PUT", `${leader.url}${path.slice(0, -1)}`, { value: path });
       const read = await call("GET", `${follower.url}${path}level=linearizable`);
@@ -123,7 +123,7 @@ describe("a linearizable read", () => {
     expect([missing.status, missing.body.error]).toEqual([404, "not_found"]);
   });
 
-  test("at a follower that knows no leader is 503 recovering", async () => {
+  test("returns 503 recovering on a follower that knows of no leader", async () => {
     const lonely = startHttpNode({ id: "lonely", addresses: undefined, writeQuorum: 0 });
     try {
       const read = await call("GET", `${lonely.url}/kv/any?level=linearizable`);
@@ -133,14 +133,14 @@ describe("a linearizable read", () => {
     }
   });
 
-  test("that was sent on to a follower is not sent on again", async () => {
+  test("that was forwarded to a follower is not forwarded again", async () => {
     const read = await call("GET", `${follower.url}/kv/fresh?level=linearizable`, undefined, {
       "x-kvnode-forwarded": "somebody",
     });
     expect([read.status, read.body.error]).toEqual([503, "recovering"]);
   });
 
-  test("at a follower whose leader is gone is 504 leader_unreachable", async () => {
+  test("returns 504 leader_unreachable on a follower whose leader is down", async () => {
     const small = await startHttpGroup({ followers: 1, writeQuorum: 1 });
     try {
       await small.leader.stop();
@@ -154,8 +154,8 @@ describe("a linearizable read", () => {
   });
 });
 
-describe("the list", () => {
-  test("gives live keys in the order of their code points, page by page", async () => {
+describe("the key list", () => {
+  test("returns live keys in code point order, page by page", async () => {
     const keys = ["list:a", "list:b", "list:é", "list:\u{ffff}", "list:\u{1f600}"];
     for (const key of keys.toReversed()) {
       await call("PUT", `${leader.url}/kv/${encodeURIComponent(key)}`, { value: key });
@@ -193,8 +193,8 @@ describe("the list", () => {
   });
 });
 
-describe("the cluster's calls", () => {
-  test("status says what each node is and knows of the others", async () => {
+describe("the cluster endpoints", () => {
+  test("status reports each node's role and its view of the others", async () => {
     await waitUntilEqual(group);
     const { status, body } = await call("GET", `${leader.url}/status`);
     expect(status).toBe(200);
@@ -220,7 +220,7 @@ describe("the cluster's calls", () => {
     expect(lean.body).not.toHaveProperty("data");
   });
 
-  test("config is read and turned at the leader, all of it or nothing", async () => {
+  test("config is read and changed atomically on the leader", async () => {
     const original = (await call("GET", `${leader.url}/config`)).body;
     expect(original).toEqual({ writeQuorum: 2, minDelay: "0ms", maxDelay: "0ms" });
     const turned = await call("PATCH", `${leader.url}/config`, {
@@ -238,13 +238,13 @@ describe("the cluster's calls", () => {
     expect([refused.status, refused.body.error]).toEqual([403, "not_leader"]);
   });
 
-  test("digest is equal at nodes that hold the same, and another after a write", async () => {
+  test("digest is equal on nodes with the same data, and changes after a write", async () => {
     const before = await waitUntilEqual(group);
     await call("PUT", `${leader.url}/kv/digested`, { value: Math.random() });
     expect(await waitUntilEqual(group)).not.toBe(before);
   });
 
-  test("dump gives every key with value and version, also while writes go on", async () => {
+  test("dump returns every key with its value and version, even during writes", async () => {
     const dump = await fetch(`${leader.url}/dump`);
     const writing = Array.from({ length: 50 }, (_, index) =>
       call("PUT", `${leader.url}/kv/large:${index}`, { value: index }),
@@ -256,7 +256,7 @@ describe("the cluster's calls", () => {
     expect(body.fresh).toEqual({ value: 19, version: expect.any(Number), epoch: 1 } as never);
   });
 
-  test("a client that leaves a dump in the middle harms nobody", async () => {
+  test("a client that disconnects during a dump does no harm", async () => {
     const leaving = new AbortController();
     const dump = await fetch(`${leader.url}/dump`, { signal: leaving.signal });
     await dump.body?.getReader().read();
@@ -267,13 +267,13 @@ describe("the cluster's calls", () => {
 });
 
 describe("health", () => {
-  test("is always there; ready says why a node is not fit to serve", async () => {
+  test("always succeeds, while ready explains why a node is not ready", async () => {
     const small = await startHttpGroup({ followers: 1, writeQuorum: 1 });
     try {
       expect((await call("GET", `${small.leader.url}/ready`)).body.ready).toBe(true);
       await small.followers[0]?.stop();
       await waitUntil(async () => !(await fetch(`${small.leader.url}/ready`)).ok, {
-        what: "the leader to miss its follower",
+        what: "the leader to lose its follower",
       });
       const ready = await call("GET", `${small.leader.url}/ready`);
       expect(ready.status).toBe(503);
@@ -296,15 +296,15 @@ describe("health", () => {
     }
   });
 
-  test("the root says in words what answers here", async () => {
+  test("the root path describes the node in plain text", async () => {
     const { status, text } = await call("GET", leader.url);
     expect(status).toBe(200);
     expect(text).toContain("/swagger");
   });
 });
 
-describe("a follower that has nothing yet", () => {
-  test("says so to every read, and what it is to whoever asks", async () => {
+describe("a follower without data", () => {
+  test("rejects every read, but reports its status", async () => {
     const lonely = startHttpNode({ id: "lonely", addresses: undefined, writeQuorum: 0 });
     try {
       const reads = ["/kv/a", "/kv", "/dump", "/get/a", "/read?key=a", "/admin/store"];

@@ -1,4 +1,4 @@
-/** Watching the whole of a partitioned cluster, at any of its workers. */
+/** Watching a whole partitioned cluster through any of its workers. */
 import {
   afterAll,
   afterEach,
@@ -14,7 +14,7 @@ import { EventReader, type ServerEvent } from "../support/event-stream.ts";
 import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-/** Whole clusters take their time on a busy machine. */
+/** Whole clusters are slow on a busy machine. */
 setDefaultTimeout(30_000);
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `k${index}`);
@@ -40,7 +40,7 @@ function watch(url: string, query: string, headers = {}): EventReader {
   return reader;
 }
 
-/** What somebody knows who has read these events, `before` them something else. */
+/** Returns the state that results from applying these events to `before`. */
 function heldAfter(events: readonly ServerEvent[], before = new Map<string, unknown>()) {
   const held = new Map(before);
   for (const { event, data } of events) {
@@ -54,8 +54,8 @@ function heldAfter(events: readonly ServerEvent[], before = new Map<string, unkn
 }
 
 describe("a watcher of the whole cluster", () => {
-  // Before anything else is written.
-  test("that knows an empty partition gets its first batch as one event", async () => {
+  // Must run before any other test writes.
+  test("gets the first batch in an empty partition as one event", async () => {
     const before = watch(urlOf(0), "prefix={empty");
     const { id } = (await before.upTo("caught-up")).at(-1)!;
     for (let tag = 0; tag < 20; tag++) {
@@ -69,7 +69,7 @@ describe("a watcher of the whole cluster", () => {
     expect(heldAfter(events).size).toBe(40);
   });
 
-  test("is told at each worker what stands, and then each change", async () => {
+  test("gets the current state and then each change, on every worker", async () => {
     for (const key of KEYS) await put(`all/${key}`, 1);
     const watching = cluster.workers.map(({ url }) => watch(url, "prefix=all/"));
     for (const reader of watching) {
@@ -89,7 +89,7 @@ describe("a watcher of the whole cluster", () => {
     }
   });
 
-  test("goes on at another worker with what has changed since", async () => {
+  test("resumes on another worker with the changes it missed", async () => {
     for (const key of KEYS) await put(`on/${key}`, 1);
     const before = watch(urlOf(0), "prefix=on/");
     await before.upTo("caught-up");
@@ -110,7 +110,7 @@ describe("a watcher of the whole cluster", () => {
     }
   });
 
-  test("is told of a batch as one event, and after=now of nothing that stands", async () => {
+  test("gets a batch as one event, and no existing keys with after=now", async () => {
     await put("{b}/old", 1);
     const watching = cluster.workers.map(({ url }) => watch(url, "prefix={b}/&after=now"));
     for (const reader of watching) expect(await reader.upTo("caught-up")).toHaveLength(1);
@@ -122,7 +122,7 @@ describe("a watcher of the whole cluster", () => {
     }
   });
 
-  test("of another store is told to forget what it knows", async () => {
+  test("gets a reset if its position is from another store", async () => {
     await put("known", 1);
     for (const after of ["4f1c.43", "AQAAAAAAAAAHCA"]) {
       const events = await watch(urlOf(0), `prefix=known&after=${after}`).upTo("caught-up");
@@ -136,7 +136,7 @@ describe("a watcher of the whole cluster", () => {
   });
 
   test.each(["rubbish", "", "AQAA", "AQAAAAAAAAAHiA"])(
-    "with %j for a token is refused",
+    "is rejected if its position is %j",
     async (after) => {
       const answer = await call("GET", `${urlOf(0)}/watch?after=${after}`);
       expect([answer.status, answer.body.field]).toEqual([400, "after"]);
@@ -149,13 +149,13 @@ test.each([
   [{ after: { 1: -1 } }, "after"],
   [{ after: { one: 1 } }, "after"],
   [{ after: { 1: 1 }, prefix: 1 }, "prefix"],
-])("a worker that asks another one for %j is refused", async (body, field) => {
+])("a worker's watch request with the body %j is rejected", async (body, field) => {
   const answer = await call("POST", `${urlOf(0)}/watch`, body);
   expect([answer.status, answer.body.field]).toEqual([400, field]);
 });
 
-describe("a wait for one key", () => {
-  test("ends at each worker with the next value", async () => {
+describe("a blocking read", () => {
+  test("returns the next value on every worker", async () => {
     const { version } = (await put("awaited", 1)).body;
     const known = { "if-none-match": `"${version}"` };
     const waiting = cluster.workers.map(({ url }) =>
@@ -167,7 +167,7 @@ describe("a wait for one key", () => {
     }
   });
 
-  test("is over after its time at a worker without a copy", async () => {
+  test("times out on a worker that has no replica", async () => {
     const { others } = placesOf(cluster, "same");
     const { version } = (await put("same", 1)).body;
     const known = { "if-none-match": `"${version}"` };
@@ -177,11 +177,11 @@ describe("a wait for one key", () => {
     expect((await call("GET", `${nothing}/kv/nothing?wait=100ms`)).status).toBe(404);
   });
 
-  test("leaves nothing at the other worker when its caller goes away", async () => {
+  test("releases the other worker's watch when the client disconnects", async () => {
     const { others, partition } = placesOf(cluster, "left");
     const watched = () =>
       cluster.workers.filter(({ worker }) => worker.node.groups.get(partition)?.watched === true);
-    // An earlier wait in this partition is answered before the other worker sees its relay close.
+    // An earlier wait on this partition returns before the other worker sees its relay close.
     await waitUntil(() => watched().length === 0, { what: "earlier watches to end" });
     const end = new AbortController();
     const url = `${others[0]!.url}/kv/left?wait=1m`;
@@ -189,12 +189,12 @@ describe("a wait for one key", () => {
     await waitUntil(() => watched().length === 1, { what: "another worker to be watched" });
     end.abort();
     expect(await waiting).toBe("gone");
-    await waitUntil(() => watched().length === 0, { what: "the other worker to be left" });
+    await waitUntil(() => watched().length === 0, { what: "the other worker's watch to close" });
   });
 });
 
 describe("when a worker is stopped", () => {
-  test("watchers at the others miss nothing, and nothing comes twice or too late", async () => {
+  test("watchers on the other workers get every change once and in order", async () => {
     const own = await startHttpWorkers({ workers: 4 });
     const url = own.workers[0]!.url;
     const write = (key: string, value: number) =>
@@ -217,7 +217,7 @@ describe("when a worker is stopped", () => {
         expect(values).toEqual([...new Set(values)].sort());
       }
     }
-    // Who had watched at the worker that is gone goes on elsewhere.
+    // The watcher of the stopped worker resumes on another one.
     const held = heldAfter(told[3]!);
     const after = watch(url, "", { "last-event-id": told[3]!.at(-1)!.id });
     const events = await after.upTo("caught-up");

@@ -1,4 +1,4 @@
-/** Report 004's calls and its demonstration, as a client that was written for it makes them. */
+/** The compatibility endpoints of a partitioned cluster, as an existing client uses them. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { waitUntilReady } from "../support/http-group.ts";
@@ -26,7 +26,7 @@ const post = (worker: HttpWorker, path: string, body: unknown) =>
   call("POST", worker.url + path, body, JSON_TYPE);
 
 describe("at a worker", () => {
-  test("PUT and GET /kv/{key}, at every worker", async () => {
+  test("PUT and GET /kv/{key} work on every worker", async () => {
     const [first] = cluster.workers;
     expect((await put(first!, "mykey", "hello")).status).toBe(200);
     for (const { url } of cluster.workers) {
@@ -35,7 +35,7 @@ describe("at a worker", () => {
     }
   });
 
-  test("GET /keys lists the copies that it holds, three of each key", async () => {
+  test("GET /keys lists each worker's own keys, and every key is on three workers", async () => {
     await put(cluster.workers[0]!, "held", 1);
     const holders = async () => {
       const lists = await Promise.all(cluster.workers.map(({ url }) => call("GET", `${url}/keys`)));
@@ -51,7 +51,7 @@ describe("at a worker", () => {
     }
   });
 
-  test("POST /replicate/{key} puts into a copy what no linearizable read shows", async () => {
+  test("POST /replicate/{key} inserts an entry that linearizable reads never return", async () => {
     const { primary, replicas, others } = placesOf(cluster, "by-hand");
     const answer = await post(replicas[0]!, "/replicate/by-hand", {
       value: 1,
@@ -79,14 +79,14 @@ describe("at a worker", () => {
     await waitUntil(
       async () =>
         (await call("GET", `${replicas[0]!.url}/kv/by-hand?level=local`)).body.value === "real",
-      { what: "the real value at the copy" },
+      { what: "the real value on the replica" },
     );
     await post(replicas[0]!, "/replicate/by-hand", { value: "again", version: 999_999 });
     const read = await call("GET", `${replicas[0]!.url}/kv/by-hand?level=local`);
     expect(read.body.value).toBe("real");
   });
 
-  test("POST /pull takes what the source has newer and this one should hold", async () => {
+  test("POST /pull copies the source's newer entries for this worker's partitions", async () => {
     const { replicas, others } = placesOf(cluster, "pulled");
     const [from, to] = replicas as [HttpWorker, HttpWorker];
     await post(from, "/replicate/pulled", { value: "by hand", version: 3 });
@@ -107,8 +107,8 @@ describe("at a worker", () => {
   });
 });
 
-describe("the demonstration", () => {
-  test("at the controller: health, the map of a key, the workers", async () => {
+describe("a failover scenario", () => {
+  test("the controller reports its health, the map of a key and the workers", async () => {
     const health = await call("GET", `${controller}/health`);
     expect(health.body).toMatchObject({ status: "controller up", workers_count: 4 });
     const map = await call("GET", `${controller}/map?key=demo-key`);
@@ -120,7 +120,7 @@ describe("the demonstration", () => {
     );
   });
 
-  test("a worker that ends is noticed, and others serve its keys", async () => {
+  test("a stopped worker is detected, and other workers serve its keys", async () => {
     const [first] = cluster.workers;
     await put(first!, "demo-key", "demo-value");
     const { primary } = placesOf(cluster, "demo-key");
@@ -139,7 +139,7 @@ describe("the demonstration", () => {
     }
     const { body } = await call("GET", `${controller}/health`);
     expect(body.workers_count).toBe(3);
-    // Each partition has three copies again.
+    // Wait until each partition has three replicas again.
     for (const worker of living) await waitUntilReady(worker);
     const written = await put(living[0]!, "demo-key", "after");
     expect(written.status).toBe(200);

@@ -1,4 +1,4 @@
-/** Each report's calls, as a client that was written for that report makes them. */
+/** Each family of compatibility endpoints, as an existing client uses it. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { type Answer, call } from "../support/call.ts";
 import {
@@ -12,7 +12,7 @@ import { waitUntil } from "../support/wait-until.ts";
 let group: HttpGroup;
 let leader: HttpNode;
 let follower: HttpNode;
-/** A leader whose one follower is gone: every write lacks its quorum. */
+/** A leader whose only follower is down, so that no write can reach its quorum. */
 let broken: HttpGroup;
 
 beforeAll(async () => {
@@ -22,7 +22,7 @@ beforeAll(async () => {
   broken = await startHttpGroup({ followers: 1, writeQuorum: 1 });
   await broken.followers[0]?.stop();
   await waitUntil(async () => !(await fetch(`${broken.leader.url}/ready`)).ok, {
-    what: "the leader to miss its follower",
+    what: "the leader to lose its follower",
   });
 });
 afterAll(async () => {
@@ -34,8 +34,8 @@ const get = (node: HttpNode, path: string): Promise<Answer> => call("GET", node.
 const post = (node: HttpNode, path: string, body?: unknown): Promise<Answer> =>
   call("POST", node.url + path, body, { "content-type": "application/json" });
 
-describe("report 000", () => {
-  test("sets at the leader and gets everywhere, keys with slashes too", async () => {
+describe("a client of /set and /get", () => {
+  test("sets on the leader and gets on every node, including keys with slashes", async () => {
     const key = "src/subdir/hello.html";
     const set = await post(leader, "/set", { key, value: "<p>hello</p>" });
     expect(set.status).toBe(200);
@@ -47,7 +47,7 @@ describe("report 000", () => {
     }
   });
 
-  test("is refused at a follower with 403", async () => {
+  test("gets 403 from a follower", async () => {
     const set = await post(follower, "/set", { key: "a", value: 1 });
     expect(set.status).toBe(403);
     expect(set.body).toMatchObject({ success: false, error: expect.any(String) });
@@ -60,7 +60,7 @@ describe("report 000", () => {
     expect(read.body).toMatchObject({ success: false, error: expect.any(String) });
   });
 
-  test("is told 500 when the quorum fails, and what that means for the data", async () => {
+  test("gets 500 and the outcome when the quorum fails", async () => {
     const set = await post(broken.leader, "/set", { key: "a", value: 1 });
     expect(set.status).toBe(500);
     expect(set.body).toMatchObject({
@@ -83,7 +83,7 @@ describe("report 000", () => {
     }
   });
 
-  test("puts an entry into a follower by hand, and not into the leader", async () => {
+  test("inserts a manual entry into a follower, but not into the leader", async () => {
     const replicated = await post(follower, "/replicate", { key: "by-hand-000", value: "x" });
     expect(replicated.status).toBe(200);
     expect(replicated.body).toMatchObject({ success: true, key: "by-hand-000" });
@@ -93,7 +93,7 @@ describe("report 000", () => {
     expect(refused.body).toMatchObject({ success: false, error: expect.any(String) });
   });
 
-  test("sees at most 1,000 keys in the status, and that there are more", async () => {
+  test("sees at most 1,000 keys in the status, marked as truncated", async () => {
     const own = await startHttpGroup({ followers: 0, writeQuorum: 0 });
     try {
       for (let index = 0; index < 1001; index++) {
@@ -109,7 +109,7 @@ describe("report 000", () => {
   });
 });
 
-describe("report 001", () => {
+describe("a client of /write and /read", () => {
   test("writes as JSON and reads from every node", async () => {
     const write = await post(leader, "/write", { key: "name", value: "Catalin" });
     expect(write.status).toBe(200);
@@ -126,7 +126,7 @@ describe("report 001", () => {
     }
   });
 
-  test("writes as query parameters, where every value is a text", async () => {
+  test("writes as query parameters, where every value is a string", async () => {
     const rows = [
       ["key=counter&value=1", "counter", "1"],
       ["value=a%20b+c&key=user%3A1", "user:1", "a b c"],
@@ -146,7 +146,7 @@ describe("report 001", () => {
     expect((await get(follower, "/read?key=nowhere")).status).toBe(404);
   });
 
-  test("is told 503 when the quorum fails", async () => {
+  test("gets 503 when the quorum fails", async () => {
     const write = await post(broken.leader, "/write?key=a&value=1");
     expect(write.status).toBe(503);
     expect(write.body.detail).toBeString();
@@ -159,7 +159,7 @@ describe("report 001", () => {
   });
 });
 
-describe("report 002", () => {
+describe("a client of /put and /admin", () => {
   test("puts with PUT and POST and reads from every node", async () => {
     for (const method of ["PUT", "POST"]) {
       const value = `by ${method}`;
@@ -173,24 +173,24 @@ describe("report 002", () => {
     }
   });
 
-  test("finds an absent key absent", async () => {
+  test("gets found: false for an absent key", async () => {
     const read = await get(follower, "/get/absent");
     expect([read.status, read.body.found]).toEqual([404, false]);
   });
 
-  test("finds null, false, 0 and the empty text present", async () => {
+  test("gets found: true for null, false, 0 and the empty string", async () => {
     for (const value of [null, false, 0, ""]) {
       await post(leader, "/put/falsy", { value });
       expect((await get(leader, "/get/falsy")).body).toMatchObject({ found: true, value });
     }
   });
 
-  test("is refused at a follower as not leader", async () => {
+  test("gets the error not leader from a follower", async () => {
     const put = await post(follower, "/put/a", { value: 1 });
     expect([put.status, put.body.error]).toEqual([403, "not leader"]);
   });
 
-  test("is told 500 and the reason when the quorum fails", async () => {
+  test("gets 500 and the reason when the quorum fails", async () => {
     const put = await post(broken.leader, "/put/a", { value: 1 });
     expect(put.status).toBe(500);
     expect(put.body).toMatchObject({
@@ -200,7 +200,7 @@ describe("report 002", () => {
     });
   });
 
-  test("sets the quorum, and every write after that is confirmed by as many", async () => {
+  test("sets the quorum, and later writes get that many acknowledgements", async () => {
     for (const quorum of [1, 2, 3]) {
       const set = await post(leader, "/admin/set_quorum", { quorum });
       expect(set.status).toBe(200);
@@ -216,7 +216,7 @@ describe("report 002", () => {
   test("fetches the whole store of every node for its consistency check", async () => {
     const { store } = (await get(leader, "/admin/store")).body;
     expect(store["test-key-1"]).toBe("by POST");
-    // The first follower holds what was put into it by hand besides.
+    // The first follower also has the manual entries.
     for (const node of group.followers.slice(1)) {
       await waitUntil(
         async () => Bun.deepEquals((await get(node, "/admin/store")).body.store, store),
@@ -226,12 +226,12 @@ describe("report 002", () => {
   });
 });
 
-describe("report 003", () => {
+describe("a client of /ping, /dump and /replicate", () => {
   test("pings every node", async () => {
     for (const node of group.nodes) expect((await get(node, "/ping")).status).toBe(200);
   });
 
-  test("writes at the leader, is refused at a follower, and the last write wins", async () => {
+  test("writes on the leader, is rejected by a follower, and the last write wins", async () => {
     await post(leader, "/write", { key: "overwritten", value: "old" });
     await post(leader, "/write", { key: "overwritten", value: "new" });
     for (const node of group.nodes) {
@@ -240,7 +240,7 @@ describe("report 003", () => {
     expect((await post(follower, "/write", { key: "overwritten", value: "x" })).status).toBe(403);
   });
 
-  test("sees rising integer versions in equal dumps of all nodes", async () => {
+  test("sees increasing integer versions, and equal dumps on all nodes", async () => {
     const versions: number[] = [];
     for (let round = 0; round < 5; round++) {
       await post(leader, "/write", { key: "versioned", value: round });
@@ -255,7 +255,7 @@ describe("report 003", () => {
     }
   });
 
-  test("replicates by hand: the newer version stands, whatever the order", async () => {
+  test("replicates manually, and the newer version wins in any order", async () => {
     const by = (version: number) => ({ key: "by-hand-003", value: `v${version}`, version });
     for (const version of [5, 3, 7, 6]) {
       const answer = await post(follower, "/replicate", by(version));
@@ -271,7 +271,7 @@ describe("report 003", () => {
     });
   });
 
-  test("a hand-made entry never stands in the way of the leader's", async () => {
+  test("a manual entry never overrides an entry from the leader", async () => {
     await post(follower, "/replicate", { key: "contested", value: "hand", version: 1_000_000 });
     await post(leader, "/write", { key: "contested", value: "leader" });
     expect((await get(follower, "/read?key=contested")).body.value).toBe("leader");

@@ -1,4 +1,4 @@
-/** The controller's HTTP surface, with a real server, a real store, and scripted workers. */
+/** The controller's HTTP API, with a real server, a real store and scripted workers. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { MemoryControllerStore } from "../../src/api/controller-store.ts";
 import { StorageError } from "../../src/api/storage.ts";
@@ -12,7 +12,7 @@ import { waitUntil } from "../support/wait-until.ts";
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const IDS = ["w1", "w2", "w3", "w4"];
 
-/** Starts a controller whose four scripted workers go on beating until the end. */
+/** Registers four scripted workers that keep sending heartbeats until the test ends. */
 async function startPlaced(controller: HttpController) {
   const workers = IDS.map((id) => new ScriptedWorker(id));
   let going = true;
@@ -50,7 +50,7 @@ describe("before any worker has registered", () => {
   });
   afterAll(() => controller.stop());
 
-  test("it is alive, and knows nobody", async () => {
+  test("it is alive and has no workers", async () => {
     const { body } = await call("GET", `${controller.url}/health`);
     expect(body).toMatchObject({ status: "controller up", workers_count: 0, role: "controller" });
     expect((await call("GET", `${controller.url}/workers`)).body).toEqual({ workers: [] });
@@ -62,13 +62,13 @@ describe("before any worker has registered", () => {
     expect(status.body).toMatchObject({ cluster: null, workers: [], partitions: [], events: [] });
   });
 
-  test("nobody keeps a key yet, which is said with a sentence", async () => {
+  test("the map explains that no worker stores keys yet", async () => {
     const { status, body } = await call("GET", `${controller.url}/map?key=a`);
     expect([status, body.error]).toEqual([503, "recovering"]);
     expect(body.message).toContain("start the workers");
   });
 
-  test("it is fit to judge when it has listened for one HEARTBEAT_TIMEOUT", async () => {
+  test("it is ready after collecting heartbeats for one HEARTBEAT_TIMEOUT", async () => {
     const early = await call("GET", `${controller.url}/ready`);
     if (early.status === 503) expect(early.body.reason).toMatch(/^It has listened .* of 600ms\.$/);
     await waitUntil(async () => (await call("GET", `${controller.url}/ready`)).status === 200, {
@@ -88,12 +88,12 @@ describe("a cluster of four workers", () => {
   });
   afterAll(() => cluster.stop());
 
-  test("counts the living, as report 004 does", async () => {
+  test("counts its live workers in /health", async () => {
     const { body } = await call("GET", `${url}/health`);
     expect(body).toMatchObject({ status: "controller up", workers_count: 4 });
   });
 
-  test("says of a key who keeps it, primary first and the replicas without it", async () => {
+  test("returns a key's primary, and its replicas without the primary", async () => {
     const { status, body } = await call("GET", `${url}/map?key=demo-key`);
     expect(status).toBe(200);
     expect(body).toMatchObject({ key: "demo-key", epoch: 1, state: "ok" });
@@ -108,7 +108,7 @@ describe("a cluster of four workers", () => {
     expect(escaped.body.key).toBe("a/b c");
   });
 
-  test("says of every partition who keeps it", async () => {
+  test("returns the placement of every partition", async () => {
     const { body } = await call("GET", `${url}/map`);
     expect(body.partitions).toHaveLength(SETTINGS.partitions);
     expect(body.mapVersion).toBeGreaterThan(0);
@@ -117,7 +117,7 @@ describe("a cluster of four workers", () => {
     expect(body.partitions[place.partition]).toEqual(place);
   });
 
-  test("lists its workers with the age of their heartbeats, and copies and primaries", async () => {
+  test("lists its workers with heartbeat age, replica count and primary count", async () => {
     const { body } = await call("GET", `${url}/workers`);
     expect(body.workers.map((worker: { id: string }) => worker.id)).toEqual(IDS);
     let copies = 0;
@@ -131,7 +131,7 @@ describe("a cluster of four workers", () => {
     expect([copies, primaries]).toEqual([SETTINGS.partitions * 3, SETTINGS.partitions]);
   });
 
-  test("shows all of it at once, with what has happened", async () => {
+  test("returns everything in its status, including events", async () => {
     const { body } = await call("GET", `${url}/status`);
     expect(body).toMatchObject({ node: "controller", role: "controller", problem: null });
     expect(body.cluster).toMatchObject({ name: "kvnode", ...SETTINGS });
@@ -149,7 +149,7 @@ describe("a cluster of four workers", () => {
   });
 
   test.each(["/kv", "/kv/greeting", "/batch", "/settle"])(
-    "says who keeps the keys, where it is asked for %s",
+    "refers a request for %s to the workers",
     async (path) => {
       const { status, body } = await call("POST", url + path, {});
       expect(status).toBe(404);
@@ -157,7 +157,7 @@ describe("a cluster of four workers", () => {
     },
   );
 
-  test("gives events from a number on", async () => {
+  test("returns the events after a given number", async () => {
     const all = (await call("GET", `${url}/events`)).body.events;
     const { number } = all[1];
     const later = (await call("GET", `${url}/events?after=${number}`)).body.events;
@@ -165,7 +165,7 @@ describe("a cluster of four workers", () => {
     expect((await call("GET", `${url}/events?after=soon`)).status).toBe(400);
   });
 
-  test("shows Prometheus the workers, partitions, generations and heartbeats", async () => {
+  test("exports metrics for workers, partitions, generations and heartbeats", async () => {
     const { text, headers } = await call("GET", `${url}/metrics`);
     expect(headers.get("content-type")).toContain("version=0.0.4");
     for (const line of [
@@ -186,7 +186,7 @@ describe("a cluster of four workers", () => {
     ).toBeGreaterThan(4);
   });
 
-  test("refuses what it does not know in its canonical calls", async () => {
+  test("rejects unknown parameters and methods", async () => {
     for (const [method, path, body] of [
       ["GET", "/map?kye=a", undefined],
       ["GET", "/map?key=", undefined],
@@ -208,7 +208,7 @@ describe("a cluster of four workers", () => {
     expect(cluster.errors).toEqual([]);
   });
 
-  test("describes every call, with its errors", async () => {
+  test("documents every endpoint and its errors", async () => {
     const { body } = await call("GET", `${url}/swagger/json`);
     const described = Object.entries(body.paths as Record<string, object>).flatMap(
       ([path, operations]) =>
@@ -221,7 +221,7 @@ describe("a cluster of four workers", () => {
     expect((await call("GET", `${url}/swagger`)).status).toBe(200);
   });
 
-  test("has something to say to a person with curl", async () => {
+  test("serves a text summary to curl", async () => {
     const { status, text } = await call("GET", `${url}/`);
     expect(status).toBe(200);
     expect(text).toContain("4 workers");
@@ -238,7 +238,7 @@ describe("a heartbeat", () => {
   afterAll(() => controller.stop());
   afterEach(() => expect(controller.errors).toEqual([]));
 
-  test("in report 004's form registers a worker", async () => {
+  test("with only an ID and an address registers a worker", async () => {
     const body = { id: "w1", address: "http://localhost:8001", load: 0.5 };
     const answer = await call("POST", url, body);
     expect(answer.status).toBe(200);
@@ -252,30 +252,30 @@ describe("a heartbeat", () => {
   const GOOD = { id: "w1", address: "http://localhost:8001" };
   const RUBBISH: readonly (readonly [string, unknown, string])[] = [
     ["nothing", "", "empty"],
-    ["no JSON", "id=w1", "not JSON"],
+    ["invalid JSON", "id=w1", "not JSON"],
     ["a list", [1], "must be a JSON object"],
     ["no id", { address: GOOD.address }, '"id"'],
-    ["an id that is no name", { ...GOOD, id: "a b" }, '"id"'],
+    ["an invalid id", { ...GOOD, id: "a b" }, '"id"'],
     ["an id that is too long", { ...GOOD, id: "x".repeat(65) }, '"id"'],
     ["no address", { id: "w1" }, '"address"'],
     ["an address without http", { ...GOOD, address: "localhost:8001" }, '"address"'],
-    ["an address of a file", { ...GOOD, address: "file:///etc/passwd" }, '"address"'],
+    ["a file URL as address", { ...GOOD, address: "file:///etc/passwd" }, '"address"'],
     ["an address with a path", { ...GOOD, address: "http://a:1/b" }, '"address"'],
     ["an address with a user", { ...GOOD, address: "http://a@b:1" }, '"address"'],
-    ["an address with a line", { ...GOOD, address: "http://a:1\nx" }, '"address"'],
-    ["a negative map", { ...GOOD, mapVersion: -1 }, '"mapVersion"'],
-    ["a broken map", { ...GOOD, mapVersion: 1.5 }, '"mapVersion"'],
+    ["an address with a newline", { ...GOOD, address: "http://a:1\nx" }, '"address"'],
+    ["a negative map version", { ...GOOD, mapVersion: -1 }, '"mapVersion"'],
+    ["a fractional map version", { ...GOOD, mapVersion: 1.5 }, '"mapVersion"'],
     ["another protocol", { ...GOOD, protocol: 2 }, "protocol version 1"],
-    ["copies that are none", { ...GOOD, copies: {} }, '"copies"'],
-    ["more copies than there can be", { ...GOOD, copies: Array(65_537).fill(0) }, "at most 65536"],
-    ["a copy that is none", { ...GOOD, copies: [null] }, "A report in copies"],
-    ["a copy of no partition", { ...GOOD, copies: [{ copy: 1 }] }, '"partition"'],
-    ["settings beyond bounds", { ...GOOD, settings: { partitions: 0 } }, '"partitions"'],
+    ["copies that is not a list", { ...GOOD, copies: {} }, '"copies"'],
+    ["too many copies", { ...GOOD, copies: Array(65_537).fill(0) }, "at most 65536"],
+    ["a report that is not an object", { ...GOOD, copies: [null] }, "A report in copies"],
+    ["a report without a partition", { ...GOOD, copies: [{ copy: 1 }] }, '"partition"'],
+    ["settings out of range", { ...GOOD, settings: { partitions: 0 } }, '"partitions"'],
     ["an instance that is a list", { ...GOOD, instance: [1] }, '"instance"'],
-    ["an open question", { ...GOOD, stopping: "perhaps" }, '"stopping"'],
+    ["a non-boolean stopping", { ...GOOD, stopping: "perhaps" }, '"stopping"'],
   ];
   for (const [what, body, sentence] of RUBBISH) {
-    test(`with ${what} is refused with a sentence`, async () => {
+    test(`with ${what} is rejected with a clear message`, async () => {
       const answer = await call("POST", url, body);
       expect([answer.status, answer.body.error]).toEqual([400, "invalid_request"]);
       expect(answer.body.message).toContain(sentence);
@@ -283,7 +283,7 @@ describe("a heartbeat", () => {
     });
   }
 
-  test("of an id that lives elsewhere is 409 id_taken", async () => {
+  test("with an ID that is live at another address gets 409 id_taken", async () => {
     const body = { id: "w1", address: "http://localhost:9999" };
     const answer = await call("POST", url, body);
     expect([answer.status, answer.body.error]).toEqual([409, "id_taken"]);
@@ -292,7 +292,7 @@ describe("a heartbeat", () => {
     expect(refused).toMatchObject([{ ...body, error: "id_taken" }]);
   });
 
-  test("of another cluster is 409, of none named it is taken", async () => {
+  test("gets 409 if it names another cluster, and is accepted if it names none", async () => {
     const other = await call("POST", url, { ...GOOD, cluster: "other" });
     expect([other.status, other.body.error]).toEqual([409, "not_member"]);
     const foreign = await call("POST", url, { ...GOOD, clusterId: "0123456789abcdef" });
@@ -300,7 +300,7 @@ describe("a heartbeat", () => {
     expect((await call("POST", url, GOOD)).status).toBe(200);
   });
 
-  test("whose quorum is above the copies begins no cluster", async () => {
+  test("whose quorum exceeds the replica count does not create a cluster", async () => {
     const own = startHttpController(new MemoryControllerStore());
     const settings = { partitions: 8, replicas: 2, writeQuorum: 3 };
     const answer = await call("POST", `${own.url}/heartbeat`, { ...GOOD, settings });
@@ -311,8 +311,8 @@ describe("a heartbeat", () => {
   });
 });
 
-describe("a worker that falls silent", () => {
-  test("is down, its partitions get other primaries, and it is back when it speaks", async () => {
+describe("a worker that stops sending heartbeats", () => {
+  test("is marked down and loses its primaries, and is up again after a heartbeat", async () => {
     const cluster = await startPlaced(startHttpController(new MemoryControllerStore()));
     const { url, silent } = cluster;
     const { primary } = (await call("GET", `${url}/map?key=k`)).body;
@@ -373,7 +373,7 @@ describe("a drain", () => {
   });
 });
 
-test("a call about keys is told who keeps them", async () => {
+test("a request for keys is referred to the workers", async () => {
   const cluster = await startPlaced(startHttpController(new MemoryControllerStore()));
   for (const [method, path] of [
     ["PUT", "/kv/greeting"],
@@ -386,8 +386,8 @@ test("a call about keys is told who keeps them", async () => {
   await cluster.stop();
 });
 
-describe("while the disk takes nothing", () => {
-  test("health says so, it is not ready, and heartbeats are refused", async () => {
+describe("while the disk rejects writes", () => {
+  test("health reports it, ready fails, and heartbeats are rejected", async () => {
     const store = new MemoryControllerStore();
     let broken = false;
     const brittle = {

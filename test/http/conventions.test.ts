@@ -25,7 +25,7 @@ const WRITERS = {
   "a worker that forwards": () => placesOf(cluster, TAG).replicas[0]!.url,
 };
 
-/** A header, with V for the key's version, and whether it holds for that key and an absent one. */
+/** Each row has a header (V is the key's version) and its result for that key and an absent key. */
 const PRECONDITIONS = [
   ["if-match", "*", true, false],
   ["if-match", '"V"', true, false],
@@ -98,7 +98,7 @@ describe.each(Object.entries(WRITERS))("at %s", (_, base) => {
     ["-2.50E+1", -25],
     ["100e-2", 1],
     ["-0.0", 0],
-  ])("%s is a whole number, to add and to add to", async (text, number) => {
+  ])("%s counts as a whole number, both as increment and as value", async (text, number) => {
     const key = newKey();
     const url = `${base()}/kv/${key}`;
     await call("PUT", url, `{"value":${text}}`);
@@ -160,7 +160,7 @@ test.each(PRECONDITIONS)("reads obey %s: %s", async (name, text, holds) => {
   }
 });
 
-test("a read that shows a time to live is not cached", async () => {
+test("a read that includes a TTL is not cached", async () => {
   const url = `${group.leader.url}/kv/${newKey()}`;
   await call("PUT", url, { value: 1, ttl: "1h" });
   for (const headers of [{}, { "if-none-match": "*" }]) {

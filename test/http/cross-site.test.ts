@@ -1,4 +1,4 @@
-/** What a page of another site may have a browser send here, and what kvnode's own page may. */
+/** Which browser requests are accepted from other sites, and which from kvnode's own page. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
@@ -14,14 +14,14 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all([group.stop(), cluster.stop()]));
 
-/** As a page can do it without being asked: no JSON by its type, and no header of its own. */
+/** Sends a request that needs no preflight: no JSON content type and no custom header. */
 async function write(headers: Record<string, string>): Promise<Response> {
   const body = JSON.stringify({ key: "from-a-page", value: 1 });
   const all = { "content-type": "text/plain", ...headers };
   return fetch(`${group.leader.url}/set`, { method: "POST", headers: all, body });
 }
 
-describe("a POST that a browser sends", () => {
+describe("a POST from a browser", () => {
   test.each([
     [{ origin: "https://example.org" }],
     [{ origin: "null" }],
@@ -29,7 +29,7 @@ describe("a POST that a browser sends", () => {
     [{ "sec-fetch-site": "cross-site" }],
     [{ "sec-fetch-site": "same-site", origin: "http://127.0.0.1:1" }],
     [{ "sec-fetch-site": "cross-site", "x-kvnode-page": "1" }],
-  ])("for another site's page is refused and changes nothing: %p", async (headers) => {
+  ])("is rejected and changes nothing if it is cross-site: %p", async (headers) => {
     const answer = await write(headers as Record<string, string>);
     expect(answer.status).toBe(403);
     expect(await answer.json()).toMatchObject({ error: "foreign_page", outcome: "refused" });
@@ -37,7 +37,7 @@ describe("a POST that a browser sends", () => {
     expect(status).toBe(404);
   });
 
-  test("for a page of this node is taken, and so is one of no page at all", async () => {
+  test("is accepted from this node's own page, or without an origin", async () => {
     const { origin } = new URL(group.leader.url);
     const sameSite = { origin, "sec-fetch-site": "same-origin" };
     const defaultPort = { origin: "http://lab.example", host: "lab.example:80" };
@@ -61,7 +61,7 @@ describe("behind a reverse proxy that rewrites Host", () => {
   });
 });
 
-test("a browser that asks whether a page may call is permitted nothing", async () => {
+test("a CORS preflight is never approved", async () => {
   const headers = {
     origin: "https://example.org",
     "access-control-request-method": "PUT",
@@ -76,7 +76,7 @@ test("a browser that asks whether a page may call is permitted nothing", async (
   }
 });
 
-test("a method that needs such a permission is refused where another site is named", async () => {
+test("a method that needs a preflight is rejected if it is marked as cross-site", async () => {
   const { url } = group.leader;
   const foreign = { "sec-fetch-site": "same-site", origin: "http://127.0.0.1:1" };
   for (const [method, path, body] of [
@@ -86,7 +86,7 @@ test("a method that needs such a permission is refused where another site is nam
   ] as const) {
     expect((await call(method, url + path, body, foreign)).body.error).toBe("foreign_page");
   }
-  // Such as a page of one's own behind a proxy: who has to ask first can't be a stranger.
+  // For example, a user's own page behind a proxy. The preflight would have stopped any other.
   const own = { origin: "http://lab.example" };
   expect((await call("PUT", `${url}/kv/by-its-own`, '{"value":1}', own)).status).toBe(200);
 });
@@ -100,12 +100,12 @@ describe("a link", () => {
       { hangUpAfterMs: 200 },
     );
 
-  test("is opened to nodes, which name no origin, and to no page", async () => {
+  test("can be opened by nodes, which send no origin, but not by pages", async () => {
     const ports = [group.leader, group.followers[0]!, cluster.workers[0]!].map(({ port }) => port);
     const opened = await Promise.all(ports.map((port) => upgrade(port, "")));
     expect(opened.map(statusOf)).toEqual([101, 101, 101]);
     ports.push(Number(new URL(cluster.controller.url).port));
-    // The last one is a foreign name that was made to point here.
+    // The last origin is another site's name that resolves to this node (DNS rebinding).
     const origins = ["https://example.org", "null", "http://localhost:1", "http://node"];
     const asked = ports.flatMap((port) =>
       origins.map((each) => upgrade(port, `Origin: ${each}\r\n`)),

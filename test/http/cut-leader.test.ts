@@ -1,4 +1,4 @@
-/** A leader that was just cut off: every change that fails says what became of it. */
+/** On a leader that was just cut off, every failed write reports its outcome. */
 import { beforeEach, describe, expect, test } from "bun:test";
 import { silentLogger } from "../../src/base/log.ts";
 import { createApp } from "../../src/http/app.ts";
@@ -27,7 +27,7 @@ async function ask(method: string, path: string, body?: unknown) {
   return { status: answer.status, body: parsed };
 }
 
-describe("a change at a leader that was just cut off is indeterminate", () => {
+describe("a write on a leader that was just cut off is indeterminate", () => {
   test.each([
     ["DELETE", "/kv/absent", undefined],
     ["DELETE", "/kv/present", undefined],
@@ -41,7 +41,7 @@ describe("a change at a leader that was just cut off is indeterminate", () => {
     });
   });
 
-  test("also where it stops meanwhile, whatever was asked for", async () => {
+  test("every kind of write is indeterminate if the leader also stops", async () => {
     const answers = [
       ask("DELETE", "/kv/absent"),
       ask("DELETE", "/kv/present"),
@@ -56,7 +56,7 @@ describe("a change at a leader that was just cut off is indeterminate", () => {
   });
 });
 
-test("a read that fails there has no outcome, as it changes nothing", async () => {
+test("a failed read has no outcome, because it changes nothing", async () => {
   const { status, body } = await ask("GET", "/kv/absent?level=linearizable");
   expect(status).toBe(504);
   expect(body).not.toHaveProperty("outcome");

@@ -1,4 +1,4 @@
-/** What holds for every route of every kind of node: health checks, and caches on the way. */
+/** Behavior shared by all routes on all kinds of node: health checks and HTTP caching. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
@@ -24,17 +24,17 @@ const NODES = {
   controller: () => cluster.controller,
 };
 
-/** A path that the route takes. */
+/** Returns a concrete path that matches the route. */
 const pathOf = (route: string) => route.replace("/via/*", "/via/w1/kv/k").replace("*", "k");
 
-/** Each method and path once. */
+/** Returns each method and path once. */
 function routesOf(node: { routes: readonly { method: string; path: string }[] }) {
   const asked = node.routes.map(({ method, path }) => [method, pathOf(path)] as const);
   return [...new Map(asked.map((each) => [each.join(" "), each])).values()];
 }
 
 describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at a %s", (kind) => {
-  test("no cache may answer a GET by itself", async () => {
+  test("no GET response may be served from a cache without revalidation", async () => {
     const { url } = NODES[kind]();
     const paths = routesOf(NODES[kind]()).flatMap(([method, path]) =>
       method === "GET" ? [path, `${path}${path.includes("?") ? "&" : "?"}none=such`] : [],
@@ -50,7 +50,7 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at a %s", (kind) =>
     }
   });
 
-  test("HEAD is answered as GET is, and OPTIONS with 200 and what is allowed", async () => {
+  test("HEAD behaves like GET, and OPTIONS returns 200 with the allowed methods", async () => {
     const { url } = NODES[kind]();
     for (const [method, path] of routesOf(NODES[kind]())) {
       const options = await call("OPTIONS", url + path);
@@ -72,13 +72,13 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at a %s", (kind) =>
     ["Varnish", "GET /health HTTP/1.1\r\nHost: 10.0.0.7:5000\r\nConnection: close\r\n"],
     ["AWS", "GET /health HTTP/1.1\r\nHost: [::1]:80\r\nUser-Agent: \r\nConnection: close\r\n"],
     ["Kubernetes", "HEAD /ready HTTP/1.1\r\nHost: 10.0.0.7:5000\r\nConnection: close\r\n"],
-  ])("the check of %s is answered", async (_whose, head) => {
+  ])("the health check of %s succeeds", async (_whose, head) => {
     const port = Number(new URL(NODES[kind]().url).port);
     expect(statusOf(await sendRaw(port, `${head}\r\n`))).toBe(200);
   });
 });
 
-test("a cache that asks whether it may go on is told, by the leader and by others", async () => {
+test("a cache can revalidate on the leader and on other nodes", async () => {
   for (const { url } of [group.leader, group.followers[0]!, cluster.workers[1]!]) {
     for (const level of ["local", "linearizable"]) {
       const path = `${url}/kv/k?level=${level}`;
@@ -91,7 +91,7 @@ test("a cache that asks whether it may go on is told, by the leader and by other
   }
 });
 
-test("a part of a page is asked for each time, and sent again only when it differs", async () => {
+test("a page asset is always revalidated, and resent only if it changed", async () => {
   for (const path of ["/ui/page.js", "/ui/page.css", "/swagger/scalar.js"]) {
     const first = await call("GET", group.leader.url + path);
     expect(first.headers.get("cache-control")).toBe("no-cache");

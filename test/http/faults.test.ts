@@ -1,4 +1,4 @@
-/** A fault inside the node, which only a service made for the purpose can show. */
+/** Internal errors, provoked with a deliberately faulty service. */
 import { describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import type { KvService } from "../../src/api/service.ts";
@@ -7,9 +7,9 @@ import { createApp } from "../../src/http/app.ts";
 
 const SECRET = "a detail that is nobody's business";
 
-describe("a fault that nobody expected", () => {
+describe("an unexpected error", () => {
   for (const path of ["/digest", "/admin/store", "/get/a"]) {
-    test(`at ${path} is 500 internal; the log has its stack, the client has not`, async () => {
+    test(`at ${path} returns 500 internal, and its stack appears only in the log`, async () => {
       const logged: LogFields[] = [];
       const fail = (): never => {
         throw new Error(SECRET);
@@ -34,8 +34,8 @@ describe("a fault that nobody expected", () => {
   }
 });
 
-describe("a broken invariant", () => {
-  test("is an uncaught exception, and no answer alone", async () => {
+describe("a violated invariant", () => {
+  test("becomes an uncaught exception, not just an error response", async () => {
     const program = `
       import { silentLogger } from "./src/base/log.ts";
       import { invariant } from "./src/base/invariant.ts";

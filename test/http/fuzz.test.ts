@@ -1,4 +1,4 @@
-/** Whatever comes, the node answers in JSON what is wrong with it, and lives. */
+/** The node survives arbitrary requests and reports every error as JSON. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import fc from "fast-check";
 import { call } from "../support/call.ts";
@@ -13,7 +13,7 @@ afterAll(() => group.stop());
 
 const METHODS = ["GET", "PUT", "POST", "DELETE", "PATCH", "HEAD", "OPTIONS"];
 
-/** Path segments and parameters that routes know, among much that none does. */
+/** Known path segments and parameters, mixed with many unknown ones. */
 const segment = fc.oneof(
   fc.constantFrom("kv", "get", "set", "put", "write", "read", "replicate", "admin", "config", ""),
   fc.constantFrom("set_quorum", "store", "swagger", "peer", "dump", "%ff", "%2F", "..", "a%00b"),
@@ -33,7 +33,7 @@ const target = fc
     return `/${segments.join("/")}${query === "" ? "" : `?${query}`}`;
   });
 
-/** JSON with the fields that calls know, JSON of any kind, half of it, and bytes. */
+/** JSON with known fields, arbitrary JSON, truncated JSON, and raw bytes. */
 const body = fc.oneof(
   fc
     .record(
@@ -53,7 +53,7 @@ const body = fc.oneof(
   fc.uint8Array({ maxLength: 200 }).map((bytes) => new Uint8Array(bytes)),
 );
 
-test("no request makes a fault, at the leader or at a follower", async () => {
+test("no request causes an internal error on the leader or a follower", async () => {
   const request = fc.record({ method: fc.constantFrom(...METHODS), target, body });
   await fc.assert(
     fc.asyncProperty(request, async ({ method, target: path, body: sent }) => {

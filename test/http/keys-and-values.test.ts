@@ -1,4 +1,4 @@
-/** Every key and every JSON value comes back as it was sent, at the leader and at a follower. */
+/** Every key and every JSON value is returned exactly as sent, on the leader and on a follower. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { call } from "../support/call.ts";
@@ -12,7 +12,7 @@ import {
 const anyKey = fc
   .string({ unit: "binary", minLength: 1, maxLength: 40 })
   .filter((key) => key !== "." && key !== "..");
-// Its first text takes long to make, and nodes in this process could not speak meanwhile.
+// Warm up: the first sample is slow, and would block the heartbeats of the in-process nodes.
 fc.sample(anyKey, 1);
 
 let group: HttpGroup;
@@ -84,7 +84,7 @@ describe("keys", () => {
     });
   }
 
-  test("of any Unicode text come back, through the path, the list and every dialect", async () => {
+  test("with any Unicode text work in paths, lists and compatibility endpoints", async () => {
     await fc.assert(
       fc.asyncProperty(anyKey, async (key) => {
         const escaped = encodeURIComponent(key);
@@ -102,7 +102,7 @@ describe("keys", () => {
   });
 });
 
-/** The text of the value as it stands in an answer, which parsing would hide. */
+/** Returns the value's exact text in a response, which parsing would hide. */
 function valueText(answer: string): string {
   const start = answer.indexOf('"value":') + '"value":'.length;
   return answer.slice(start, answer.indexOf(',"version":'));
@@ -151,7 +151,7 @@ describe("values", () => {
     }
   }
 
-  test("of any kind come back as the same JSON from every way in and out", async () => {
+  test("of any kind round-trip as the same JSON through every endpoint", async () => {
     await fc.assert(
       fc.asyncProperty(fc.jsonValue({ maxDepth: 4 }), async (value) => {
         const text = JSON.stringify(value);
@@ -177,7 +177,7 @@ describe("values", () => {
     );
   });
 
-  test("written as no library prints them are kept so by the dialects too", async () => {
+  test("with unusual formatting are preserved by the compatibility endpoints too", async () => {
     for (const text of ["-0", "1.0", "1E+2", '"\\u0041"', '{ "b":1, "a" : 2.50 }']) {
       await call("POST", `${leader.url}/set`, `{"value" : ${text} ,"key":"as-sent"}`);
       expect(valueText((await call("GET", `${follower.url}/kv/as-sent`)).text)).toBe(text);
@@ -185,7 +185,7 @@ describe("values", () => {
     }
   });
 
-  test("a body in chunks without a length is taken like any other", async () => {
+  test("a chunked body without a length is accepted", async () => {
     const text = JSON.stringify({ value: "y".repeat(40_000) });
     const chunks = new ReadableStream({
       start(controller) {

@@ -1,4 +1,4 @@
-/** `/via/leader/kv/{key}`: what the page of a follower writes, at real nodes. */
+/** `/via/leader/kv/{key}`, which a follower's page uses to write, tested on real nodes. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { pathOfKey } from "../../src/ui/keys.ts";
 import { call } from "../support/call.ts";
@@ -14,7 +14,7 @@ beforeAll(async () => {
 afterAll(() => group.stop());
 
 test.each(["greeting", "a/b", "100 %/€?&#", "a/../b", ".", ".."])(
-  "the key %p is written and removed at the leader",
+  "the key %p is written and deleted on the leader",
   async (key) => {
     const put = await call("PUT", pathOfKey(via, key), { value: { n: 1 }, ttl: "1h" });
     expect([put.status, put.body.node]).toEqual([200, "leader"]);
@@ -26,12 +26,12 @@ test.each(["greeting", "a/b", "100 %/€?&#", "a/../b", ".", ".."])(
   },
 );
 
-test("the leader's refusals come back as they are", async () => {
+test("the leader's errors are relayed unchanged", async () => {
   const answer = await call("PUT", `${via}/kv/a`, { value: 1, ttl: "soon" });
   expect([answer.status, answer.body.field]).toEqual([400, "ttl"]);
 });
 
-test("nothing but keys is passed on, and nothing for the page of another site", async () => {
+test("only key requests are proxied, and no cross-site requests", async () => {
   for (const path of [
     "/config",
     "/admin/promote",
@@ -45,7 +45,7 @@ test("nothing but keys is passed on, and nothing for the page of another site", 
   expect([answer.status, answer.body.error]).toEqual([403, "foreign_page"]);
 });
 
-test("a write is refused where the leader is gone", async () => {
+test("a write is refused if the leader is down", async () => {
   const pair = await startHttpGroup({ followers: 1, writeQuorum: 1 });
   await pair.leader.stop();
   const { url } = pair.followers[0]!;

@@ -1,4 +1,4 @@
-/** What `/metrics` shows of a node's disk, epochs and connections, and what it leaves out. */
+/** The disk, epoch and connection metrics in `/metrics`, and when they are omitted. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Histogram, Registry } from "prom-client";
@@ -48,7 +48,7 @@ async function readAll(
 
 const entry = { key: "k", value: "1", epoch: 1, sequence: 1 };
 
-/** A disk that keeps nothing, and can be full. */
+/** A fake disk that stores nothing and can be made full. */
 function createDisk(): { storage: Storage; full: boolean } {
   const disk = {
     full: false,
@@ -64,8 +64,8 @@ function createDisk(): { storage: Storage; full: boolean } {
   return disk;
 }
 
-describe("the metrics of the disk", () => {
-  test("count commits, their entries and their time, and say while it fails", async () => {
+describe("the disk metrics", () => {
+  test("count commits, entries and durations, and report a failing disk", async () => {
     const metrics = createMetrics();
     const disk = createDisk();
     const storage = measureStorage(disk.storage, metrics.storage);
@@ -95,7 +95,7 @@ describe("the metrics of the disk", () => {
     expect(await readAll(metrics)).toMatchObject({ kvnode_storage_failed: 0 });
   });
 
-  test("are not there in memory mode, where nothing is measured either", async () => {
+  test("are neither exported nor measured in memory mode", async () => {
     const metrics = createMetrics();
     const memory = createMemoryStorage();
     expect(measureStorage(memory, metrics.storage)).toBe(memory);
@@ -103,7 +103,7 @@ describe("the metrics of the disk", () => {
   });
 });
 
-test("writes fall into buckets by how long they took; refused ones are not counted", async () => {
+test("the write duration histogram counts all writes except refused ones", async () => {
   const metrics = createMetrics();
   metrics.writeAcknowledged(0.1, 2);
   metrics.writeAcknowledged(0.4, 3);
@@ -121,7 +121,7 @@ test("writes fall into buckets by how long they took; refused ones are not count
   });
 });
 
-test("durations are shown as the Prometheus client shows them", async () => {
+test("the duration histogram renders like the Prometheus client's", async () => {
   const told = { name: "some_duration_seconds", help: "How long it took." };
   const bounds = fc.uniqueArray(fc.double({ min: 1e-7, max: 1e7, noNaN: true }), { maxLength: 5 });
   await fc.assert(
@@ -140,7 +140,7 @@ test("durations are shown as the Prometheus client shows them", async () => {
   );
 });
 
-test("what went over links to other nodes is counted, messages and bytes", async () => {
+test("messages and bytes on links to other nodes are counted", async () => {
   const metrics = createMetrics();
   metrics.links.sent(10);
   metrics.links.sent(5);
@@ -155,8 +155,8 @@ test("what went over links to other nodes is counted, messages and bytes", async
   }
 });
 
-describe("the metrics of the group", () => {
-  test("show epochs by their whole part, members and possible losses", async () => {
+describe("the group metrics", () => {
+  test("report the integer part of epochs, members and possible losses", async () => {
     expect(await readAll(createMetrics())).toMatchObject({
       kvnode_epoch: 7,
       kvnode_promised_epoch: 8,
@@ -166,7 +166,7 @@ describe("the metrics of the group", () => {
     });
   });
 
-  test("show what a node counts, and leave out what it does not", async () => {
+  test("include the node's counters, and omit those it does not report", async () => {
     const metrics = createMetrics({ linkQueueBytes: 10, pendingBytes: 20 });
     const without = await readAll(metrics, { pendingWrites: 0 });
     expect(without).toMatchObject({
@@ -186,7 +186,7 @@ describe("the metrics of the group", () => {
     }
   });
 
-  test("show who is connected to a real node", async () => {
+  test("report the connections of a real node", async () => {
     const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
     const [follower] = group.followers;
     const { text } = await call("GET", `${follower?.url}/metrics`);

@@ -1,4 +1,4 @@
-/** The OpenAPI documents are valid, describe the real answers, and yield a client that works. */
+/** The OpenAPI documents are valid, match the real responses, and generate a working client. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -38,7 +38,7 @@ const NODES = {
   controller: () => cluster.controller.url,
 };
 
-/** Their examples would change who leads under the other tests. */
+/** Their examples would change the leader during the other tests. */
 const DISRUPTIVE = ["/admin/promote", "/admin/drain"];
 
 describe.each(Object.entries(NODES))("the document of a %s", (_, url) => {
@@ -66,7 +66,7 @@ describe.each(Object.entries(NODES))("the document of a %s", (_, url) => {
 });
 
 test.each([...Object.entries(NODES), ["follower", () => group.followers[0]!.url] as const])(
-  "a %s answers each example as its document says",
+  "a %s responds to each example as documented",
   async (_, url) => {
     for (const writable of [NODES.node, NODES.worker]) {
       await call("PUT", `${writable()}/kv/greeting`, { value: "hello", ttl: "1h" });
@@ -113,7 +113,7 @@ test("bytes, absent keys, conditions and every kind of operation are described",
   }
 });
 
-/** The call of a generated client that sends the operation's example. */
+/** Returns the generated client's call that sends the operation's example. */
 function callOf(operation: Operation): string {
   const params = (["path", "query"] as const)
     .map((place) => [place, requiredExamples(operation, place)] as const)

@@ -1,6 +1,6 @@
 /**
- * The three outcomes of a write as a client sees them, in the canonical calls and in every dialect:
- * acknowledged, refused (certainly not applied), indeterminate (it may survive).
+ * The three outcomes of a write, in the native API and the compatibility endpoints: acknowledged,
+ * refused (not applied) and indeterminate (may have been applied).
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
@@ -18,13 +18,13 @@ beforeAll(async () => {
     replicationTimeoutMs: REPLICATION_TIMEOUT_MS,
   });
   url = group.leader.url;
-  // Every copy comes, but later than a client waits.
+  // Every follower gets the write, but only after the client's timeout.
   const slow = { minDelay: "300ms", maxDelay: "300ms" };
   expect((await call("PATCH", `${url}/config`, slow)).status).toBe(200);
 });
 afterAll(() => group.stop());
 
-describe("a write whose quorum does not answer in time", () => {
+describe("a write whose quorum times out", () => {
   const rows = [
     ["PUT", "/kv/canonical", { value: 1 }, 504],
     ["POST", "/set", { key: "report-000", value: 1 }, 500],
@@ -32,7 +32,7 @@ describe("a write whose quorum does not answer in time", () => {
     ["POST", "/put/report-002", { value: 1 }, 500],
   ] as const;
   for (const [method, path, body, status] of rows) {
-    test(`is ${status} indeterminate for ${method} ${path}, and gets everywhere`, async () => {
+    test(`is ${status} indeterminate for ${method} ${path}, and still replicates`, async () => {
       const key = "key" in body ? body.key : path.slice(path.lastIndexOf("/") + 1);
       const write = await call(method, url + path, body);
       expect(write.status).toBe(status);
@@ -54,7 +54,7 @@ describe("a write whose quorum does not answer in time", () => {
     expect(text).toContain('kvnode_writes_total{outcome="indeterminate"} 4');
   });
 
-  test("a removal is 504 indeterminate as well, and gets everywhere", async () => {
+  test("a delete also returns 504 indeterminate, and still replicates", async () => {
     const removed = await call("DELETE", `${url}/kv/canonical`);
     expect(removed.status).toBe(504);
     expect(removed.body).toMatchObject({ error: "quorum_timeout", outcome: "indeterminate" });

@@ -1,4 +1,4 @@
-/** `GET /`: a page for browsers, a few lines for everybody else, and nothing from elsewhere. */
+/** `GET /` serves a self-contained page to browsers, and a text summary to other clients. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
@@ -14,9 +14,9 @@ beforeAll(async () => {
 });
 afterAll(() => group.stop());
 
-describe("what stands at /", () => {
+describe("the response at /", () => {
   test.each([["*/*"], ["text/plain"], ["application/json"], ["text/html;q=0, */*"], [""]])(
-    "is a text for who accepts %p",
+    "is plain text for Accept: %p",
     async (accept) => {
       const { headers, text } = await call("GET", `${url}/`, undefined, { accept });
       expect(headers.get("content-type")).toStartWith("text/plain");
@@ -26,7 +26,7 @@ describe("what stands at /", () => {
   );
 
   test.each([[BROWSER], ["TEXT/HTML"], ["text/plain, text/html;q=0.5"]])(
-    "is a page for who accepts %p",
+    "is HTML for Accept: %p",
     async (accept) => {
       for (const node of group.nodes) {
         const { status, headers, text } = await call("GET", `${node.url}/`, undefined, { accept });
@@ -40,7 +40,7 @@ describe("what stands at /", () => {
 });
 
 describe("the page", () => {
-  test("asks this node alone for its parts, and they are all there", async () => {
+  test("loads its assets only from this node, and all of them exist", async () => {
     const { text } = await call("GET", `${url}/`, undefined, { accept: BROWSER });
     const named = [...text.matchAll(/\b(?:src|href)="([^"]*)"/g)].map((match) => match[1] ?? "");
     expect(named.toSorted()).toEqual(["/ui/icon.svg", "/ui/page.css", "/ui/page.js"]);
@@ -55,7 +55,7 @@ describe("the page", () => {
     }
   });
 
-  test("may load and ask nothing else, whatever its script tries", async () => {
+  test("has a content security policy that blocks everything else", async () => {
     const { headers } = await call("GET", `${url}/`, undefined, { accept: BROWSER });
     const policy = headers.get("content-security-policy") ?? "";
     expect(policy).toStartWith("default-src 'none'; script-src 'self'; style-src 'self'");
@@ -63,7 +63,7 @@ describe("the page", () => {
     expect(policy).not.toMatch(/unsafe|https?:|\*/);
   });
 
-  test("is asked for again each time, and sent again only where it has changed", async () => {
+  test("is always revalidated, and resent only if it changed", async () => {
     const first = await call("GET", `${url}/ui/page.js`);
     expect(first.headers.get("cache-control")).toBe("no-cache");
     const etag = first.headers.get("etag") ?? "";

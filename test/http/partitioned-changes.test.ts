@@ -1,4 +1,4 @@
-/** Conditions, batches, retries and one's own writes at the workers of a partitioned cluster. */
+/** Preconditions, batches, retries and read-your-writes in a partitioned cluster. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
@@ -13,8 +13,8 @@ afterAll(() => cluster.stop());
 const each = <T>(ask: (url: string) => Promise<T>) =>
   Promise.all(cluster.workers.map(({ url }) => ask(url)));
 
-describe("at any worker", () => {
-  test("one of many creates a key", async () => {
+describe("on any worker", () => {
+  test("only one of many concurrent clients creates a key", async () => {
     const answers = await each((url) =>
       call("PUT", `${url}/kv/lock`, { value: url, ttl: "1h" }, { "if-none-match": "*" }),
     );
@@ -25,7 +25,7 @@ describe("at any worker", () => {
     }
   });
 
-  test("sums are exact, and a request that comes to each of them is done once", async () => {
+  test("increments are exact, and a request sent to every worker is applied once", async () => {
     await each((url) => call("PATCH", `${url}/kv/sum`, { add: 1 }));
     const once = { "idempotency-key": "one" };
     const answers = await each((url) => call("PATCH", `${url}/kv/sum`, { add: 10 }, once));
@@ -40,7 +40,7 @@ describe("at any worker", () => {
     }
   });
 
-  test("the keys of a batch share a partition by what stands in braces", async () => {
+  test("the keys of a batch share a partition through their hash tag", async () => {
     const [worker] = cluster.workers;
     const write = (...keys: string[]) =>
       call("POST", `${worker!.url}/batch`, { do: keys.map((key) => ({ add: key })) });
@@ -53,7 +53,7 @@ describe("at any worker", () => {
     expect((await call("GET", `${worker!.url}/kv/user0/cart`)).status).toBe(404);
   });
 
-  test("bytes are sent on as they are", async () => {
+  test("raw bytes are forwarded unchanged", async () => {
     const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
     for (const { url } of cluster.workers) {
       expect((await call("PUT", `${url}/kv/bytes?raw`, bytes)).status).toBe(200);
@@ -64,7 +64,7 @@ describe("at any worker", () => {
 });
 
 describe("reading", () => {
-  test("one's own write works at every worker", async () => {
+  test("a client can read its own write on every worker", async () => {
     for (let count = 0; count < 10; count++) {
       const written = await call("PUT", `${cluster.workers[0]!.url}/kv/own`, { value: count });
       const reads = await each((url) =>

@@ -1,4 +1,4 @@
-/** `POST /admin/promote`, and the change of the quorum that may be forced. */
+/** `POST /admin/promote`, and forced changes of the write quorum. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
@@ -14,7 +14,7 @@ const promote = (body?: unknown) => call("POST", `${group.leader.url}/admin/prom
 
 describe("POST /admin/promote", () => {
   test.each([[undefined], ["{}"], [{ force: false }], [{ force: true }]])(
-    "at the node that leads already says so, with the body %p",
+    "succeeds on the current leader, with the body %p",
     async (body) => {
       const { status, body: answer } = await promote(body);
       expect(status).toBe(200);
@@ -30,20 +30,20 @@ describe("POST /admin/promote", () => {
     [{ force: 1 }, "force must be true or false"],
     ["[]", "The body must be a JSON object"],
     ["{", "The body is not JSON"],
-  ])("refuses the body %p and changes nothing", async (body, sentence) => {
+  ])("rejects the body %p and changes nothing", async (body, sentence) => {
     const { status, body: answer } = await promote(body);
     expect(status).toBe(400);
     expect(answer).toMatchObject({ error: "invalid_request", outcome: "refused" });
     expect(answer.message).toContain(sentence);
   });
 
-  test("takes no query, and no other method", async () => {
+  test("rejects query parameters and other methods", async () => {
     const url = `${group.leader.url}/admin/promote`;
     expect((await call("POST", `${url}?force=true`)).status).toBe(400);
     expect((await call("GET", url)).body).toMatchObject({ error: "method_not_allowed" });
   });
 
-  test("stands in the API's description, with what is missing where it is unsafe", async () => {
+  test("is documented in OpenAPI, including the missing field of unsafe", async () => {
     const { body } = await call("GET", `${group.leader.url}/swagger/json`);
     const { post } = body.paths["/admin/promote"];
     const { examples } = post.responses["409"].content["application/json"];
@@ -54,7 +54,7 @@ describe("POST /admin/promote", () => {
 describe("PATCH /config with force", () => {
   const patch = (body: unknown) => call("PATCH", `${group.leader.url}/config`, body);
 
-  test("turns the quorum", async () => {
+  test("sets the quorum", async () => {
     const lower = await patch({ writeQuorum: 0, force: true });
     expect([lower.status, lower.body.writeQuorum]).toEqual([200, 0]);
     const higher = await patch({ writeQuorum: 1, force: false });
@@ -65,7 +65,7 @@ describe("PATCH /config with force", () => {
     [{ force: true }, "The body contains no setting"],
     [{ force: true, minDelay: "1ms" }, "force is only valid together with writeQuorum"],
     [{ force: "true", writeQuorum: 0 }, "force must be true or false"],
-  ])("refuses %p and changes nothing", async (body, sentence) => {
+  ])("rejects %p and changes nothing", async (body, sentence) => {
     const before = (await call("GET", `${group.leader.url}/config`)).body;
     const { status, body: answer } = await patch(body);
     expect(status).toBe(400);

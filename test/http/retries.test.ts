@@ -1,4 +1,4 @@
-/** Requests that come twice, and doubts that are settled, over HTTP at a group of real nodes. */
+/** Idempotent retries and `POST /settle`, over HTTP on a group of real nodes. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
@@ -20,20 +20,20 @@ const settle = (idempotencyKey: string, key: string, more = {}) =>
 const valueAt = async (key: string) => (await call("GET", `${url}/kv/${key}`)).body.value;
 
 describe("a request with an idempotency key", () => {
-  test("is done once, and gets its first answer each time", async () => {
+  test("is applied once, and always gets its first response", async () => {
     const answers = await Promise.all(Array.from({ length: 5 }, () => add("paid", 7, "order-1")));
     expect(new Set(answers.map(({ text }) => text)).size).toBe(1);
     expect(answers[0]?.body).toMatchObject({ value: 7, acks: 1, required: 1 });
     expect(await valueAt("paid")).toBe(7);
   });
 
-  test("that was refused leaves the key free", async () => {
+  test("does not use up the idempotency key if it was refused", async () => {
     await call("PUT", `${url}/kv/text`, { value: "x" });
     expect((await add("text", 1, "order-2")).status).toBe(400);
     expect((await add("number", 1, "order-2")).body.value).toBe(1);
   });
 
-  test("can't lend the key to another request", async () => {
+  test("can't share its idempotency key with a different request", async () => {
     await add("mine", 1, "order-3");
     const answer = await add("mine", 2, "order-3");
     expect([answer.status, answer.body.error]).toEqual([422, "key_reused"]);
@@ -44,7 +44,7 @@ describe("a request with an idempotency key", () => {
     ["POST", "/set"],
     ["POST", "/write"],
     ["PUT", "/put/report"],
-  ])("is done once as the reports' %s %s too", async (method, path) => {
+  ])("is also applied once through %s %s", async (method, path) => {
     const item = { key: "report", value: "first" };
     const body = path === "/put/report" ? { value: "first" } : item;
     const send = () => call(method, url + path, body, once(`report${path}`));
@@ -55,7 +55,7 @@ describe("a request with an idempotency key", () => {
     expect(await valueAt("report")).toBe("second");
   });
 
-  test("removes once, also where there is nothing", async () => {
+  test("deletes only once, even if the key was absent", async () => {
     const remove = () => call("DELETE", `${url}/kv/nothing`, undefined, once("order-4"));
     const first = await remove();
     expect(first.body.existed).toBe(false);
@@ -66,12 +66,12 @@ describe("a request with an idempotency key", () => {
 });
 
 describe("a doubt", () => {
-  test("is settled with the version of what was done", async () => {
+  test("settles as applied, with its version", async () => {
     const { version } = (await add("known", 1, "doubt-1")).body;
     expect((await settle("doubt-1", "known")).body).toEqual({ outcome: "applied", version });
   });
 
-  test("is settled for good where nothing was done", async () => {
+  test("settles as void, permanently, if it was not applied", async () => {
     expect((await settle("doubt-2", "late")).body).toEqual({ outcome: "void" });
     const late = await add("late", 1, "doubt-2");
     expect([late.status, late.body.error]).toEqual([409, "settled_void"]);
@@ -79,7 +79,7 @@ describe("a doubt", () => {
     expect(await valueAt("late")).toBeUndefined();
   });
 
-  test("of long ago is settled too, while no request was ever forgotten", async () => {
+  test("can be settled at any age if no request record has expired", async () => {
     expect((await settle("doubt-3", "old", { age: "11m" })).body).toEqual({ outcome: "void" });
     expect((await add("old", 1, "doubt-3")).status).toBe(409);
   });

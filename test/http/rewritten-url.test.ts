@@ -1,6 +1,6 @@
 /**
- * What a client sends is what is meant, or a sentence says why not: for every kind of node, and as
- * bytes on a socket, since the test's own `fetch` would put a URL right before it sends it.
+ * Every kind of node interprets a request exactly as sent, or explains why it can't. The tests
+ * write to a raw socket, because `fetch` would normalize the URL first.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import {
@@ -24,7 +24,7 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all([group.stop(), cluster.stop()]));
 
-/** A node, and what stands before its calls. */
+/** The base URL of each kind of node. */
 const NODES = {
   "a leader": () => group.leader.url,
   "a worker": () => cluster.workers[0]!.url,
@@ -32,7 +32,7 @@ const NODES = {
 };
 
 interface Sent {
-  /** One character a byte. */
+  /** One character per byte. */
   readonly target: string;
   readonly method?: string;
   readonly body?: string;
@@ -72,7 +72,7 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     ["a/./b", "a/b", "%2F"],
     ["..", "", "?key=.."],
     [".", "", "?key=.."],
-  ])("the key %s is not taken for %s", async (sent, taken, advice) => {
+  ])("the key %s is not mistaken for %s", async (sent, taken, advice) => {
     const standing = { value: "standing" };
     if (taken !== "")
       expect((await call("PUT", `${base()}/kv/${taken}`, standing)).status).toBe(200);
@@ -98,12 +98,12 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     ["\xc3\xa9", "é"],
     ["%C3%A9", "é"],
     ["%ef%bf%bd", "\ufffd"],
-  ])("%s names the key %s", async (sent, key) => {
+  ])("%s refers to the key %s", async (sent, key) => {
     const { status, text } = await send(base(), put(`/kv/${sent}`));
     expect([status, text]).toEqual([200, expect.stringContaining(`"key":${JSON.stringify(key)}`)]);
   });
 
-  test("a key that holds U+FFFD goes on working for programs", async () => {
+  test("programs can still use a key that contains U+FFFD", async () => {
     const path = `${base()}/kv/${encodeURIComponent("a\ufffdb")}`;
     expect((await call("PUT", path, { value: 1 })).body.key).toBe("a\ufffdb");
     expect((await call("GET", path)).body).toMatchObject({ key: "a\ufffdb", value: 1 });
@@ -114,7 +114,7 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     expect(typed.text).toContain('"value":1');
   });
 
-  test("bytes that are not UTF-8 are refused, from whoever may send them", async () => {
+  test("invalid UTF-8 is rejected from clients that may send unescaped URLs", async () => {
     const query = ["/kv/?key=\xe9", "/kv?prefix=\x84\xae\xac"];
     for (const [agent, targets] of [
       ["curl/8.5.0", query],
@@ -134,7 +134,7 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     ["/kv/%E9", "UTF-8"],
     ["/kv/?key=a&key=b", "twice"],
     ["/kv?limit=1&limit=2", "twice"],
-  ])("%s is refused with its cause", async (target, cause) => {
+  ])("%s is rejected with the reason", async (target, cause) => {
     const { status, text } = await send(base(), { target });
     expect([status, text]).toEqual([400, expect.stringContaining(cause)]);
   });
@@ -150,7 +150,7 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     ["zstd", zstdCompressSync(json)],
     ["identity", json],
     ["utf-8", json],
-  ])("a body that comes as %s is understood", async (encoding, body) => {
+  ])("a body compressed with %s is accepted", async (encoding, body) => {
     const headers = { "content-encoding": encoding };
     expect((await call("PUT", `${base()}/kv/packed`, body, headers)).status).toBe(200);
     expect((await call("GET", `${base()}/kv/packed`)).body.value).toBe("packed é");
@@ -160,14 +160,14 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
   const large = gzipSync(`{"value":"${"x".repeat(MAX_VALUE_BYTES * 50)}"}`);
   test.each([
     ["an unknown encoding", "compress", packed, "Content-Encoding"],
-    ["another encoding than it says", "br", packed, "Content-Encoding"],
+    ["a mismatched encoding", "br", packed, "Content-Encoding"],
     ["half a gzip", "gzip", packed.subarray(0, 20), "Content-Encoding"],
-    ["a gzip that becomes large", "gzip", large, "larger than"],
+    ["a gzip that expands too far", "gzip", large, "larger than"],
     ["Latin-1 in a gzip", "gzip", gzipSync(Buffer.from([0xe9])), "UTF-8"],
     ["UTF-16", "identity", Buffer.from('{"value":1}', "utf16le"), "UTF-16"],
     ["a form", "identity", "value=1&more=2", "form"],
-    ["a form in parts", "identity", "--------x\r\nContent-Disposition: form-data", "form"],
-  ])("a body with %s is refused with its cause", async (_what, encoding, body, cause) => {
+    ["multipart form data", "identity", "--------x\r\nContent-Disposition: form-data", "form"],
+  ])("a body with %s is rejected with the reason", async (_what, encoding, body, cause) => {
     const answer = await call("PUT", `${base()}/kv/a`, body, { "content-encoding": encoding });
     expect(answer.status).toBe(body === large ? 413 : 400);
     expect(answer.body).toMatchObject({ outcome: "refused" });
@@ -175,7 +175,7 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
   });
 
   test.each(["If-Match", "If-None-Match"])(
-    "a report's write with %s does nothing",
+    "a write to a compatibility endpoint with %s is not applied",
     async (name) => {
       const path = `${base()}/kv/kept`;
       expect((await call("PUT", path, { value: "kept" })).status).toBe(200);
@@ -187,7 +187,7 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     },
   );
 
-  test("a byte order mark before the JSON changes nothing", async () => {
+  test("a byte order mark before the JSON is ignored", async () => {
     const answer = await call("PUT", `${base()}/kv/marked`, '\ufeff{"value":1}');
     expect([answer.status, answer.body.key]).toEqual([200, "marked"]);
   });

@@ -1,4 +1,4 @@
-/** What a follower says with its answers while no leader reaches it. */
+/** The warnings in a follower's responses while it has no contact with a leader. */
 import { expect, test } from "bun:test";
 import { silentLogger } from "../../src/base/log.ts";
 import { createApp } from "../../src/http/app.ts";
@@ -6,7 +6,7 @@ import { MemoryCluster } from "../support/memory-cluster.ts";
 
 const SETTINGS = { maxValueBytes: 1024, pendingBytes: 1024, forwardTimeoutMs: 1_000, version: "1" };
 
-test("each answer says that it may be old, whatever is asked, until somebody leads", async () => {
+test("every response has a staleness warning until there is a leader again", async () => {
   const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
   await group.start();
   await group.outcome(group.write("key", "1"));

@@ -1,4 +1,4 @@
-/** What `/status` says of a node and of its group. */
+/** What `/status` reports about a node and its group. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { statusFields } from "../../src/http/admin/status.ts";
 import { call } from "../support/call.ts";
@@ -12,7 +12,7 @@ beforeAll(async () => {
 afterAll(() => group.stop());
 
 describe("the status", () => {
-  test("says what a node remembers, has promised and may have lost", async () => {
+  test("reports a node's durability, vote and possible losses", async () => {
     for (const { url } of group.nodes) {
       const { body } = await call("GET", `${url}/status?data=false`);
       expect(body).toMatchObject({ address: url, blank: false, durable: false, possibleLoss: [] });
@@ -21,7 +21,7 @@ describe("the status", () => {
     }
   });
 
-  test("shows epochs by their whole part", () => {
+  test("reports the integer part of epochs", () => {
     const shown = statusFields(
       {
         node: "n",

@@ -1,4 +1,4 @@
-/** An answer that is sent piece by piece: what its client and its source see of it. */
+/** Streamed responses, as seen by the client and by the data source. */
 import { afterAll, beforeEach, expect, test } from "bun:test";
 import { streamMembers } from "../../src/http/response/stream.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -41,20 +41,20 @@ const server = Bun.serve({
 const url = `http://127.0.0.1:${server.port}`;
 afterAll(() => server.stop(true));
 
-test("all members come, however many pieces they are sent in", async () => {
+test("all members arrive, regardless of the number of chunks", async () => {
   expect(await (await fetch(`${url}/none`)).json()).toEqual({});
   const all = (await (await fetch(`${url}/some`)).json()) as Record<string, string>;
   expect(Object.keys(all)).toHaveLength(500);
   expect(all.key499).toBe(VALUE);
 });
 
-test("a client that goes away ends the iteration", async () => {
+test("a client that disconnects ends the iteration", async () => {
   const answer = await fetch(`${url}/endless`);
   await answer.body?.cancel();
   await waitUntil(() => ended, { what: "the iteration to end" });
 });
 
-test("a client that does not read is not sent everything", async () => {
+test("a client that does not read pauses the iteration", async () => {
   const answer = await fetch(`${url}/endless`);
   const reader = answer.body?.getReader();
   await reader?.read();
@@ -64,13 +64,13 @@ test("a client that does not read is not sent everything", async () => {
       for (let call = 0; call < 20; call++) await (await fetch(`${url}/other`)).text();
       return made === before;
     },
-    { what: "the source to be left alone" },
+    { what: "the source to be paused" },
   );
   await reader?.cancel();
   await waitUntil(() => ended, { what: "the iteration to end" });
 });
 
-test("what fails at its start is an error, and what fails midway does not look whole", async () => {
+test("an early failure is an error response, and a later one aborts the body", async () => {
   expect((await fetch(`${url}/fails-at-once`)).status).toBe(500);
   const answer = await fetch(`${url}/fails-midway`);
   expect(answer.status).toBe(200);

@@ -1,4 +1,4 @@
-/** Conditions, sums, times to live and batches over HTTP, at a group of real nodes. */
+/** Preconditions, increments, TTLs and batches, over HTTP on a group of real nodes. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
@@ -22,7 +22,7 @@ const batch = (body: unknown, headers = {}) => call("POST", `${url}/batch`, body
 const quoted = (version: string) => `"${version}"`;
 
 describe("a condition", () => {
-  test("lets one of two clients create a key, and tells the other who was first", async () => {
+  test("lets one of two clients create a key, and shows the other the winning value", async () => {
     const clients = await Promise.all(
       ["one", "other"].map((who) => put("lock", who, { "if-none-match": "*" })),
     );
@@ -36,7 +36,7 @@ describe("a condition", () => {
     expect(lost?.body.value).toBe((await get("lock")).body.value);
   });
 
-  test("on a version holds once", async () => {
+  test("on a version succeeds only once", async () => {
     const { version } = (await put("flag", false)).body;
     const first = await put("flag", true, { "if-match": quoted(version) });
     expect(first.status).toBe(200);
@@ -45,13 +45,13 @@ describe("a condition", () => {
     expect((await get("flag")).body.value).toBe(true);
   });
 
-  test("on an absent key names no version", async () => {
+  test("that fails on an absent key reports no version", async () => {
     const answer = await put("nobody", 1, { "if-match": "*" });
     expect([answer.status, answer.body.version]).toEqual([412, null]);
     expect((await get("nobody")).status).toBe(404);
   });
 
-  test("lets a key go only in the version that is known", async () => {
+  test("deletes a key only at the expected version", async () => {
     const { version } = (await put("gone", 1)).body;
     await put("gone", 2);
     const remove = (known: string) =>
@@ -62,7 +62,7 @@ describe("a condition", () => {
     expect((await get("gone")).status).toBe(404);
   });
 
-  test("compares values and not texts", async () => {
+  test("compares JSON values, not their text", async () => {
     await call("PUT", `${url}/kv/object`, '{"value": {"a": 1,  "b": [true]}}');
     const asked = { key: "object", value: { b: [true], a: 1 } };
     expect((await batch({ if: [asked], do: [{ get: "object" }] })).status).toBe(200);
@@ -70,7 +70,7 @@ describe("a condition", () => {
 });
 
 describe("adding", () => {
-  test("counts each of many clients once", async () => {
+  test("counts each of many concurrent clients once", async () => {
     const clients = Array.from({ length: 4 }, async () => {
       for (let count = 0; count < 50; count++) {
         expect((await patch("sum", { add: 1 })).status).toBe(200);
@@ -83,7 +83,7 @@ describe("adding", () => {
   test.each([
     ["a text", "x", 1],
     ["a fraction", 1.5, 1],
-    ["more than a double keeps", Number.MAX_SAFE_INTEGER, 1],
+    ["a number beyond 2^53", Number.MAX_SAFE_INTEGER, 1],
   ])("to %s is refused, and nothing changes", async (_what, value, by) => {
     await put("odd", value);
     const answer = await patch("odd", { add: by });
@@ -92,20 +92,20 @@ describe("adding", () => {
   });
 });
 
-describe("a time to live", () => {
-  test("ends no key early, and each of them", async () => {
+describe("a TTL", () => {
+  test("expires every key, and none early", async () => {
     const began = performance.now();
     await put("short", 1, {}, "300ms");
-    await waitUntil(async () => (await get("short")).status === 404, { what: "its end" });
+    await waitUntil(async () => (await get("short")).status === 404, { what: "the key to expire" });
     expect(performance.now() - began).toBeGreaterThanOrEqual(300);
-    // The removal is an ordinary write, which followers get too.
+    // Expiry is an ordinary delete, which is replicated to the followers.
     for (const follower of group.followers) {
       const holds = async () => (await call("GET", `${follower.url}/dump`)).text.includes("short");
-      await waitUntil(async () => !(await holds()), { what: "its removal" });
+      await waitUntil(async () => !(await holds()), { what: "the delete to replicate" });
     }
   });
 
-  test("is shown, renewed and removed, and the version stays", async () => {
+  test("can be read, renewed and removed without changing the version", async () => {
     const { version } = (await put("session", "Ada", {}, "1h")).body;
     expect((await get("session")).body.ttl).toMatch(/^(1h|35..s)$/);
     expect((await patch("session", { ttl: "2h" })).body).toMatchObject({ value: "Ada", version });
@@ -116,20 +116,20 @@ describe("a time to live", () => {
     expect(body.ttl).toBeUndefined();
   });
 
-  test("ends with a write that names none", async () => {
+  test("is removed by a write without one", async () => {
     await put("kept", 1, {}, "1h");
     await put("kept", 2);
     expect((await get("kept")).body.ttl).toBeUndefined();
   });
 
-  test("can't be given to what is not there", async () => {
+  test("can't be set on an absent key", async () => {
     expect((await patch("never", { ttl: "1h" })).status).toBe(404);
     expect((await get("never")).status).toBe(404);
   });
 });
 
 describe("a batch", () => {
-  test("applies in order, under one version, and answers each of its operations", async () => {
+  test("applies in order under one version, and returns a result per operation", async () => {
     await put("before", "there");
     const answer = await batch({
       if: [{ key: "order", exists: false }],
@@ -155,7 +155,7 @@ describe("a batch", () => {
     expect((await get("before")).status).toBe(404);
   });
 
-  test("changes nothing where one of its conditions or operations does not hold", async () => {
+  test("changes nothing if one precondition or operation fails", async () => {
     await put("text", "x");
     const writes = [{ put: "half", value: 1 }];
     const refused = await batch({ if: [{ key: "text", exists: false }], do: writes });
@@ -164,7 +164,7 @@ describe("a batch", () => {
     expect((await get("half")).status).toBe(404);
   });
 
-  test("moves between accounts, and nobody sees the sum change", async () => {
+  test("transfers between accounts without any reader seeing the total change", async () => {
     await batch({ do: ["a", "b"].map((name) => ({ put: `account-${name}`, value: 100 })) });
     let moves = 0;
     const movers = Array.from({ length: 3 }, async (_, index) => {
@@ -184,7 +184,7 @@ describe("a batch", () => {
       while (moves < 90) {
         const { body } = await call("GET", `${node.url}/kv?prefix=account-`);
         const values = body.items.map(({ value }: { value: number }) => value);
-        // A follower that has nothing yet may say so.
+        // A follower that has no data yet may reject the read.
         if (values.length > 0) expect(values[0] + values[1]).toBe(200);
       }
     });
@@ -192,7 +192,7 @@ describe("a batch", () => {
   });
 });
 
-test("where copies overtake one another nobody sees half a batch", async () => {
+test("no reader sees half a batch, even if replication messages are reordered", async () => {
   const configure = (delay: object) => call("PATCH", `${url}/config`, delay);
   const accounts = ["x", "y", "z"].map((name) => `shared-${name}`);
   const { body } = await batch({ do: accounts.map((key) => ({ put: key, value: 100 })) });
@@ -222,7 +222,7 @@ test("where copies overtake one another nobody sees half a batch", async () => {
 });
 
 describe("bytes", () => {
-  test("come back as they were, and in JSON as base64", async () => {
+  test("are returned unchanged, and as base64 in JSON", async () => {
     const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
     expect((await call("PUT", `${url}/kv/bytes?raw`, bytes)).status).toBe(200);
     const back = await fetch(`${url}/kv/bytes?raw`);
@@ -232,13 +232,13 @@ describe("bytes", () => {
     expect(body.value).toBeUndefined();
   });
 
-  test("of a value are its text, without quotes", async () => {
+  test("of a string value are its text without quotes", async () => {
     await put("plain", "Grüße");
     expect((await call("GET", `${url}/kv/plain?raw`)).text).toBe("Grüße");
   });
 });
 
-describe("bad input is one sentence, and nothing is applied", () => {
+describe("invalid input gets a one-sentence error, and nothing is applied", () => {
   const long = Array.from({ length: 1_001 }, () => ({ add: "bad" }));
   const ttl = (given: unknown) => ["PUT", "/kv/bad", { value: 1, ttl: given }] as const;
   const on = (headers: object) => ["PUT", "/kv/bad", { value: 1 }, headers] as const;
@@ -255,13 +255,13 @@ describe("bad input is one sentence, and nothing is applied", () => {
     ["a version without quotes", "quotes", on({ "if-match": "1.42" })],
     ["an empty idempotency key in quotes", "64", on({ "idempotency-key": '""' })],
     [
-      "versions that are no list",
+      "versions that are not a list",
       "list",
       batchOf({ if: [{ key: "bad", versionIn: "1.1" }], do: operations }),
     ],
     ["an idempotency key of 65 characters", "64", on({ "idempotency-key": "x".repeat(65) })],
     ["an unknown condition", "size", batchOf({ if: [{ key: "bad", size: 3 }], do: operations })],
-    ["a condition of nothing", "one of", batchOf({ if: [{ key: "bad" }], do: operations })],
+    ["a condition without a test", "one of", batchOf({ if: [{ key: "bad" }], do: operations })],
     ["an empty batch", "empty", batchOf({ do: [] })],
     ["a batch of 1,001", "1000", batchOf({ do: long })],
     ["an unknown operation", "put", batchOf({ do: [{ append: "bad" }] })],

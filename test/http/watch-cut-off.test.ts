@@ -1,10 +1,10 @@
-/** Watches and waiting reads over HTTP at a follower that has lost its leader. */
+/** Watches and blocking reads over HTTP, on a follower that has lost its leader. */
 import { expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { EventReader } from "../support/event-stream.ts";
 import { startHttpGroup } from "../support/http-group.ts";
 
-test("a follower without a leader ends and refuses watches and waiting reads", async () => {
+test("a follower without a leader ends and refuses watches and blocking reads", async () => {
   const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
   const { url } = group.followers[0]!;
   const { version } = (await call("PUT", `${group.leader.url}/kv/flag`, { value: 1 })).body;

@@ -1,4 +1,4 @@
-/** Watching keys, waiting for one and reading one's own writes, at any node of a real group. */
+/** Watches, blocking reads and read-your-writes, on any node of a real group. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { EventReader } from "../support/event-stream.ts";
@@ -29,7 +29,7 @@ function watch(url: string, query: string, headers = {}): EventReader {
   return reader;
 }
 
-describe.each(["leader", "follower"])("a watcher at a %s", (where) => {
+describe.each(["leader", "follower"])("a watcher on a %s", (where) => {
   const url = () => (where === "leader" ? leader : follower);
   const prefix = `${where}/`;
 
@@ -37,7 +37,7 @@ describe.each(["leader", "follower"])("a watcher at a %s", (where) => {
     const version = await put(`${prefix}one`, { a: [1, "ü\n"] });
     await put(`${prefix}gone`, 0);
     const removed = await remove(`${prefix}gone`);
-    // The quorum may have been the other follower.
+    // The other follower may have completed the quorum.
     await call("GET", `${url()}/kv/${prefix}gone?atleast=${removed.body.version}`);
     const reader = watch(url(), `prefix=${prefix}`);
     const state = await reader.upTo("caught-up");
@@ -68,7 +68,7 @@ describe.each(["leader", "follower"])("a watcher at a %s", (where) => {
     ]);
   });
 
-  test("goes on at another node with what has changed since", async () => {
+  test("resumes on another node with the changes it missed", async () => {
     const before = watch(leader, `prefix=${prefix}on/`);
     await before.upTo("caught-up");
     await put(`${prefix}on/a`, 1);
@@ -91,7 +91,7 @@ describe.each(["leader", "follower"])("a watcher at a %s", (where) => {
     ]);
   });
 
-  test("of another group is told to forget what it knows", async () => {
+  test("gets a reset if its position is from another group", async () => {
     await put(`${prefix}kept`, 1);
     const reader = watch(url(), `prefix=${prefix}kept&after=another.7`);
     expect((await reader.upTo("caught-up")).map(({ event }) => event)).toEqual([
@@ -107,19 +107,19 @@ describe.each(["leader", "follower"])("a watcher at a %s", (where) => {
     expect(event).toEqual({ event: "catching-up", id: "", data: {} });
   });
 
-  test("that sends no token at all is refused", async () => {
+  test("is rejected if its position is malformed", async () => {
     const answer = await call("GET", `${url()}/watch?after=rubbish`);
     expect([answer.status, answer.body.field]).toEqual([400, "after"]);
   });
 });
 
-describe("waiting for a key", () => {
+describe("a blocking read", () => {
   const wait = (key: string, time: string, known?: string) =>
     call("GET", `${follower}/kv/${key}?wait=${time}`, undefined, {
       ...(known === undefined ? {} : { "if-none-match": `"${known}"` }),
     });
 
-  test("ends with the next value, and not with a renewed time to live", async () => {
+  test("returns on the next value, but not on a renewed TTL", async () => {
     const known = await put("awaited", 1);
     await call("GET", `${follower}/kv/awaited?atleast=${known}`);
     const waiting = wait("awaited", "1m", known);
@@ -128,14 +128,14 @@ describe("waiting for a key", () => {
     expect((await waiting).body).toMatchObject({ value: 2, version: next });
   });
 
-  test("ends with 304 when the time is over, or 404 where there is nothing", async () => {
+  test("returns 304 on timeout, or 404 if the key is absent", async () => {
     const known = await put("same", 1);
     await call("GET", `${follower}/kv/same?atleast=${known}`);
     expect((await wait("same", "50ms", known)).status).toBe(304);
     expect((await wait("nothing", "50ms")).status).toBe(404);
   });
 
-  test("ends when a key appears, and when it goes", async () => {
+  test("returns when a key is created, and when it is deleted", async () => {
     const appears = wait("comes", "1m");
     const version = await put("comes", 1);
     expect((await appears).body.value).toBe(1);
@@ -144,14 +144,14 @@ describe("waiting for a key", () => {
     expect((await goes).status).toBe(404);
   });
 
-  test.each(["0s", "11m", "soon"])("for %s is refused", async (time) => {
+  test.each(["0s", "11m", "soon"])("with %s is rejected", async (time) => {
     const answer = await wait("any", time);
     expect([answer.status, answer.body.field]).toEqual([400, "wait"]);
   });
 });
 
 describe("a read of one's own write", () => {
-  test("shows it at each follower", async () => {
+  test("sees it on every follower", async () => {
     for (let count = 0; count < 30; count++) {
       const version = await put("own", count);
       for (const { url } of group.followers) {
@@ -160,14 +160,14 @@ describe("a read of one's own write", () => {
     }
   });
 
-  test("takes a version as it was answered", async () => {
+  test("accepts the version as the write returned it", async () => {
     const answer = await call("GET", `${follower}/kv/own?atleast=newest`);
     expect([answer.status, answer.body.field]).toEqual([400, "atleast"]);
   });
 });
 
-describe("a watcher of a few keys among much else", () => {
-  test("is not kept waiting by what it doesn't want", async () => {
+describe("a watcher of a few keys in a large store", () => {
+  test("is not delayed by keys outside its prefix", async () => {
     // More than one page of a scan.
     for (let at = 0; at < 5; at++) await put(`much/${at}`, "x".repeat(50_000));
     await put("few", 1);

@@ -1,4 +1,4 @@
-/** Requests of HTTP/1.0 name no host; simple health checks still send them. */
+/** HTTP/1.0 requests have no Host header. Simple health checks still send them. */
 import { expect, test } from "bun:test";
 import { silentLogger } from "../../src/base/log.ts";
 import { Connections } from "../../src/http/server/connections.ts";
@@ -16,7 +16,7 @@ test("a request without a host is counted under its route", async () => {
   await group.stop();
 });
 
-test("a health check without a host is answered however many requests are under way", async () => {
+test("a health check without a host is served even above the request limit", async () => {
   const connections = new Connections({ connectionsMax: 0, logger: silentLogger });
   const server = listen({
     host: "127.0.0.1",

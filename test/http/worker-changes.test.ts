@@ -1,4 +1,4 @@
-/** Clients that go on writing and reading while workers leave, end, and come. */
+/** Clients keep writing and reading while workers leave, crash and join. */
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { waitUntilReady } from "../support/http-group.ts";
@@ -10,7 +10,7 @@ import {
 } from "../support/http-workers.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-/** Whole clusters take their time on a busy machine. */
+/** Whole clusters are slow on a busy machine. */
 setDefaultTimeout(30_000);
 
 let cluster: HttpCluster;
@@ -24,7 +24,7 @@ afterEach(async () => {
 
 const JSON_TYPE = { "content-type": "application/json" };
 
-/** Each of them writes its own keys one after the other, at one worker, until told to end. */
+/** Clients that each write their own keys sequentially through one worker, until stopped. */
 class Writers {
   readonly #ended: Promise<unknown>;
   readonly acknowledged = new Map<string, number>();
@@ -62,8 +62,8 @@ async function expectAllThere(url: string, acknowledged: ReadonlyMap<string, num
   }
 }
 
-describe("while clients write at another worker", () => {
-  test("one that leaves costs no write", async () => {
+describe("while clients write through another worker", () => {
+  test("a worker that leaves causes no failed write", async () => {
     cluster = await startHttpWorkers({ workers: 4 });
     const [asked, leaving] = cluster.workers as [HttpWorker, HttpWorker];
     const writers = new Writers(asked.url, 8);
@@ -76,7 +76,7 @@ describe("while clients write at another worker", () => {
     await expectAllThere(asked.url, writers.acknowledged);
   });
 
-  test("one that is killed costs only the answers of what was under way", async () => {
+  test("a killed worker fails only the writes that were in progress", async () => {
     cluster = await startHttpWorkers({ workers: 4 });
     const [asked, killed] = cluster.workers as [HttpWorker, HttpWorker];
     const writers = new Writers(asked.url, 8);
@@ -90,13 +90,13 @@ describe("while clients write at another worker", () => {
     const before = writers.writes;
     await waitUntil(() => writers.writes > before + 200, { what: "writes after that" });
     await writers.end();
-    // Each client had one write under way; what came later has waited.
+    // Each client had one write in progress. Later writes waited for the failover.
     expect(writers.failures.length).toBeLessThanOrEqual(8);
     for (const { error } of writers.failures) expect(error).toBe("forward_lost");
     await expectAllThere(asked.url, writers.acknowledged);
   });
 
-  test("one that joins costs no write, and takes its share", async () => {
+  test("a worker that joins causes no failed write, and takes its share", async () => {
     cluster = await startHttpWorkers({ workers: 3 });
     const [asked] = cluster.workers as [HttpWorker];
     const writers = new Writers(asked.url, 8);
@@ -105,7 +105,7 @@ describe("while clients write at another worker", () => {
     added.push(joining);
     const leads = () =>
       [...joining.worker.node.groups.values()].some(({ leader }) => leader?.open === true);
-    await waitUntil(leads, { what: "the new one to lead something", timeoutMs: 20_000 });
+    await waitUntil(leads, { what: "the new worker to become a primary", timeoutMs: 20_000 });
     await waitUntilReady(joining);
     await writers.end();
     expect(writers.failures).toEqual([]);

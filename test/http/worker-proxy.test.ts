@@ -1,4 +1,4 @@
-/** `/via/{worker}/…`: a person's call passed on to a worker that has registered. */
+/** `/via/{worker}/…`: the controller's proxy to registered workers. */
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { MemoryControllerStore } from "../../src/api/controller-store.ts";
 import { call } from "../support/call.ts";
@@ -10,13 +10,13 @@ import { waitUntil } from "../support/wait-until.ts";
 let controller: HttpController;
 let group: HttpGroup;
 let via: string;
-/** A worker that takes a call and never answers. */
+/** A worker that accepts requests but never responds. */
 let mute: ReturnType<typeof Bun.serve>;
-/** A worker with much to say. */
+/** A worker with long responses. */
 let long: ReturnType<typeof Bun.serve>;
 
 beforeAll(async () => {
-  // What a worker answers is what a node of a group answers: here one that leads alone.
+  // A single-node group stands in for a worker, since it serves the same API.
   group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
   controller = startHttpController(new MemoryControllerStore(), { forwardTimeoutMs: 100 });
   mute = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: () => new Promise(() => {}) });
@@ -42,7 +42,7 @@ afterAll(async () => {
   await long.stop(true);
 });
 
-/** Ends after ten pieces, with a fault, or not at all. */
+/** Streams a response that ends after ten chunks, fails, or never ends. */
 function answerAtLength(url: string): Response {
   let pieces = 0;
   const body = new ReadableStream({
@@ -56,8 +56,8 @@ function answerAtLength(url: string): Response {
   return new Response(body);
 }
 
-describe("a call that is passed on", () => {
-  test("writes, reads and removes at the worker, with its answers and headers", async () => {
+describe("a proxied request", () => {
+  test("writes, reads and deletes on the worker, and relays responses and headers", async () => {
     const put = await call("PUT", `${via}/w1/kv/a%2Fb%20c`, { value: { n: 1 } });
     expect(put.status).toBe(200);
     const direct = await call("GET", `${group.leader.url}/kv/a%2Fb%20c`);
@@ -71,13 +71,13 @@ describe("a call that is passed on", () => {
     expect((await call("GET", `${via}/w1/kv/a%2Fb%20c`)).body.error).toBe("not_found");
   });
 
-  test("is done once where it comes twice with an idempotency key", async () => {
+  test("is applied once if it is repeated with an idempotency key", async () => {
     const once = () => call("PUT", `${via}/w1/kv/a`, { value: 1 }, { "idempotency-key": "once" });
     const { version } = (await once()).body;
     expect((await once()).body.version).toBe(version);
   });
 
-  test("keeps a broken escape broken, so that the worker can refuse it", async () => {
+  test("preserves an invalid escape, so that the worker can reject it", async () => {
     const bytes = "GET /via/w1/kv/%zz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
     const answer = await sendRaw(Number(new URL(controller.url).port), bytes);
     expect(statusOf(answer)).toBe(400);
@@ -90,19 +90,19 @@ describe("a call that is passed on", () => {
     expect((await call("GET", `${via}/w1/kv/large`)).body.value).toBe(value);
   });
 
-  test("passes the worker's refusals on as they are", async () => {
+  test("relays the worker's errors unchanged", async () => {
     const answer = await call("PUT", `${via}/w1/kv/a`, { valeu: 1 });
     expect([answer.status, answer.body.error]).toEqual([400, "invalid_request"]);
   });
 
-  test("goes to workers that have registered and to nobody else", async () => {
+  test("goes only to registered workers", async () => {
     for (const path of ["w9/kv/a", "127.0.0.1/kv/a", "/kv/a", "w1", "w1/", "..%2Fw1/kv/a"]) {
       const answer = await call("GET", `${via}/${path}`);
       expect([path, answer.status, answer.body.error]).toEqual([path, 404, "not_found"]);
     }
   });
 
-  test("is one that people make", async () => {
+  test("must be for a client endpoint", async () => {
     for (const path of ["admin/promote", "swagger", "peer", "via/w1/kv/a"]) {
       const answer = await call("GET", `${via}/w1/${path}`);
       expect([path, answer.status]).toEqual([path, 404]);
@@ -110,14 +110,14 @@ describe("a call that is passed on", () => {
   });
 
   test.each([
-    ["whose client goes away", "leave"],
-    ["whose worker breaks off", "broken"],
-    ["that is answered whole", "whole"],
+    ["whose client disconnects", "leave"],
+    ["whose worker aborts", "broken"],
+    ["that completes", "whole"],
   ])("%s leaves no timer behind", async (_what, how) => {
     const made = spyOn(globalThis, "setTimeout");
     const cleared = spyOn(globalThis, "clearTimeout");
     try {
-      // On a busy machine an answer that breaks off may end before its head was read.
+      // On a busy machine, an aborted response may end before its headers are read.
       const answer = await fetch(`${via}/long/dump?${how}`).catch(() => undefined);
       if (how === "leave") await answer?.body?.cancel();
       else await answer?.arrayBuffer().catch(() => {});
@@ -127,7 +127,7 @@ describe("a call that is passed on", () => {
           const ended = new Set<unknown>(cleared.mock.calls.map(([timer]) => timer));
           return timers.length === 1 && timers.every(({ value }) => ended.has(value));
         },
-        { what: "the timer to be ended" },
+        { what: "the timer to be cleared" },
       );
     } finally {
       made.mockRestore();
@@ -135,7 +135,7 @@ describe("a call that is passed on", () => {
     }
   });
 
-  test("that reaches nobody is refused: nothing has happened", async () => {
+  test("is refused if the worker is unreachable", async () => {
     const read = await call("GET", `${via}/gone/kv/a`);
     expect([read.status, read.body.error]).toEqual([504, "worker_unreachable"]);
     const write = await call("PUT", `${via}/gone/kv/a`, { value: 1 });
@@ -143,7 +143,7 @@ describe("a call that is passed on", () => {
     expect(write.body.message).toContain("check that it is running");
   });
 
-  test("that is not answered in time is indeterminate where it could write", async () => {
+  test("that times out is indeterminate if it is a write", async () => {
     const read = await call("GET", `${via}/mute/kv/a`);
     expect([read.status, read.body.error]).toEqual([504, "worker_unreachable"]);
     const write = await call("PUT", `${via}/mute/kv/a`, { value: 1 });

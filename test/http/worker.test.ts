@@ -1,4 +1,4 @@
-/** The canonical calls at the workers of a partitioned cluster. */
+/** The native HTTP API on the workers of a partitioned cluster. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { expectDescribed } from "../support/described-routes.ts";
@@ -17,7 +17,7 @@ const put = (url: string, key: string, value: unknown) =>
   call("PUT", `${url}/kv/${key}`, { value }, JSON_TYPE);
 
 describe("a key", () => {
-  test("is written and read at any worker; the answer names the primary", async () => {
+  test("is written and read on any worker, and the response names the primary", async () => {
     const { primary } = placesOf(cluster, "everywhere");
     for (const { url } of cluster.workers) {
       const written = await put(url, "everywhere", { from: url });
@@ -37,7 +37,7 @@ describe("a key", () => {
     }
   });
 
-  test("comes back with the text of its value, byte for byte, over any way", async () => {
+  test("returns its value byte for byte through any worker", async () => {
     const value = '{"b":1.0,"a":[-0,"\\u00e9",1e2],"key":"x"}';
     for (const { url } of cluster.workers) {
       await call("PUT", `${url}/kv/text`, `{"value": ${value} }`, JSON_TYPE);
@@ -58,7 +58,7 @@ describe("a key", () => {
     }
   });
 
-  test("is read locally where there is a copy, and at the primary where not", async () => {
+  test("is read locally on workers with a replica, and from the primary on others", async () => {
     await put(cluster.workers[0]!.url, "local", 1);
     const { primary, replicas, others } = placesOf(cluster, "local");
     expect(replicas).toHaveLength(2);
@@ -69,7 +69,7 @@ describe("a key", () => {
           const answer = await call("GET", `${url}/kv/local?level=local`);
           return answer.status === 200 ? answer : undefined;
         },
-        { what: `the copy at ${id}` },
+        { what: `the replica on ${id}` },
       );
       expect(read.body.node).toBe(id);
     }
@@ -77,7 +77,7 @@ describe("a key", () => {
     expect(elsewhere.body).toMatchObject({ value: 1, node: primary.id });
   });
 
-  test("that is absent is 404 everywhere, also once it was there", async () => {
+  test("that is absent or deleted returns 404 on every worker", async () => {
     for (const { url } of cluster.workers) {
       expect((await call("GET", `${url}/kv/never`)).status).toBe(404);
     }
@@ -93,7 +93,7 @@ describe("a key", () => {
     }
   });
 
-  test("is 304 for who has its version", async () => {
+  test("returns 304 if the client has the current version", async () => {
     const { body } = await put(cluster.workers[0]!.url, "tagged", 1);
     for (const { url } of cluster.workers) {
       const headers = { "if-none-match": `"${body.version}"` };
@@ -101,7 +101,7 @@ describe("a key", () => {
     }
   });
 
-  test("that is too large or bad is refused wherever it is asked", async () => {
+  test("that is too large or invalid is rejected by every worker", async () => {
     for (const { url } of cluster.workers) {
       const large = await put(url, "large", "x".repeat(70_000));
       expect([large.status, large.body.outcome]).toEqual([413, "refused"]);
@@ -110,7 +110,7 @@ describe("a key", () => {
     }
   });
 
-  test("of nearly the largest size is sent on whole", async () => {
+  test("with a value near the size limit is forwarded intact", async () => {
     const value = "é".repeat(30_000);
     for (const { url } of cluster.workers) {
       expect((await put(url, "nearly", value)).status).toBe(200);
@@ -119,8 +119,8 @@ describe("a key", () => {
   });
 });
 
-describe("a request that was sent on", () => {
-  test("is answered by the primary alone; others refuse it and say who that is", async () => {
+describe("a forwarded request", () => {
+  test("is served only by the primary; other workers reject it and name the primary", async () => {
     const { primary, replicas, others } = placesOf(cluster, "sent-on");
     const headers = { ...JSON_TYPE, "x-kvnode-forwarded": "w9" };
     for (const { url } of [...replicas, ...others]) {
@@ -137,7 +137,7 @@ describe("a request that was sent on", () => {
     expect(answer.status).toBe(200);
   });
 
-  test("is counted where it was asked, as one write", async () => {
+  test("is counted as one write, on the worker that received it", async () => {
     const { others } = placesOf(cluster, "counted");
     const counts = async () => {
       const texts = await Promise.all(
@@ -159,8 +159,8 @@ describe("a request that was sent on", () => {
   });
 });
 
-describe("the list", () => {
-  test("goes over all partitions in pages, the same at every worker", async () => {
+describe("the key list", () => {
+  test("pages through all partitions, with the same result on every worker", async () => {
     const keys = Array.from({ length: 30 }, (_, index) => `list/${String(index).padStart(2, "0")}`);
     const [first] = cluster.workers;
     await Promise.all(keys.map((key) => put(first!.url, key, 1.5)));
@@ -179,8 +179,8 @@ describe("the list", () => {
   });
 });
 
-describe("a worker's own calls", () => {
-  test("status shows its copies and its controller, and no data", async () => {
+describe("a worker's own endpoints", () => {
+  test("status shows its replicas and its controller, but no data", async () => {
     let copies = 0;
     for (const { id, url } of cluster.workers) {
       const { body } = await call("GET", `${url}/status`);
@@ -205,7 +205,7 @@ describe("a worker's own calls", () => {
     expect(copies).toBe(3 * 8);
   });
 
-  test("digest and dump of one partition are equal at its members alone", async () => {
+  test("digest and dump of a partition are equal on its members, and fail elsewhere", async () => {
     await put(cluster.workers[0]!.url, "compared", 1);
     const { partition, primary, replicas, others } = placesOf(cluster, "compared");
     const digestOf = (url: string) => call("GET", `${url}/digest?partition=${partition}`);
@@ -228,14 +228,14 @@ describe("a worker's own calls", () => {
     }
   });
 
-  test("health is alive and ready is fit to serve", async () => {
+  test("health and ready succeed", async () => {
     const { url, id } = cluster.workers[0]!;
     const health = await call("GET", `${url}/health`);
     expect(health.body).toEqual({ status: "ok", node: id, role: "worker" });
     expect((await call("GET", `${url}/ready`)).body).toEqual({ ready: true, node: id });
   });
 
-  test("config turns the simulated network and leaves the cluster's quorum alone", async () => {
+  test("config sets the simulated network delay, but not the cluster's quorum", async () => {
     const { url } = cluster.workers[0]!;
     const turned = await call("PATCH", `${url}/config`, { maxDelay: "1ms" }, JSON_TYPE);
     expect(turned.body).toMatchObject({ writeQuorum: 2, maxDelay: "1ms" });
@@ -245,19 +245,19 @@ describe("a worker's own calls", () => {
     expect([refused.status, refused.body.field]).toEqual([400, "writeQuorum"]);
   });
 
-  test("nobody promotes a worker by hand", async () => {
+  test("a worker can't be promoted manually", async () => {
     const { url } = cluster.workers[0]!;
     const answer = await call("POST", `${url}/admin/promote`);
     expect([answer.status, answer.body.error]).toEqual([409, "unsafe"]);
   });
 
-  test("every call is described", async () => {
+  test("every endpoint is documented", async () => {
     const { url, routes } = cluster.workers[0]!;
     await expectDescribed(url, routes);
     expect(routes.map(({ path }) => path)).toContain("/keys");
   });
 
-  test("nothing went wrong inside", () => {
+  test("no internal error occurred", () => {
     expect(cluster.workers.flatMap(({ errors }) => errors)).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-/** `GET /lab/write`: one write under the microscope, at a real group. */
+/** `GET /lab/write`: the write trace, on a real group. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import type { SeenWrite } from "../../src/api/write-trace.ts";
 import { call } from "../support/call.ts";
@@ -19,7 +19,7 @@ async function look(): Promise<SeenWrite | null> {
   return body.write as SeenWrite | null;
 }
 
-test("each copy leaves, arrives and is confirmed, and one releases the answer", async () => {
+test("times each follower, and shows which acknowledgement completed the write", async () => {
   expect(await look()).toBeNull();
   const { url } = group.leader;
   await call("PATCH", `${url}/config`, { minDelay: "5ms", maxDelay: "40ms" });
@@ -34,7 +34,7 @@ test("each copy leaves, arrives and is confirmed, and one releases the answer", 
       seen = await look();
       return seen?.copies.every(({ confirmedMs }) => confirmedMs !== null) === true;
     },
-    { what: "every confirmation" },
+    { what: "every acknowledgement" },
   );
   const { copies, answeredMs, releasedBy } = seen as SeenWrite;
   const sorted = copies.toSorted((one, other) => one.confirmedMs! - other.confirmedMs!);
@@ -47,7 +47,7 @@ test("each copy leaves, arrives and is confirmed, and one releases the answer", 
   }
 });
 
-test("a follower names its leader, and a query is refused", async () => {
+test("a follower returns the leader's address, and a query is rejected", async () => {
   const [follower] = group.followers;
   const refused = await call("GET", `${follower!.url}/lab/write`);
   expect(refused.status).toBe(403);
@@ -55,7 +55,7 @@ test("a follower names its leader, and a query is refused", async () => {
   expect((await call("GET", `${group.leader.url}/lab/write?key=a`)).status).toBe(400);
 });
 
-test("a worker of a partitioned cluster says where there is one", async () => {
+test("a worker of a partitioned cluster explains where tracing is available", async () => {
   const cluster = await startHttpWorkers({ workers: 2 });
   const { status, body } = await call("GET", `${cluster.workers[0]!.url}/lab/write`);
   await cluster.stop();

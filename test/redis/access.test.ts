@@ -1,4 +1,4 @@
-/** Tokens and TLS at the Redis port, of a follower that sends writes on. */
+/** Tokens and TLS on the Redis port of a follower that forwards writes. */
 import { beforeAll, expect, test } from "bun:test";
 import type { TLSSocket } from "node:tls";
 import { COMMANDS } from "../../src/redis/commands/table.ts";
@@ -28,7 +28,7 @@ async function dialAs(holder: Holder) {
   return wire;
 }
 
-test("without a token no command is carried out", async () => {
+test("no command runs without a token", async () => {
   using wire = await dialAs("admin");
   await wire.ask("RESET");
   expect(await wire.ask("AUTH wrong")).toStartWith("-WRONGPASS ");
@@ -36,17 +36,20 @@ test("without a token no command is carried out", async () => {
   expect(await wire.ask(`HELLO 3 AUTH default ${tokens.read}`)).toStartWith("%7");
 });
 
-test.each(HOLDER_NAMES)("the token %s gets the commands of its role and prefix", async (holder) => {
-  using wire = await dialAs(holder);
-  const replies = await wire.pipelined(LINES);
-  const forbidden = LINES.filter((line) => {
-    if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
-    return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
-  });
-  expect(LINES.filter((_, at) => replies[at]?.startsWith("-NOPERM "))).toEqual(forbidden);
-});
+test.each(HOLDER_NAMES)(
+  "the token %s can run only its permitted commands",
+  async (holder) => {
+    using wire = await dialAs(holder);
+    const replies = await wire.pipelined(LINES);
+    const forbidden = LINES.filter((line) => {
+      if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
+      return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
+    });
+    expect(LINES.filter((_, at) => replies[at]?.startsWith("-NOPERM "))).toEqual(forbidden);
+  },
+);
 
-test("a token with a prefix sees and changes its own keys alone", async () => {
+test("a token with a prefix sees and changes only its own keys", async () => {
   using admin = await dialAs("admin");
   using wire = await dialAs("app");
   await admin.ask("SET secret 1");
@@ -59,7 +62,7 @@ test("a token with a prefix sees and changes its own keys alone", async () => {
   expect(await wire.ask("INFO")).not.toContain("keys=");
 });
 
-test("large replies arrive whole over TLS, also the last before the end", async () => {
+test("large replies arrive intact over TLS, including the last one before closing", async () => {
   using wire = await dialAs("read");
   const word = "\xc3\xa9".repeat(200_000);
   wire.socket.pause();
@@ -68,12 +71,12 @@ test("large replies arrive whole over TLS, also the last before the end", async 
   expect((await wire.rest()) === bulk(word).repeat(25) + OK).toBe(true);
 });
 
-test.skipIf(lacks("redis-cli"))("redis-cli --tls gets in", async () => {
+test.skipIf(lacks("redis-cli"))("redis-cli --tls can connect", async () => {
   const flags = `--tls --cacert ${credentials.tls.TLS_CA} -a ${tokens.write}`;
   expect((await runAt(node, `redis-cli ${flags} INCR cli`)).stdout).toBe("1\n");
 });
 
-test("a renewed certificate and a revoked token hold without a restart", async () => {
+test("a renewed certificate and a revoked token take effect without a restart", async () => {
   using kept = await dialAs("admin");
   using revoked = await dialAs("write");
   await revoked.pipelined(["MULTI", "SET late 1"]);
@@ -89,7 +92,7 @@ test("a renewed certificate and a revoked token hold without a restart", async (
   expect(await kept.ask("SETNX late 1")).toBe(":1\r\n");
 });
 
-test("with TLS_CLIENT_CA only a client with a valid certificate gets in", async () => {
+test("with TLS_CLIENT_CA only clients with a valid certificate can connect", async () => {
   const { tls } = credentials;
   const strict = nodes.start({ ...tls, TLS_CLIENT_CA: tls.TLS_CA, WRITE_QUORUM: "0" });
   const ask = (line: string) => dial(strict, { ca, ...credentials.issue() }).ask(line);

@@ -1,4 +1,4 @@
-/** Real clients at a follower, and values between them and HTTP. */
+/** Real Redis clients on a follower, and values shared between them and HTTP. */
 import { beforeAll, describe, expect, test } from "bun:test";
 import { Redis } from "ioredis";
 import { createClient } from "redis";
@@ -48,7 +48,7 @@ print(r.info()["role"], r.command()["get"]["arity"], r.client_info()["name"])`;
   expect(stdout + stderr).toBe("[True, 1.5] [b'py']\nmaster 2 py\n");
 });
 
-test.skipIf(lacks("redis-cli"))("redis-cli works, also --pipe, --scan and help", async () => {
+test.skipIf(lacks("redis-cli"))("redis-cli works, including --pipe, --scan and help", async () => {
   const keys = times(2_000, (index) => `cli${index}`).sort();
   const sets = keys.map((key) => encode(`SET ${key} 1`)).join("");
   const cli = async (words: string, stdin = "") =>
@@ -65,7 +65,7 @@ test.skipIf(lacks("redis-benchmark"))("redis-benchmark works", async () => {
   expect(stdout.match(/requests per second/g)).toHaveLength(6);
 });
 
-test("values go both ways between Redis and HTTP", async () => {
+test("values written through Redis or HTTP can be read through the other", async () => {
   using wire = dial(leader);
   const http = async (call: string, body?: unknown) =>
     (await nodes.ask(leader, call, { body })).body;

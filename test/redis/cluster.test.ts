@@ -24,12 +24,12 @@ function plannedPorts(settings: Record<string, string>) {
   return kinds.map((nodes) => nodes.map((node) => node.env.REDIS_PORT ?? "-").join(" "));
 }
 
-test("each kind numbers upwards from the flag, and ignores the environment", () => {
+test("every kind of cluster numbers ports up from the flag, and ignores the environment", () => {
   expect(plannedPorts({ REDIS_PORT: "11" })).toEqual(["11 12", "- 11 12", "11 12 13 14 15 16"]);
   expect(plannedPorts({})).toEqual(["- -", "- - -", "- - - - - -"]);
 });
 
-test("ports that overlap, are taken or do not exist are refused", () => {
+test("ports that overlap, are in use or are out of range are rejected", () => {
   using taken = Bun.listen({ hostname: host, port: freePort(), socket: { data() {} } });
   const port = freePort();
   expect(() => refuseTakenPorts([{ port, redisPort: port }], host)).toThrow("further apart");
@@ -37,7 +37,7 @@ test("ports that overlap, are taken or do not exist are refused", () => {
   expect(() => plannedPorts({ REDIS_PORT: "65535" })).toThrow("from 1 to 65535");
 });
 
-test("the table shows the ports, and the page of faults leaves them free", async () => {
+test("the table shows the ports, and the fault page does not use them", async () => {
   const [port, , first = 0, second = 0] = freePorts(5);
   const line = `cluster --followers 1 --port ${port} --redis-port ${first}`;
   const cluster = startKvnode(line.split(" "));

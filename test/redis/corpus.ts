@@ -1,7 +1,7 @@
-/** What Redis and kvnode are both asked. All keys are of one partition. */
+/** The commands that are sent to both Redis and kvnode. All keys are in one partition. */
 import fc from "fast-check";
 
-/** `@a` stands for a key; two spaces have an empty word between them. */
+/** `@a` is a placeholder for a key. Two spaces enclose an empty argument. */
 const SCRIPT = `
 PING|PING a|PING a b|ECHO \xff\x00|ECHO|pInG|NOSUCH|NOSUCH a \xfe|SELECT 0|SELECT 99|SELECT x
 CLIENT|CLIENT NOSUCH|CLIENT GETNAME|CLIENT SETNAME \x01|CLIENT SETNAME me|CLIENT GETNAME|CONFIG
@@ -33,7 +33,7 @@ const CLEAN = "DEL @a @b @c @d @e @\xc3\xa9";
 
 export const SCRIPTED = withKeys([...SCRIPT.trim().split(/[|\n]/), CLEAN]);
 
-/** Bytes, each for a connection of its own that the server ends. */
+/** Raw input streams. Each uses its own connection, which the server closes. */
 export const STREAMS = [
   `\r\n  ECHO  "a\\x41\\n\\q"\nECHO 'it\\'s'\r\nECHO a"b c"\r\nECHO ""\nQUIT\n`,
   "*0\r\n*-1\r\nQUIT\r\nPING\r\n",
@@ -41,7 +41,7 @@ export const STREAMS = [
   ...["PING\r\n*1\r\n$999999999999\r\n", "POST / HTTP/1.1\r\nPING\r\n", "host: a\r\nPING\r\n"],
 ];
 
-/** Commands whose replies do not depend on the moment. */
+/** Generates commands whose replies do not depend on timing. */
 export function randomLines(seed: number, count: number): string[] {
   const of = (words: string) => fc.constantFrom(...words.split("|"));
   const line = (...parts: fc.Arbitrary<string>[]) => fc.tuple(...parts).map((all) => all.join(" "));
@@ -70,12 +70,14 @@ export function randomLines(seed: number, count: number): string[] {
     some(of("*|?|a|[|]|[^|a-c|c-a|-|\\"), "").map((glob) => [`KEYS @${glob}`]),
   );
   const lines = fc.sample(block, { seed, numRuns: count }).flat();
-  // Redis counts a key whose time is over until something touches it.
+  // Redis counts an expired key until a command accesses it.
   const touching = lines.flatMap((one) => (one === "DBSIZE" ? ["EXISTS @a @b @c", one] : one));
   return withKeys([...touching, CLEAN]);
 }
 
-/** Each line with its reply: times to live in thousands of seconds, the keys of KEYS sorted. */
+/**
+ * Pairs each line with its reply. TTLs are in thousands of seconds, and KEYS replies are sorted.
+ */
 export function transcript(lines: readonly string[], replies: readonly string[]): string[] {
   return lines.map((line, at) => {
     const reply = (replies[at] ?? "").replace(/^:[4-6]9\d\d(\d{3})?\r/gm, (left) => {

@@ -1,26 +1,27 @@
 /**
- * What client libraries say at connect, replayed at a follower. "Recorded" is what the real client
- * sent to a node. "Read" is derived from its source at that commit, with 0.0.0 for its version.
+ * Replays the connection handshakes of client libraries on a follower. "Recorded" handshakes were
+ * captured from the real client. "Read" ones are derived from its source at the given commit, with
+ * 0.0.0 as its version.
  */
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, OK } from "./wire.ts";
 
-/** Commands that go out together, with `|` between two, and what each reply has to match. */
+/** Commands that are sent together, separated by `|`, and what each reply must match. */
 type Step = readonly [lines: string, ...demands: (string | RegExp)[]];
 
 const MAP = /^%/;
 const PROTO_3 = `${bulk("proto")}:3\r\n`;
-/** Every client here survives an error to CLIENT SETINFO, but CLIENT LIST would lack its name. */
+/** All of these clients tolerate a failed CLIENT SETINFO, but CLIENT LIST would lack their name. */
 const LABELLED = OK;
-/** Tolerated unless the program insists on notifications; an OK would promise them. */
+/** Clients tolerate this unless they require notifications. An OK would claim to support them. */
 const DECLINED = /^-ERR unknown subcommand /;
 const ENDPOINT = "moving-endpoint-type internal-ip";
 
 const texts = (...fields: string[]) => fields.map((field) => `${bulk(field)}$`);
 
-// Demands: on_connect_check_health in redis/connection.py.
+// Expectations from on_connect_check_health in redis/connection.py.
 const PY_LABELS: Step[] = [
   ["CLIENT SETNAME app", OK],
   ["CLIENT SETINFO LIB-NAME redis-py", LABELLED],
@@ -28,7 +29,7 @@ const PY_LABELS: Step[] = [
 ];
 const PY_REST: Step[] = [[`CLIENT MAINT_NOTIFICATIONS ON ${ENDPOINT}`, DECLINED], ...PY_LABELS];
 
-// Demands: initConn in redis.go at 0077f2f, which looks at no field of HELLO.
+// Expectations from initConn in redis.go at 0077f2f, which ignores the fields of HELLO.
 const GO_REST: Step[] = [
   [`client maint_notifications on ${ENDPOINT}`, DECLINED],
   ["client setinfo LIB-NAME go-redis(,go1.26.1)|client setinfo LIB-VER 9.18.0", LABELLED],
@@ -69,7 +70,7 @@ const HANDSHAKES: Record<string, Record<string, Step[]>> = {
   "Jedis at 0047e56, read from ProtocolHandshake.java": {
     RESP3: [["HELLO 3", ...JEDIS_HELLO], JEDIS_LABELS],
     "RESP3 and a password": [
-      // It takes this code as the call for its password.
+      // Jedis sends its password after it receives this error code.
       ["HELLO 3", /^-NOAUTH /],
       ["AUTH TOKEN", OK],
       ["HELLO 3 AUTH default TOKEN", ...JEDIS_HELLO],
@@ -109,7 +110,7 @@ describe.each(Object.entries(HANDSHAKES))("%s", (_, ways) => {
   });
 });
 
-test("the help that a declined subcommand points to is there", async () => {
+test("the HELP that an unknown subcommand's error refers to exists", async () => {
   using wire = dial(open);
   expect(await wire.ask("CLIENT MAINT_NOTIFICATIONS ON")).toEndWith("Try CLIENT HELP.\r\n");
   expect(await wire.ask("CLIENT HELP")).toContain("+CLIENT SETNAME\r\n");

@@ -10,7 +10,7 @@ const { nodes } = redisNodes();
 const LOAD = `MSET a 1 b 2|SET c 3 EX 1000|SET d 4 EX 9|EXPIRE d 3000|SET e 5 EX 7|PERSIST e
 SET f 6 EX 7|DEL f|GET a|GET c|GET no|MGET a b no|EXISTS a no|TYPE a|STRLEN no|TTL c|GETSET a 2
 GETDEL no|GETEX b|SET b 3 GET|INCR a|APPEND b x|SETNX a 1|MULTI|GET a|GET no|EXEC`.split(/[|\n]/);
-/** What Redis 7.0 says after that load. */
+/** The values that Redis 7.0 reports after the same commands. */
 const EXPECTED = {
   keyspace_hits: "11",
   keyspace_misses: "6",
@@ -46,7 +46,7 @@ test("INFO counts keys, TTLs, hits and misses, and names the followers", async (
   }
 });
 
-test.skipIf(lacks("redis-server"))("Redis counts the same", async () => {
+test.skipIf(lacks("redis-server"))("Redis reports the same counts", async () => {
   const port = freePort();
   using redis = start(`redis-server --bind 127.0.0.1 --port ${port} --save`);
   await waitUntil(() => redis.stdout().includes("Ready to accept"), { what: "Redis to start" });

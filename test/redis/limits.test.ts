@@ -1,4 +1,4 @@
-/** Clients that send too much, read too little, or go away. */
+/** Clients that send too much, read too little, or disconnect. */
 import { beforeAll, expect, test } from "bun:test";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -19,13 +19,13 @@ async function figure(wire: Wire, name: string): Promise<number> {
   return Number((await wire.ask("INFO")).match(`${name}:(\\d+)`)?.[1]);
 }
 
-test("a pipeline of 1,000 is answered in order, also behind a half-close", async () => {
+test("a pipeline of 1,000 commands is answered in order, even after a half-close", async () => {
   using wire = dial(follower);
   wire.socket.end(encode("INCR piped").repeat(1_000));
   expect(await wire.rest()).toBe(times(1_000, (index) => `:${index + 1}\r\n`).join(""));
 });
 
-test("what is too large is refused, and the connection goes on", async () => {
+test("oversized commands are rejected, and the connection stays usable", async () => {
   using wire = dial(follower);
   expect(await wire.ask(["SET", "large", LARGE])).toBe(OK);
   expect(await wire.ask(["SET", "large", `${LARGE}x`])).toMatch(/^-ERR .*MAX_VALUE_BYTES/);
@@ -42,7 +42,7 @@ test("what is too large is refused, and the connection goes on", async () => {
   expect(await wire.ask("MGET q large")).toBe(`*2\r\n$-1\r\n${bulk(LARGE)}`);
 });
 
-test("a MULTI of very long decimals is refused whole", async () => {
+test("a MULTI of very long decimals is rejected entirely", async () => {
   using wire = dial(follower);
   const sums = times(300, () => "INCRBYFLOAT vast 1e4000");
   const replies = await wire.pipelined(["MULTI", ...sums, "EXEC"]);
@@ -70,7 +70,7 @@ test("a client may send everything before it reads", async () => {
   expect((await wire.rest()) === bulk(word).repeat(2_000) + OK).toBe(true);
 });
 
-test("a client that never reads costs a bounded amount, and holds nobody up", async () => {
+test("a client that never reads uses limited memory and blocks no other client", async () => {
   const node = await nodes.alone({ PENDING_BYTES: "8MiB" });
   using deaf = dial(node);
   using other = dial(node);
@@ -97,7 +97,7 @@ test.each(["POST", "PUT"])("a web page can't write with %s", async (method) => {
   expect(await wire.ask("EXISTS page")).toBe(":0\r\n");
 });
 
-test("a client too many is told so, until one leaves, even from an endless WAIT", async () => {
+test("extra clients are rejected until one disconnects, even from an endless WAIT", async () => {
   const node = await nodes.alone({ MAX_CONNECTIONS: "16" });
   const wires = times(16, () => dial(node));
   for (const wire of wires) expect(await wire.ask("PING")).toBe("+PONG\r\n");
@@ -110,7 +110,7 @@ test("a client too many is told so, until one leaves, even from an endless WAIT"
   await waitUntil(async () => (await dial(node).ask("PING")) === "+PONG\r\n", { what: "room" });
 });
 
-test("a taken port ends the node with a sentence", async () => {
+test("the node exits with a clear message if the port is in use", async () => {
   const { code, stderr } = await nodes.start({ REDIS_PORT: String(portOf(leader)) }).finished;
   expect(stderr).toContain("choose another REDIS_PORT");
   expect(code).toBe(2);

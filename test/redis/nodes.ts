@@ -1,4 +1,4 @@
-/** Real nodes with a Redis port each, and the programs that call them. */
+/** Starts real nodes with Redis ports, and runs Redis programs against them. */
 import { afterAll, setDefaultTimeout } from "bun:test";
 import type { ConnectionOptions } from "node:tls";
 import { Credentials } from "../support/credentials.ts";
@@ -30,7 +30,7 @@ class RedisNodes extends GuardedNodes {
   }
 }
 
-/** Nodes that end with the test file; to be called once, outside of a test. */
+/** Nodes that stop when the test file ends. Call this once, outside any test. */
 export function redisNodes() {
   setDefaultTimeout(30_000);
   afterAll(() => nodes[Symbol.asyncDispose]());
@@ -47,14 +47,14 @@ export function dial(node: GroupNode, tls?: ConnectionOptions): Wire {
   return new Wire(portOf(node), tls);
 }
 
-/** Whether the program is not installed; says so. */
+/** Returns true, and prints a note, if the program is not installed. */
 export function lacks(program: string): boolean {
   if (Bun.which(program) !== null) return false;
   process.stderr.write(`${program} is not installed: its tests are skipped.\n`);
   return true;
 }
 
-/** Runs a line of redis-cli or redis-benchmark at this node. */
+/** Runs a redis-cli or redis-benchmark command line against this node. */
 export function runAt(node: GroupNode, line: string, stdin = "") {
   const [program = "", ...words] = line.split(" ");
   const command = [program, "-h", "127.0.0.1", "-p", String(portOf(node))];

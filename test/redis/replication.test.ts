@@ -1,4 +1,4 @@
-/** What a Redis client can count on where there are several nodes, and when they fail. */
+/** The guarantees that Redis clients get in a replicated group, including during failures. */
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -9,7 +9,7 @@ const { nodes } = redisNodes();
 
 const numberIn = (reply: string) => Number(reply.split("\r\n")[1]);
 
-describe("at a follower that lags", () => {
+describe("on a lagging follower", () => {
   let leader: GroupNode;
   let follower: GroupNode;
 
@@ -41,7 +41,7 @@ describe("at a follower that lags", () => {
     expect((await wire.oneByOne(["WATCH listed", "KEYS listed"])).pop()).toContain("listed");
   });
 
-  test("WATCH notices that an absent key came and went, and no other key", async () => {
+  test("WATCH detects an absent key being set and deleted, and ignores other keys", async () => {
     using other = dial(leader);
     for (const node of [leader, follower]) {
       using wire = dial(node);
@@ -64,14 +64,16 @@ describe("at a follower that lags", () => {
     expect(await wire.ask("WAIT 2 100")).toBe(":1\r\n");
   });
 
-  test("a lock that is over can be taken", async () => {
+  test("an expired lock can be acquired", async () => {
     using wire = dial(follower);
     expect(await wire.ask("SET lock a NX PX 30")).toBe(OK);
-    await waitUntil(async () => (await wire.ask("EXISTS lock")) === ":0\r\n", { what: "its end" });
+    await waitUntil(async () => (await wire.ask("EXISTS lock")) === ":0\r\n", {
+      what: "the lock to expire",
+    });
     expect(await wire.oneByOne(["SET lock b NX", "SET lock c NX"])).toEqual([OK, "$-1\r\n"]);
   });
 
-  test("no more time is left than was given", async () => {
+  test("the remaining TTL never exceeds the TTL that was set", async () => {
     for (const node of [leader, follower]) {
       using wire = dial(node);
       for (let round = 0; round < (node === leader ? 20 : 2); round++) {
@@ -82,7 +84,7 @@ describe("at a follower that lags", () => {
     }
   });
 
-  test("without a leader a write is refused, and the connection stays", async () => {
+  test("without a leader a write is refused, and the connection stays open", async () => {
     leader.kill("SIGKILL");
     await leader.finished;
     using wire = dial(follower);
@@ -91,14 +93,14 @@ describe("at a follower that lags", () => {
   });
 });
 
-describe("in a group that heals itself", () => {
+describe("in a group with automatic failover", () => {
   let group: [GroupNode, GroupNode, GroupNode];
 
   beforeAll(async () => {
     group = await nodes.group({ WRITE_QUORUM: "1", FAILOVER_TIMEOUT: "1s" });
   });
 
-  test("INCR and WATCH at all nodes at once lose no step", async () => {
+  test("concurrent INCR and WATCH on all nodes lose no update", async () => {
     const count = async (node: GroupNode) => {
       using wire = dial(node);
       for (let step = 0; step < 20; step++) {
@@ -132,7 +134,7 @@ describe("in a group that heals itself", () => {
   });
 });
 
-test("a write that waits is answered as indeterminate, even by a node that stops", async () => {
+test("a pending write is answered as indeterminate, even by a node that is stopping", async () => {
   const { leader, follower } = await nodes.pair({ REPLICATION_TIMEOUT: "700ms" });
   using wire = dial(leader);
   using other = dial(leader);

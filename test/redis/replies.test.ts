@@ -1,4 +1,7 @@
-/** kvnode beside Redis. RECORD_REDIS=1 writes recorded.json anew, from redis-server 7.0. */
+/**
+ * Compares kvnode's replies with Redis's. RECORD_REDIS=1 regenerates recorded.json from
+ * redis-server 7.0.
+ */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
@@ -11,7 +14,7 @@ const { nodes, directory } = redisNodes();
 const RECORDED = `${import.meta.dir}/recorded.json`;
 const SEED = Number(process.env.REDIS_SEED ?? 1);
 const WAYS = ["oneByOne", "pipelined"] as const;
-const PLACES = ["leader", "follower", "leader on disk", "healing follower", "worker"] as const;
+const PLACES = ["leader", "follower", "leader on disk", "failover follower", "worker"] as const;
 const hasRedis =
   !lacks("redis-server") && Bun.spawnSync(["redis-server", "--version"]).stdout.includes("v=7.0.");
 const redisPort = freePort();
@@ -24,7 +27,7 @@ beforeAll(async () => {
     nodes.group(() => ({ DATA_DIR: directory(), WRITE_QUORUM: "2" })),
     nodes.cluster(directory(), {}),
   ]);
-  places = { ...pair, "leader on disk": first, "healing follower": second, worker: workers[0] };
+  places = { ...pair, "leader on disk": first, "failover follower": second, worker: workers[0] };
   if (!hasRedis) return;
   const words = ["--bind", "127.0.0.1", "--port", String(redisPort), "--save", ""];
   redis = startKvnode(words, { command: ["redis-server"], cwd: directory() });
@@ -37,7 +40,7 @@ async function play(port: number, lines: string[], protocol: number, way: (typeo
   using wire = new Wire(port);
   const hello = (await wire.ask(`HELLO ${protocol}`)).replace(/id\r\n:\d+|\$\d\r\n7\.0\.\d+/g, "…");
   const replies = await wire[way](lines);
-  // It waits until this node holds the last removal, which the next connection counts on.
+  // Waits until this node has the last delete, which the next connection depends on.
   await wire.ask("DBSIZE");
   return [hello, ...transcript(lines, replies)];
 }
@@ -62,7 +65,7 @@ test.skipIf(!hasRedis)("the recorded replies are those of Redis 7.0", async () =
 });
 
 describe.each([...PLACES])("a %s", (place) => {
-  test("gives the recorded replies, byte for byte", async () => {
+  test("returns the recorded replies, byte for byte", async () => {
     for (const way of WAYS) {
       expect(await playScript(portOf(places[place]), way)).toEqual(await Bun.file(RECORDED).json());
     }
@@ -78,7 +81,7 @@ describe.each([...PLACES])("a %s", (place) => {
   });
 });
 
-test("a SCAN in a MULTI shows the keys that are removed behind it, each on its page", async () => {
+test("a SCAN in a MULTI returns keys that later commands delete, on the right page", async () => {
   using wire = dial(places.follower);
   const pages: string[] = [];
   for (let cursor = "0"; pages.length === 0 || cursor !== "0"; ) {
@@ -92,7 +95,7 @@ test("a SCAN in a MULTI shows the keys that are removed behind it, each on its p
   await wire.ask("DEL p2 p4");
 });
 
-describe("over several partitions", () => {
+describe("across several partitions", () => {
   const keys = times(30, (index) => `spread${index}`);
   const sets = keys.map((key) => `SET ${key} ${key}`);
 
@@ -103,7 +106,7 @@ describe("over several partitions", () => {
     expect(await wire.ask(["EXISTS", ...keys])).toBe(":0\r\n");
   });
 
-  test("pipelines, MGET, EXISTS, DEL and WAIT go key by key", async () => {
+  test("pipelines, MGET, EXISTS, DEL and WAIT work key by key", async () => {
     using wire = dial(places.worker);
     expect(await wire.pipelined(sets)).toEqual(keys.map(() => OK));
     expect(await wire.ask("WAIT 2 20")).toBe(":1\r\n");
@@ -113,7 +116,7 @@ describe("over several partitions", () => {
   });
 });
 
-test.each([...PLACES])("POST /transact at a %s refuses rubbish", async (place) => {
+test.each([...PLACES])("POST /transact on a %s rejects invalid bodies", async (place) => {
   const key = "rubbish";
   const operations = [
     ...[null, { do: "put", key }, { do: "get", key: "" }, { do: "add", key, by: 0.5 }],

@@ -1,8 +1,8 @@
-/** A connection that shows replies as they came. Texts have a unit for each byte (Latin-1). */
+/** A Redis connection that returns raw replies. Strings have one character per byte (Latin-1). */
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 
-/** Words, or a line of them with a space between two. */
+/** A list of arguments, or a string of space-separated arguments. */
 export type Line = string | readonly string[];
 
 export const OK = "+OK\r\n";
@@ -33,7 +33,7 @@ export class Wire implements Disposable {
       this.#text += bytes.toString("latin1");
       this.#wake();
     });
-    // An error closes it, which readers see.
+    // An error closes the socket, which readers then detect.
     this.socket.on("error", () => {});
     this.socket.on("close", () => {
       this.#closed = true;
@@ -41,7 +41,7 @@ export class Wire implements Disposable {
     });
   }
 
-  /** Resolves when the system has taken all of it. */
+  /** Resolves when the OS has accepted all of the data. */
   send(text: string): Promise<unknown> {
     return new Promise((resolve) => this.socket.write(Buffer.from(text, "latin1"), resolve));
   }
@@ -64,7 +64,7 @@ export class Wire implements Disposable {
     return replies;
   }
 
-  /** The next one; empty where the connection has ended. */
+  /** Returns the next reply, or an empty string if the connection has closed. */
   async reply(): Promise<string> {
     await this.#until(() => this.#text.includes("\r\n"));
     let reply = this.#take(this.#text.indexOf("\r\n") + 2);
@@ -78,7 +78,7 @@ export class Wire implements Disposable {
     return reply;
   }
 
-  /** All that comes until the other end closes. */
+  /** Returns everything received until the other end closes. */
   async rest(): Promise<string> {
     await this.#until(() => false);
     return this.#take(this.#text.length);

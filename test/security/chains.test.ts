@@ -1,4 +1,4 @@
-/** Certificate chains made with openssl: each either works or gets a message that is true. */
+/** Certificate chains made with openssl. Each either works or gets an accurate error message. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -85,7 +85,7 @@ describe.skipIf(Bun.which("openssl") === null)("certificate chains", () => {
     for (const outcome of await Promise.all(outcomes)) expect(outcome).toContain(expected);
   });
 
-  test("a chain in reverse order is named as such", () => {
+  test("a chain in reverse order is reported as such", () => {
     const TLS_CERT = join(directory, "reversed.pem");
     writeFileSync(TLS_CERT, pem("team node"));
     const paths = { TLS_CERT, TLS_KEY: join(directory, "node.key") };

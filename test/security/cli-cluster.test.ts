@@ -37,7 +37,7 @@ function startCluster(flags: string) {
 }
 
 test.each(["--followers 1", "--partitioned --workers 2 --replicas 2 --partitions 2"])(
-  "%s is closed, and prints https and no secret",
+  "%s requires credentials, and prints https addresses but no secret",
   async (flags) => {
     await using cluster = startCluster(flags);
     await cluster.until("Ctrl-C");
@@ -51,7 +51,7 @@ test.each(["--followers 1", "--partitioned --workers 2 --replicas 2 --partitions
   },
 );
 
-test("the first port of --auto-failover admits only whom its nodes admit", async () => {
+test("the first port of --auto-failover applies the same access rules as its nodes", async () => {
   await using cluster = startCluster("--auto-failover");
   const { url, status, said, until } = cluster;
   await until("Ctrl-C");

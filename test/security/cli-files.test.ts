@@ -20,7 +20,7 @@ function place() {
   };
 }
 
-test.concurrent("tokens that are made at once all stand in a private file", async () => {
+test.concurrent("concurrently created tokens all end up in a private file", async () => {
   const { run, read, mode, path } = place();
   const ends = await Promise.all(
     [..."abcde"].map((name) => run(`token create ${name} --role read`)),
@@ -51,7 +51,7 @@ test.concurrent("revoking the last token leaves no empty file, which nodes ignor
   expect(read("tokens")).toBe(`${TOKENS_HEADING}\n`);
 });
 
-test.concurrent("a renewal keeps the authority and the hosts", async () => {
+test.concurrent("a renewal keeps the CA and the hosts", async () => {
   const { run, read, mode, path } = place();
   await run("certificates db1 10.0.0.7 --days 2");
   const [ca, first] = [read("certs/ca.pem"), new X509Certificate(read("certs/node.pem"))];

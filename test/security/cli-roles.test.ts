@@ -1,4 +1,4 @@
-/** The table of roles, held against the program's commands and against real nodes. */
+/** Checks the table of roles against the CLI's commands and against real nodes. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -40,7 +40,7 @@ beforeAll(async () => {
 });
 afterAll(() => nodes[Symbol.asyncDispose]());
 
-test("every command has one row, which its help and the docs repeat", () => {
+test("every command has one row, which matches its help and the docs", () => {
   const { commands } = commandLine();
   const listed = COMMAND_RULES.flatMap((rule) => rule.commands);
   expect(listed.toSorted()).toEqual(commands.map((each) => each.name()).toSorted());
@@ -97,7 +97,7 @@ test("a token with a prefix imports, exports and locks in a partitioned cluster"
   expect((await run("get app/a", at.controller)).stderr).toContain("is a controller");
 });
 
-test("a token with a prefix finds the leader from another name of a plain follower", async () => {
+test("a token with a prefix finds the leader through an alias of a follower", async () => {
   const follower = nodes.start({ ...credentials.access, ROLE: "follower" });
   await nodes.ready(nodes.start({ ...credentials.access, FOLLOWERS: follower.url }), follower);
   const url = follower.url.replace("127.0.0.1", "localhost");

@@ -1,4 +1,4 @@
-/** What the commands say where TLS or a token does not fit. */
+/** The CLI's error messages for TLS and token problems. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -25,7 +25,7 @@ const GOOD = {
 const run = (line: string, env = {}) =>
   runKvnode(line.split(" "), { cwd, env: { ...GOOD, ...env } });
 
-// Each in its own environment, as a container's health check runs.
+// Check each node from its own environment, as a container's health check would.
 beforeAll(async () => {
   for (const { env, url } of [plain, mutual, misnamed]) {
     const isReady = async () => (await runKvnode(["health", "--ready"], { env })).code === 0;
@@ -34,13 +34,13 @@ beforeAll(async () => {
 });
 afterAll(() => nodes[Symbol.asyncDispose]());
 
-test("health needs no authority for its own node, but for a named one", async () => {
+test("health needs no CA for its own node, but needs one for a node given by address", async () => {
   const env = { ...misnamed.env, TLS_CA: "" };
   expect(await runKvnode(["health"], { env })).toMatchObject({ code: 0 });
   expect(await runKvnode(["health", "--node", misnamed.url], { env })).toMatchObject({ code: 1 });
 });
 
-test("flags win over variables, and a token may come from a file", async () => {
+test("flags override environment variables, and a token can come from a file", async () => {
   writeFileSync(join(cwd, "token"), `\ufeff${token}\r\n`);
   const env = {
     KVNODE_TOKEN: "",
@@ -66,14 +66,14 @@ test.concurrent.each([
   ["one token and nothing else", 2, { KVNODE_TOKEN: `${token}\nx` }],
   ["not its contents", 2, { KVNODE_TOKEN: "", KVNODE_TOKEN_FILE: token }],
   ["the private key of KVNODE_CERT", 2, { KVNODE_CERT_KEY: theirs.tls.TLS_KEY }],
-])("a write is told: %s", async (words, code, env) => {
+])("a write fails with: %s", async (words, code, env) => {
   const end = await run("put a 1", env);
   expect(end.stderr).not.toContain(token);
   expect(end).toMatchObject({ code, stderr: expect.stringContaining(words) });
 });
 
-test("nobody waits for an expired certificate", async () => {
-  // A node would not start with it.
+test("--wait does not keep retrying an expired certificate", async () => {
+  // A real node would refuse to start with this certificate.
   const tls = ours.issue({ notAfter: new Date(Date.now() - 60_000) });
   using old = Bun.serve({ hostname: "127.0.0.1", port: 0, tls, fetch: () => Response.json({}) });
   expect((await run(`check --wait 10m --node ${old.url}`)).stderr).toContain("has expired");
@@ -87,7 +87,7 @@ test("a token for https does not follow a leader's address to plain HTTP", async
 });
 
 test.concurrent.each(["get a --token=", "status KVNODE_TOKEN=", "token revoke "])(
-  "a token behind %s is not repeated",
+  "a token after %s is not echoed",
   async (line) => {
     const { code, stderr } = await run(line + token);
     expect(code).toBe(2);

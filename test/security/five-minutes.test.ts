@@ -11,7 +11,7 @@ const directory = temporaryDirectories();
 const canRun = Bun.which("bash") !== null && Bun.which("curl") !== null;
 
 test.if(canRun)(
-  "five minutes lead to a closed group (needs bash and curl)",
+  "the five-minute guide yields a secured group (needs bash and curl)",
   async () => {
     const page = readFileSync(join(import.meta.dir, "../../docs/security.md"), "utf8");
     const [, block = ""] = /## In five minutes.*?```sh\n(.*?)```/s.exec(page) ?? [];

@@ -1,4 +1,4 @@
-/** Every route with every token, at real nodes with TLS, tokens and a secret. */
+/** Tests every route with every token, on real nodes with TLS, tokens and a secret. */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { RULES, ruleOf, rulesTable } from "../../src/http/access/rules.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
@@ -21,7 +21,7 @@ afterAll(() => nodes[Symbol.asyncDispose]());
 
 const REFUSALS = new Set(["unauthenticated", "forbidden"]);
 
-/** Who gets through, said a second time and in other words than the table's. */
+/** The expected access rules, written independently of the table in the source. */
 function admitted(call: string): readonly (Holder | undefined)[] {
   if (/^GET \/(health|ready)$/.test(call)) return [undefined, ...HOLDER_NAMES];
   if (/^POST \/(heartbeat|hold|watch|transact)$|\/peer$/.test(call)) return [];
@@ -41,11 +41,11 @@ test("docs/roles.md has the table of rules", async () => {
 });
 
 describe.each(["follower", "worker", "controller"] as const)("a %s", (kind) => {
-  test("lets through each call for those who may make it, and for nobody else", async () => {
+  test("allows each endpoint for exactly the permitted callers", async () => {
     const holders = [undefined, ...HOLDER_NAMES];
     const tries = RULES.map(async ({ method, path }) => {
       const call = `${method} ${path.replace("*", "app/k")}`;
-      // No call takes this body, so nothing changes.
+      // Every endpoint rejects this body, so nothing changes.
       const body = method === "GET" ? undefined : [];
       const answers = await Promise.all(
         holders.map((as) => nodes.ask(at[kind], call, { as, body })),
@@ -56,7 +56,7 @@ describe.each(["follower", "worker", "controller"] as const)("a %s", (kind) => {
     await Promise.all(tries);
   });
 
-  test("has a rule for each route, and says it in /swagger", async () => {
+  test("has a rule for each route, and documents it in /swagger", async () => {
     const { body } = await nodes.ask(at[kind], "GET /swagger/json", { as: "read" });
     expect(Object.keys(body.paths).length).toBeGreaterThan(10);
     for (const [path, operations] of Object.entries<object>(body.paths)) {
@@ -67,7 +67,7 @@ describe.each(["follower", "worker", "controller"] as const)("a %s", (kind) => {
     }
   });
 
-  test("names nodes with https, and no secret anywhere", async () => {
+  test("reports https addresses, and never a secret", async () => {
     const { text } = await nodes.ask(at[kind], "GET /status", { as: "read" });
     expect(text).toContain("https://127.0.0.1");
     const { tokens, access } = nodes.credentials;
@@ -78,7 +78,7 @@ describe.each(["follower", "worker", "controller"] as const)("a %s", (kind) => {
 });
 
 describe.each(["leader", "follower", "worker"] as const)(
-  "a token with a prefix at a %s",
+  "a token with a prefix on a %s",
   (kind) => {
     const ask = (call: string, body?: unknown, headers = {}) =>
       nodes.ask(at[kind], call, { as: "app", body, headers });
@@ -94,7 +94,7 @@ describe.each(["leader", "follower", "worker"] as const)(
       }
     });
 
-    test("gets no other key, however that is named", async () => {
+    test("can't access other keys, however they are specified", async () => {
       const item = { key: "secret", value: 1 };
       const edges = ["app", "app0", "APP/x", "app%252Fx", "%2Fapp/x", "app%5Cx", "app%EF%BC%8Fx"];
       const calls: [string, unknown?][] = [
@@ -132,7 +132,7 @@ describe.each(["leader", "follower", "worker"] as const)(
       expect((await ask("GET /")).text).not.toMatch(/\d keys/);
     });
 
-    test("lists its keys alone", async () => {
+    test("lists only its own keys", async () => {
       for (const query of ["", "?prefix=ap", "?after=a", "?prefix=app/m"]) {
         const { body } = await ask(`GET /kv${query}`);
         expect(body.items).toContainEqual(expect.objectContaining({ key: "app/mine" }));
@@ -140,7 +140,7 @@ describe.each(["leader", "follower", "worker"] as const)(
       }
     });
 
-    test("watches its keys alone, also of a batch", async () => {
+    test("watches only its own keys, even within a batch", async () => {
       const { body } = await nodes.open(at[kind], "GET /watch", { as: "app" });
       const batch = { do: [put("secret{a}", 1), put("app/{a}", `for ${kind}`)] };
       let [told, sent] = ["", false];
@@ -155,7 +155,7 @@ describe.each(["leader", "follower", "worker"] as const)(
       expect(told).not.toMatch(/"key":"(?!app\/)/);
     });
 
-    test("has idempotency keys of its own", async () => {
+    test("has its own idempotency keys", async () => {
       const [key, headers] = [`app/count-${kind}`, { "idempotency-key": kind }];
       const add = async (as: Holder) =>
         (await nodes.ask(at[kind], `PATCH /kv/${key}`, { as, headers, body: { add: 1 } })).body
@@ -171,7 +171,7 @@ describe.each(["leader", "follower", "worker"] as const)(
   },
 );
 
-test("a short Host header leads to no other call than was allowed", async () => {
+test("a short Host header can't bypass the access rules", async () => {
   for (const host of ["a", "ab", "abc", "a/kv", "a?"]) {
     const answer = await fetch(`${at.leader.url}/ui/dump`, {
       headers: { host, ...nodes.credentials.as("app") },
@@ -181,13 +181,13 @@ test("a short Host header leads to no other call than was allowed", async () => 
   }
 });
 
-test("addresses in values stay as they were written", async () => {
+test("addresses inside values are not rewritten", async () => {
   const value = "http://db1:5000";
   await nodes.ask(at.leader, "PUT /kv/url", { as: "write", body: { value } });
   expect((await nodes.ask(at.leader, "GET /status", { as: "read" })).body.data.url).toBe(value);
 });
 
-test("calls that are passed on keep the rights of their token", async () => {
+test("proxied requests keep the permissions of their token", async () => {
   const put = async (node: GroupNode, path: string, as: Holder) =>
     (await nodes.ask(node, `PUT /via/${path}`, { as, body: { value: 1 } })).status;
   expect(await put(at.follower, "leader/kv/app/a", "app")).toBe(200);
@@ -195,13 +195,13 @@ test("calls that are passed on keep the rights of their token", async () => {
   expect(await put(at.controller, "w2/kv/a", "write")).toBe(200);
 });
 
-test("workers back up and pull with the proof of the secret", async () => {
+test("workers authenticate with the secret for backups and pulls", async () => {
   expect((await nodes.ask(at.worker, "GET /backup", { as: "read" })).text).toContain("sha256");
   const pulled = await nodes.ask(at.worker, "POST /pull", { as: "admin", body: { source: "w2" } });
   expect(pulled.body.success).toBe(true);
 });
 
-test("the audit line says who, from where, what and the outcome", async () => {
+test("the audit line has the caller, address, request and outcome", async () => {
   await nodes.ask(at.leader, "PATCH /config", { as: "write", body: { writeQuorum: 0 } });
   await nodes.ask(at.leader, "POST /admin/set_quorum", { as: "admin", body: { quorum: 9 } });
   await nodes.ask(at.leader, "PATCH /config", { as: "admin", body: { writeQuorum: 2 } });

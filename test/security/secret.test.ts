@@ -1,4 +1,4 @@
-/** PEER_SECRET at real nodes: strangers, recordings, relays, and a change node by node. */
+/** PEER_SECRET on real nodes: unknown peers, replays, relays and a rolling change. */
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
@@ -30,7 +30,7 @@ async function startFollower(env: Record<string, string>): Promise<GroupNode> {
   return follower;
 }
 
-/** Passes connections on to a node, and records what they send. */
+/** Relays connections to a node, and records what they send. */
 function relay(port: number, to: GroupNode) {
   const sent: Buffer[] = [];
   const server = createServer((near) => {
@@ -42,7 +42,7 @@ function relay(port: number, to: GroupNode) {
   return { sent, [Symbol.dispose]: () => void server.close() };
 }
 
-/** The statuses that requests get, one after the other on one connection. */
+/** Sends the requests in order on one connection, and returns their status codes. */
 async function statusesOf(node: GroupNode, requests: readonly (Buffer | string)[]) {
   const socket = connect(Number(node.env.PORT), "127.0.0.1");
   const statuses: number[] = [];
@@ -54,7 +54,7 @@ async function statusesOf(node: GroupNode, requests: readonly (Buffer | string)[
   return statuses;
 }
 
-test("a stranger learns nothing from the calls of nodes; clients need no secret", async () => {
+test("node endpoints reveal nothing without the secret, and clients need no secret", async () => {
   const { controller, workers } = await nodes.cluster(makeDirectory(), { PEER_SECRET });
   const [worker] = workers;
   const body = { id: "w9", address: "http://127.0.0.1:1", source: "w2" };
@@ -69,7 +69,7 @@ test("a stranger learns nothing from the calls of nodes; clients need no secret"
   expect(new Set(answers.map(({ text }) => text)).size).toBe(1);
   expect(await statusesOf(worker, [openingRequest()])).toEqual([401]);
   for (const each of workers) {
-    // Where the mark counted, those that do not lead would refuse.
+    // If the header were trusted, workers other than the primary would reject the write.
     const asking = { body: { value: 1 }, headers: { "x-kvnode-forwarded": "w2" } };
     expect((await nodes.ask(each, "PUT /kv/a", asking)).status).toBe(200);
   }
@@ -77,7 +77,7 @@ test("a stranger learns nothing from the calls of nodes; clients need no secret"
   await untilLogged(wrong, "no PEER_SECRET in common");
 });
 
-test("both ends have to prove it", async () => {
+test("both ends must prove the secret", async () => {
   const [none, other] = await Promise.all([startFollower({}), startFollower({ PEER_SECRET: "x" })]);
   let links = 0;
   using mirror = Bun.serve({
@@ -98,7 +98,7 @@ test("both ends have to prove it", async () => {
   ]);
 });
 
-test("a recording has no secret in it, and opens no link", async () => {
+test("a recorded handshake contains no secret, and can't open a link", async () => {
   const port = freePort();
   const follower = await startFollower({ PEER_SECRET, ADDRESS: `127.0.0.1:${port}` });
   using recorder = relay(port, follower);
@@ -142,7 +142,7 @@ test("a running group gets TLS, a secret, another secret and tokens, node by nod
       await node.finished;
       group[index] = nodes.start({ ...plain[index], ...step });
       await nodes.ready(...group);
-      await waitUntil(isWhole, { what: "the group to be whole" });
+      await waitUntil(isWhole, { what: "all members to be connected" });
       for (const each of group) {
         const { body } = await nodes.ask(each, "PATCH /kv/n", { as: "write", body: { add: 1 } });
         expect(body).toMatchObject({ value: ++count });

@@ -1,4 +1,4 @@
-/** TLS at real nodes: renewal under load, client certificates, and what does not fit. */
+/** TLS on real nodes: renewal under load, client certificates, and invalid setups. */
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
@@ -22,7 +22,7 @@ beforeEach(() => {
 });
 afterEach(() => nodes[Symbol.asyncDispose]());
 
-/** A connection that never sends a request twice, and the name in the certificate that it met. */
+/** Opens a connection that never retries, and returns it with the name in its certificate. */
 async function connect(url: string) {
   const socket = await connectTo(url, AbortSignal.timeout(10_000), {
     ca: credentials.authority.cert,
@@ -48,7 +48,7 @@ test.skipIf(process.platform !== "linux")(
       met.map(async (_, writer) => {
         while (!stopped) {
           const { name, connection } = await connect(follower.url);
-          // Every second writer keeps its connection for as long as it may.
+          // Every other writer keeps its connection open for as long as possible.
           do {
             expect(await connection.exchange(put, 10_000)).toMatchObject({ status: 200 });
             met[writer] = name;
@@ -60,7 +60,7 @@ test.skipIf(process.platform !== "linux")(
     for (const name of ["second", "third", "fourth"]) {
       credentials.renew({ name });
       const all = waitUntil(() => met.every((one) => one === name), {
-        what: `all to meet ${name}`,
+        what: `all writers to see ${name}`,
       });
       await Promise.race([all, writers]);
     }
@@ -73,7 +73,7 @@ test.skipIf(process.platform !== "linux")(
   },
 );
 
-test("files that do not fit change nothing at a running node, and stop a start", async () => {
+test("invalid files are ignored by a running node, and prevent a node from starting", async () => {
   const node = nodes.start(credentials.tls);
   await nodes.ready(node);
   const { TLS_CERT, TLS_KEY } = credentials.tls;
@@ -94,12 +94,12 @@ test("files that do not fit change nothing at a running node, and stop a start",
   await untilLogged(node, "certificate.expiring");
 });
 
-test("a node says why it does not trust another, and sends it nothing", async () => {
+test("a node logs why it does not trust a peer, and sends it nothing", async () => {
   const others = {
     "has expired": { tls: credentials.issue(EXPIRED) },
     "is not for the name 127.0.0.1": { tls: credentials.issue({ hosts: ["db9"] }) },
     "is signed by an unknown CA": { tls: new Credentials(makeDirectory()).issue() },
-    "speaks plain HTTP": {},
+    "uses plain HTTP": {},
   };
   let requests = 0;
   const fetch = () => new Response(String(++requests));
@@ -114,7 +114,7 @@ test("a node says why it does not trust another, and sends it nothing", async ()
   expect(requests).toBe(0);
 });
 
-test("a leader and a worker without TLS say that the other one speaks it", async () => {
+test("a leader and a worker without TLS report that the peer uses TLS", async () => {
   const other = nodes.start({ ...credentials.tls, ROLE: "follower" });
   await untilLogged(other, "node.started");
   const { host } = new URL(other.url);
@@ -123,7 +123,7 @@ test("a leader and a worker without TLS say that the other one speaks it", async
   }
 });
 
-test("with TLS_CLIENT_CA only clients with a certificate and nodes get in", async () => {
+test("with TLS_CLIENT_CA only nodes and clients with a certificate can connect", async () => {
   const clients = new Credentials(makeDirectory());
   const env = { ...credentials.tls, TLS_CLIENT_CA: clients.tls.TLS_CA };
   const follower = nodes.start({ ...env, ROLE: "follower" });

@@ -1,4 +1,4 @@
-/** Tokens at a real node: how they may come, and a file that changes. */
+/** Tokens on a real node: how clients present them, and reloading the tokens file. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { Credentials } from "../support/credentials.ts";
@@ -23,13 +23,13 @@ afterAll(() => nodes[Symbol.asyncDispose]());
 const put = async (headers: Record<string, string>, query = "") =>
   (await nodes.ask(node, `PUT /kv/a${query}`, { headers, body: { value: 1 } })).status;
 
-test("a token comes as Bearer or as Basic's password, in any case of letters", async () => {
+test("a token works as Bearer or Basic password, with a case-insensitive scheme", async () => {
   expect(await put({ AUTHORIZATION: `bEaReR  ${token}` })).toBe(200);
   expect(await put({ authorization: `Basic ${btoa(`anybody:${token}`)}` })).toBe(200);
   expect(await put({ authorization: `basic ${btoa(`:${token}`)}` })).toBe(200);
 });
 
-test("nothing else stands for a token", async () => {
+test("nothing else is accepted as a token", async () => {
   const [hash] = /sha256:\w+/.exec(readFileSync(TOKENS_FILE, "utf8")) ?? [];
   const wrong = [token, "Bearer", `Bearer ${hash}`, `Bearer ${token}x`, `Basic ${token}`];
   const statuses = await Promise.all([
@@ -46,7 +46,7 @@ test("nothing else stands for a token", async () => {
   expect(node.stdout()).not.toContain(token);
 });
 
-test("another site's page gets nothing with a person's password", async () => {
+test("a cross-site page can't use the browser's saved password", async () => {
   const headers = { authorization: `Basic ${btoa(`:${token}`)}`, "sec-fetch-site": "cross-site" };
   const followed = { ...headers, "sec-fetch-dest": "document" };
   expect([await put(headers), await put(followed)]).toEqual([403, 403]);
@@ -54,13 +54,13 @@ test("another site's page gets nothing with a person's password", async () => {
   expect((await nodes.ask(node, "GET /", { headers: followed })).status).toBe(200);
 });
 
-test("without a secret the start says once that /peer is open", () => {
+test("without a secret the node warns once at startup that /peer is open", () => {
   expect(logged(node, "access.open")).toMatchObject([{ reason: expect.stringContaining("/peer") }]);
 });
 
-test("of a half-written file the last good state holds", async () => {
+test("the last valid tokens stay in effect while the file is half written", async () => {
   writeFileSync(TOKENS_FILE, readFileSync(TOKENS_FILE).subarray(0, 100));
-  await untilLogged(node, "line 2 must end in sha256");
+  await untilLogged(node, "line 2 must end with sha256");
   writeFileSync(TOKENS_FILE, "");
   await untilLogged(node, "it is empty");
   expect(await put(credentials.as("write"))).toBe(200);
@@ -75,11 +75,11 @@ test("a revoked token is refused, and its watch ends", async () => {
   await untilLogged(node, '"asked":{"added":[],"removed":["write (write)"]}');
 });
 
-test("where there never was a good file nobody gets in, until there is one", async () => {
+test("all clients are rejected until a valid file has been loaded", async () => {
   rmSync(TOKENS_FILE);
   const alone = nodes.start({ TOKENS_FILE });
   await nodes.ready(alone);
-  await untilLogged(alone, "nobody gets in");
+  await untilLogged(alone, "all clients are rejected");
   expect((await nodes.ask(alone, "GET /kv", { as: "admin" })).status).toBe(401);
   expect((await nodes.ask(alone, "GET /kv")).status).toBe(401);
   credentials.admit(["admin"]);

@@ -55,13 +55,13 @@ describe("a key's hash tag", () => {
     expect(place(key)).toBe(partitionOf(placedAs, 65_536));
   });
 
-  test("counts for nothing in clusters that began without", () => {
+  test("is ignored in clusters created without hash tags", () => {
     expect(place("{user7}/cart", false)).toBe(partitionOf("{user7}/cart", 65_536));
   });
 });
 
 describe("Candidates", () => {
-  test("gives the best by score, best first, as sorting all would", () => {
+  test("returns the highest scores first, as a full sort would", () => {
     fc.assert(
       fc.property(fc.nat(100_000), fc.integer({ min: 1, max: 40 }), (partition, count) => {
         const sorted = workers(count)
@@ -89,7 +89,7 @@ describe("Candidates", () => {
     }
   });
 
-  test("copies and primaries are spread as evenly as by chance", () => {
+  test("replicas and primaries are spread as evenly as by random placement", () => {
     const copies = new Array<number>(20).fill(0);
     const primaries = new Array<number>(20).fill(0);
     for (const slots of place(20, 20_000, 3)) {
@@ -102,7 +102,7 @@ describe("Candidates", () => {
     expect(Math.max(...primaries) / 1_000).toBeLessThan(1.12);
   });
 
-  test("a fifth worker takes a fifth of the copies, and nothing else moves", () => {
+  test("a fifth worker takes a fifth of the replicas, and nothing else moves", () => {
     const before = place(4, 1_000, 3);
     const after = place(5, 1_000, 3);
     let moved = 0;

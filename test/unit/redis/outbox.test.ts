@@ -22,7 +22,7 @@ function connection() {
   return { state, outbox };
 }
 
-test("each of two connections gets its own bytes in order, however few its socket takes", () => {
+test("two connections each get their own bytes in order, even with partial writes", () => {
   const property = fc.property(fc.array(turn), (turns) => {
     const [first, second] = [connection(), connection()];
     for (const { isFirst, replies, room } of turns) {

@@ -4,7 +4,7 @@ import { Parser, ProtocolError } from "../../../src/redis/parser.ts";
 import { encode } from "../../redis/wire.ts";
 
 const LARGE = "x".repeat(20_000);
-/** How many bytes come, and how many commands are taken before more do. */
+/** Pairs of a chunk size and the number of commands to take before the next chunk. */
 const cuts = fc.array(fc.tuple(fc.oneof(fc.nat(5), fc.nat(40), fc.nat(9_000)), fc.nat(2)), {
   size: "medium",
 });
@@ -25,7 +25,7 @@ function parse(text: string, steps: readonly (readonly [number, number])[]): unk
   return read;
 }
 
-test("commands come out as they went in, however their bytes are cut", () => {
+test("commands are parsed correctly however the input is split", () => {
   const word = fc.string({ unit: fc.constantFrom(..."\r\n*$1a\xff\0") });
   const command = fc.oneof(
     fc.array(word, { minLength: 1 }).map((words) => [encode(words), words]),
@@ -39,7 +39,7 @@ test("commands come out as they went in, however their bytes are cut", () => {
   fc.assert(property, { numRuns: 300 });
 });
 
-test("rubbish is read the same byte by byte as in one piece", () => {
+test("invalid input gives the same result byte by byte as in one chunk", () => {
   const unit = fc.constantFrom("*1", "*1\r\n", "$1", "\r\n", ...'\r\n*$0-a "');
   const property = fc.property(fc.string({ unit }), (text) => {
     const byteByByte = Array.from(text, () => [1, 1] as const);
@@ -48,6 +48,6 @@ test("rubbish is read the same byte by byte as in one piece", () => {
   fc.assert(property, { numRuns: 5_000, examples: [["*1\ra$1\r\na\r\n"]] });
 });
 
-test("a line without an end is not kept for ever", () => {
+test("an unterminated line is not buffered forever", () => {
   expect(parse(LARGE.repeat(4), [])).toEqual(["ERR Protocol error: too big inline request"]);
 });

@@ -1,4 +1,4 @@
-/** The quick way to GET's reply beside the general one. */
+/** Compares the fast path for GET replies with the general path. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { toBytes } from "../../../src/base/value-bytes.ts";
@@ -15,14 +15,14 @@ function quickReply(value: string | undefined): string | undefined {
   return stored && storedBulk(stored)?.toString();
 }
 
-test("a plain text of up to 512 bytes goes the quick way", () => {
+test("a plain string of up to 512 bytes takes the fast path", () => {
   for (let length = 0; length <= 512; length++) {
     const text = "x".repeat(length);
     expect(quickReply(`"${text}"`)).toBe(`$${length}\r\n${text}\r\n`);
   }
 });
 
-test("any JSON has the same reply both ways, or none the quick way", () => {
+test("the fast path either declines a JSON value or gives the same reply", () => {
   const texts = fc.string({ size: "large" }).map((text) => JSON.stringify(text));
   const property = fc.property(fc.oneof(texts, fc.json({ stringUnit: "binary" })), (value) => {
     expect([bulk(toBytes(value, undefined)), undefined]).toContain(quickReply(value));
@@ -31,10 +31,10 @@ test("any JSON has the same reply both ways, or none the quick way", () => {
 });
 
 test.each([
-  ["a removed value", undefined],
-  ["one that ends", seal("1", { expiresAtMs: 5 })],
+  ["a deleted value", undefined],
+  ["a value with a TTL", seal("1", { expiresAtMs: 5 })],
   ["raw bytes", seal('"/w=="', { raw: true })],
-  ["a long one", "1".repeat(1_000)],
-])("the general way is left %s", (_, value) => {
+  ["a long value", "1".repeat(1_000)],
+])("the general path handles %s", (_, value) => {
   expect(quickReply(value)).toBeUndefined();
 });

@@ -1,4 +1,4 @@
-/** The parts of src/security that need no process. */
+/** The parts of src/security that can be tested without a process. */
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -29,12 +29,12 @@ describe("a tokens file", () => {
     ["a read * kvn_abc", "not with the token itself"],
     [`a read * ${hash}\nb admin * ${hash}`, "line 2 repeats the name or hash"],
     [Buffer.from(`a read * ${hash}`, "utf16le").toString(), "save the file as UTF-8"],
-  ])("is refused (%#)", (text, sentence) => {
+  ])("is rejected (%#)", (text, sentence) => {
     expect(() => parseTokens(text)).toThrow(sentence);
   });
 });
 
-test("wrong tries wait longer and longer, by address, and only so many at once", () => {
+test("delays after failures grow per address, and only a limited number wait at once", () => {
   const waits: number[] = [];
   const after: Clock["after"] = (ms) => {
     waits.push(ms);
@@ -57,7 +57,7 @@ describe("a handshake", () => {
     return { time, peers, words, request: `1 ${mac(derive("s", "requests", said), "1")}` };
   }
 
-  test("and each request behind it count once, on their own connection", async () => {
+  test("and each later request are valid once, and only on their own connection", async () => {
     const { peers, words, request } = begin();
     await expect(peers.admit("there", words)).rejects.toThrow("PEER_SECRET");
     await peers.admit("here", words);
@@ -66,7 +66,7 @@ describe("a handshake", () => {
     await expect(peers.admit("here", words)).rejects.toThrow("PEER_SECRET");
   });
 
-  test("counts neither late, nor when it was carried from plain text into TLS", async () => {
+  test("is rejected if it is late, or was relayed from plain text into TLS", async () => {
     const [late, carried] = [begin(), begin(true)];
     late.time.ms += 10_000;
     for (const { peers, words } of [late, carried]) {
@@ -81,7 +81,7 @@ test.each([
   ["0.0.0.0", "http://localhost:5001", false],
   ["127.0.0.2", "http://127.0.0.3:5000", false],
   ["0.0.0.0", "rubbish", false],
-])("a node at %s:5000 behind db1:80 is meant by %s: %p", async (host, target, is) => {
+])("a node on %s:5000 behind db1:80 recognizes %s as its address: %p", async (host, target, is) => {
   expect(await isOwnAddress({ address: "http://db1:80", host, port: 5000 }, target)).toBe(is);
 });
 
@@ -95,12 +95,12 @@ describe("settings", () => {
     [{ TLS_CERT: "a" }, "TLS_KEY is missing"],
     [{ TLS_CLIENT_CA: "a" }, "TLS_CERT is missing"],
     [{ TLS_CERT: "a", TLS_KEY: "b", FOLLOWERS: "a:1" }, "TLS_CA is missing"],
-  ])("%j are refused without a secret being repeated", (env, sentence) => {
+  ])("%j are rejected without echoing a secret", (env, sentence) => {
     expect(() => readSettings({ env })).toThrow(sentence);
     expect(() => readSettings({ env })).not.toThrow("hush");
   });
 
-  test("take the secret from a file as editors save it", () => {
+  test("read the secret from a file as editors save it", () => {
     const PEER_SECRET_FILE = join(makeDirectory(), "secret");
     writeFileSync(PEER_SECRET_FILE, "\ufeffnew #1, old\r\n");
     const { settings, described } = readSettings({ env: { PEER_SECRET_FILE } });
@@ -108,7 +108,7 @@ describe("settings", () => {
     expect(described.PEER_SECRET).toBe("set");
   });
 
-  test("leave a node open to all only beyond this machine", () => {
+  test("report open access only if the node listens beyond localhost", () => {
     const open = (HOST: string) => securityWarnings(readSettings({ env: { HOST } }).settings);
     expect(open("0.0.0.0")).toEqual([expect.stringContaining("open to anyone")]);
     expect(open("127.0.0.1")).toEqual([]);
