@@ -114,6 +114,6 @@ export function keepsOtherData(
   return (
     `${id} has data from cluster ${clusterId}, but this controller ${controller}: start the ` +
     `controller with the DATA_DIR of ${clusterId}, or set CONTROLLER on ${id} to that ` +
-    `cluster's controller. Do not delete the data on ${id}, which keeps serving it.`
+    `cluster's controller. Keep the data on ${id}, which continues to serve it.`
   );
 }

@@ -324,24 +324,21 @@ describe("malformed HTTP does no harm:", () => {
     ["random bytes", crypto.getRandomValues(new Uint8Array(4096))],
     ["zeros", new Uint8Array(1000)],
     ["a truncated frame", new Uint8Array([1, 255, 255, 255, 255, 255, 255, 255, 255, 1])],
-  ])(
-    "a WebSocket that sends %s to the peer route is disconnected",
-    async (_what, rubbish) => {
-      for (const node of [leader, follower]) {
-        const socket = new WebSocket(`${node.url.replace("http", "ws")}/peer`);
-        let closed = false;
-        socket.onclose = () => {
-          closed = true;
-        };
-        socket.onerror = () => {};
-        await waitUntil(() => closed || socket.readyState === WebSocket.OPEN, {
-          what: "the peer route to answer",
-        });
-        socket.send(rubbish);
-        await waitUntil(() => closed, { what: `${node.id} to close the link` });
-      }
-    },
-  );
+  ])("a WebSocket that sends %s to the peer route is disconnected", async (_what, rubbish) => {
+    for (const node of [leader, follower]) {
+      const socket = new WebSocket(`${node.url.replace("http", "ws")}/peer`);
+      let closed = false;
+      socket.onclose = () => {
+        closed = true;
+      };
+      socket.onerror = () => {};
+      await waitUntil(() => closed || socket.readyState === WebSocket.OPEN, {
+        what: "the peer route to answer",
+      });
+      socket.send(rubbish);
+      await waitUntil(() => closed, { what: `${node.id} to close the link` });
+    }
+  });
 
   test("a plain request to the peer route", async () => {
     const answer = await call("GET", `${leader.url}/peer`);

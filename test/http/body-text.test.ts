@@ -7,14 +7,11 @@ import { kvErrorOf } from "../support/kv-error.ts";
 
 const PLAIN = ['""', '"a"', '"a b~!"', '":}"', '"{1e999}"', '"12345678901234567890"'];
 
-test.each(PLAIN)(
-  "a plain string is read the same in any body format: %s",
-  (value) => {
-    for (const body of [`{"value":${value}}`, `{"value": ${value}}`, ` { "value" : ${value} } `]) {
-      expect(valueOfBody(body, 100)).toBe(value);
-    }
-  },
-);
+test.each(PLAIN)("a plain string is read the same in any body format: %s", (value) => {
+  for (const body of [`{"value":${value}}`, `{"value": ${value}}`, ` { "value" : ${value} } `]) {
+    expect(valueOfBody(body, 100)).toBe(value);
+  }
+});
 
 const NOT_PLAIN = ['"a"b"', '"a\\"', '"a\n"', '"a","value":"b"', '"\\x"', '"'];
 

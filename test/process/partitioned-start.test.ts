@@ -118,7 +118,7 @@ describe("a running cluster", () => {
     const back = startNode(second.env);
     const advice = await refusalOf(back);
     expect(advice).toContain("start the controller with the DATA_DIR of");
-    expect(advice).toContain("Leave the data of w2 as it is");
+    expect(advice).toContain("Keep the data on w2");
     expect(advice).not.toMatch(/empty|delete|remove/);
     const status = await runKvnode(["status", "--node", blank.url]);
     expect(status.stdout).toContain(`w2 is refused: ${advice}`);

@@ -36,18 +36,15 @@ test("no command runs without a token", async () => {
   expect(await wire.ask(`HELLO 3 AUTH default ${tokens.read}`)).toStartWith("%7");
 });
 
-test.each(HOLDER_NAMES)(
-  "the token %s can run only its permitted commands",
-  async (holder) => {
-    using wire = await dialAs(holder);
-    const replies = await wire.pipelined(LINES);
-    const forbidden = LINES.filter((line) => {
-      if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
-      return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
-    });
-    expect(LINES.filter((_, at) => replies[at]?.startsWith("-NOPERM "))).toEqual(forbidden);
-  },
-);
+test.each(HOLDER_NAMES)("the token %s can run only its permitted commands", async (holder) => {
+  using wire = await dialAs(holder);
+  const replies = await wire.pipelined(LINES);
+  const forbidden = LINES.filter((line) => {
+    if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
+    return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
+  });
+  expect(LINES.filter((_, at) => replies[at]?.startsWith("-NOPERM "))).toEqual(forbidden);
+});
 
 test("a token with a prefix sees and changes only its own keys", async () => {
   using admin = await dialAs("admin");

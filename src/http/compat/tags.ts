@@ -2,7 +2,10 @@
 
 export const COMPAT_TAGS = {
   setGet: compatTag("/set, /get", "`POST /set` and `GET /get/{key}`, which report `success`"),
-  writeRead: compatTag("/write, /read", "`POST /write` and `GET /read?key=`, with integer versions"),
+  writeRead: compatTag(
+    "/write, /read",
+    "`POST /write` and `GET /read?key=`, with integer versions",
+  ),
   putAdmin: compatTag(
     "/put, /admin",
     "`PUT /put/{key}`, `POST /admin/set_quorum` and `GET /admin/store`",
