@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { createSeededRandom, randomBelow } from "../../src/base/random.ts";
 import { checkLinearizable } from "../../src/linearizability/check.ts";
 import type { Operation, OperationOutcome } from "../../src/linearizability/history.ts";
+import { byTier } from "../support/tier.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";
 
@@ -163,8 +164,12 @@ describe("the checker", () => {
       found[expected ? "linearizable" : "not"] += 1;
       expect(checkLinearizable(history).linearizable).toBe(expected);
     };
-    fc.assert(fc.property(fc.array(anyOperation, { maxLength: 7 }), agree), { numRuns: 6_000 });
-    fc.assert(fc.property(nearlyLinearizable, agree), { numRuns: 6_000 });
+    fc.assert(fc.property(fc.array(anyOperation, { maxLength: 7 }), agree), {
+      numRuns: byTier({ quick: 1_000, all: 6_000 }),
+    });
+    fc.assert(fc.property(nearlyLinearizable, agree), {
+      numRuns: byTier({ quick: 1_000, all: 6_000 }),
+    });
     expect(found.linearizable).toBeGreaterThan(3_000);
     expect(found.not).toBeGreaterThan(3_000);
   }, 30_000);
@@ -205,16 +210,17 @@ const nearlyLinearizable: fc.Arbitrary<Operation[]> = fc
 
 describe("a long history of a real register", () => {
   const LONG = { clients: 30, operations: 5_000 };
-  /** Generous: a quarter of a second where nobody else works. */
+  /** CPU time, so that machine load does not matter. A check needs about 250 ms. */
   const LIMIT_MS = 5_000;
+  const cpuMsSince = (before: NodeJS.CpuUsage) => process.cpuUsage(before).user / 1000;
 
   for (const [what, values] of Object.entries({ unique: undefined, few: 3, many: 10 })) {
     test(`is found linearizable quickly (30 clients, 5,000 operations, ${what} values)`, () => {
       for (let seed = 1; seed <= 3; seed++) {
         const history = simulateRegister({ random: createSeededRandom(seed), ...LONG, values });
-        const startedAtMs = performance.now();
+        const before = process.cpuUsage();
         expect(checkLinearizable(history)).toEqual({ linearizable: true });
-        expect(performance.now() - startedAtMs).toBeLessThan(LIMIT_MS);
+        expect(cpuMsSince(before)).toBeLessThan(LIMIT_MS);
       }
     }, 30_000);
   }
@@ -226,10 +232,10 @@ describe("a long history of a real register", () => {
       const reads = history.filter(({ kind, outcome }) => kind === "read" && outcome === "ok");
       const changed = reads[500 + randomBelow(random, reads.length - 500)] as Operation;
       const culprit = { ...changed, value: (reads[100] as Operation).value };
-      const startedAtMs = performance.now();
+      const before = process.cpuUsage();
       const verdict = checkLinearizable(history.map((each) => (each === changed ? culprit : each)));
       expect(verdict).toMatchObject({ linearizable: false, culprit });
-      expect(performance.now() - startedAtMs).toBeLessThan(LIMIT_MS);
+      expect(cpuMsSince(before)).toBeLessThan(LIMIT_MS);
     }
   }, 30_000);
 });

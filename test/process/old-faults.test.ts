@@ -56,10 +56,11 @@ async function load(
 async function meanMs(group: Group, writeQuorum: number, writes: number): Promise<number> {
   await configure(group, { writeQuorum });
   const startedAtMs = performance.now();
-  for (let write = 0; write < writes; write++) {
+  const latencies = Array.from({ length: writes }, async (_, write) => {
     expect((await put(group.leader, `key-${write % 10}`, write)).status).toBe(200);
-  }
-  return (performance.now() - startedAtMs) / writes;
+    return performance.now() - startedAtMs;
+  });
+  return (await Promise.all(latencies)).reduce((sum, ms) => sum + ms) / writes;
 }
 
 describe("the reports' old faults", () => {
@@ -75,8 +76,8 @@ describe("the reports' old faults", () => {
   afterAll(() => group.stop());
 
   test("000, 001: quorum 1 is clearly faster than quorum 5", async () => {
-    // Long delays, so that a busy machine does not matter: theory says 10.8 and 50.8 ms.
-    await configure(group, { minDelay: "1ms", maxDelay: "60ms" });
+    // Long delays, so that a busy machine does not matter: theory says 68 and 334 ms.
+    await configure(group, { minDelay: "1ms", maxDelay: "400ms" });
     const sums = new Map([1, 5].map((quorum) => [quorum, 0]));
     for (let round = 0; round < 4; round++) {
       for (const [quorum, sum] of sums) sums.set(quorum, sum + (await meanMs(group, quorum, 8)));

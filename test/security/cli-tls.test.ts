@@ -51,7 +51,7 @@ test("flags override environment variables, and a token can come from a file", a
   expect(await run("put a 1 --ca ca.pem --key node.key", env)).toMatchObject({ code: 0 });
 });
 
-test.concurrent.each([
+test.each([
   ["unknown CA", 3, { KVNODE_URL: misnamed.url }],
   ["not for the name", 3, { KVNODE_URL: misnamed.url, KVNODE_CA: theirs.tls.TLS_CA }],
   ["requires a client certificate", 3, { KVNODE_CERT: "" }],

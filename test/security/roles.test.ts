@@ -43,7 +43,7 @@ test("docs/roles.md has the table of rules", async () => {
 describe.each(["follower", "worker", "controller"] as const)("a %s", (kind) => {
   test("allows each endpoint for exactly the permitted callers", async () => {
     const holders = [undefined, ...HOLDER_NAMES];
-    const tries = RULES.map(async ({ method, path }) => {
+    for (const { method, path } of RULES) {
       const call = `${method} ${path.replace("*", "app/k")}`;
       // Every endpoint rejects this body, so nothing changes.
       const body = method === "GET" ? undefined : [];
@@ -52,8 +52,7 @@ describe.each(["follower", "worker", "controller"] as const)("a %s", (kind) => {
       );
       const through = holders.filter((_, index) => !REFUSALS.has(answers[index]!.body.error));
       expect({ call, through }).toEqual({ call, through: [...admitted(call)] });
-    });
-    await Promise.all(tries);
+    }
   });
 
   test("has a rule for each route, and documents it in /swagger", async () => {

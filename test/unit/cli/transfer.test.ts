@@ -5,6 +5,7 @@ import { FORMS } from "../../../src/cli/transfer/forms.ts";
 import type { StoredEntry } from "../../../src/cli/transfer/put-text.ts";
 import { writeEntries } from "../../../src/cli/transfer/write-entries.ts";
 import { importFiles } from "../../support/import-files.ts";
+import { byTier } from "../../support/tier.ts";
 
 const { read } = importFiles();
 
@@ -41,6 +42,6 @@ test.each([...FORMS])("an export as %s is imported as the same store", async (fo
       const content = [...writeEntries(form, store)].join("");
       expect(await read(`store.${form}`, content)).toEqual(store);
     }),
-    { numRuns: 300 },
+    { numRuns: byTier({ quick: 100, all: 300 }) },
   );
 });

@@ -1,6 +1,7 @@
 /** Whatever happens to workers and heartbeats: decisions keep their rules, calm brings order. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { byTier } from "../../support/tier.ts";
 import { ModelWorld, WORLD_STEPS, type WorldStep } from "./model-world.ts";
 
 const OFTEN = ["round", "round", "beat", "turn", "write", "pass"] as const;
@@ -44,7 +45,7 @@ describe("plan", () => {
           world.calm();
           expectIdeal(world);
         }),
-        { numRuns: 200 },
+        { numRuns: byTier({ quick: 25, all: 200 }) },
       );
     }, 120_000);
   }

@@ -1,6 +1,7 @@
 /** A leader and its followers under random schedules; group-world.ts says what is checked. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { byTier } from "../../support/tier.ts";
 import { GroupWorld, type Sabotage } from "./group-world.ts";
 
 const FOLLOWERS = 3;
@@ -84,12 +85,14 @@ function explore(runs: number, sabotage: Sabotage = {}, seed?: number) {
     }
     world.heal();
   });
-  return fc.check(property, { numRuns: runs, ...(seed === undefined ? {} : { seed }) });
+  // A seeded search expects a failure, so shrinking it would only cost time.
+  const search = seed === undefined ? {} : { seed, endOnFailure: true };
+  return fc.check(property, { numRuns: runs, ...search });
 }
 
 describe("a leader and its followers", () => {
   test("keep every promise in every schedule, and end equal", () => {
-    const found = explore(Number(process.env.SCHEDULES ?? 300));
+    const found = explore(Number(process.env.SCHEDULES ?? byTier({ quick: 100, all: 300 })));
     if (found.failed) {
       throw new Error(fc.defaultReportMessage(found) ?? "a schedule broke a promise");
     }

@@ -8,6 +8,7 @@ import { resolve } from "node:path";
 import fc from "fast-check";
 import { StorageError } from "../../../src/api/storage.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { byTier } from "../../support/tier.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { commitAll, copyTo, databaseIn, keptIn, open, remove, SPANS, walIn } from "./node-files.ts";
 import { arbitraryChanges, changeOf, entriesOf, type Kept } from "./storage-model.ts";
@@ -29,7 +30,7 @@ test("the files at any moment hold all that was committed, and nothing else", ()
       commitAll(directory, commits, look, span);
       remove(directory);
     }),
-    { numRuns: 60 },
+    { numRuns: byTier({ quick: 15, all: 60 }) },
   );
 }, 60_000);
 
@@ -55,7 +56,7 @@ test("a WAL without its end holds the commits before the tear, each of them whol
       remove(copy);
       remove(directory);
     }),
-    { numRuns: 60 },
+    { numRuns: byTier({ quick: 15, all: 60 }) },
   );
 }, 60_000);
 
@@ -87,7 +88,7 @@ test("a bit that has flipped is found or changes nothing", () => {
       }
       remove(damaged);
     }),
-    { numRuns: Number(process.env.FLIPS ?? 300) },
+    { numRuns: Number(process.env.FLIPS ?? byTier({ quick: 60, all: 300 })) },
   );
   expect(refused).toBeGreaterThan(10);
 }, 60_000);

@@ -6,6 +6,7 @@ import fc from "fast-check";
 import { StorageError } from "../../../src/api/storage.ts";
 import { BLOCK_BYTES, DirectFile } from "../../../src/storage/direct-file.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { byTier } from "../../support/tier.ts";
 import { commitAll, copyTo, keptIn, logsIn, open, remove, SPANS } from "./node-files.ts";
 import { changeOf, entriesOf, type Kept, StorageModel } from "./storage-model.ts";
 
@@ -52,7 +53,7 @@ test("a database that is older than its log is refused, or gets all that the log
       commitAll(directory, commits, look, span);
       for (const each of [directory, ...older]) remove(each);
     }),
-    { numRuns: 20 },
+    { numRuns: byTier({ quick: 6, all: 20 }) },
   );
   expect(refused).toBeGreaterThan(0);
 }, 60_000);

@@ -6,6 +6,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { blankRecord } from "../../../src/api/group-record.ts";
 import type { GroupChange, Storage } from "../../../src/api/storage.ts";
+import { byTier } from "../../support/tier.ts";
 import {
   arbitraryChanges,
   changeOf,
@@ -174,7 +175,7 @@ export function describeStorage(name: string, { durable, newPlace }: ContractOpt
           }
           storage.close();
         }),
-        { numRuns: durable ? 100 : 20 },
+        { numRuns: durable ? byTier({ quick: 20, all: 100 }) : 20 },
       );
     }, 60_000);
   });
