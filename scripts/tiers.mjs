@@ -10,14 +10,15 @@ export const SLOW_FILES = [
   // Fault injection and fuzzing against real processes.
   "test/process/torture/**",
   "test/fuzz/fuzz.test.ts",
-  // Searches through many simulator seeds.
-  "test/simulation/transactions/*.test.ts",
-  "test/simulation/stories/**",
-  // Installs, and deployments with HAProxy, Prometheus and Kubernetes.
+  // These start a simulator process for each injected bug.
+  "test/simulation/{schedules,stories,transactions}/**",
+  "test/simulation/partitioned/schedules/**",
+  // Installs, and deployments with systemd, HAProxy, Prometheus and Kubernetes.
   "test/package/install.test.ts",
+  "test/process/recipe/recipe.test.ts",
   "test/deploy/**",
-  // Browser sweeps.
-  "test/browser/{cluster-page,stories,teaching}.test.ts",
+  // Browser sweeps. The quick tier keeps the group page and the lab page.
+  "test/browser/{changes,client,cluster-page,quorum-question,security,stories,teaching}.test.ts",
   // The benchmark harness.
   "test/bench/**",
 ];

@@ -62,9 +62,9 @@ describe("a client", () => {
   });
 
   test("lets a key end, unless it is renewed", async () => {
-    await kv.put("short", 1, { ttl: "200ms" });
-    await kv.put("long", 1, { ttl: "200ms" });
+    await kv.put("long", 1, { ttl: "1s" });
     expect((await kv.renew("long", "1h")).ttl).toMatch(/^\d/);
+    await kv.put("short", 1, { ttl: "1s" });
     await waitUntil(async () => (await kv.get("short")) === undefined, { what: "its end" });
     expect((await kv.get("long"))?.ttl).toBeDefined();
     expect((await errorOf(kv.renew("short", "1h"))).code).toBe("not_found");

@@ -19,6 +19,7 @@ import { connect } from "../../src/client/connect.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
@@ -83,7 +84,10 @@ const RUNTIMES = [
     command: ["deno", "run", "--allow-all", "--node-modules-dir=manual"],
     install: installBuilt,
   },
-].filter(({ command: [program = ""] }) => Bun.which(program) !== null);
+]
+  .filter(({ command: [program = ""] }) => Bun.which(program) !== null)
+  // Building the client runs tsc, which is slow.
+  .filter(({ install }) => FULL_SUITE || install !== installBuilt);
 
 test(`the page has five examples of at most ${LINES_MAX} lines`, () => {
   const blocks = [...PAGE.matchAll(/^```js\n([\s\S]*?)^```/gm)].map(([, code = ""]) => code);
@@ -185,25 +189,28 @@ await kv.put("a", 1, { ttl: "30" }); // wrong: a duration has a unit
 export const isOdd = (error: KvnodeError) => error.code === "odd"; // wrong: there is no such code
 `;
 
-test("the built client has types, by which a strict program is told what is wrong", async () => {
-  const folder = await installBuilt();
-  writeFileSync(join(folder, "program.mts"), TYPED);
-  const strict = ["--strict", "--noEmit", "--target", "es2022", "--lib", "es2022,dom"];
-  const { stdout } = Bun.spawnSync(
-    [
-      ...[process.execPath, join(ROOT, "node_modules/typescript/bin/tsc")],
-      ...[...strict, "--module", "nodenext", "program.mts"],
-    ],
-    { cwd: folder },
-  );
-  const errors = [...stdout.toString().matchAll(/^(\S+)\((\d+),\d+\): error/gm)];
-  const wrong = TYPED.split("\n").flatMap((line, at) => (line.includes("wrong") ? [at + 1] : []));
-  expect(errors.map(([, file, line]) => [file, Number(line)])).toEqual(
-    wrong.map((line) => ["program.mts", line]),
-  );
-});
+test.if(FULL_SUITE)(
+  "the built client has types, by which a strict program is told what is wrong",
+  async () => {
+    const folder = await installBuilt();
+    writeFileSync(join(folder, "program.mts"), TYPED);
+    const strict = ["--strict", "--noEmit", "--target", "es2022", "--lib", "es2022,dom"];
+    const { stdout } = Bun.spawnSync(
+      [
+        ...[process.execPath, join(ROOT, "node_modules/typescript/bin/tsc")],
+        ...[...strict, "--module", "nodenext", "program.mts"],
+      ],
+      { cwd: folder },
+    );
+    const errors = [...stdout.toString().matchAll(/^(\S+)\((\d+),\d+\): error/gm)];
+    const wrong = TYPED.split("\n").flatMap((line, at) => (line.includes("wrong") ? [at + 1] : []));
+    expect(errors.map(([, file, line]) => [file, Number(line)])).toEqual(
+      wrong.map((line) => ["program.mts", line]),
+    );
+  },
+);
 
-test.each([
+test.if(FULL_SUITE).each([
   ["commonjs", ["plain.ts"]],
   ["node16", ["required.cts", "imported.mts"]],
   ["preserve", ["bundled.ts"]],
@@ -220,7 +227,7 @@ test.each([
   expect([await child.stdout.text(), await child.exited]).toEqual(["", 0]);
 });
 
-describe.skipIf(Bun.which("node") === null)("a CommonJS program on Node", () => {
+describe.if(FULL_SUITE && Bun.which("node") !== null)("a CommonJS program on Node", () => {
   async function outputOf(code: string): Promise<string> {
     const program = `const { connect, KvnodeError } = require("kvnode");
       const url = "${group.leader.url}";

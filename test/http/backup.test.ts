@@ -5,8 +5,12 @@ import { PROXIED_HEADER } from "../../src/http/forwarding/proxy.ts";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
+import { byTier } from "../support/tier.ts";
 
 setDefaultTimeout(60_000);
+
+const GROUP_ROUNDS = byTier({ quick: 5, all: 20 });
+const CLUSTER_ROUNDS = byTier({ quick: 6, all: 30 });
 
 let group: HttpGroup;
 let cluster: HttpCluster;
@@ -69,7 +73,7 @@ describe("a backup", () => {
     const end = writeOn((count) =>
       call("POST", `${url}/batch`, { do: keys.map((key) => ({ put: key, value: count })) }),
     );
-    for (let round = 0; round < 20; round++) {
+    for (let round = 0; round < GROUP_ROUNDS; round++) {
       const before = (await call("PUT", `${url}/kv/round`, { value: round })).body;
       expect(before.error).toBeUndefined();
       const held = await backUp(url);
@@ -78,7 +82,7 @@ describe("a backup", () => {
       expect(held.get("round")).toBe(round);
       expect(held.size).toBeGreaterThanOrEqual(FILLING.length + 1);
     }
-    expect(await end()).toBeGreaterThan(20);
+    expect(await end()).toBeGreaterThan(GROUP_ROUNDS);
   });
 
   test("of a cluster is consistent across partitions", async () => {
@@ -95,7 +99,7 @@ describe("a backup", () => {
         call("PUT", `${urls[count % 3]}/kv/${keys[count % keys.length]}`, { value: count }),
       ),
     );
-    for (let round = 0; round < 30; round++) {
+    for (let round = 0; round < CLUSTER_ROUNDS; round++) {
       const held = await backUp(urls[round % 3]!);
       for (const keys of chains) {
         const counts = keys.map((key) => Number(held.get(key) ?? 0));
@@ -104,7 +108,7 @@ describe("a backup", () => {
         expect(counts).toEqual(keys.map((_, index) => Math.max(0, lastOf(index))));
       }
     }
-    for (const end of ends) expect(await end()).toBeGreaterThan(30);
+    for (const end of ends) expect(await end()).toBeGreaterThan(CLUSTER_ROUNDS);
   });
 });
 

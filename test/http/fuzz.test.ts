@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import fc from "fast-check";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { byTier } from "../support/tier.ts";
 
 let group: HttpGroup;
 
@@ -68,6 +69,6 @@ test("no request causes an internal error on the leader or a follower", async ()
         expect(node.errors).toEqual([]);
       }
     }),
-    { numRuns: 1000 },
+    { numRuns: byTier({ quick: 200, all: 1000 }) },
   );
 }, 30_000);

@@ -15,6 +15,7 @@ import {
   sendExample,
 } from "../support/openapi.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { FULL_SUITE } from "../support/tier.ts";
 
 const MODULES = resolve(import.meta.dir, "../../node_modules");
 /** For tests that run a compiler, or compile a hundred schemas. */
@@ -129,7 +130,7 @@ async function run(cwd: string, ...command: string[]): Promise<string> {
   return output;
 }
 
-test(
+test.if(FULL_SUITE)(
   "generated clients compile with every example, and those for keys succeed",
   async () => {
     const { default: generate, astToString } = await import("openapi-typescript");

@@ -11,6 +11,7 @@ import {
   waitUntilReady,
 } from "../support/kvnode-process.ts";
 import { openSlowClients } from "../support/slow-clients.ts";
+import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const HALF_A_HEAD = "PUT /kv/slow HTTP/1.1\r\nHost: node\r\nX-Padding: ";
@@ -32,31 +33,35 @@ async function writeMegabytes(node: GroupNode, key: string, count: number): Prom
   }
 }
 
-test("a watcher that does not read costs a bounded amount, and is told the newest", async () => {
-  const env = { HOST: "127.0.0.1", PORT: String(freePort()), WRITE_QUORUM: "0" };
-  const node = startNode({ ...env, ROLE: "leader", NODE_ID: "alone" });
-  await waitUntilReady(node);
-  await writeMegabytes(node, "watched", 100);
-  const watcher = connect(portOf(node), "127.0.0.1");
-  watcher.write("GET /watch?after=now HTTP/1.1\r\nHost: node\r\n\r\n");
-  await once(watcher, "data");
-  watcher.pause();
-  const before = await metricOf(node, "process_resident_memory_bytes");
-  await writeMegabytes(node, "watched", 400);
-  const after = await metricOf(node, "process_resident_memory_bytes");
-  expect((after - before) / 1e6).toBeLessThan(150);
-  let text = "";
-  watcher.on("data", (chunk) => {
-    text = text.slice(-20) + chunk.toString("latin1");
-    if (text.includes('"value":"last')) watcher.destroy();
-  });
-  watcher.resume();
-  await once(watcher, "close");
-  node.kill("SIGTERM");
-  await node.finished;
-}, 60_000);
+test.if(FULL_SUITE)(
+  "a watcher that does not read costs a bounded amount, and is told the newest",
+  async () => {
+    const env = { HOST: "127.0.0.1", PORT: String(freePort()), WRITE_QUORUM: "0" };
+    const node = startNode({ ...env, ROLE: "leader", NODE_ID: "alone" });
+    await waitUntilReady(node);
+    await writeMegabytes(node, "watched", 100);
+    const watcher = connect(portOf(node), "127.0.0.1");
+    watcher.write("GET /watch?after=now HTTP/1.1\r\nHost: node\r\n\r\n");
+    await once(watcher, "data");
+    watcher.pause();
+    const before = await metricOf(node, "process_resident_memory_bytes");
+    await writeMegabytes(node, "watched", 400);
+    const after = await metricOf(node, "process_resident_memory_bytes");
+    expect((after - before) / 1e6).toBeLessThan(150);
+    let text = "";
+    watcher.on("data", (chunk) => {
+      text = text.slice(-20) + chunk.toString("latin1");
+      if (text.includes('"value":"last')) watcher.destroy();
+    });
+    watcher.resume();
+    await once(watcher, "close");
+    node.kill("SIGTERM");
+    await node.finished;
+  },
+  60_000,
+);
 
-describe("a node that 2,000 slow clients have come to", () => {
+describe.if(FULL_SUITE)("a node that 2,000 slow clients have come to", () => {
   test("answers others at once, takes its followers back, and is rid of them in time", async () => {
     const env = { WRITE_QUORUM: "1", IDLE_TIMEOUT: "1s", REPLICATION_TIMEOUT: "1s" };
     const group = await startGroup({ followers: 2, env });

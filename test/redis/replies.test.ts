@@ -5,6 +5,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
+import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { randomLines, SCRIPTED, STREAMS, transcript } from "./corpus.ts";
 import { dial, lacks, portOf, redisNodes } from "./nodes.ts";
@@ -71,7 +72,7 @@ describe.each([...PLACES])("a %s", (place) => {
     }
   });
 
-  test.skipIf(!hasRedis)("answers random commands as Redis 7.0 does", async () => {
+  test.if(FULL_SUITE && hasRedis)("answers random commands as Redis 7.0 does", async () => {
     for (const way of WAYS) {
       const seed = 100 * SEED + 11 * PLACES.indexOf(place) + WAYS.indexOf(way);
       const lines = randomLines(seed, way === "pipelined" ? 250 : 60);

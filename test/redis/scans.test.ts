@@ -1,5 +1,6 @@
 /** Expensive scans leave room for heartbeats and other clients. */
 import { expect, test } from "bun:test";
+import { byTier } from "../support/tier.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { OK, times } from "./wire.ts";
 
@@ -14,7 +15,10 @@ test("other clients are served between the commands of a pipeline of scans", asy
   const keys = times(200, (index) => `${index}`.padEnd(1_000, "a"));
   expect(await other.ask(["MSET", ...keys.flatMap((key) => [key, "1"])])).toBe(OK);
 
-  const scans = times(100, () => [["KEYS", WORST_PATTERN], "GET served"]).flat();
+  const scans = times(byTier({ quick: 30, all: 100 }), () => [
+    ["KEYS", WORST_PATTERN],
+    "GET served",
+  ]).flat();
   let isScanning = true;
   const replies = scanner.pipelined(scans).finally(() => {
     isScanning = false;

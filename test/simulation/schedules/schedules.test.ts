@@ -37,7 +37,7 @@ test("every shortcut has a schedule that finds it", () => {
   expect(found.toSorted()).toEqual(inGroups.toSorted());
 });
 
-test.concurrent.each(WITH_SHORTCUT)(
+test.each(WITH_SHORTCUT)(
   "the schedule %s finds its shortcut",
   async (name, finds) => {
     expect(await play([name], finds)).toMatch(

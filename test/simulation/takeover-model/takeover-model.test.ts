@@ -1,10 +1,11 @@
 import { describe, expect, test } from "bun:test";
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
+import { byTier, FULL_SUITE } from "../../support/tier.ts";
 import { run } from "./schedule.ts";
 import { WRITTEN } from "./written.ts";
 
 /** KVNODE_MODEL_RUNS makes it more. */
-const RUNS = Number(process.env.KVNODE_MODEL_RUNS ?? 1_400);
+const RUNS = Number(process.env.KVNODE_MODEL_RUNS ?? byTier({ quick: 200, all: 1_400 }));
 
 const GROUPS = [3, 4, 5, 6, 7].flatMap((size) => {
   return Array.from({ length: size - 1 }, (_, index) => ({ size, writeQuorum: index + 1 }));
@@ -57,5 +58,5 @@ describe("takeover: each shortcut of this level is found", () => {
     expect(output).toMatch(/lost|a dead value is back/);
     expect(await program.exited).toBe(1);
   };
-  test.concurrent.each(Object.entries(FOUND_WITHIN))("%s", search, TIMEOUT_MS);
+  test.if(FULL_SUITE).each(Object.entries(FOUND_WITHIN))("%s", search, TIMEOUT_MS);
 });

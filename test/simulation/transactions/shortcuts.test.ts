@@ -12,7 +12,16 @@ test.each(SOON_FOUND)(
   "the simulator finds %s",
   async (shortcut) => {
     const program = Bun.spawn(
-      [process.execPath, MAIN, "--shortcut", shortcut, "--runs", String(SEEDS_MAX)],
+      [
+        process.execPath,
+        MAIN,
+        "--shortcut",
+        shortcut,
+        "--runs",
+        String(SEEDS_MAX),
+        "--workers",
+        "1",
+      ],
       { stdout: "pipe", stderr: "inherit" },
     );
     const printed = await new Response(program.stdout).text();

@@ -32,7 +32,7 @@ test("every shortcut of a cluster has a schedule that finds it", () => {
   expect(names.filter((name) => !found.includes(name))).toEqual([]);
 });
 
-test.concurrent.each(WITH_SHORTCUT)(
+test.each(WITH_SHORTCUT)(
   "the schedule %s finds its shortcut",
   async (name, finds) => {
     expect(await play([name], finds)).toMatch(
