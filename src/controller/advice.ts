@@ -1,10 +1,10 @@
-/** What a person can do about partitions that can't be written. */
+/** Advice for the operator about partitions that can't accept writes. */
 import type { PartitionView, WorkerView } from "../api/status.ts";
 import { allWants, anyOf, list } from "../base/words.ts";
 
 /**
- * Whom to start so that all partitions can be written again, as one sentence; undefined where they
- * can, or will by themselves. Who is up and has lost what it held is of no help.
+ * Returns a sentence that names the workers to start so that all partitions accept writes again, or
+ * undefined if no action is needed. A worker that is up but has lost its data does not help.
  */
 export function adviceOn(
   partitions: readonly Pick<PartitionView, "missing" | "needed">[],
@@ -19,8 +19,8 @@ export function adviceOn(
     stuck.map((each) => ({ ...each, missing: each.missing.filter((id) => down.has(id)) })),
   );
   if (missing.length > 0) {
-    return `Start ${anyOf(missing, needed)}, with what they held.`;
+    return `Start ${anyOf(missing, needed)} with their existing data.`;
   }
   const { missing: blank } = allWants(stuck);
-  return `${list(blank)} lost what they held: start them with the directories that they had.`;
+  return `${list(blank)} lost their data: restart them with their original data directories.`;
 }

@@ -1,12 +1,12 @@
 /**
- * What the controller knows of its cluster: what is decided and stored (workers, assignments), and
- * beside it what was heard since this controller started, which is never stored.
+ * The controller's state: its stored decisions (workers and assignments), and what workers have
+ * reported since it started, which is never stored.
  *
- * It has no clock and no randomness: times are milliseconds of one clock that only goes forward,
- * given with each call. `heard` (hear.ts) and `pass` (pass.ts) take in heartbeats and time, `plan`
- * (plan.ts) decides, and `apply` (apply.ts) makes a decision hold once it is stored.
+ * The state has no clock and no randomness; each call passes in a monotonic time in milliseconds.
+ * `receiveHeartbeat` and `tick` feed in heartbeats and time, `plan` decides, and `apply` puts a
+ * decision into effect once it is stored.
  *
- * Only grow: slots, mapVersion, and each partition's generation and revision.
+ * Slots, `mapVersion`, and each partition's generation and revision only increase.
  */
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
 import type { LeadReport, ReplicaReport } from "../api/heartbeat.ts";
@@ -17,73 +17,73 @@ import type { ClusterChange } from "./plan-events.ts";
 export interface PlanSettings {
   /** How long a worker may be silent before it counts as down. */
   readonly heartbeatTimeoutMs: number;
-  /** How often `pass` is called; a much longer gap means that the controller itself stood still. */
+  /** How often `tick` is called. A much longer gap means that the controller itself was paused. */
   readonly checkIntervalMs: number;
   /**
-   * Bounds three things: how many replicas move for balance at once in the cluster, how many
-   * primaries do, and how many lost replicas one worker receives at once.
+   * Limits three things: concurrent replica moves for rebalancing, concurrent primary handovers,
+   * and the number of lost replicas that one worker rebuilds at once.
    */
   readonly movesAtOnce: number;
-  /** How long tombstones are kept for a former member that is away. */
+  /** How long tombstones are kept for a former member that is down. */
   readonly retainMs: number;
-  /** Addresses of workers that the first placement waits for; may be empty. */
+  /** The addresses of the workers that the first placement waits for. It may be empty. */
   readonly expected: readonly string[];
-  /** With which generation partitions begin; see firstEpoch. */
+  /** The first generation of every partition; see `firstEpoch`. */
   readonly firstGeneration: number;
 }
 
-/** A worker as it is stored. */
+/** A worker's stored record. */
 export interface WorkerRecord {
   readonly id: string;
   readonly address: string;
-  /** The worker's number, given once and never to another; dense from 0. */
+  /** The worker's number. Slots are consecutive from 0 and never reused. */
   readonly slot: number;
   readonly draining: boolean;
 }
 
-/** An assignment as it is stored. */
+/** An assignment's stored record. */
 export interface StoredAssignment {
   readonly assignment: Assignment;
-  /** The version of the map with which it came. */
+  /** The map version that introduced it. */
   readonly mapVersion: number;
 }
 
-/** unheard: not heard since this controller started, and not for long enough to judge. */
+/** `unheard`: no heartbeat since this controller started, but the timeout has not passed yet. */
 export type Liveness = "unheard" | "up" | "down";
 
 export interface Worker {
   record: WorkerRecord;
   liveness: Liveness;
   lastHeardMs: number;
-  /** Of the last heartbeat; undefined before the first. */
+  /** The random ID of its process, from the last heartbeat. Undefined before the first one. */
   instance: string | undefined;
-  /** Earlier instances: what they say most likely comes too late. */
+  /** Earlier instances. Heartbeats from them are most likely delayed. */
   formerInstances: readonly string[];
-  /** The former instance that has spoken since `instance` last did. */
+  /** The former instance that sent a heartbeat after the last one from `instance`, if any. */
   formerHeard: string | undefined;
-  /** It said that it is about to stop. */
+  /** Whether it reported that it is about to stop. */
   stopping: boolean;
-  /** The newest map that it said it has taken in. */
+  /** The latest map version that it reported having. */
   mapVersion: number;
-  /** All its reports are known. */
+  /** Whether the controller has a complete set of its reports. */
   reported: boolean;
-  /** When it last sent all its reports. */
+  /** When it last sent a complete set of reports. */
   reportedMs: number;
-  /** Partitions whose assignment names this worker, in whatever role. */
+  /** The partitions whose assignment names this worker in any role. */
   readonly partitions: Set<number>;
-  /** Of how many partitions it is a member. */
+  /** The number of partitions that it is a member of. */
   memberships: number;
-  /** Of how many it is the primary. */
+  /** The number of partitions that it is the primary of. */
   primaries: number;
 }
 
-/** What a worker said of its replica. */
+/** A worker's report on one of its replicas. */
 export interface HeardCopy {
   readonly slot: number;
   readonly report: ReplicaReport;
 }
 
-/** A worker that is passed over as primary for a while, since it did not open or reached nobody. */
+/** A worker that is skipped as primary for a while, because it did not open or reach a quorum. */
 export interface Avoided {
   readonly slot: number;
   readonly untilMs: number;
@@ -91,90 +91,90 @@ export interface Avoided {
 
 export interface Partition {
   readonly partition: number;
-  /** As stored; undefined before the first placement. */
+  /** The stored assignment. Undefined before the first placement. */
   assignment: Assignment | undefined;
-  /** The last reports, at most one of each worker that the assignment names. */
+  /** The latest report from each worker that the assignment names. */
   copies: readonly HeardCopy[];
-  /** As the appointed primary reports it in exactly this generation; undefined: not leading. */
+  /** The assigned primary's report for exactly this generation. Undefined if it is not leading. */
   lead: LeadReport | undefined;
-  /** Somebody has led in this generation, as far as this controller knows. */
+  /** Whether the controller has seen a leader in this generation. */
   led: boolean;
-  /** Since when nobody leads; counts while `lead` is undefined. */
+  /** When the partition became leaderless. Meaningful only while `lead` is undefined. */
   waitingSinceMs: number;
-  /** Since when the primary reaches fewer members than a write needs. */
+  /** Since when the primary has reached fewer members than a write needs. */
   starvedSinceMs: number | undefined;
-  /** How often in a row a primary was replaced that was up and did not lead. */
+  /** How many primaries in a row were replaced because they were up but failed to lead. */
   attempts: number;
   avoided: readonly Avoided[];
-  /** Ids of those who were synced as the last leader reported it. */
+  /** The IDs of the workers that the last leader reported as synced. */
   lastSynced: readonly string[];
-  /** People were told that it is lost. */
+  /** Whether a `lost` event was emitted for it. */
   toldLost: boolean;
-  /** The epoch in which it began, or began anew, as far as this controller knows; 0 unknown. */
+  /** The epoch in which it was last bootstrapped, or 0 if the controller does not know. */
   foundedIn: number;
-  /** By slot, how many possible losses its worker has told of. */
+  /** How many possible losses each worker has reported, by slot. */
   readonly possibleLosses: Map<number, number>;
 }
 
-/** Work that is bounded by `movesAtOnce`; see PlanSettings. */
+/** The kinds of work that `movesAtOnce` limits; see PlanSettings. */
 export type Bounded = "repair" | "rebalance" | "handover";
 
 export interface ClusterState {
   readonly identity: ClusterIdentity;
   readonly settings: PlanSettings;
   readonly startedMs: number;
-  /** The latest time that any call gave. */
+  /** The latest time passed to any call. */
   nowMs: number;
-  /** When `pass` was last called. */
+  /** When `tick` was last called. */
   passedMs: number;
-  /** When the first worker came since this controller started, and when the newest one did. */
+  /** When the first worker contacted this controller process, and when the latest one joined. */
   firstHeardMs: number | undefined;
   lastJoinedMs: number;
-  /** The version of the newest stored map; rises with each plan that changes an assignment. */
+  /** The version of the latest stored map. It rises with each plan that changes an assignment. */
   mapVersion: number;
   /**
-   * A worker of this cluster knows a newer map, so the store is an old copy: whatever were decided
-   * now could have been decided otherwise before, under the same numbers. Says so; never cleared.
+   * Set if a worker of this cluster has a newer map, which means that the store is an outdated
+   * copy. A new decision could then reuse the numbers of a forgotten one. Holds the error message,
+   * and is never cleared.
    */
   behind: string | undefined;
-  /** By slot; the same objects as in `byId`. */
+  /** Indexed by slot. These are the same objects as in `byId`. */
   readonly workers: Worker[];
   readonly byId: Map<string, Worker>;
   readonly partitions: readonly Partition[];
   readonly ideals: Ideals;
-  /** Who can be given partitions may have changed since `ideals` was told. */
+  /** Whether the set of eligible workers may have changed since `ideals` was updated. */
   idealsStale: boolean;
-  /** Slots of workers whose record has changed and is not stored yet. */
+  /** The slots of workers whose record has changed but is not stored yet. */
   readonly unstored: Set<number>;
   readonly mapLog: MapLog;
-  /** Partitions to look at again, since something has changed that a rule depends on. */
+  /** The partitions to reevaluate, because an input of a rule has changed. */
   readonly dirty: Set<number>;
-  /** Partitions that wait for room, each with the slot that its repair goes into. */
+  /** The partitions waiting for move budget, each with the target slot of its repair. */
   readonly waiting: Readonly<Record<Bounded, Map<number, number | undefined>>>;
-  /** Room may have become free since the waiting ones were last looked at. */
+  /** Whether budget may have been freed since the waiting partitions were last checked. */
   roomFreed: boolean;
   /** Partitions without an assignment. */
   readonly unplaced: Set<number>;
   /** Partitions with learners. */
   readonly learning: Set<number>;
-  /** Partitions whose newest generation was a matter of balance and is not open yet. */
+  /** Partitions whose latest generation is a rebalancing handover that is not open yet. */
   readonly handingOver: Set<number>;
   /** Partitions with retained replicas. */
   readonly retaining: Set<number>;
-  /** Partitions with somebody to avoid. */
+  /** Partitions with a worker to avoid as primary. */
   readonly avoiding: Set<number>;
   /**
-   * Partitions without a primary, or with one that reaches too few members: time alone may make a
-   * step due.
+   * Partitions whose primary is missing or reaches too few members. A timeout may trigger a step.
    */
   readonly unserved: Set<number>;
-  /** Since when somebody is a learner or retained, by `nameOf`; since the start where unknown. */
+  /** When each replica became a learner or retained, keyed by `nameOf`. Defaults to `startedMs`. */
   readonly sinceMs: Map<string, number>;
-  /** What has happened and is not among the events yet. */
+  /** The changes that have not been turned into events yet. */
   readonly clusterChanges: ClusterChange[];
 }
 
-/** How many promises a takeover needs, so that one of them knows each acknowledged write. */
+/** How many votes an election needs so that every acknowledged write is held by some voter. */
 export function promisesOf(members: number, writeQuorum: number): number {
   return members - writeQuorum + 1;
 }

@@ -1,12 +1,13 @@
 /**
- * The controller of a partitioned cluster: it takes in heartbeats and time, lets the pure plan
- * decide, stores what was decided, and only then tells anybody.
+ * The controller of a partitioned cluster. It feeds heartbeats and time to the pure `plan`
+ * function, stores the resulting decisions, and only then publishes them.
  *
- * A *round* is one plan, at most one a turn of the event loop, after a heartbeat or a look at the
- * clock. When the disk fails the round changes nothing, heartbeats are refused (they still count as
- * signs of life), and the round is tried again; workers go on with the map that they have.
+ * A *round* is one run of `plan`, after a heartbeat or a periodic check, and at most once per turn
+ * of the event loop. If the disk fails, the round changes nothing and is retried. Until it
+ * succeeds, heartbeats are refused but still count for liveness, and workers keep their current
+ * map.
  *
- * It is built from a clock, randomness and a store, so that the simulator builds the same one.
+ * The clock, randomness and store are injected, so that the simulator runs the same code.
  */
 
 import type { ClusterIdentity } from "../api/assignment.ts";
@@ -39,18 +40,18 @@ import { decisionRecords, fromRecords, identityRecord, type StoredCluster } from
 import { Refusals, refused, stopping, storageFailed, unknownWorker } from "./refusals.ts";
 import { Rounds } from "./rounds.ts";
 
-/** A member that is away longer is forgotten: it comes back blank. */
+/** A former member that is down for longer than this is forgotten, and comes back empty. */
 const RETAIN_MS = 3_600_000;
 
 export interface ControllerOptions extends ClusterSettings {
   readonly nodeId: string;
-  /** Addresses of the workers that are expected at the first start. */
+  /** The addresses of the workers that are expected at the first start. */
   readonly workers: readonly string[];
   readonly heartbeatTimeoutMs: number;
   readonly checkIntervalMs: number;
   /** How many partitions may be moving at once in the whole cluster. */
   readonly rebalancePartitions: number;
-  /** How long tombstones are kept for a former member that is away; default: an hour. */
+  /** How long tombstones are kept for a former member that is down. The default is one hour. */
   readonly retainMs?: number;
 }
 
@@ -63,10 +64,10 @@ export interface ControllerParts {
   readonly logger: Logger;
 }
 
-/** How much too late the mistake `generation-reissued` stores a decision. */
+/** How long the injected bug `generation-reissued` delays storing a decision. */
 const LATE_MS = 200;
 
-/** One controller. `start` begins to judge; `stop` ends it. */
+/** A controller, which makes decisions between `start` and `stop`. */
 export class Controller implements ControllerPort {
   readonly settings: ControllerOptions;
   readonly refusals = new Refusals();
@@ -87,8 +88,8 @@ export class Controller implements ControllerPort {
   #cancelTimer: Cancel = () => {};
 
   /**
-   * Reads the store. Throws ClusterSettingError where the settings are not those of the stored
-   * cluster, and StorageError where the store can't be read.
+   * Reads the store. Throws ClusterSettingError if the settings conflict with the stored cluster,
+   * and StorageError if the store can't be read.
    */
   constructor(parts: ControllerParts) {
     const { settings, store, clock, logger } = parts;
@@ -103,7 +104,7 @@ export class Controller implements ControllerPort {
     }
   }
 
-  /** Begins; throws StorageError where a new cluster can't be stored. */
+  /** Starts the controller. Throws StorageError if a new cluster can't be stored. */
   start(): void {
     const { clock, settings, random } = this.#parts;
     this.#startedMs = clock.nowMs();
@@ -125,25 +126,25 @@ export class Controller implements ControllerPort {
     this.#rounds.stop();
   }
 
-  /** What is known, as it is stored and heard; undefined before the first worker registers. */
+  /** The cluster's state. Undefined until the cluster is bootstrapped. */
   get state(): ClusterState | undefined {
     return this.#state;
   }
 
-  /** Why nothing can be stored at the moment, if that is so. */
+  /** The current storage failure, if any. */
   get failure(): StorageError | undefined {
     return this.#rounds.failure;
   }
 
-  /** Why nothing can be decided at the moment, as a sentence for people, if that is so. */
+  /** A message that explains why the controller can't make decisions, if it can't. */
   get problem(): string | undefined {
     const { failure } = this;
     return failure === undefined
       ? this.#state?.behind
-      : `It can't store what it decides: ${failure.message}`;
+      : `The controller can't store its decisions: ${failure.message}`;
   }
 
-  /** The last events, oldest first. */
+  /** The most recent events, oldest first. */
   get events(): readonly ClusterEvent[] {
     return this.#events.all;
   }
@@ -156,13 +157,13 @@ export class Controller implements ControllerPort {
     return this.#parts.clock.nowMs();
   }
 
-  /** The time of day of a moment of the clock, as ISO 8601. */
+  /** Converts a monotonic time to an ISO 8601 timestamp. */
   timeOf(momentMs: number): string {
     return isoTime(this.#parts.clock.timeOfDayMs() - (this.nowMs - momentMs));
   }
 
   /**
-   * Takes a heartbeat in and answers with what is stored once its consequences are. Rejects with
+   * Processes a heartbeat, and responds once the resulting decisions are stored. Rejects with
    * `invalid_request`, `not_member`, `id_taken` or `storage_failed`.
    */
   async heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer> {
@@ -186,7 +187,10 @@ export class Controller implements ControllerPort {
     }
   }
 
-  /** Empties a worker, or stops doing so; resolves when stored. Rejects: `not_found`, `unsafe`. */
+  /**
+   * Starts or stops draining a worker, and resolves when that is stored. Rejects with `not_found`
+   * or `unsafe`.
+   */
   async drain(worker: string, draining: boolean): Promise<void> {
     const message = this.#state?.behind;
     if (message !== undefined) {
@@ -210,7 +214,9 @@ export class Controller implements ControllerPort {
     return { state, wantsAll: answer.wantsAll };
   }
 
-  /** The cluster, which the first worker that speaks may begin or complete. */
+  /**
+   * Returns the cluster's state. The first worker's heartbeat may create or complete its identity.
+   */
   #stateFor(heartbeat: Heartbeat): ClusterState {
     const state = this.#state;
     if (state !== undefined && (state.workers.length > 0 || !beginsHashTags(heartbeat))) {
@@ -234,7 +240,7 @@ export class Controller implements ControllerPort {
     }
   }
 
-  /** Begins a cluster; stored before anybody hears its id. */
+  /** Bootstraps a cluster. Its ID is stored before any worker can learn it. */
   #found(identity: ClusterIdentity): ClusterState {
     this.#commit([identityRecord(identity)]);
     const { name, partitions, replicas, writeQuorum } = identity;
@@ -265,7 +271,7 @@ export class Controller implements ControllerPort {
     }
   }
 
-  /** One round; throws StorageError where its decisions could not be stored, and do not hold. */
+  /** Runs one round. If its decisions can't be stored, it throws StorageError and applies none. */
   #decide(): void {
     const state = this.#state;
     if (state === undefined) {

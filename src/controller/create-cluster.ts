@@ -1,4 +1,4 @@
-/** How a cluster's state begins, and how what is stored of it changes. */
+/** Builds a cluster's state, and updates the parts of it that are stored. */
 
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
 import { replicasOf } from "../api/assignment.ts";
@@ -16,7 +16,7 @@ import { nameOf } from "./cluster-state.ts";
 import { Ideals } from "./ideals.ts";
 import { MapLog } from "./map-log.ts";
 
-/** After a start: with what the store holds. Everybody gets a whole time-out to be heard. */
+/** Builds the state from the store at startup. Every worker gets a full timeout to report. */
 export function createCluster(options: {
   readonly identity: ClusterIdentity;
   readonly settings: PlanSettings;
@@ -89,7 +89,7 @@ function emptyPartition(partition: number, nowMs: number): Partition {
 
 /** Adds a worker, whose slot must be the next one. */
 export function addWorker(state: ClusterState, record: WorkerRecord, liveness: Liveness): Worker {
-  invariant(record.slot === state.workers.length, "the slots of workers are dense");
+  invariant(record.slot === state.workers.length, "worker slots are consecutive");
   const worker: Worker = {
     record,
     liveness,
@@ -111,10 +111,10 @@ export function addWorker(state: ClusterState, record: WorkerRecord, liveness: L
   return worker;
 }
 
-/** Puts a stored assignment in the place of the one before, as of `state.mapVersion`. */
+/** Replaces a partition's assignment with one that is stored as of `state.mapVersion`. */
 export function setAssignment(state: ClusterState, assignment: Assignment): void {
   const partition = state.partitions[assignment.partition];
-  invariant(partition !== undefined, "an assignment is of a partition that there is");
+  invariant(partition !== undefined, "an assignment belongs to an existing partition");
   const before = partition.assignment;
   invariant(
     before === undefined ||
@@ -146,7 +146,7 @@ export function setAssignment(state: ClusterState, assignment: Assignment): void
 function countWorkers(state: ClusterState, assignment: Assignment, by: 1 | -1): void {
   for (const copy of replicasOf(assignment)) {
     const worker = state.byId.get(copy.worker);
-    invariant(worker?.record.slot === copy.slot, "a copy is at a worker that there is");
+    invariant(worker?.record.slot === copy.slot, "a replica belongs to a known worker");
     setPresence(worker.partitions, assignment.partition, by === 1);
   }
   for (const member of assignment.members) {
@@ -158,7 +158,7 @@ function countWorkers(state: ClusterState, assignment: Assignment, by: 1 | -1): 
   }
 }
 
-/** Notes since when each replica is a learner or retained. */
+/** Records when each replica became a learner or retained. */
 function noteTimes(state: ClusterState, before: Assignment | undefined, after: Assignment): void {
   const kept = new Set([...after.learners, ...after.retained].map((copy) => copy.worker));
   for (const copy of [...(before?.learners ?? []), ...(before?.retained ?? [])]) {

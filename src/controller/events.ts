@@ -1,13 +1,12 @@
-/** What happened lately, for people: the last few events, in memory and in the store. */
+/** The most recent cluster events, kept in memory and in the store for operators. */
 
 import type { RecordChange } from "../api/controller-store.ts";
 import type { PlanEvent } from "./plan-events.ts";
 
-/** How many are kept. */
 export const EVENTS_KEPT = 200;
 
 export interface ClusterEvent extends PlanEvent {
-  /** 1, 2, 3 … as long as the cluster lives. */
+  /** Counts up from 1 over the lifetime of the cluster. */
   readonly number: number;
   /** ISO 8601, by the controller's clock. */
   readonly at: string;
@@ -25,13 +24,13 @@ export class EventLog {
     return this.#events;
   }
 
-  /** The next numbers and a time for these; they are not in the log until `add`. */
+  /** Numbers and timestamps these events. They are not in the log until `add` is called. */
   number(events: readonly PlanEvent[], at: string): readonly ClusterEvent[] {
     const last = this.#events.at(-1)?.number ?? 0;
     return events.map((event, index) => ({ number: last + 1 + index, at, ...event }));
   }
 
-  /** What to store so that these are kept, and as many of the others as there is room for. */
+  /** The record changes that store these events and delete those beyond EVENTS_KEPT. */
   changesFor(added: readonly ClusterEvent[]): readonly RecordChange[] {
     const kept = [...this.#events, ...added];
     const dropped = this.#events.slice(0, Math.max(0, kept.length - EVENTS_KEPT));

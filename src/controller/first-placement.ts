@@ -1,10 +1,10 @@
-/** Who keeps a partition at first. */
+/** The initial assignment of partitions to workers. */
 import type { Assignment, Copy } from "../api/assignment.ts";
 import type { ClusterState } from "./cluster-state.ts";
 
 /**
- * Whether to place partitions now. It waits for those who are expected, so that nothing has to move
- * as soon as it is placed, but not for ever: after a heartbeat time-out those who came are enough.
+ * Whether to place the partitions now. The controller waits for the expected workers, so that
+ * nothing has to move right after placement. After one heartbeat timeout, it uses those it has.
  */
 export function isTimeToPlace(state: ClusterState): boolean {
   const { identity, nowMs, settings, workers } = state;
@@ -25,7 +25,7 @@ export function isTimeToPlace(state: ClusterState): boolean {
     : up.length >= identity.replicas && nowMs - state.lastJoinedMs >= settings.checkIntervalMs;
 }
 
-/** The first generation of a partition; undefined where too few workers can keep it. */
+/** A partition's first assignment, or undefined if there are too few workers for a write quorum. */
 export function firstAssignment(state: ClusterState, partition: number): Assignment | undefined {
   const members = state.ideals.of(partition).map((slot): Copy => {
     const { id, address } = state.workers[slot]?.record ?? { id: "", address: "" };

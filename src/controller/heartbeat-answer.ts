@@ -1,4 +1,4 @@
-/** What a worker is told in the answer to its heartbeat. */
+/** Builds the parts of the response to a heartbeat. */
 import type { Assignment, Copy } from "../api/assignment.ts";
 import type { ClusterState, Partition } from "./cluster-state.ts";
 import { isSynced, viewOf } from "./view.ts";
@@ -11,9 +11,9 @@ export function assignmentsSince(state: ClusterState, mapVersion: number): Assig
 }
 
 /**
- * Whether it is worth waiting for a worker that is about to stop: another one, that lives and
- * stays, will lead what this one leads, or will hold what so far this one alone holds beside the
- * primary. Where all are told to stop at once nobody will, and to wait would only delay their end.
+ * Whether a stopping worker should wait to be replaced. It should if another worker that is up and
+ * not stopping can become primary of one of its partitions, or will catch up on one whose quorum
+ * depends on it. If all workers stop at once, there is none, and waiting would only delay shutdown.
  */
 export function hasSuccessors(state: ClusterState, id: string): boolean {
   const leaving = state.byId.get(id);
@@ -33,7 +33,7 @@ export function hasSuccessors(state: ClusterState, id: string): boolean {
   });
 }
 
-/** Whether writes would fail without this member until another one, who stays, is up to date. */
+/** Whether writes would fail without this member until a remaining member has caught up. */
 function isReliedOn(of: {
   readonly state: ClusterState;
   readonly partition: Partition;

@@ -1,7 +1,7 @@
 /**
- * Which workers should keep each partition if only balance counted: the best of the workers that
- * can be given any, by rendezvous. Kept up to date with what changes: a worker that goes costs a
- * new choice for the partitions that it was chosen for, one that comes costs one score each.
+ * The ideal placement of each partition: the eligible workers with the highest rendezvous hash
+ * scores. It is updated incrementally. When a worker leaves, only its partitions are recomputed;
+ * when one joins, it costs one score per partition.
  */
 import { Candidates, insert, partitionSeed, scoreOf, workerSeed } from "../api/placement.ts";
 
@@ -13,7 +13,7 @@ export interface Eligible {
 export class Ideals {
   readonly #partitions: number;
   readonly #replicas: number;
-  /** The slots for partition p begin at p × replicas, best first; −1: nobody. */
+  /** Partition p's slots start at index p × replicas, best first. −1 marks an unused position. */
   readonly #slots: Int32Array;
   readonly #scores: Float64Array;
   #eligible = new Set<number>();
@@ -25,7 +25,7 @@ export class Ideals {
     this.#scores = new Float64Array(partitions * replicas).fill(-1);
   }
 
-  /** Slots, best first; fewer than replicas where there are fewer workers. */
+  /** The ideal slots, best first. There are fewer than `replicas` if workers are lacking. */
   of(partition: number): number[] {
     const at = partition * this.#replicas;
     const slots: number[] = [];
@@ -38,7 +38,7 @@ export class Ideals {
     return slots;
   }
 
-  /** Takes in who can be given partitions now; returns those whose ideal has changed. */
+  /** Sets the eligible workers, and returns the partitions whose ideal placement changed. */
   update(eligible: readonly Eligible[]): ReadonlySet<number> {
     const slots = new Set(eligible.map((worker) => worker.slot));
     const gone = [...this.#eligible].filter((slot) => !slots.has(slot));
@@ -93,7 +93,7 @@ export class Ideals {
     }
   }
 
-  /** True where a new choice among all candidates has already considered it. */
+  /** True if recomputing the partition has already chosen this worker. */
   #has(partition: number, slot: number): boolean {
     return this.of(partition).includes(slot);
   }

@@ -1,6 +1,6 @@
 /**
- * What holds for a cluster from its first day on. The controller's settings count where they say
- * something, else those of the first worker to register; once stored, nothing changes them.
+ * A cluster's permanent parameters. The controller's settings take precedence, and the first worker
+ * to register supplies the rest. Once stored, they never change.
  */
 
 import type { ClusterIdentity } from "../api/assignment.ts";
@@ -8,16 +8,16 @@ import { type Heartbeat, keepsOtherData, WORKER_BUILD } from "../api/heartbeat.t
 import { type KvError, refusal } from "../base/errors.ts";
 import { type Random, randomId } from "../base/random.ts";
 
-/** What the controller's own settings say of the cluster; undefined: whatever the cluster has. */
+/** The cluster parameters in the controller's settings. Undefined accepts the cluster's value. */
 export interface ClusterSettings {
-  /** As CLUSTER says. */
+  /** The value of CLUSTER. */
   readonly cluster: string;
   readonly partitions: number | undefined;
   readonly replicas: number | undefined;
   readonly writeQuorum: number | undefined;
 }
 
-/** The settings are not those of the stored cluster; the message says what to do. */
+/** The settings conflict with the stored cluster. The message says what to do. */
 export class ClusterSettingError extends Error {
   constructor(message: string) {
     super(message);
@@ -25,7 +25,7 @@ export class ClusterSettingError extends Error {
   }
 }
 
-/** Throws ClusterSettingError, which names the setting, where one is not what is stored. */
+/** Throws a ClusterSettingError that names the first setting that differs from the stored value. */
 export function checkSettings(stored: ClusterIdentity, asked: ClusterSettings): void {
   refuseOther("CLUSTER", stored.name, asked.cluster);
   refuseOther("PARTITIONS", stored.partitions, asked.partitions);
@@ -40,13 +40,14 @@ function refuseOther(name: string, stored: Value, asked: Value | undefined): voi
     return;
   }
   throw new ClusterSettingError(
-    `${name}="${asked}" is not allowed: this cluster was begun with ${stored}, for good; set ` +
-      `${name} to ${stored}${name === "CLUSTER" ? "" : ", or leave it out"} (another one needs ` +
-      "a new cluster with directories of its own).",
+    `${name}="${asked}" is not allowed: this cluster was created with ${stored}, which ` +
+      `can't be changed; set ${name} to ` +
+      `${stored}${name === "CLUSTER" ? "" : ", or leave it unset"} (another value needs a new ` +
+      "cluster with new directories).",
   );
 }
 
-/** Undefined as long as a setting is missing that the first worker has to say. */
+/** Returns undefined if a parameter is unset, so that the first worker has to supply it. */
 export function identityOfSettings(
   asked: ClusterSettings,
   random: Random,
@@ -59,8 +60,8 @@ export function identityOfSettings(
 }
 
 /**
- * What a new cluster is that begins with this heartbeat; throws `not_member` where the worker
- * belongs elsewhere, and `invalid_request` where the settings do not fit together.
+ * The identity of a new cluster that this heartbeat bootstraps. Throws `not_member` if the worker
+ * belongs to another cluster, and `invalid_request` if the settings conflict.
  */
 export function identityOfFirst(
   asked: ClusterSettings,
@@ -74,8 +75,8 @@ export function identityOfFirst(
   if (writeQuorum > replicas) {
     throw refusal(
       "invalid_request",
-      `WRITE_QUORUM=${writeQuorum} is above REPLICAS=${replicas}: a write can't be confirmed ` +
-        "by more copies than there are; give controller and workers the same settings.",
+      `WRITE_QUORUM=${writeQuorum} is above REPLICAS=${replicas}: a write can't wait for ` +
+        "more replicas than exist; give the controller and the workers the same settings.",
       { field: "WRITE_QUORUM" },
     );
   }
@@ -85,14 +86,14 @@ export function identityOfFirst(
   };
 }
 
-/** As a cluster's first worker it lets keys have hash tags, for good. */
+/** Whether this worker, as a cluster's first, permanently enables hash tags in keys. */
 export function beginsHashTags({ build = 1 }: Heartbeat): boolean {
   return build >= WORKER_BUILD;
 }
 
 /**
- * Whether the worker can place keys by their hash tags. One that names no instance is no kvnode,
- * but a program as report 004 has it, and places none.
+ * Whether the worker is safe in a cluster with hash tags. A worker without an instance is not
+ * kvnode but a program that uses the compatibility heartbeat, and it routes no keys.
  */
 export function knowsHashTags(heartbeat: Heartbeat): boolean {
   return beginsHashTags(heartbeat) || heartbeat.instance === "";
@@ -101,8 +102,8 @@ export function knowsHashTags(heartbeat: Heartbeat): boolean {
 function refuseForeign({ id, cluster, clusterId }: Heartbeat, name: string): void {
   if (cluster !== "" && cluster !== name) {
     throw notMember(
-      `${id} has CLUSTER=${cluster} and this controller CLUSTER=${name}: give it this ` +
-        "controller's name, or another CONTROLLER.",
+      `${id} has CLUSTER=${cluster}, but this controller has CLUSTER=${name}: correct the ` +
+        "worker's CLUSTER or CONTROLLER.",
     );
   }
   if (clusterId !== undefined) {

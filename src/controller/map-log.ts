@@ -1,19 +1,19 @@
 /**
- * In which order assignments changed, so that a worker whose map is nearly new is told only what
- * came since, without a look at all partitions.
+ * Records the order in which assignments changed, so that a worker with a recent map gets only the
+ * changes since then, without a scan of all partitions.
  */
 export class MapLog {
-  /** Both by entry, versions never falling; only a partition's last entry counts. */
+  /** Parallel arrays, in version order. Only a partition's last entry is valid. */
   #versions: number[] = [];
   #partitions: number[] = [];
-  /** By partition; 0 never. */
+  /** The version at which each partition last changed, or 0. */
   readonly #latest: Float64Array;
 
   constructor(partitions: number) {
     this.#latest = new Float64Array(partitions);
   }
 
-  /** This partition changed with that version of the map, which is at least any noted before. */
+  /** Records that the partition changed in this map version. Versions must not decrease. */
   note(partition: number, version: number): void {
     this.#latest[partition] = version;
     this.#versions.push(version);

@@ -1,7 +1,6 @@
 /**
- * Who keeps a replica of a partition: a newcomer first learns, counts once the primary holds it up
- * to date, and takes the place of one who should not be there. There are never fewer members than
- * before.
+ * Changes a partition's members. A new replica starts as a learner, becomes a member once the
+ * primary reports it synced, and replaces an unwanted member. The member count never decreases.
  */
 import { type Copy, replicasOf } from "../api/assignment.ts";
 import { appoint, isWorthKeeping, revise, type Step } from "./step.ts";
@@ -16,7 +15,7 @@ import {
   workerOf,
 } from "./view.ts";
 
-/** Removes learners that are down, or that balance does not want any more. */
+/** Removes learners that are down or no longer in the ideal placement. */
 export function withoutLearners(view: View): Step | undefined {
   const { assignment } = view;
   const learners = assignment.learners.filter((copy) => isWanted(view, copy));
@@ -30,7 +29,7 @@ export function withoutLearners(view: View): Step | undefined {
   };
 }
 
-/** Learners that are up to date become members, in a new generation. */
+/** Promotes synced learners to members, in a new generation. */
 export function promote(view: View): Step | undefined {
   const { assignment, state } = view;
   const ready = inIdealOrder(view, assignment.learners).filter((copy) => isSynced(view, copy));
@@ -57,7 +56,7 @@ export function promote(view: View): Step | undefined {
     return undefined;
   }
   const learners = assignment.learners.filter((copy) => !joined.includes(copy));
-  const instead = left.length === 0 ? "" : ` instead of ${left.map((one) => one.worker).join()}`;
+  const instead = left.length === 0 ? "" : ` , replacing ${left.map((one) => one.worker).join()}`;
   return {
     assignment: appoint(view, { members, learners, primary: primary.worker }),
     fact: {
@@ -70,9 +69,9 @@ export function promote(view: View): Step | undefined {
 }
 
 /**
- * Adds a learner at a worker that should have a replica. Where the worker still holds one, that
- * keeps its copy number: a retained one saves work, and one of an earlier generation may be needed
- * for a takeover.
+ * Adds a learner on a worker that should have a replica. If the worker still has one, it keeps its
+ * copy number: a retained replica saves work, and one from an earlier generation may be needed for
+ * an election.
  */
 export function addLearner(view: View): Step | undefined {
   const { assignment, state } = view;
@@ -102,7 +101,9 @@ export function addLearner(view: View): Step | undefined {
   };
 }
 
-/** Fewer members live than are meant to: what is brought there is a repair, not balance. */
+/**
+ * Whether fewer than REPLICAS members are up, so that a new learner is a repair, not a rebalance.
+ */
 export function isShort(view: View): boolean {
   const living = view.assignment.members.filter((copy) => workerOf(view, copy).liveness !== "down");
   return living.length < view.state.identity.replicas;
@@ -120,8 +121,9 @@ function isMissing({ assignment, state }: View, slot: number): boolean {
 }
 
 /**
- * Somebody leads, and nothing of earlier generations is needed any more. Where so few members live
- * that it can't get there, new members are the only way: the earlier ones then stay in `earlier`.
+ * Members may change once there is a leader and earlier generations are no longer needed. If too
+ * few members are up for that, new members are the only way out, and the old ones stay in
+ * `earlier`.
  */
 function mayChangeMembers({ assignment, lead, state }: View): boolean {
   if (lead === undefined) {
@@ -133,8 +135,8 @@ function mayChangeMembers({ assignment, lead, state }: View): boolean {
 }
 
 /**
- * The member that makes room: one that is down, else one that is drained, else one that balance
- * does not want; the primary last.
+ * Picks the member to replace: first one that is down, then one that is draining, then any other
+ * outside the ideal placement. The primary comes last.
  */
 function leaverOf(view: View, members: readonly Copy[]): Copy | undefined {
   const unwanted = members.filter((copy) => !view.ideal.includes(copy.slot));
@@ -147,8 +149,8 @@ function leaverOf(view: View, members: readonly Copy[]): Copy | undefined {
 }
 
 /**
- * The next primary: the first choice of balance where it is up to date, else the same as before,
- * else any member that can lead.
+ * Picks the next primary: the ideal one if it is synced, otherwise the current one, otherwise any
+ * member that can lead.
  */
 function primaryOf(view: View, members: readonly Copy[]): Copy | undefined {
   const able = inIdealOrder(view, members).filter((copy) => isSynced(view, copy));
@@ -158,7 +160,7 @@ function primaryOf(view: View, members: readonly Copy[]): Copy | undefined {
   return first ?? (same !== undefined && isFit(view, same) ? same : fit[0]) ?? same;
 }
 
-/** A takeover can succeed, and enough of the new members are up to date to acknowledge writes. */
+/** Whether an election can succeed and enough of the new members are synced for a write quorum. */
 function canServe(view: View, members: readonly Copy[]): boolean {
   const sets = [...nextEarlier(view).map((one) => one.members), members];
   const synced = members.filter((copy) => isSynced(view, copy));

@@ -1,4 +1,4 @@
-/** How workers and partitions stand, in the words for people. */
+/** The status of workers and partitions, as the API reports it. */
 import { type Assignment, type Copy, isFirst } from "../api/assignment.ts";
 import type { MemberView, PartitionState, PartitionView, WorkerView } from "../api/status.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
@@ -43,7 +43,7 @@ export function workerStatus(state: ClusterState, worker: Worker, nowMs: number)
   };
 }
 
-/** Replicas that are being brought up to date, and since when, by the controller's clock. */
+/** The learners, and when each started to catch up, by the controller's clock. */
 export function moving(
   state: ClusterState,
 ): { readonly partition: number; readonly worker: string; readonly sinceMs: number }[] {
@@ -76,7 +76,7 @@ function conditionOf(view: View): PartitionState {
   return settled && ideal.every(member) ? "ok" : "moving";
 }
 
-/** Nobody can take over, and no worker is left whose word could still change that. */
+/** Whether no primary can be elected, and no outstanding report could change that. */
 function isLost(view: View): boolean {
   const { assignment, partition } = view;
   const founding = isFirst(assignment) && !partition.led;

@@ -1,12 +1,12 @@
-/** What the mere passing of time changes: who is down, and who has waited long enough. */
+/** Applies the passage of time: marks workers as down and detects expired timeouts. */
 import type { ClusterState, Partition } from "./cluster-state.ts";
 import { isOverdue, isRetainedTooLong } from "./patience.ts";
 import { forgetReports } from "./receive-heartbeat.ts";
 
 /**
- * To be called every `checkIntervalMs`; `plan` may have something to do then. A controller that
- * itself stood still (stopped, starved, asleep) could not hear anybody meanwhile: that time does
- * not count against them.
+ * Call this every `checkIntervalMs`, followed by `plan`. If the controller itself was paused
+ * (stopped, starved or suspended), it could not receive heartbeats, so that time does not count
+ * against the workers.
  */
 export function pass(state: ClusterState, nowMs: number): void {
   state.nowMs = Math.max(state.nowMs, nowMs);
@@ -36,7 +36,7 @@ export function pass(state: ClusterState, nowMs: number): void {
       state.dirty.add(number);
     }
   }
-  // A learner that is not reached any more gives its room to others.
+  // A learner that has become unreachable frees its share of the move budget.
   state.roomFreed ||= state.learning.size > 0;
 }
 

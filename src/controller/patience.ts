@@ -1,11 +1,11 @@
-/** How long the controller waits for primaries and for members that are away. */
+/** How long the controller waits for primaries and for members that are down. */
 import type { ClusterState, Partition } from "./cluster-state.ts";
 import { nameOf } from "./cluster-state.ts";
 
-/** After so many appointments in vain the wait doubles no more: 32 heartbeat time-outs. */
+/** The timeout doubles with each failed primary, up to 32 heartbeat timeouts. */
 const DOUBLINGS_MAX = 5;
 
-/** An appointed primary that is up has not led for so long that another one is to try. */
+/** Whether the assigned primary has failed to lead for so long that another should try. */
 export function isOverdue(state: ClusterState, partition: Partition): boolean {
   const { nowMs, settings } = state;
   const patienceMs = settings.heartbeatTimeoutMs * 2 ** Math.min(partition.attempts, DOUBLINGS_MAX);
@@ -21,7 +21,7 @@ export function isRetainedTooLong(state: ClusterState, partition: number, worker
   return state.nowMs - sinceMs >= state.settings.retainMs;
 }
 
-/** How long one who did not lead is passed over, so that what failed is not asked for at once. */
+/** Until when a failed primary is avoided, so that it is not chosen again right away. */
 export function avoidedUntilMs(state: ClusterState, partition: Partition): number {
   const doublings = Math.min(partition.attempts + 1, DOUBLINGS_MAX + 1);
   return state.nowMs + state.settings.heartbeatTimeoutMs * 2 ** doublings;

@@ -1,32 +1,32 @@
 /**
- * What people are told. Many partitions share a cause: what happened to several of them for one
- * worker in one plan is one event, so that a fallen worker does not push all else out of sight.
+ * Turns cluster changes into events for operators. Changes with the same type and worker in one
+ * plan become one event, so that a single failed worker does not flood the event log.
  */
 import type { ClusterEventType } from "../base/log-events.ts";
 
-/** Something that people want to hear of; who publishes it adds the time of day. */
+/** An event for operators. The publisher adds the timestamp. */
 export interface PlanEvent {
   readonly type: ClusterEventType;
   /** One sentence. */
   readonly message: string;
-  /** The id of the worker that it is about. */
+  /** The ID of the worker that the event is about. */
   readonly worker?: string;
-  /** Where it is about only one. */
+  /** Set if the event is about exactly one partition. */
   readonly partition?: number;
 }
 
-/** One thing that happened, of one worker or partition. */
+/** One change to one worker or partition. */
 export interface ClusterChange {
   readonly type: ClusterEventType;
   readonly worker?: string | undefined;
   readonly partition?: number | undefined;
-  /** What the sentence needs beside them: another worker, an address, who is missing. */
+  /** Extra text for the message, such as another worker, an address or the missing workers. */
   readonly detail?: string | undefined;
 }
 
 const NAMED_MAX = 8;
 
-/** In the order in which they happened, those of one kind and one worker as one. */
+/** Returns the events in order, merging changes that have the same type, worker and detail. */
 export function eventsOf(clusterChanges: readonly ClusterChange[]): PlanEvent[] {
   const groups = new Map<string, { readonly fact: ClusterChange; readonly partitions: number[] }>();
   for (const fact of clusterChanges) {
@@ -55,41 +55,41 @@ function sentence(fact: ClusterChange, partitions: readonly number[]): string {
   const which = named(partitions);
   switch (fact.type) {
     case "worker_joined":
-      return `${worker} at ${fact.detail} joins.`;
+      return `${worker} joined at ${fact.detail}.`;
     case "worker_moved":
-      return `${worker} is at ${fact.detail} now.`;
+      return `${worker} moved to ${fact.detail}.`;
     case "worker_restarted":
       return `${worker} was restarted.`;
     case "worker_stopping":
       return `${worker} is about to stop.`;
     case "worker_down":
-      return `${worker} is silent: it is taken for down.`;
+      return `${worker} stopped sending heartbeats and is considered down.`;
     case "worker_back":
       return `${worker} is back.`;
     case "worker_draining":
       return `${worker} is being drained.`;
     case "worker_undrained":
-      return `${worker} is not drained any more: it may be given partitions.`;
+      return `${worker} is no longer being drained and can be assigned partitions.`;
     case "placed":
       return `Placed: ${fact.detail}.`;
     case "takeover":
-      return `${worker} shall take over ${which} from ${fact.detail}.`;
+      return `${worker} will replace ${fact.detail} as the primary of ${which}.`;
     case "handover":
-      return `${worker} shall be handed ${which} by ${fact.detail}.`;
+      return `${fact.detail} will hand ${which} over to ${worker}.`;
     case "opened":
-      return `${worker} is the primary of ${which} now.`;
+      return `${worker} is now the primary of ${which}.`;
     case "learning":
-      return `${worker} is being brought up to date on ${which}.`;
+      return `${worker} is catching up on ${which}.`;
     case "replaced":
-      return `${worker} is up to date on ${which} and counts${fact.detail}.`;
+      return `${worker} caught up on ${which} and is now a member${fact.detail}.`;
     case "lost":
-      return `${capital(which)} can't be served: bring ${fact.detail} back, with what they held.`;
+      return `${capital(which)} can't be served: bring ${fact.detail} back with their data.`;
     case "began_anew":
-      return `${capital(which)} began anew at ${worker}: every member had lost what it held.`;
+      return `${capital(which)} restarted empty on ${worker}: every member had lost its data.`;
     case "possible_loss":
       return (
-        `${worker} goes on with ${which} although acknowledged writes may be lost: its log and ` +
-        "/status say why."
+        `${worker} is serving ${which} although acknowledged writes may be lost: see its ` +
+        "log and /status for the reason."
       );
     case "found":
       return `${capital(which)} can be served again.`;

@@ -1,6 +1,6 @@
 /**
- * What the controller decides: for every partition on which something has changed the next step,
- * as far as there is room for it. Decisions hold only once they are stored and given to `apply`.
+ * Decides the next step for every partition on which something has changed, within the move budget.
+ * Decisions take effect only after they are stored and passed to `apply`.
  */
 
 import type { Assignment } from "../api/assignment.ts";
@@ -16,30 +16,30 @@ import type { Step } from "./step.ts";
 import { nextStep } from "./steps.ts";
 import { viewOf } from "./view.ts";
 
-/** To be stored as a whole before anybody hears of it, and then given to `apply`. */
+/** Must be stored atomically before they are published, and then passed to `apply`. */
 export interface Decisions {
-  /** The version of the map with these assignments; the old one where there are none. */
+  /** The map version that includes these assignments. Unchanged if there are none. */
   readonly mapVersion: number;
-  /** New or changed; at most one of each partition. */
+  /** New or changed assignments, at most one per partition. */
   readonly assignments: readonly Assignment[];
-  /** New or changed. */
+  /** New or changed worker records. */
   readonly workers: readonly WorkerRecord[];
   readonly events: readonly PlanEvent[];
-  /** For `apply`: how the assignments came about. */
+  /** For `apply`: the steps that produced the assignments. */
   readonly steps: readonly Step[];
-  /** For `apply`: partitions that were looked at. */
+  /** For `apply`: the partitions that were evaluated. */
   readonly considered: ReadonlySet<number>;
-  /** For `apply`: partitions that nobody can take over, which was not told yet. */
+  /** For `apply`: the partitions that were newly found unable to elect a primary. */
   readonly lost: readonly number[];
-  /** For `apply`: how many facts the events tell of. */
+  /** For `apply`: how many of the state's `clusterChanges` the events cover. */
   readonly told: number;
 }
 
 const KINDS: readonly Bounded[] = ["repair", "rebalance", "handover"];
 
 /**
- * Decides what is due now; costs next to nothing when nothing has changed. It changes nothing that
- * is decided: when it could not be stored, it is simply called again.
+ * Decides what is due now, at almost no cost if nothing has changed. It does not modify decided
+ * state, so if its result can't be stored, it can simply be called again.
  */
 export function plan(state: ClusterState, nowMs: number): Decisions {
   state.nowMs = Math.max(state.nowMs, nowMs);
@@ -87,13 +87,13 @@ function nothing({ mapVersion }: ClusterState): Decisions {
   return { ...none, mapVersion, considered: new Set(), told: 0 };
 }
 
-/** Nothing is to be stored and nobody is to be told; `apply` is due all the same. */
+/** Whether there is nothing to store or publish. `apply` must be called anyway. */
 export function isEmpty(decisions: Decisions): boolean {
   const { assignments, workers, events } = decisions;
   return assignments.length === 0 && workers.length === 0 && events.length === 0;
 }
 
-/** Makes decisions hold that have been stored; nothing may be heard between `plan` and this. */
+/** Puts stored decisions into effect. No heartbeat may be processed between `plan` and this. */
 export function apply(state: ClusterState, decisions: Decisions, nowMs: number): void {
   state.nowMs = Math.max(state.nowMs, nowMs);
   state.mapVersion = decisions.mapVersion;
@@ -139,7 +139,7 @@ function applyStep(state: ClusterState, step: Step): void {
 }
 
 function refreshIdeals(state: ClusterState): void {
-  // Before the first placement everybody who comes would change everything.
+  // Before the first placement, every joining worker would cause a full recomputation.
   const nothingPlaced = state.unplaced.size === state.partitions.length;
   if (!state.idealsStale || (nothingPlaced && !isTimeToPlace(state))) {
     return;

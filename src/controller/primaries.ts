@@ -1,4 +1,4 @@
-/** Who is a partition's primary: replaced when it can't be, given back when it can be again. */
+/** Replaces a partition's primary when it fails, and restores the ideal one when possible. */
 
 import { type Copy, isFirst } from "../api/assignment.ts";
 import type { Want } from "../base/words.ts";
@@ -18,12 +18,16 @@ import {
 } from "./view.ts";
 
 /**
- * down: it is silent. forgot: it is up and remembers nothing. idle: it is up and has not led for
- * too long. starved: it leads and has reached too few members for too long. leaving: it will stop.
+ * Why a primary needs replacing:
+ * - down: it sends no heartbeats.
+ * - forgot: it is up but has lost its data.
+ * - idle: it is up but has failed to lead for too long.
+ * - starved: it leads but has reached too few members for too long.
+ * - leaving: it is about to stop.
  */
 type Trouble = "down" | "forgot" | "idle" | "starved" | "leaving";
 
-/** Another member as primary, where the appointed one is none or is about to go. */
+/** Assigns another member as primary if the current one has failed or is about to stop. */
 export function replacePrimary(view: View): Step | "lost" | undefined {
   const trouble = troubleOf(view);
   if (trouble === undefined) {
@@ -47,7 +51,7 @@ export function replacePrimary(view: View): Step | "lost" | undefined {
   };
 }
 
-/** The primary that balance asks for, where all who should be members are. */
+/** Hands the partition over to its ideal primary, once no membership change is in progress. */
 export function giveBack(view: View): Step | undefined {
   const { assignment, lead, primary, ideal } = view;
   if (lead?.open !== true || assignment.earlier.length > 0 || assignment.learners.length > 0) {
@@ -74,12 +78,12 @@ export function giveBack(view: View): Step | undefined {
   };
 }
 
-/** Whether enough members remember what they held, so that one of them can take over. */
+/** Whether enough members are up and have their data for an election to succeed. */
 export function canTakeOver(view: View): boolean {
   return canPromise(view, setsOf(view), (copy) => remembers(view, copy));
 }
 
-/** Who has to come back before somebody can take over. */
+/** The workers that must come back before an election can succeed. */
 export function missingForElection(view: View): Want {
   return missingPromises(view, setsOf(view), (copy) => remembers(view, copy));
 }
@@ -94,7 +98,7 @@ function troubleOf(view: View): Trouble | undefined {
     return "down";
   }
   const own = assignment.members.find((copy) => copy.worker === assignment.primary);
-  // A founder is blank at first, and its followers may be heard earlier than it.
+  // A bootstrapping primary starts empty, and its followers may report before it does.
   const remembered = partition.led || !isFirst(assignment);
   if (own !== undefined && lead === undefined && remembered && saysBlank(view, own)) {
     return "forgot";
@@ -106,8 +110,8 @@ function troubleOf(view: View): Trouble | undefined {
 }
 
 /**
- * The best of the others: fit, up to date as the last leader saw it, wanted by balance. Somebody
- * who leads is followed only by somebody who has all of it.
+ * Picks the best other member, by fitness, then by whether the last leader saw it synced, then by
+ * ideal order. A primary that is still leading hands over only to a synced member.
  */
 function successorOf(view: View, trouble: Trouble): Copy | undefined {
   const { assignment, partition } = view;
@@ -121,11 +125,11 @@ function successorOf(view: View, trouble: Trouble): Copy | undefined {
     const synced = partition.lastSynced.includes(copy.worker);
     return (isFit(view, copy) ? 2 : 0) + (synced ? 1 : 0);
   };
-  // Stable: of equal ones the first.
+  // The sort is stable, so ties keep the ideal order.
   return others.sort((one, other) => worth(other) - worth(one))[0];
 }
 
-/** Whether another primary could do better than the appointed one. */
+/** Whether another primary could do better than the assigned one. */
 function isWorthwhile(view: View, trouble: Trouble): boolean {
   const { assignment, state } = view;
   const others = (copy: Copy) => copy.worker !== assignment.primary && remembers(view, copy);
@@ -140,7 +144,7 @@ function isWorthwhile(view: View, trouble: Trouble): boolean {
   return canTakeOver(view);
 }
 
-/** Its first primary is up, and nobody remembers anything: there is nothing to be lost yet. */
+/** Whether the first primary is up but has not led yet, so that there is no data to lose. */
 function isBeingFounded({ assignment, partition, primary }: View): boolean {
   return isFirst(assignment) && !partition.led && primary.liveness === "up";
 }

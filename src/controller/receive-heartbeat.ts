@@ -1,7 +1,7 @@
 /**
- * Taking in what workers say. Heartbeats may come late, twice, or from a process that is gone: what
- * they say of a generation counts for that generation only, and of followers only what the primary
- * of the newest generation sees on its own links.
+ * Processes heartbeats. They may be delayed, duplicated or from a process that has exited. So a
+ * report about a generation counts only for that generation, and only the latest generation's
+ * primary is trusted about the state of followers.
  */
 import type { Assignment } from "../api/assignment.ts";
 import {
@@ -24,7 +24,7 @@ export type RefusalCode =
   | "controller_behind"
   | "upgrade_first";
 
-/** The answer to a refused heartbeat, which has changed nothing. */
+/** Why a heartbeat was refused. A refused heartbeat changes nothing. */
 export interface Refusal {
   readonly code: RefusalCode;
   /** One sentence that says what to do. */
@@ -35,11 +35,11 @@ export type Heard =
   | { readonly refused: Refusal }
   | { readonly refused: undefined; readonly wantsAll: boolean };
 
-/** All reports are asked for this often, so that one that was overtaken does not stand for ever. */
+/** How often all reports are requested again, so that a reordered one does not stay forever. */
 const REPORT_ALL_MS = 60_000;
 const FORMER_INSTANCES_MAX = 16;
 
-/** Takes in a heartbeat whose fields have the right form; `plan` may have something to do then. */
+/** Processes a well-formed heartbeat. Call `plan` afterward. */
 export function heard(state: ClusterState, heartbeat: Heartbeat, nowMs: number): Heard {
   state.nowMs = Math.max(state.nowMs, nowMs);
   const refused = refusalOf(state, heartbeat);
@@ -60,7 +60,7 @@ export function heard(state: ClusterState, heartbeat: Heartbeat, nowMs: number):
   }
   if (heartbeat.complete) {
     if (!worker.reported) {
-      // From now on a replica that it does not name is one that it does not have.
+      // From now on, a replica that the worker does not report is one that it does not have.
       markAll(state, worker);
     }
     worker.reported = true;
@@ -74,7 +74,7 @@ export function heard(state: ClusterState, heartbeat: Heartbeat, nowMs: number):
   return { refused: undefined, wantsAll: !worker.reported || old };
 }
 
-/** Its replicas are to be brought elsewhere, or no longer; false where there is no such worker. */
+/** Starts or stops moving a worker's replicas away. Returns false if the worker is unknown. */
 export function setDraining(state: ClusterState, id: string, draining: boolean): boolean {
   const worker = state.byId.get(id);
   if (worker === undefined) {
@@ -91,7 +91,7 @@ export function setDraining(state: ClusterState, id: string, draining: boolean):
   return true;
 }
 
-/** Forgets all reports of this worker, so that it is asked for them again. */
+/** Discards all of this worker's reports, so that they are requested again. */
 export function forgetReports(state: ClusterState, worker: Worker): void {
   worker.reported = false;
   for (const number of worker.partitions) {
@@ -100,7 +100,7 @@ export function forgetReports(state: ClusterState, worker: Worker): void {
   markAll(state, worker);
 }
 
-/** Marks all partitions of this worker, so that `plan` looks at them again. */
+/** Marks all of this worker's partitions for `plan` to reevaluate. */
 export function markAll(state: ClusterState, worker: Worker): void {
   for (const number of worker.partitions) {
     state.dirty.add(number);
@@ -112,14 +112,14 @@ function refusalOf(state: ClusterState, heartbeat: Heartbeat): Refusal | undefin
   const { id, cluster, clusterId } = heartbeat;
   if (heartbeat.protocol !== HEARTBEAT_PROTOCOL) {
     const message =
-      `${id} speaks protocol ${heartbeat.protocol} and this controller ${HEARTBEAT_PROTOCOL}: ` +
-      "run the same version of kvnode on both.";
+      `${id} uses protocol ${heartbeat.protocol}, but this controller uses ` +
+      `${HEARTBEAT_PROTOCOL}: run the same version of kvnode on both.`;
     return { code: "other_protocol", message };
   }
   if (cluster !== "" && cluster !== identity.name) {
     const message =
-      `${id} has CLUSTER=${cluster} and this controller CLUSTER=${identity.name}: give it this ` +
-      "controller's name, or another CONTROLLER.";
+      `${id} has CLUSTER=${cluster}, but this controller has CLUSTER=${identity.name}: ` +
+      "correct the worker's CLUSTER or CONTROLLER.";
     return { code: "other_cluster", message };
   }
   if (clusterId !== undefined && clusterId !== identity.id) {
@@ -131,9 +131,10 @@ function refusalOf(state: ClusterState, heartbeat: Heartbeat): Refusal | undefin
   }
   if (heartbeat.mapVersion > state.mapVersion) {
     const message =
-      `${id} knows decisions that this controller has forgotten (map ${heartbeat.mapVersion}, ` +
-      `here ${state.mapVersion}): start the controller with its newest directory.`;
-    // Anybody can say so: only a worker with data of this cluster is believed.
+      `${id} has a newer partition map than this controller (version ` +
+      `${heartbeat.mapVersion}, here ${state.mapVersion}): start the controller with its ` +
+      "newest directory.";
+    // Anyone can claim a newer map, so trust only a worker that has this cluster's data.
     if (clusterId === identity.id) {
       state.behind = message;
     }
@@ -141,8 +142,9 @@ function refusalOf(state: ClusterState, heartbeat: Heartbeat): Refusal | undefin
   }
   if (identity.hashTags && !knowsHashTags(heartbeat)) {
     const message =
-      `${id} is an older kvnode than this cluster was begun with, and would look for keys with ` +
-      "braces in the wrong partition; start it with the kvnode of the others.";
+      `${id} runs an older kvnode than this cluster was created with, and would route keys ` +
+      "with braces to the wrong partition; upgrade it to the version that the other workers " +
+      "run.";
     return { code: "upgrade_first", message };
   }
   return refusedName(state, heartbeat) ?? refusedInstance(state, heartbeat);
@@ -155,9 +157,9 @@ function refusedName(state: ClusterState, heartbeat: Heartbeat): Refusal | undef
     const bringsData = clusterId === state.identity.id;
     if (holder.liveness !== "down" || (holder.partitions.size > 0 && !bringsData)) {
       const message =
-        `The id ${id} belongs to the worker at ${holder.record.address}: ` +
+        `The ID ${id} belongs to the worker at ${holder.record.address}: ` +
         (bringsData
-          ? "if it has moved here, stop what runs there; this one takes its place after a while."
+          ? "if it has moved here, stop the old process, and this one will replace it shortly."
           : "give this one another NODE_ID.");
       return { code: "id_taken", message };
     }
@@ -166,7 +168,7 @@ function refusedName(state: ClusterState, heartbeat: Heartbeat): Refusal | undef
     const { record } = other;
     if (record.address === address && record.id !== id && other.liveness === "up") {
       const message =
-        `The address ${address} belongs to ${record.id}, which is alive: give ${id} its own ` +
+        `The address ${address} belongs to ${record.id}, which is up: give ${id} its own ` +
         "ADDRESS.";
       return { code: "address_taken", message };
     }
@@ -175,9 +177,9 @@ function refusedName(state: ClusterState, heartbeat: Heartbeat): Refusal | undef
 }
 
 /**
- * A late word of a process that is gone, or one of two processes that go by the same id. Which of
- * two instances is the newer one nobody knows for sure (this controller may have been restarted and
- * have met a late word first), so one that speaks twice while the other is silent is believed.
+ * Refuses a delayed heartbeat from an old process, or one from a second process with the same ID.
+ * The controller can't be sure which instance is newer, as it may have restarted and seen a delayed
+ * heartbeat first. So it accepts an instance that sends two heartbeats while the other is silent.
  */
 function refusedInstance(state: ClusterState, heartbeat: Heartbeat): Refusal | undefined {
   const { id, instance } = heartbeat;
@@ -186,9 +188,7 @@ function refusedInstance(state: ClusterState, heartbeat: Heartbeat): Refusal | u
     return undefined;
   }
   worker.formerHeard = instance;
-  const message =
-    `Another process has been started as ${id} since this one: stop this one, or give it another ` +
-    "NODE_ID.";
+  const message = `A newer process is running as ${id}: stop this one, or give it another NODE_ID.`;
   return { code: "superseded", message };
 }
 
@@ -201,7 +201,7 @@ function join(state: ClusterState, heartbeat: Heartbeat): Worker {
   return addWorker(state, record, "up");
 }
 
-/** Notes what is new about the worker: its address, its process, that it is back. */
+/** Records whether the worker has moved, restarted or come back. */
 function meet(state: ClusterState, worker: Worker, heartbeat: Heartbeat): void {
   const { id, address, instance } = heartbeat;
   state.firstHeardMs ??= state.nowMs;
@@ -226,7 +226,7 @@ function meet(state: ClusterState, worker: Worker, heartbeat: Heartbeat): void {
     worker.liveness = "up";
     state.idealsStale = true;
     markAll(state, worker);
-    // It has not had the chance to lead anything since.
+    // Restart the timeouts, because the worker could not lead while it was down.
     for (const number of worker.partitions) {
       const partition = state.partitions[number] as Partition;
       if (partition.assignment?.primary === id) {
@@ -281,7 +281,7 @@ function setReport(
   }
 }
 
-/** Only of the appointed generation, and of the replica that was appointed. */
+/** Accepts a leader's report only for the assigned generation and replica. */
 function leadOf(assignment: Assignment, report: ReplicaReport | undefined): LeadReport | undefined {
   const member = assignment.members.find((copy) => copy.worker === assignment.primary);
   const lead = report?.leads;
@@ -292,7 +292,7 @@ function leadOf(assignment: Assignment, report: ReplicaReport | undefined): Lead
 
 function setLead(state: ClusterState, partition: Partition, heardLead: LeadReport | undefined) {
   const before = partition.lead;
-  // Once open it stays so: a report that says otherwise was made before.
+  // An epoch that is open stays open, so a report to the contrary is outdated.
   const open = heardLead?.open || (before?.open && before.epoch === heardLead?.epoch);
   const lead = heardLead === undefined ? undefined : { ...heardLead, open: open === true };
   if (essenceOf(before) !== essenceOf(lead)) {
@@ -321,15 +321,13 @@ function setLead(state: ClusterState, partition: Partition, heardLead: LeadRepor
   }
 }
 
-/**
- * Tells people of acknowledged writes that may be lost: the partition goes on with what there is.
- */
+/** Emits events when a partition continues although acknowledged writes may be lost. */
 function tellLosses(state: ClusterState, partition: Partition, lead: LeadReport): void {
   const { assignment, foundedIn, possibleLosses, lastSynced } = partition;
   const worker = assignment?.primary;
   const slot = assignment?.members.find((copy) => copy.worker === worker)?.slot ?? -1;
   if (lead.founded && lead.epoch !== foundedIn) {
-    // Where nobody has ever been synced there was nothing.
+    // If no follower was ever synced, there was nothing to lose.
     if (foundedIn > 0 || lastSynced.length > 0) {
       state.clusterChanges.push({ type: "began_anew", worker, partition: partition.partition });
     }
@@ -356,7 +354,7 @@ function opened(state: ClusterState, partition: Partition): void {
   }
 }
 
-/** How many members take part as the leader sees it, itself included. */
+/** How many members the leader is connected to, including itself. */
 function reachedMembers(partition: Partition, lead: LeadReport): number {
   const members = partition.assignment?.members ?? [];
   const reached = lead.followers.filter((follower) => {
@@ -372,7 +370,7 @@ export function isCopy(
   return one.worker === other.worker && one.copy === other.copy;
 }
 
-/** The part of a leader's report that decisions depend on: all but how far its followers lag. */
+/** The part of a leader's report that decisions depend on: everything except follower lag. */
 function essenceOf(lead: LeadReport | undefined): string {
   if (lead === undefined) {
     return "";

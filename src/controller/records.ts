@@ -1,23 +1,22 @@
-/** What a controller stores, as records: there and back. */
+/** Converts the controller's state to and from stored records. */
 import type { ClusterIdentity } from "../api/assignment.ts";
 import type { RecordChange, StoredRecord } from "../api/controller-store.ts";
 import type { StoredAssignment, WorkerRecord } from "./cluster-state.ts";
 import type { ClusterEvent } from "./events.ts";
 import type { Decisions } from "./plan.ts";
 
-/** All that was stored. */
 export interface StoredCluster {
-  /** Undefined: no cluster has begun here yet. */
+  /** Undefined if no cluster has been bootstrapped yet. */
   readonly identity: ClusterIdentity | undefined;
   readonly workers: readonly WorkerRecord[];
   readonly assignments: readonly StoredAssignment[];
   readonly events: readonly ClusterEvent[];
 }
 
-/** The one record of its kind. */
+/** The ID of the only `cluster` record. */
 const IDENTITY = "identity";
 
-/** The store's checksums say that each record is what was written, so its form is not checked. */
+/** The store's checksums have verified each record, so their shape is not validated again. */
 export function fromRecords(records: Iterable<StoredRecord>): StoredCluster {
   const byKind = Map.groupBy(records, ({ kind }) => kind);
   const valuesOf = <T>(kind: StoredRecord["kind"]) =>
@@ -35,7 +34,7 @@ export function identityRecord(identity: ClusterIdentity): RecordChange {
   return { kind: "cluster", id: IDENTITY, value: identity, ...since };
 }
 
-/** What a decision changes, but for its events. */
+/** The record changes for these decisions, excluding their events. */
 export function decisionRecords(decisions: Decisions): readonly RecordChange[] {
   const { mapVersion } = decisions;
   return [

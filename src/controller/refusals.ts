@@ -1,4 +1,4 @@
-/** What a controller refuses: as the errors that clients know, and lately, for people. */
+/** The controller's errors, and the list of recently refused heartbeats for operators. */
 
 import type { RefusalView } from "../api/status.ts";
 import type { StorageError } from "../api/storage.ts";
@@ -15,37 +15,39 @@ const CODES: Readonly<Record<RefusalCode, ErrorCode>> = {
   upgrade_first: "upgrade_first",
 };
 
-/** A refused heartbeat; `reason` keeps the plan's own code. */
+/** The error for a refused heartbeat. Its `reason` field has the more specific refusal code. */
 export function refused({ code: reason, message }: Refusal): KvError {
   return refusal(CODES[reason], message, { reason });
 }
 
-/** Nothing can be decided as long as it can't be stored. */
+/** The controller makes no decisions while it can't store them. */
 export function storageFailed(error: StorageError): KvError {
-  return refusal("storage_failed", `The controller can't store what it decides: ${error.message}`);
+  return refusal("storage_failed", `The controller can't store its decisions: ${error.message}`);
 }
 
 export function stopping(): KvError {
   return refusal(
     "stopping",
-    "The controller is stopping; the workers go on with the map that they have.",
+    "The controller is stopping; the workers continue with their current partition map.",
   );
 }
 
-/** There is no such worker; names some of those that there are. */
+/** The error for an unknown worker. It lists some of the known ones. */
 export function unknownWorker(id: string, known: readonly string[]): KvError {
   const named = known.slice(0, 20).join(", ");
   return refusal(
     "not_found",
     `There is no worker ${JSON.stringify(id.slice(0, 64))}; ` +
-      (named === "" ? "none has registered yet." : `there are ${named}.`),
+      (named === "" ? "none has registered yet." : `the workers are ${named}.`),
   );
 }
 
-/** How many refused heartbeats are shown: strangers must not fill memory. */
+/** How many refused heartbeats are kept, so that unknown senders can't exhaust memory. */
 const KEPT = 20;
 
-/** Heartbeats that were refused lately, one of each sender, so that people see who does not fit. */
+/**
+ * The latest refused heartbeat of each sender, so that operators can spot misconfigured workers.
+ */
 export class Refusals {
   readonly #bySender = new Map<string, RefusalView>();
 
@@ -54,7 +56,7 @@ export class Refusals {
     return [...this.#bySender.values()];
   }
 
-  /** True where it is news: the sender was not refused before, or for something else. */
+  /** Returns true if the sender was not refused before, or was refused with another error. */
   add(refusal: RefusalView): boolean {
     const sender = nameOf(refusal.id, refusal.address);
     const before = this.#bySender.get(sender);
@@ -67,7 +69,7 @@ export class Refusals {
     return before?.error !== refusal.error;
   }
 
-  /** This sender was taken. */
+  /** Removes a sender whose heartbeat was accepted. */
   forget(id: string, address: string): void {
     this.#bySender.delete(nameOf(id, address));
   }

@@ -1,7 +1,7 @@
 /**
- * Bounds how many replicas and primaries move at once. Repairs are urgent and spread over the
- * cluster by themselves, so only what one worker takes in is bounded; what merely serves balance is
- * bounded as a whole, and waits for the repairs.
+ * Limits how many replicas and primaries move at once. Repairs are urgent and naturally spread over
+ * the cluster, so they are limited only per target worker. Rebalancing is limited across the
+ * cluster, and waits for repairs.
  */
 import type { Bounded, ClusterState, Partition } from "./cluster-state.ts";
 import { nameOf } from "./cluster-state.ts";
@@ -11,7 +11,7 @@ import { viewOf } from "./view.ts";
 
 export class Room {
   readonly #state: ClusterState;
-  /** Repairs under way, by the slot that they go into. */
+  /** The number of repairs in progress, by target slot. */
   readonly #into = new Map<number, number>();
   #rebalances = 0;
   #handovers: number;
@@ -24,7 +24,7 @@ export class Room {
     }
   }
 
-  /** Whether anything at all of this kind may begin. */
+  /** Whether a move of this kind may start. */
   has(kind: Bounded, into: number | undefined): boolean {
     const { movesAtOnce } = this.#state.settings;
     switch (kind) {
@@ -37,7 +37,7 @@ export class Room {
     }
   }
 
-  /** Uses room for a step that is about to be made. */
+  /** Charges a step that is about to be taken to the budget. */
   take(step: Step): void {
     switch (step.bounded) {
       case "repair":
@@ -54,7 +54,7 @@ export class Room {
     }
   }
 
-  /** A learner that its primary does not reach uses nothing, and does not keep others waiting. */
+  /** A learner that its primary can't reach uses no budget, so it does not block others. */
   #count(partition: Partition): void {
     const { assignment, lead } = partition;
     if (assignment === undefined) {

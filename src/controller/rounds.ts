@@ -1,7 +1,7 @@
 /**
- * When a controller decides: one *round* for all that a turn of the event loop brought. Who asks
- * waits until the round is stored. When the disk fails, all who wait are told, and so is everybody
- * who asks until the round, tried again by itself, is stored.
+ * Schedules the controller's decisions, as one *round* per turn of the event loop. Callers wait
+ * until the round is stored. If the disk fails, they are rejected, as are new callers until an
+ * automatic retry succeeds.
  */
 
 import { StorageError } from "../api/storage.ts";
@@ -10,13 +10,13 @@ import type { KvError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { stopping, storageFailed } from "./refusals.ts";
 
-/** How soon a round is tried again that could not be stored. */
+/** The delay before a round that could not be stored is retried. */
 const RETRY_AFTER_MS = 500;
 
 export interface RoundsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Decides and stores; throws StorageError when nothing was stored, and is called again then. */
+  /** Decides and stores. It throws StorageError if nothing was stored, and is then retried. */
   readonly run: () => void;
 }
 
@@ -36,12 +36,12 @@ export class Rounds {
     this.#options = options;
   }
 
-  /** Why nothing can be stored at the moment, if that is so. */
+  /** The current storage failure, if any. */
   get failure(): StorageError | undefined {
     return this.#failure;
   }
 
-  /** There is a round at the end of this turn. */
+  /** Schedules a round for the end of this turn, or for the next retry after a failure. */
   soon(): void {
     if (this.#scheduled || this.#stopped) {
       return;
@@ -55,7 +55,7 @@ export class Rounds {
     }
   }
 
-  /** Resolves when that round is stored; rejects with `storage_failed` or `stopping`. */
+  /** Resolves when the next round is stored. Rejects with `storage_failed` or `stopping`. */
   next(): Promise<void> {
     this.soon();
     if (this.#stopped) {

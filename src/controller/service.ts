@@ -1,4 +1,4 @@
-/** A controller as the HTTP surface sees it: what it knows, in the words for people. */
+/** Adapts the controller to the service interface that the HTTP routes use. */
 
 import type { ControllerCounters, ControllerService } from "../api/controller-service.ts";
 import type { Heartbeat, HeartbeatAnswer } from "../api/heartbeat.ts";
@@ -62,15 +62,15 @@ export class ControllerView implements ControllerService {
     if (state === undefined || partition === undefined) {
       throw refusal(
         "recovering",
-        "No worker has registered yet, so nobody keeps any key; start the workers.",
+        "No worker has registered yet, so no partition is assigned; start the workers.",
       );
     }
     const status = partitionStatus(state, partition);
     if (status.primary === null) {
       throw refusal(
         "recovering",
-        `Partition ${number} has no copies yet: the first placement waits for more workers; ` +
-          "start them.",
+        `Partition ${number} has no replicas yet, because the first placement is waiting ` +
+          "for more workers; start them.",
         { partition: number },
       );
     }
@@ -97,7 +97,7 @@ export class ControllerView implements ControllerService {
     const { state } = this.#controller;
     const worker = state?.byId.get(id);
     if (state === undefined || worker === undefined) {
-      throw new Error("a worker that was drained is gone");
+      throw new Error("the drained worker no longer exists");
     }
     return this.#worker(state, worker);
   }
@@ -123,7 +123,9 @@ export class ControllerView implements ControllerService {
       const whole = formatDuration(heartbeatTimeoutMs);
       return {
         ready: false,
-        reason: `It has listened to the workers for ${heardFor} of ${whole}.`,
+        reason:
+          `The controller is still collecting heartbeats after its start (${heardFor} of ` +
+          `${whole}).`,
         error: "recovering",
       };
     }

@@ -1,4 +1,4 @@
-/** One step of one partition, and what the rules that make it have in common. */
+/** One change to a partition's assignment, and helpers for the rules that produce it. */
 import type { Assignment, Copy } from "../api/assignment.ts";
 import type { Bounded } from "./cluster-state.ts";
 import type { ClusterChange } from "./plan-events.ts";
@@ -6,13 +6,13 @@ import { nextEarlier, type View, workerOf } from "./view.ts";
 
 export interface Step {
   readonly assignment: Assignment;
-  /** For people; none where there is nothing to tell. */
+  /** The change to report to operators, if any. */
   readonly fact?: ClusterChange;
-  /** It takes room of this kind, and may have to wait for it. */
+  /** The kind of move budget that the step uses and may have to wait for. */
   readonly bounded?: Bounded;
-  /** The slot that a learner is brought up to date at. */
+  /** The slot of the new learner. */
   readonly into?: number;
-  /** The slot of a primary that was up and did not lead. */
+  /** The slot of a primary that was up but failed to lead. */
   readonly failed?: number;
 }
 
@@ -24,7 +24,7 @@ export function revise(
   return { ...assignment, ...change, revision: assignment.revision + 1 };
 }
 
-/** A new generation; what the one before may have acknowledged is kept in `earlier`. */
+/** Starts a new generation. Generations that may hold acknowledged writes are kept in `earlier`. */
 export function appoint(
   view: View,
   change: Partial<Pick<Assignment, "primary" | "members" | "learners">>,
@@ -39,7 +39,7 @@ export function appoint(
   };
 }
 
-/** Whether a replica that does not count may be of use when its worker is back. */
+/** Whether a non-member's replica may be useful later, such as when its worker comes back. */
 export function isWorthKeeping(view: View, copy: Copy): boolean {
   const worker = workerOf(view, copy);
   return !worker.record.draining && (worker.liveness === "down" || view.ideal.includes(copy.slot));

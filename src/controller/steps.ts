@@ -1,6 +1,6 @@
 /**
- * What a partition needs next: the rules, in the order in which they are asked. Each step is safe
- * by itself; the next one waits until the workers have reported what this one led to.
+ * The rules that choose a partition's next step, in priority order. Each step is safe on its own,
+ * and the next one waits until the workers have reported its result.
  */
 import type { Copy } from "../api/assignment.ts";
 import type { ClusterState, Partition } from "./cluster-state.ts";
@@ -10,7 +10,9 @@ import { canTakeOver, giveBack, replacePrimary } from "./primaries.ts";
 import { appoint, isWorthKeeping, revise, type Step } from "./step.ts";
 import { type View, viewOf, workerOf } from "./view.ts";
 
-/** The next step of a partition, if any is due; `lost` where one is due and can't be made. */
+/**
+ * Returns the partition's next step, if any, or `lost` if it needs a primary but can't elect one.
+ */
 export function nextStep(state: ClusterState, partition: Partition): Step | "lost" | undefined {
   const { assignment } = partition;
   if (assignment === undefined) {
@@ -30,8 +32,8 @@ export function nextStep(state: ClusterState, partition: Partition): Step | "los
 }
 
 /**
- * A worker has come back with its data at another address: the next generation, with each replica
- * where its worker is now. Nothing where all are there.
+ * If a worker has come back with its data at a new address, starts a generation with the current
+ * addresses of all replicas.
  */
 function lookElsewhere(view: View): Step | undefined {
   const { members, learners, retained, earlier } = view.assignment;
@@ -53,8 +55,8 @@ function lookElsewhere(view: View): Step | undefined {
 }
 
 /**
- * The primary is open: earlier generations hold nothing that it lacks. Former members that are
- * wanted again, or are away, are kept for their return; the others may delete what they have.
+ * Once the primary is open, it has everything from earlier generations, so they are dropped. Former
+ * members that are wanted again or are down are retained; the rest may delete their replicas.
  */
 function settle(view: View): Step | undefined {
   const { assignment, lead } = view;
@@ -78,7 +80,7 @@ function settle(view: View): Step | undefined {
   };
 }
 
-/** Drops retained replicas whose worker has been away for too long, or is back and not wanted. */
+/** Drops retained replicas whose worker has been down too long, or is back but not wanted. */
 function withoutRetained(view: View): Step | undefined {
   const { assignment, state } = view;
   const retained = assignment.retained.filter((copy) => {

@@ -1,4 +1,4 @@
-/** One partition, with everything that the rules need to know of it. */
+/** One partition, with everything that the rules need to know about it. */
 
 import type { Assignment, Configuration, Copy } from "../api/assignment.ts";
 import type { LeadReport } from "../api/heartbeat.ts";
@@ -12,11 +12,11 @@ export interface View {
   readonly assignment: Assignment;
   readonly lead: LeadReport | undefined;
   readonly primary: Worker;
-  /** Slots, best first. */
+  /** The slots of the ideal placement, best first. */
   readonly ideal: readonly number[];
 }
 
-/** Of a partition that has an assignment. */
+/** Builds the view of a partition that has an assignment. */
 export function viewOf(state: ClusterState, partition: Partition, assignment: Assignment): View {
   const primary = state.byId.get(assignment.primary) as Worker;
   const ideal = state.ideals.of(partition.partition);
@@ -27,7 +27,7 @@ export function workerOf(view: View, copy: Copy): Worker {
   return view.state.workers[copy.slot] as Worker;
 }
 
-/** Whether the worker is up and has reported this replica, with this copy number, as not blank. */
+/** Whether the worker is up and has reported this replica, with this copy number, as not empty. */
 export function remembers(view: View, copy: Copy): boolean {
   const heard = view.partition.copies.find(({ slot }) => slot === copy.slot)?.report;
   return (
@@ -38,7 +38,7 @@ export function remembers(view: View, copy: Copy): boolean {
   );
 }
 
-/** Whether the worker has reported that it holds nothing under this copy number. */
+/** Whether the worker has reported that it has no data for this copy number. */
 export function saysBlank(view: View, copy: Copy): boolean {
   const heard = view.partition.copies.find(({ slot }) => slot === copy.slot)?.report;
   return heard === undefined
@@ -46,7 +46,7 @@ export function saysBlank(view: View, copy: Copy): boolean {
     : heard.copy < copy.copy || (heard.copy === copy.copy && heard.blank);
 }
 
-/** Whether the primary reports this replica as connected and synced; its own always is. */
+/** Whether the primary reports this replica as connected and synced. Its own always is. */
 export function isSynced(view: View, copy: Copy): boolean {
   if (view.lead === undefined) {
     return false;
@@ -60,8 +60,8 @@ export function isSynced(view: View, copy: Copy): boolean {
 }
 
 /**
- * The generations whose acknowledged writes the next one may not hold yet. A set that stands there
- * already counts only once.
+ * The generations that may hold acknowledged writes that the next one lacks. Generations with the
+ * same members count only once.
  */
 export function nextEarlier({ assignment, lead }: View): readonly Configuration[] {
   const { generation, members } = assignment;
@@ -79,7 +79,7 @@ function sameMembers(some: readonly Copy[], others: readonly Copy[]): boolean {
   );
 }
 
-/** Whether enough members of each set can promise, so that a takeover can succeed. */
+/** Whether enough members of each set can vote for an election to succeed. */
 export function canPromise(
   view: View,
   sets: readonly (readonly Copy[])[],
@@ -91,7 +91,7 @@ export function canPromise(
   });
 }
 
-/** Who has to come back, with what they held, before `canPromise` holds for these sets. */
+/** The workers that must come back, with their data, before each set has enough votes. */
 export function missingPromises(
   view: View,
   sets: readonly (readonly Copy[])[],
@@ -107,8 +107,9 @@ export function missingPromises(
 }
 
 /**
- * It may be made primary by choice. Its leader may say that it is up to date before it has said so
- * itself; appointed then, its last word would be that it is blank: it would be replaced at once.
+ * Whether the replica is a good choice for primary. Its own report is required, because the leader
+ * may report it synced first. If it were assigned then, its last report would still say that it is
+ * empty, and it would be replaced immediately.
  */
 export function isFit(view: View, copy: Copy): boolean {
   const worker = workerOf(view, copy);
@@ -116,7 +117,7 @@ export function isFit(view: View, copy: Copy): boolean {
   return remembers(view, copy) && !worker.stopping && !worker.record.draining && !avoided;
 }
 
-/** Those of the ideal first, in its order. */
+/** Sorts replicas in the order of the ideal placement, followed by the rest. */
 export function inIdealOrder(view: View, copies: readonly Copy[]): Copy[] {
   const place = (copy: Copy) => {
     const index = view.ideal.indexOf(copy.slot);

@@ -1,9 +1,9 @@
 /**
- * A digest that is made while others write: a walk over all records by their numbers, in steps.
+ * Computes a digest incrementally while writes continue, by walking the records in number order.
  *
- * What lies behind the walk is in its digest already; a write there takes the old entry out and
- * puts the new one in. What lies before it the walk will come to. So the digest is that of the
- * moment in which the walk ends, whatever was written since it began.
+ * A write to a record that the walk has passed removes the old entry from the digest and adds the
+ * new one. Other records are picked up when the walk reaches them. So the result describes the
+ * moment when the walk ends, whatever was written in the meantime.
  */
 import { Digest } from "./digest.ts";
 import type { Entry } from "./entry.ts";
@@ -11,23 +11,23 @@ import { isInternal } from "./internal-keys.ts";
 
 export class DigestWalk {
   readonly digest = new Digest();
-  /** The last record that it has come to. */
+  /** The number of the last record visited. */
   #number = 0;
 
-  /** The walk comes to this record, whose number is the next higher one. */
+  /** Visits the next record. */
   take(number: number, entry: Entry): void {
     this.#number = number;
     this.#count(entry, "add");
   }
 
-  /** This entry is about to go from the record of this number. */
+  /** Call this before an entry is removed from a record. */
   gone(number: number, entry: Entry): void {
     if (number <= this.#number) {
       this.#count(entry, "remove");
     }
   }
 
-  /** This entry stands in the record of this number now. */
+  /** Call this after an entry is stored in a record. */
   came(number: number, entry: Entry): void {
     if (number <= this.#number) {
       this.#count(entry, "add");
@@ -41,7 +41,7 @@ export class DigestWalk {
   }
 }
 
-/** Tombstones go at different times at different nodes, and the group's own entries are no keys. */
+/** Excludes tombstones, which nodes drop at different times, and internal keys. */
 function isCounted({ key, value }: Entry): boolean {
   return value !== undefined && !isInternal(key);
 }

@@ -1,21 +1,18 @@
 /**
- * An order-free hash of keys, values and versions: nodes that hold the same have the same digest.
+ * An order-independent hash of keys, values and versions. Equal replicas have equal digests.
  *
- * Each entry is hashed to 64 bits, as two independent 32-bit halves, and the hashes are added up;
- * addition forgets the order, and unlike exclusive-or it does not forget an entry counted twice. It
- * tells accidental differences apart, not forged ones.
+ * Each entry is hashed to two independent 32-bit halves, and the hashes are summed. Addition is
+ * independent of order and, unlike XOR, does not cancel an entry that is counted twice. The digest
+ * detects accidental differences, not deliberate ones.
  *
- * Source of the halves: multiply-and-shift mixing as in MurmurHash3 (Austin Appleby, public
- * domain).
+ * The halves use multiply-and-shift mixing as in MurmurHash3 (Austin Appleby, public domain).
  */
 import type { Entry } from "./entry.ts";
 import { FRACTION_STEPS } from "./epoch.ts";
 
 const FIRST_FACTOR = 0x85ebca6b;
 const SECOND_FACTOR = 0xc2b2ae35;
-/**
- * Stands between two texts, so that ("ab", "c") and ("a", "bc") differ; no UTF-16 unit is as large.
- */
+/** Separates key and value, so that ("ab", "c") and ("a", "bc") differ. It is not a UTF-16 unit. */
 const SEPARATOR = 0x10000;
 
 export class Digest {
@@ -33,12 +30,12 @@ export class Digest {
     this.#count(entry, 1);
   }
 
-  /** As if this entry, which was added, had never been. */
+  /** Undoes the `add` of this entry. */
   remove(entry: Entry): void {
     this.#count(entry, -1);
   }
 
-  /** Adds all that the other one has. */
+  /** Adds all entries of another digest. */
   addAll(other: Digest): void {
     this.#high = (this.#high + other.#high) >>> 0;
     this.#low = (this.#low + other.#low) >>> 0;
@@ -58,7 +55,7 @@ export class Digest {
       take(count % 2 ** 32);
       take(Math.floor(count / 2 ** 32));
     };
-    // Whole: of two candidates' epochs of one generation the fractions alone differ.
+    // Scale the epoch to an integer, because two epochs may differ only in their fraction.
     takeNumber(entry.epoch * FRACTION_STEPS);
     takeNumber(entry.sequence);
     const value = entry.value ?? "";

@@ -1,38 +1,38 @@
 /**
- * Epochs: which leader's time is it. No two leaderships may ever use the same one, although nobody
- * hands them out and two candidates may not hear of each other.
+ * Epochs identify leaderships. No two leaderships may ever share one, even though there is no
+ * central allocator and two candidates may be unaware of each other.
  *
- * Whole numbers are dealt to the members in turn: with six of them slot 0 leads in 1, 7, 13 …, slot
- * 1 in 2, 8, 14 … A node remembers the epochs that it has used, but not beyond the loss of its
- * memory: it might choose one a second time. So a candidate adds a random fraction, of 24 bits. The
- * founder of a group needs none: no earlier epoch of that group exists.
+ * Integers are assigned to the members round-robin: with six members, slot 0 leads in 1, 7, 13 …,
+ * and slot 1 in 2, 8, 14 …. A node that loses its data forgets the epochs it has used and might
+ * reuse one, so a candidate adds a random 24-bit fraction. The node that bootstraps a group needs
+ * no fraction, because the group has no earlier epoch.
  *
- * Where a controller appoints, it gives out the whole numbers (generations), each to one node, and
- * only the fraction is the candidate's own.
+ * In a partitioned cluster, the controller assigns each integer (a generation) to one node, and the
+ * candidate chooses only the fraction.
  *
- * A version is to mean one write even if all that remembered a group are gone and another begins
- * with the same keys. So the first epoch comes from the calendar: a group that was there for a
- * while began in an earlier one. A double has room for 2²⁹ whole numbers beside the fraction, which
- * is 17 years of seconds; after that the fraction loses a bit each time that the years double.
+ * A version must identify one write even if a group is lost entirely and recreated with the same
+ * keys. So the first epoch is derived from the wall clock, and an older group started at a lower
+ * one. A double holds 2²⁹ integers next to the fraction, which is 17 years of seconds. After that,
+ * the fraction loses one bit each time the number of years doubles.
  */
 
-/** When epoch 1 was, 2026-12-01: no group that began by the calendar is older. */
+/** The time of epoch 1, 2026-12-01. No group with a clock-based first epoch is older. */
 export const FIRST_EPOCH_MS = 1_796_083_200_000;
 
-/** An epoch is a multiple of one by this. */
+/** Every epoch is a multiple of 1 / FRACTION_STEPS. */
 export const FRACTION_STEPS = 2 ** 24;
-/** Each attempt uses at most such a part of the room that is left. */
+/** Each attempt uses at most 1 / ATTEMPTS of the remaining fractions. */
 const ATTEMPTS = 16;
 
-/** The epoch in which a group or partition begins now; above `seen`, the highest heard of. */
+/** The first epoch of a group or partition created now. It is above `seen`, the highest known. */
 export function firstEpoch({ timeOfDayMs, seen }: { timeOfDayMs: number; seen: number }): number {
   const seconds = Math.floor((timeOfDayMs - FIRST_EPOCH_MS) / 1_000);
   return Math.max(Math.floor(seen), seconds) + 1;
 }
 
 /**
- * After which sequence a partition goes on that begins anew within its generation: above all that
- * it has given out there, as nobody writes 1,000 entries a millisecond.
+ * The sequence number after which a partition continues when it restarts empty within the same
+ * generation. It exceeds all earlier ones, as no partition writes 1,000 entries per millisecond.
  */
 export function firstSequence(timeOfDayMs: number): number {
   return 1_000 * Math.max(1, Math.floor(timeOfDayMs - FIRST_EPOCH_MS));
@@ -40,12 +40,12 @@ export function firstSequence(timeOfDayMs: number): number {
 
 /** The smallest epoch above `seen` that belongs to this slot. */
 export function nextEpoch(options: {
-  /** The highest epoch heard of; 0 none. */
+  /** The highest known epoch, or 0. */
   readonly seen: number;
   readonly slot: number;
   /** How many members the group has. */
   readonly members: number;
-  /** At least 0 and below 1. */
+  /** A number in [0, 1). */
   readonly random: number;
 }): number {
   const { seen, slot, members, random } = options;
@@ -54,12 +54,12 @@ export function nextEpoch(options: {
   return above + (distance < 0 ? distance + members : distance) + fraction(random);
 }
 
-/** An epoch of this generation above `seen`; undefined where there is none left. */
+/** An epoch of this generation above `seen`, or undefined if there is none left. */
 export function epochWithin(options: {
   readonly generation: number;
-  /** The highest epoch heard of; 0 none. */
+  /** The highest known epoch, or 0. */
   readonly seen: number;
-  /** At least 0 and below 1. */
+  /** A number in [0, 1). */
   readonly random: number;
 }): number | undefined {
   const { generation, seen, random } = options;
@@ -68,17 +68,17 @@ export function epochWithin(options: {
   if (left < 1) {
     return undefined;
   }
-  // A small part of what is left, so that very many attempts fit.
+  // Use only a small part of what is left, so that many more attempts fit.
   const step = used + 1 + Math.floor((random * left) / ATTEMPTS);
   return generation + step / FRACTION_STEPS;
 }
 
-/** The generation that people see. */
+/** The integer part of an epoch, which is what the API shows. */
 export function generationOf(epoch: number): number {
   return Math.floor(epoch);
 }
 
-/** Never 0: that is the founder's. */
+/** Never 0, which is reserved for the node that bootstraps the group. */
 function fraction(random: number): number {
   return (1 + Math.floor(random * (FRACTION_STEPS - 1))) / FRACTION_STEPS;
 }

@@ -3,10 +3,10 @@
 /** Times are summed in two parts, so that the sum stays exact beyond 2^53 and never drifts. */
 const SPLIT_MS = 2 ** 20;
 
-/** The keys that have a TTL. */
+/** Statistics on the keys that have a TTL. */
 export interface ExpiryStats {
   readonly keys: number;
-  /** The sum of the time that they have left. */
+  /** The sum of their remaining TTLs. */
   readonly totalTtlMs: number;
 }
 
@@ -23,7 +23,7 @@ export class ExpiryTotals {
     this.#count(expiresAtMs, -1);
   }
 
-  /** `nowMs` is asked only if some key has a TTL. */
+  /** `nowMs` is called only if some key has a TTL. */
   at(nowMs: () => number): ExpiryStats {
     const keys = this.#keys;
     if (keys === 0) return { keys, totalTtlMs: 0 };

@@ -1,29 +1,30 @@
 /**
- * The group's clock as one node reads it. The leader stores it now and then (group-facts.ts); from
- * what it has heard last, each node goes on by its own running clock. What the leader of today says
- * counts, also where this node was ahead: so a key may end late after a takeover, and never early.
+ * One node's estimate of the group clock. The leader stores the time periodically
+ * (group-metadata.ts), and each node extrapolates from the last value with its monotonic clock. A
+ * new leader's time applies even if this node was ahead of it, so after an election a key may
+ * expire late, but never early.
  *
- * No two clocks run alike. So who does not lead counts a little less than its own clock says, and
- * is set forward by what it hears: it is never ahead of its leader, however long that one leads.
+ * Clocks drift. So a follower runs slightly slower than its own clock and is moved forward by the
+ * leader's updates. It never gets ahead of its leader, however long the leadership lasts.
  */
 
-/** What a follower leaves out of each ms: more than a clock that works goes wrong. */
+/** How much slower a follower's clock runs. This exceeds the drift of any working clock. */
 const SLOWER = 1 / 1_000;
 
 export class GroupClock {
   #heardMs = 0;
   #atMs: number | undefined;
-  /** The last time that was told, and in whose epoch. */
+  /** The last time received, and the epoch of the leader that stored it. */
   #toldMs = 0;
   #epoch = 0;
   #leads = false;
 
-  /** It has heard the time. */
+  /** Whether a time has been received. */
   get started(): boolean {
     return this.#atMs !== undefined;
   }
 
-  /** The group's time, at this time of the node's own clock. */
+  /** The group's time when the node's own clock shows `nowMs`. */
   read(nowMs: number): number {
     if (this.#atMs === undefined) {
       return 0;
@@ -32,10 +33,10 @@ export class GroupClock {
     return this.#heardMs + (this.#leads ? passedMs : passedMs * (1 - SLOWER));
   }
 
-  /** The leader of this epoch has stored this time, which it was by now at least. */
+  /** Records the time stored by this epoch's leader, which is a lower bound on the group clock. */
   hear({ clockMs, epoch }: { clockMs: number; epoch: number }, nowMs: number): void {
     if (this.#atMs !== undefined && clockMs === this.#toldMs) {
-      // Heard before; a takeover may have stored it anew.
+      // Already received. An election may have stored the same time again.
       return;
     }
     if (this.#atMs === undefined || epoch !== this.#epoch || clockMs > this.read(nowMs)) {
@@ -47,7 +48,7 @@ export class GroupClock {
     this.#epoch = epoch;
   }
 
-  /** This node leads in this epoch: its own clock is the group's from now on. */
+  /** Makes this node's own clock the group clock, because it leads in this epoch. */
   lead(epoch: number, nowMs: number): void {
     if (!this.#leads && this.#atMs !== undefined) {
       this.#heardMs = this.read(nowMs);

@@ -1,34 +1,31 @@
 /**
- * What a group knows of itself beside its quorum, as an entry of its own. The entry is there as
- * soon as the group holds anything that builds before it can't keep: batches, sealed values, keys
- * of its own.
+ * A group's metadata other than its quorum, stored as an internal entry. The entry exists as soon
+ * as the group holds anything that older builds can't store: batches, sealed values, internal keys.
  */
 import type { Entry } from "./entry.ts";
 import { INTERNAL_PREFIX } from "./internal-keys.ts";
 
-/** The key of that entry. */
+/** The key of the metadata entry. Its name is part of the stored format. */
 export const METADATA_KEY = `${INTERNAL_PREFIX}facts`;
 
 export interface GroupMetadata {
   /**
-   * The group's clock in ms: it goes on while a leader lives, and never faster than real time.
-   * Whatever ends in the group ends by it, so no two nodes have to agree on the time.
+   * The group clock in milliseconds. It advances while there is a leader, and never faster than
+   * real time. Everything expires by this clock, so the nodes' own clocks need not agree.
    */
   readonly clockMs: number;
-  /**
-   * The newest request whose idempotency key was forgotten was carried out then; 0: none was.
-   */
+  /** The time of the newest request whose idempotency key was evicted, or 0 if none was. */
   readonly forgottenMs: number;
 }
 
 const NO_METADATA: GroupMetadata = { clockMs: 0, forgottenMs: 0 };
 
-/** What the entry says; where there is none, a group that has just begun. */
+/** Decodes the metadata entry. Without one, it returns the values of a new group. */
 export function metadataOf(entry: Entry | undefined): GroupMetadata {
   return entry?.value === undefined ? NO_METADATA : { ...NO_METADATA, ...JSON.parse(entry.value) };
 }
 
-/** The value of the entry at FACTS_KEY, as JSON text. */
+/** Encodes the value of the entry at METADATA_KEY. */
 export function metadataToValue({ clockMs, forgottenMs }: GroupMetadata): string {
   return JSON.stringify({ clockMs: Math.floor(clockMs), forgottenMs: Math.floor(forgottenMs) });
 }

@@ -1,14 +1,13 @@
 /**
- * Keys that a group keeps for itself: they are replicated as any other, and no client can name
- * them. They are in no listing, count or digest.
+ * Keys that a group uses internally. They are replicated like any other, but clients can't address
+ * them, and listings, counts and digests exclude them.
  */
 import { QUORUM_KEY } from "./quorum-entry.ts";
 
-/** How all of them begin but the quorum's, which is empty. Clients' keys may not begin so. */
+/** The prefix of every internal key except the quorum's, which is empty. Clients can't use it. */
 export const INTERNAL_PREFIX = "\u0000kvnode\u0000";
 
-/** Whether the group keeps this key for itself. */
 export function isInternal(key: string): boolean {
-  // An ordinary key costs one comparison: the first unit of an empty one is not a number.
+  // An ordinary key costs one comparison. For the empty key, `charCodeAt` returns NaN.
   return !(key.charCodeAt(0) > 0) && (key === QUORUM_KEY || key.startsWith(INTERNAL_PREFIX));
 }

@@ -1,11 +1,10 @@
 /**
- * The order of keys: by Unicode code points, which is also the order of their UTF-8 bytes, as etcd,
- * Redis and SQLite sort them.
+ * Orders keys by Unicode code point, which is also the order of their UTF-8 bytes, as in etcd,
+ * Redis and SQLite.
  *
- * JavaScript compares strings by UTF-16 units, and the two differ in one place: a surrogate
- * (D800–DFFF, half of a code point above FFFF) is a smaller unit than E000–FFFF although its code
- * point is larger. Moving surrogates behind E000–FFFF mends that (Unicode, "UTF-8 order on
- * UTF-16").
+ * JavaScript compares strings by UTF-16 unit, which differs in one case: a surrogate (D800–DFFF,
+ * half of a code point above FFFF) sorts before E000–FFFF although its code point is larger.
+ * Ranking surrogates after E000–FFFF fixes that (Unicode, "UTF-8 order on UTF-16").
  */
 export function compareKeys(a: string, b: string): number {
   if (a === b) {

@@ -1,17 +1,17 @@
 /**
- * An entry whose texts are still the bytes that another node has sent. Most entries that come are
- * put into a replica, which keeps bytes, and never asked for a text: to make two strings of each
- * would be the larger part of what taking it in costs. Whoever asks gets a string made anew.
+ * An entry whose key and value are still bytes in a received message. Most received entries are
+ * copied into a replica's byte store and never read as strings, and decoding two strings each would
+ * dominate their cost. The getters decode on every access.
  *
- * It keeps the whole message that it came in alive: what is held for long is to be `unpacked`.
+ * A packed entry keeps its whole message alive, so call `unpacked` before holding one for long.
  */
 import type { TextBytes } from "../base/utf8.ts";
 import type { Entry } from "./entry.ts";
 
-/** The length of a value that is not there. */
+/** The value length of a tombstone. */
 export const NO_VALUE = -1;
 
-/** Where the two texts stand, both well-formed UTF-8. */
+/** The location of a key and a value in a buffer. Both are well-formed UTF-8. */
 export interface PackedTexts {
   readonly bytes: TextBytes;
   readonly keyStart: number;
@@ -21,11 +21,11 @@ export interface PackedTexts {
   readonly valueLength: number;
 }
 
-/** A value's JSON text where it is stored: to be read before the next write. */
+/** A value's JSON bytes inside the store. They are valid only until the next write. */
 export type ValueBytes = Pick<PackedTexts, "bytes" | "valueStart" | "valueLength">;
 
 export class PackedEntry implements Entry, PackedTexts {
-  // Only declared: else each field is set twice, first to undefined.
+  // `declare` avoids initializing each field to undefined before the constructor sets it.
   declare readonly epoch: number;
   declare readonly sequence: number;
   declare readonly bytes: TextBytes;
@@ -56,7 +56,7 @@ export class PackedEntry implements Entry, PackedTexts {
   }
 }
 
-/** The same entry with its texts as strings of its own. */
+/** Returns the entry with its key and value decoded to strings. */
 export function unpacked(entry: Entry): Entry {
   if (!(entry instanceof PackedEntry)) {
     return entry;
@@ -65,7 +65,7 @@ export function unpacked(entry: Entry): Entry {
   return { key, value, epoch, sequence };
 }
 
-/** About how many bytes key and value take; it makes no string to find out. */
+/** The approximate size of the key and value in bytes, without decoding them. */
 export function textSizeOf(entry: Entry): number {
   return entry instanceof PackedEntry
     ? entry.keyLength + Math.max(0, entry.valueLength)

@@ -1,34 +1,33 @@
 /**
- * The write quorum as an entry. R, the number of promises that a takeover needs, rests on how many
- * nodes hold each acknowledged write, so a change of the quorum must be as safe as a write itself.
+ * The write quorum, stored as an entry. R, the number of votes that an election needs, depends on
+ * how many nodes hold each acknowledged write, so a quorum change must be as safe as a write.
  *
- * Two numbers are kept apart: how many followers a *write* needs now, and how many a *takeover* may
- * assume behind every acknowledged write. Always takeovers ≤ writes. So a change has two steps, an
- * entry each, like a joint configuration (Ongaro, Consensus: Bridging Theory and Practice, 2014,
+ * There are two numbers: how many followers a *write* needs now, and how many an *election* may
+ * assume to hold every acknowledged write. The invariant is elections ≤ writes. So a change takes
+ * two entries, like a joint configuration (Ongaro, Consensus: Bridging Theory and Practice, 2014,
  * section 4.3):
  *
- * - To a higher target: writes need it at once. When so many followers hold everything up to that
- *   entry, a second one lets takeovers assume the target too.
- * - To a lower target: takeovers assume it at once, while writes, this entry first, still need what
- *   a takeover by somebody who has not seen it assumes. When so many followers hold everything up
- *   to the entry, a second one lets writes need the target.
+ * - Raising: writes need the target immediately. Once that many followers have everything up to
+ *   this entry, a second entry lets elections assume the target too.
+ * - Lowering: elections assume the target immediately. Writes, starting with this entry, still need
+ *   the old number, because a candidate that has not seen the entry assumes it. Once that many
+ *   followers have everything up to the entry, a second entry lowers writes to the target.
  *
- * A change may follow another that is not through, but writes never need less than what a takeover
- * may assume that has not seen it. A raise may go back at once where its own leader thinks better
- * of it before the second step. Who inherits a change can't know whether that step was taken
- * somewhere.
+ * A change may start before the previous one completes, but writes never need less than a candidate
+ * that missed the change may assume. A leader can revert its own raise immediately before the
+ * second step. A new leader can't, because it does not know whether that step happened somewhere.
  */
 import type { Entry } from "./entry.ts";
 
-/** No client can name it: keys have at least one byte. It is in no listing, count or digest. */
+/** Clients can't address it, as keys are never empty. Listings, counts and digests exclude it. */
 export const QUORUM_KEY = "";
 
 export interface QuorumState {
   /** Followers that must acknowledge a write that is accepted now. */
   readonly writes: number;
-  /** Every acknowledged write has been acknowledged by at least so many; ≤ writes. */
+  /** Every acknowledged write is held by at least this many followers. At most `writes`. */
   readonly elections: number;
-  /** What was asked for; writes = takeovers = target once the change is through. */
+  /** The requested quorum. Once the change is complete, all three numbers are equal. */
   readonly target: number;
 }
 
@@ -41,9 +40,9 @@ export function stableQuorum(followers: number): QuorumState {
 }
 
 /**
- * The first step towards `target`. `assumed`: more than that no takeover assumes behind every
- * acknowledged write. A leader that inherits a state knows no better than its `writes`; from then
- * on it is the target of the last change that it saw through.
+ * The first step toward `target`. `assumed` is the most that any election may assume. A new leader
+ * has to use the inherited `writes`; after that, it is the target of the last change that the
+ * leader completed.
  */
 export function jointQuorum(
   from: QuorumState,
@@ -57,17 +56,17 @@ export function jointQuorum(
   };
 }
 
-/** Is the change through? */
+/** Whether no change is in progress. */
 export function isStable({ writes, elections, target }: QuorumState): boolean {
   return writes === target && elections === target;
 }
 
-/** The value of the entry at QUORUM_KEY, as JSON text. */
+/** Encodes the value of the entry at QUORUM_KEY. */
 export function quorumToValue({ writes, elections, target }: QuorumState): string {
   return JSON.stringify({ writes, takeovers: elections, target } satisfies StoredQuorum);
 }
 
-/** What the entry says, or the quorum with which the group began where there is none. */
+/** Decodes the quorum entry. Without one, it returns the group's initial quorum. */
 export function quorumOf(entry: Entry | undefined, firstQuorum: number): QuorumState {
   if (entry?.value === undefined) {
     return stableQuorum(firstQuorum);

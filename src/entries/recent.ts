@@ -1,26 +1,27 @@
 /**
- * The writes above a floor, with what they replaced: what a replica held at any sequence from there
- * on. A replica itself has only the newest entry of each key, committed or not.
+ * The writes above a floor, with the entries they replaced, so that a replica's state can be
+ * reconstructed at any sequence number from the floor on. The replica itself has only the newest
+ * entry of each key, committed or not.
  *
- * They stand in a ring by their sequences, since each write comes here while anybody watches, and
- * goes soon: a `Map` would leave a table behind each time it is tidied. Who asks for a key looks
- * through the ring, which holds no more than what is being committed.
+ * Writes are kept in a ring indexed by sequence number. While there are watchers, every write
+ * passes through here briefly, and a `Map` would leave a table as garbage each time it rehashed. A
+ * lookup by key scans the ring, which holds only the writes that are being committed.
  */
 import type { Entry } from "./entry.ts";
 import { compareVersions } from "./version.ts";
 
-/** One entry of a write; a batch has several under one sequence. */
+/** One entry of a write. A batch has several with the same sequence number. */
 interface Put {
   readonly entry: Entry;
-  /** What stood there before; undefined: nothing. */
+  /** The key's previous entry, if any. */
   replaced: Entry | undefined;
-  /** Of the same write. */
+  /** The next entry of the same write. */
   next: Put | undefined;
 }
 
-/** Every number of slots is a power of two. */
+/** The ring's size is always a power of two. */
 const SLOTS_MIN = 64;
-/** A larger ring is given back when all that it held is settled. */
+/** A ring larger than this is released when it becomes empty. */
 const SLOTS_KEPT_MAX = 4_096;
 
 export class Recent {
@@ -28,18 +29,18 @@ export class Recent {
   #newest: number;
   #slots: (Put | undefined)[] = empty(SLOTS_MIN);
 
-  /** Knows what is written from now on; up to `floor` the replica is as it is. */
+  /** Starts recording writes. The replica's current state counts as the state at `floor`. */
   constructor(floor: number) {
     this.#floor = floor;
     this.#newest = floor;
   }
 
-  /** The sequence from which on it knows the past. */
+  /** The lowest sequence number whose state can be reconstructed. */
   get floor(): number {
     return this.#floor;
   }
 
-  /** An entry has come in the place of another one; copies may overtake one another. */
+  /** Records that an entry replaced another. Entries may arrive out of order. */
   put(entry: Entry, replaced: Entry | undefined): void {
     const { sequence } = entry;
     if (sequence <= this.#floor) {
@@ -72,7 +73,7 @@ export class Recent {
     }
   }
 
-  /** The entries of the write with this sequence; undefined where none has come. */
+  /** The entries of the write with this sequence number, or undefined if it has not arrived. */
   write(sequence: number): readonly Entry[] | undefined {
     const first = this.#at(sequence);
     if (first === undefined) {
@@ -85,7 +86,7 @@ export class Recent {
     return entries;
   }
 
-  /** What stood at the key at this sequence, where `standing` stands now. */
+  /** The key's entry as of this sequence number, given its `current` one. */
   at(key: string, sequence: number, standing: Entry | undefined): Entry | undefined {
     for (const { entry, replaced } of this.#above(sequence)) {
       if (entry.key === key) {
@@ -95,7 +96,7 @@ export class Recent {
     return standing;
   }
 
-  /** What stood at this sequence at the keys that have changed since. */
+  /** Yields the entries, as of this sequence number, of the keys that have changed since. */
   *changedSince(sequence: number): Generator<Entry> {
     const seen = new Set<string>();
     for (const { entry, replaced } of this.#above(sequence)) {
@@ -108,7 +109,7 @@ export class Recent {
     }
   }
 
-  /** Nobody asks for anything older than this sequence any more. */
+  /** Raises the floor, discarding the writes up to it. */
   raise(floor: number): void {
     const mask = this.#slots.length - 1;
     const last = Math.min(floor, this.#newest);
@@ -130,7 +131,7 @@ export class Recent {
       : this.#slots[sequence & (this.#slots.length - 1)];
   }
 
-  /** All above this sequence, oldest first. */
+  /** Yields all entries above this sequence number, oldest first. */
   *#above(sequence: number): Generator<Put> {
     for (let at = Math.max(sequence, this.#floor) + 1; at <= this.#newest; at++) {
       for (let put = this.#at(at); put !== undefined; put = put.next) {
@@ -139,7 +140,7 @@ export class Recent {
     }
   }
 
-  /** Makes the ring long enough for this sequence. */
+  /** Grows the ring to fit this sequence number. */
   #reach(sequence: number): void {
     let { length } = this.#slots;
     while (sequence - this.#floor > length) {

@@ -1,14 +1,14 @@
 /**
- * The last removals whose tombstones are gone. No replica needs them any more, but who watches and
- * was away for a moment has to hear of them.
+ * The most recent deletes whose tombstones were dropped. Replicas no longer need them, but a
+ * watcher that was briefly disconnected does.
  */
 import type { Entry } from "./entry.ts";
 import { isInternal } from "./internal-keys.ts";
 
-/** So many are kept, and at most so many UTF-16 units of their keys: about 1 MiB in all. */
+/** The limits on the number of deletes and the UTF-16 units of their keys: about 1 MiB in all. */
 const KEPT = 10_000;
 const KEPT_UNITS = 256 * 1024;
-/** The oldest go together, as each time the others move up. */
+/** The oldest are dropped in batches, because each drop shifts the whole array. */
 const DROPPED = 1_000;
 
 export class Removals {
@@ -17,17 +17,17 @@ export class Removals {
   #units = 0;
   #floor = 0;
 
-  /** Removals up to this sequence may be missing; all later ones are here or have a tombstone. */
+  /** Deletes up to this sequence number may be missing. Later ones are here or have a tombstone. */
   get floor(): number {
     return this.#floor;
   }
 
-  /** Removals up to here may be missing. */
+  /** Records that deletes up to this sequence number may be missing. */
   raise(floor: number): void {
     this.#floor = Math.max(this.#floor, floor);
   }
 
-  /** A tombstone goes; they go in the order of their sequences. */
+  /** Adds a tombstone that is being dropped. They are dropped in sequence order. */
   add(tombstone: Entry): void {
     if (isInternal(tombstone.key)) {
       return;
@@ -42,7 +42,7 @@ export class Removals {
     }
   }
 
-  /** With after < sequence ≤ upTo, oldest first. */
+  /** The deletes with after < sequence ≤ upTo, oldest first. */
   between(after: number, upTo: number): Entry[] {
     return this.#entries.filter(({ sequence }) => sequence > after && sequence <= upTo);
   }

@@ -1,12 +1,12 @@
 /**
- * What a replica holds: for each key the newest entry it has heard of, merged by version.
+ * A replica's data: the newest entry received for each key, merged by version.
  *
- * Merging by version is what makes the order of arrival unimportant: whatever order copies come in,
- * and however often, every replica that has heard the same entries holds the same. (Two of the lab
- * reports apply copies as they come, and two writes to one key then differ for ever.)
+ * Merging by version makes the order of arrival irrelevant: replicas that received the same entries
+ * have the same state, despite reordering and duplicates. If entries were applied in arrival order,
+ * two writes to one key could leave replicas different forever.
  *
- * A removed key leaves a tombstone, an entry without a value: without it an older copy that comes
- * late would bring the key back. It may go once every member of the group holds it.
+ * A delete leaves a tombstone, an entry without a value. Otherwise a delayed older entry would
+ * resurrect the key. A tombstone can be dropped once every member of the group has it.
  */
 
 import type { Digest } from "./digest.ts";
@@ -27,7 +27,7 @@ import { WriteBuffer } from "./write-buffer.ts";
 
 export interface ListOptions {
   readonly prefix: string;
-  /** Only keys behind this one; null from the start. */
+  /** Lists only keys after this one. Null starts at the beginning. */
   readonly after: string | null;
   /** At most this many entries, ≥ 1. */
   readonly limit: number;
@@ -35,7 +35,7 @@ export interface ListOptions {
 
 export class Replica {
   readonly #store = new EntryStore();
-  /** The entries of the group by sequence: none that were made by hand. */
+  /** The replicated entries by sequence number. Injected entries (epoch 0) are excluded. */
   readonly #byVersion = new VersionIndex();
   /** Tombstones by sequence, to be dropped once every member holds them. */
   readonly #tombstones = new VersionIndex();
@@ -43,17 +43,17 @@ export class Replica {
   readonly #expiries = new ExpiryIndex();
   /** The same for internal keys. */
   readonly #internalExpiries = new ExpiryIndex();
-  /** How many keys of the group's own have a value. */
+  /** How many internal keys have a value. */
   #internal = 0;
-  /** Digests that are being made. */
+  /** The digests in progress. */
   readonly #walks = new Set<DigestWalk>();
   #newest = 0;
-  /** The highest epoch of a leader that was ever put in; -1 where none was. */
+  /** The highest epoch of any replicated entry ever stored, or -1. */
   #newestEpoch = -1;
-  /** Whatever looks at the store or an index calls `flush` first. */
+  /** Every access to the store or an index must call `flush` first. */
   readonly #buffer = new WriteBuffer();
   readonly #removals = new Removals();
-  /** Set while somebody wants to know the past. */
+  /** Set while watchers need the recent history. */
   #recent: Recent | undefined;
 
   /** How many keys have a value. */
@@ -62,62 +62,61 @@ export class Replica {
     return this.#store.size - this.#tombstones.size - this.#internal;
   }
 
-  /** The highest sequence that was ever put in; 0 where none was. */
+  /** The highest sequence number ever stored, or 0. */
   get newest(): number {
     return this.#newest;
   }
 
-  /** Removals up to this sequence may be forgotten; all later ones are remembered. */
+  /** Deletes up to this sequence number may be forgotten. All later ones are known. */
   get forgotten(): number {
     return this.#removals.floor;
   }
 
-  /** Its entries come from elsewhere, where removals up to here may have been forgotten. */
+  /** Records that the entries came from a source that may have forgotten deletes up to here. */
   mayLack(sequence: number): void {
     this.#removals.raise(sequence);
   }
 
-  /** The removals with after < sequence ≤ upTo whose tombstones are gone, oldest first. */
+  /** The deletes with after < sequence ≤ upTo whose tombstones were dropped, oldest first. */
   removed(after: number, upTo: number): Entry[] {
     return this.#removals.between(after, upTo);
   }
 
-  /** Remembers from now on what is replaced, until `record` is called anew or with undefined. */
+  /** Starts recording replaced entries in `recent`, or stops if it is undefined. */
   record(recent: Recent | undefined): void {
     this.flush();
     this.#recent = recent;
   }
 
-  /** How many removed keys are still remembered. */
   get tombstones(): number {
     this.flush();
     return this.#tombstones.size;
   }
 
-  /** Some key has a time to live. */
+  /** Whether any key has a TTL. */
   get hasExpiringKeys(): boolean {
     this.flush();
     return this.#expiries.size + this.#internalExpiries.size > 0;
   }
 
-  /** Of the clients' keys; `nowMs` reads the group's clock. */
+  /** TTL statistics for client keys. `nowMs` reads the group clock. */
   expiryStats(nowMs: () => number): ExpiryStats {
     this.flush();
     return this.#expiries.stats(nowMs);
   }
 
-  /** How many keys the group keeps for itself. */
+  /** How many internal keys have a value. */
   get internalKeys(): number {
     this.flush();
     return this.#internal;
   }
 
-  /** At most so many keys that have ended at this time, by the group's clock in ms. */
+  /** Up to `limit` client keys that have expired at `nowMs` on the group clock. */
   ended(nowMs: number, limit: number): string[] {
     return this.#expiredKeys(this.#expiries, nowMs, limit);
   }
 
-  /** As `ended`, of the keys that the group keeps for itself. */
+  /** Up to `limit` internal keys that have expired at `nowMs` on the group clock. */
   expiredInternalKeys(nowMs: number, limit: number): string[] {
     return this.#expiredKeys(this.#internalExpiries, nowMs, limit);
   }
@@ -127,20 +126,24 @@ export class Replica {
     return index.expired(nowMs, limit).map((number) => this.#store.entry(number).key);
   }
 
-  /** The entry that stands at the key, a tombstone too. */
+  /** The key's entry, which may be a tombstone. */
   get(key: string): Entry | undefined {
     this.flush();
     const number = this.#store.find(key);
     return number === NO_RECORD ? undefined : this.#store.entry(number, key);
   }
 
-  /** A quicker `get` for most values; undefined says nothing, and `get` has to be asked. */
+  /**
+   * A faster `get` for plain values. If it returns undefined, the caller must fall back to `get`.
+   */
   peek(key: string): ValueBytes | undefined {
     this.flush();
     return this.#store.peek(key);
   }
 
-  /** Merges one entry: true if it was newer than what stood there, and stands there now. */
+  /**
+   * Merges one entry. Returns true if it was newer than the key's current entry and replaced it.
+   */
   apply(entry: Entry): boolean {
     const isNewest = entry.sequence > this.#newest && entry.epoch === this.#newestEpoch;
     if (!isNewest || this.#recent !== undefined || this.#walks.size > 0) {
@@ -154,7 +157,7 @@ export class Replica {
     return true;
   }
 
-  /** Puts the buffered entries into the store, which no reader can tell. */
+  /** Moves the buffered entries into the store. This is invisible to readers. */
   flush(): void {
     if (!this.#buffer.empty) {
       this.#putAll(this.#buffer.take());
@@ -188,13 +191,13 @@ export class Replica {
     return true;
   }
 
-  /** Puts an entry in whatever stands there: another leader's state replaces this one. */
+  /** Stores an entry regardless of version, for when another leader's state replaces this one. */
   replace(entry: Entry): void {
     this.flush();
     this.#put(entry, this.#store.findFor(entry));
   }
 
-  /** As if the key had never been there. */
+  /** Removes the key without leaving a tombstone. */
   forget(key: string): void {
     this.flush();
     const standing = this.#store.find(key);
@@ -204,7 +207,7 @@ export class Replica {
     }
   }
 
-  /** Every entry, tombstones and the group's own too, in no order. */
+  /** Yields every entry, including tombstones and internal keys, in no particular order. */
   *all(): Generator<Entry> {
     this.flush();
     for (const number of this.#store.numbers()) {
@@ -224,10 +227,7 @@ export class Replica {
     return page;
   }
 
-  /**
-   * As `list`, one by one and without an end; what is written meanwhile may or may not be among
-   * them.
-   */
+  /** Like `list`, but lazy and unlimited. Concurrent writes may or may not be included. */
   *ordered({ prefix, after }: Omit<ListOptions, "limit">): Generator<Entry> {
     this.flush();
     const from = after !== null && compareKeys(after, prefix) >= 0 ? after : prefix;
@@ -243,9 +243,9 @@ export class Replica {
   }
 
   /**
-   * Entries of the group (none made by hand), tombstones too, with sequence < s ≤ upTo, oldest
-   * first, until their text passes `budget` UTF-16 units: a page of catch-up. The entry that passes
-   * it is the last, with those of the same sequence: a batch is never cut in two.
+   * A page of catch-up: the replicated entries, including tombstones, with sequence < s ≤ upTo,
+   * oldest first. The page ends with the entry that exceeds `budget` UTF-16 units, plus any others
+   * with the same sequence number, so that a batch is never split.
    */
   above(sequence: number, upTo: number, budget: number): Entry[] {
     this.flush();
@@ -265,7 +265,7 @@ export class Replica {
     return page;
   }
 
-  /** Every live entry, in no order; what is written meanwhile may or may not be among them. */
+  /** Yields every live entry, in no order. Concurrent writes may or may not be included. */
   *live(): Generator<Entry> {
     for (const entry of this.all()) {
       if (entry.value !== undefined && !isInternal(entry.key)) {
@@ -275,9 +275,9 @@ export class Replica {
   }
 
   /**
-   * Forgets tombstones of this sequence and below, oldest first: every member holds them (see the
-   * top). Returns their keys. Where a great many may go at once, as when somebody has come back who
-   * was away for long, a part of them is left for the next call.
+   * Drops the tombstones up to this sequence number, which every member must have, oldest first.
+   * Returns their keys. If there are very many, as when a member returns after a long absence, some
+   * are left for the next call.
    */
   dropTombstones(upTo: number): string[] {
     this.flush();
@@ -301,7 +301,7 @@ export class Replica {
     return dropped;
   }
 
-  /** A digest of all live entries; costs a walk over all of them. */
+  /** A digest of all live entries. It scans all of them. */
   digest(): Digest {
     const steps = this.digesting();
     for (;;) {
@@ -312,7 +312,7 @@ export class Replica {
     }
   }
 
-  /** As `digest`, in steps of a millisecond or so: of what stands when the last of them ends. */
+  /** Like `digest`, in steps of about a millisecond. The result is as of the last step. */
   *digesting(): Generator<undefined, Digest> {
     this.flush();
     const walk = new DigestWalk();
@@ -360,7 +360,7 @@ export class Replica {
     }
   }
 
-  /** Counts an entry in or out that is of a kind that few are. */
+  /** Updates the indexes for an uncommon entry: a tombstone, an internal key or a sealed value. */
   #note(number: number, change: "add" | "remove"): void {
     const store = this.#store;
     if (store.isTombstone(number)) {
@@ -383,7 +383,7 @@ export class Replica {
     }
   }
 
-  /** Takes the entry of this number out of all but the store, before it goes. */
+  /** Removes a record's entry from the indexes and digests before it leaves the store. */
   #takeOut(number: number): void {
     const store = this.#store;
     if (this.#walks.size > 0) {
@@ -401,18 +401,16 @@ export class Replica {
   }
 }
 
-/** What an entry costs beside its text, so that a page of tiny entries is bounded too. */
+/** The size counted for an entry on top of its strings, which limits pages of tiny entries. */
 const ENTRY_OVERHEAD = 24;
-/**
- * How many tombstones one call may remove, in some 25 ms; a call comes twice a second or oftener.
- */
+/** How many tombstones one call may drop, in about 25 ms. It is called at least twice a second. */
 const DROPPED_AT_ONCE = 16_384;
-/** Of very many it may remove this share, so that they can't come faster than they go. */
+/** A call may also drop this share of a large backlog, so that it always keeps up. */
 const DROPPED_SHARE = 1 / 16;
-/** How much, as `sizeOf` measures it, is hashed at once. */
+/** How much is hashed in one step, as measured by `sizeOf`. */
 const DIGEST_STEP = 262_144;
 
-/** In UTF-16 units, nearly. */
+/** The approximate size in UTF-16 units. */
 function sizeOf({ key, value }: Entry): number {
   return key.length + (value?.length ?? 0) + ENTRY_OVERHEAD;
 }

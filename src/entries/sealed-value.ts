@@ -1,39 +1,39 @@
 /**
- * Values that carry more than JSON text: when they end, which version clients know them by, and
- * whether they are raw bytes. Such a value is *sealed*: a head stands before its text, behind a
- * character with which no JSON text begins. So it passes through replicas, frames, logs and files
- * as any other text, and a plain value costs nothing.
+ * Values with metadata: an expiry time, the version that clients see, or a flag for raw bytes. Such
+ * a value is *sealed*: it is prefixed with a header, starting with a character that JSON never
+ * starts with. Replicas, frames, logs and files treat it as any other string, and plain values cost
+ * nothing extra.
  *
- *   U+0001 · the head as JSON · a line feed · the value as JSON text
+ *   U+0001 · the header as JSON · a line feed · the value as JSON
  */
 import type { Entry } from "./entry.ts";
 import type { Version } from "./version.ts";
 
 const SEAL = "\u0001";
-/** The first unit, and the first byte, of a sealed value. */
+/** The first UTF-16 unit, and the first byte, of a sealed value. */
 export const SEAL_UNIT = 1;
 
-/** What stands before a value. */
+/** The header of a sealed value. */
 export interface Head {
-  /** The version under which clients know the value; absent: that of its entry. */
+  /** The version that clients see. If absent, it is the entry's own. */
   readonly version?: Version;
-  /** When it ends, by the group's clock (see GroupClock), in ms. */
+  /** When the value expires, in milliseconds on the group clock (see GroupClock). */
   readonly expiresAtMs?: number;
-  /** The value is bytes; its text is their base64 as a JSON string. */
+  /** Set if the value is raw bytes, stored as a base64 JSON string. */
   readonly raw?: true;
 }
 
-/** The names in the JSON text, which are part of the file format and the protocol. */
+/** The field names in the JSON, which are part of the file format and the protocol. */
 interface StoredHead {
   readonly version: Version | undefined;
   readonly endsMs: number | undefined;
   readonly raw: true | undefined;
 }
 
-/** An entry as clients see it: its value without the head, under the version that they know. */
+/** An entry as clients see it: without the header, and with the client-visible version. */
 export interface ShownEntry extends Entry, Omit<Head, "version"> {}
 
-/** The text of a value with this head; the plain value where the head says nothing. */
+/** Prefixes a value with this header, or returns it unchanged if the header is empty. */
 export function seal(value: string, { version, expiresAtMs, raw }: Head): string {
   if (version === undefined && expiresAtMs === undefined && raw === undefined) {
     return value;
@@ -43,17 +43,17 @@ export function seal(value: string, { version, expiresAtMs, raw }: Head): string
   return `${SEAL}${JSON.stringify(stored)}\n${value}`;
 }
 
-/** An entry as a reader gets it. */
+/** An entry as returned by a read. */
 export interface ReadEntry extends Entry {
-  /** The value is bytes; its text is their base64 as a JSON string. */
+  /** Set if the value is raw bytes, stored as a base64 JSON string. */
   readonly raw?: true;
-  /** How long it will stand, in ms; absent: without an end. */
+  /** The remaining TTL in milliseconds. Absent if the key does not expire. */
   readonly ttlMs?: number;
 }
 
 /**
- * The entry as a reader gets it at this time of the group; the same object where its value is
- * plain, undefined where its time is over.
+ * Reads an entry at the current group time. Returns the same object for a plain value, and
+ * undefined if it has expired.
  */
 export function readAt(entry: Entry | undefined, clockMs: () => number): ReadEntry | undefined {
   if (entry === undefined || !isSealed(entry.value)) {
@@ -67,7 +67,7 @@ export function readAt(entry: Entry | undefined, clockMs: () => number): ReadEnt
   return ttlMs <= 0 ? undefined : { ...shown, ttlMs };
 }
 
-/** As `readAt`, of a change that is told: one whose time is over stands until it is removed. */
+/** Like `readAt`, for watch events: an expired entry stays visible until it is deleted. */
 export function readEntry(entry: Entry, clockMs: () => number): ReadEntry {
   const { expiresAtMs, ...shown } = unseal(entry);
   return expiresAtMs === undefined
@@ -75,7 +75,7 @@ export function readEntry(entry: Entry, clockMs: () => number): ReadEntry {
     : { ...shown, ttlMs: Math.max(0, Math.ceil(expiresAtMs - clockMs())) };
 }
 
-/** As `readAt`, of those whose time is not over. */
+/** Applies `readAt` to each entry, and skips tombstones and expired entries. */
 export function* readAll(
   entries: Iterable<Entry>,
   clockMs: () => number,
@@ -88,20 +88,18 @@ export function* readAll(
   }
 }
 
-/**
- * The value of an entry that is to get another version, under which clients still find the old one.
- */
+/** The value for rewriting an entry under a new version while clients still see the old one. */
 export function keepVersion(entry: Entry): string | undefined {
   const { value, epoch, sequence, ...head } = unseal(entry);
   return value === undefined ? undefined : seal(value, { ...head, version: { epoch, sequence } });
 }
 
-/** Whether the value has a head. */
+/** Whether the value has a header. */
 export function isSealed(value: string | undefined): boolean {
   return value?.charCodeAt(0) === SEAL_UNIT;
 }
 
-/** The entry as clients see it; the same object where its value is plain. */
+/** The entry as clients see it. Returns the same object for a plain value. */
 export function unseal(entry: Entry): ShownEntry {
   const { key, value, epoch, sequence } = entry;
   if (value === undefined || value.charCodeAt(0) !== SEAL_UNIT) {

@@ -1,25 +1,25 @@
 /**
- * The records of a replica in the order of their sequence: the map as its own compacted log.
+ * A replica's records in sequence order, which makes the map usable as a compacted log.
  *
- * Catch-up asks for "what is newer than 42, in pages". Pairs of sequence and record number stand in
- * blocks, and the blocks in an array, both in order, so that a binary search finds the beginning.
- * When another entry takes a record's place the old pair becomes a hole; neighbours with many holes
- * are joined into one block without any. So each call does the work of one block at most, and there
- * are never many more pairs than records.
+ * Catch-up requests pages of everything newer than some sequence number. Pairs of sequence and
+ * record number are kept in a sorted array of sorted blocks, so a binary search finds the start.
+ * When a record is overwritten, its old pair becomes a hole, and neighbors with many holes are
+ * merged into one block without any. So each call touches about one block, and there are never many
+ * more pairs than records.
  *
- * At a leader sequences only rise, and each pair goes to the end of the last block. At a follower
- * copies overtake one another, which mostly moves a few pairs there.
+ * On a leader, sequence numbers only rise, so each pair is appended to the last block. On a
+ * follower, entries arrive out of order, which usually shifts a few pairs in that block.
  */
 import { invariant } from "../base/invariant.ts";
 
-/** Pairs in a block at most. */
+/** The capacity of a block. */
 const BLOCK = 512;
 const FIRST_BLOCK = 16;
-/** Neighbours are joined when they have no more pairs than this together. */
+/** Neighbors are merged when they hold at most this many pairs together. */
 const JOINED = 448;
-/** A block looks at its neighbours after so many removals. */
+/** A block checks whether it can merge after this many removals. */
 const JOIN_EVERY = 16;
-/** The number in a pair that counts no more. */
+/** The record number of a removed pair. */
 const HOLE = 0;
 const WORD = 2 ** 32;
 
@@ -27,29 +27,29 @@ const WORD = 2 ** 32;
 interface Block {
   /** The sequences' upper bits: ⌊sequence / 2³²⌋. */
   readonly high: number;
-  /** The sequences' lowest 32 bits, rising. */
+  /** The sequences' lowest 32 bits, in ascending order. */
   lows: Uint32Array;
-  /** By place, the record's number, or HOLE. */
+  /** The record number at each position, or HOLE. */
   numbers: Int32Array;
-  /** Pairs and holes. */
+  /** The number of pairs, including holes. */
   count: number;
-  /** Pairs without holes. */
+  /** The number of pairs, excluding holes. */
   live: number;
 }
 
 export class VersionIndex {
-  /** None is empty. */
+  /** No block is empty. */
   readonly #blocks: Block[] = [];
   /** The first sequence of each block. */
   readonly #firsts: number[] = [];
   #size = 0;
 
-  /** How many pairs there are. */
+  /** The number of pairs. */
   get size(): number {
     return this.#size;
   }
 
-  /** Adds the number of a record, ≥ 1, whose entry has this sequence. */
+  /** Adds a record number, ≥ 1, whose entry has this sequence number. */
   add(sequence: number, number: number): void {
     this.#size += 1;
     const at = this.#blockOf(sequence);
@@ -68,13 +68,13 @@ export class VersionIndex {
     }
   }
 
-  /** Removes this pair, which was added. */
+  /** Removes a pair, which must be in the index. */
   remove(sequence: number, number: number): void {
     const low = lowOf(sequence);
     let at = this.#blockOf(sequence);
     let place = placeOf(this.#blocks[at], low, number);
     while (place < 0) {
-      // Where several have one sequence, the older ones may stand in a block before.
+      // Pairs with the same sequence number may continue in the previous block.
       at -= 1;
       invariant(at >= 0, "only what was added is removed");
       place = placeOf(this.#blocks[at], low, number);
@@ -92,7 +92,7 @@ export class VersionIndex {
     }
   }
 
-  /** The numbers of records with a higher sequence, in its order. */
+  /** Yields the records with a higher sequence number, in sequence order. */
   *above(sequence: number): Generator<number> {
     for (let at = Math.max(0, this.#blockOf(sequence)); at < this.#blocks.length; at++) {
       const block = this.#blocks[at] as Block;
@@ -105,7 +105,7 @@ export class VersionIndex {
     }
   }
 
-  /** The last block that begins at this sequence or below; -1: none. */
+  /** The last block that starts at or below this sequence number, or -1. */
   #blockOf(sequence: number): number {
     const firsts = this.#firsts;
     let low = 0;
@@ -132,7 +132,7 @@ export class VersionIndex {
     return sequence - start >= WORD ? block.count : firstAbove(block, sequence - start);
   }
 
-  /** Behind the last block that begins below, or before all; they have other upper bits. */
+  /** Adds a pair whose upper bits differ from the preceding block's, to the next or a new block. */
   #addAsBlock(sequence: number, number: number): void {
     const at = this.#blockOf(sequence) + 1;
     const high = highOf(sequence);
@@ -148,7 +148,7 @@ export class VersionIndex {
     this.#firsts.splice(at, 0, sequence);
   }
 
-  /** Adds a pair to this block, which makes room if it is full. */
+  /** Adds a pair to this block, compacting or splitting it if it is full. */
   #addWithin(at: number, low: number, number: number): void {
     const block = this.#blocks[at] as Block;
     if (block.count < BLOCK) {
@@ -160,7 +160,7 @@ export class VersionIndex {
       dropHoles(block);
       insert(block, firstAbove(block, low), low, number);
     } else {
-      // In order, blocks are left full; else both halves get room.
+      // An append leaves the block full. Otherwise both halves get free space.
       const upper = split(block, isBehind ? BLOCK : BLOCK / 2);
       const goesUp = upper.count === 0 || low >= (upper.lows[0] as number);
       const target = goesUp ? upper : block;
@@ -170,7 +170,7 @@ export class VersionIndex {
     }
   }
 
-  /** Joins this block and the next one if they have become small; drops it if it is empty. */
+  /** Merges this block with the next if both are small, or drops it if it is empty. */
   #join(at: number): void {
     const lower = this.#blocks[at];
     if (lower === undefined || this.#drop(at)) {
@@ -191,7 +191,7 @@ export class VersionIndex {
     this.#firsts.splice(at + 1, 1);
   }
 
-  /** Drops this block if it is empty, and says so. */
+  /** Drops this block and returns true if it is empty. */
   #drop(at: number): boolean {
     const isEmpty = this.#blocks[at]?.live === 0;
     if (isEmpty) {
@@ -206,7 +206,7 @@ function highOf(sequence: number): number {
   return Math.floor(sequence / WORD);
 }
 
-/** As the remainder, but that one is a call of a function on doubles. */
+/** Same as `sequence % WORD`, but faster, because `%` on doubles is a function call. */
 function lowOf(sequence: number): number {
   return sequence >>> 0;
 }
@@ -235,7 +235,7 @@ function insert(block: Block, place: number, low: number, number: number): void 
   block.live += 1;
 }
 
-/** Moves what stands at this place and behind it into a block of its own. */
+/** Moves the pairs from this position on into a new block. */
 function split(block: Block, place: number): Block {
   const upper = createBlock(block.high, BLOCK);
   upper.lows.set(block.lows.subarray(place, block.count));
@@ -263,7 +263,7 @@ function dropHoles(block: Block): void {
   block.count = to;
 }
 
-/** The first place of a pair above it. */
+/** The first position whose sequence is above `low`. */
 function firstAbove({ lows, count }: Block, low: number): number {
   let from = 0;
   let to = count;
@@ -278,17 +278,17 @@ function firstAbove({ lows, count }: Block, low: number): number {
   return from;
 }
 
-/** Where this pair stands; -1: not here. */
+/** The position of this pair in the block, or -1. */
 function placeOf(block: Block | undefined, low: number, number: number): number {
   if (block === undefined) {
     return -1;
   }
-  // Sequences are spread evenly as a rule, so the pair is near its share of the block. A walk from
-  // there stays within a line or two of the cache, where halving would fetch five.
+  // Sequence numbers are usually spread evenly, so interpolate and scan from there. That touches
+  // one or two cache lines, while a binary search would touch five.
   const { lows, count } = block;
   const first = lows[0] as number;
   if (low === first) {
-    // A large batch fills many blocks with one sequence; the runtime's search is far quicker.
+    // A large batch fills many blocks with one sequence number, and `indexOf` is much faster.
     const found = block.numbers.indexOf(number);
     return found < count ? found : -1;
   }

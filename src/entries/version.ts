@@ -1,16 +1,16 @@
 /**
- * Versions order the writes of a group: (epoch, sequence), compared in that order.
+ * Versions order a group's writes by epoch and then by sequence number.
  *
- * The epoch is a leadership generation and only rises; the sequence is dense within a group
- * (1, 2, 3 …), given by the leader and goes on across epochs. Epoch 0 is never led by anybody: it
- * belongs to entries made by hand through `/replicate`, which any leader's entry therefore beats.
+ * The epoch identifies a leadership and only rises. The leader assigns consecutive sequence numbers
+ * (1, 2, 3 …), which continue across epochs. No leader has epoch 0. It marks entries injected
+ * through `/replicate`, so any leader's entry overrides them.
  */
 import { generationOf } from "./epoch.ts";
 
 export interface Version {
-  /** See epoch.ts; 0 for an entry made by hand. */
+  /** See epoch.ts. It is 0 for an injected entry. */
   readonly epoch: number;
-  /** Position within the group, a whole number ≥ 1. */
+  /** The position in the group's order, an integer ≥ 1. */
   readonly sequence: number;
 }
 

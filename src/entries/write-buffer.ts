@@ -1,16 +1,16 @@
 /**
- * The newest entries of a replica, which are not in its store yet.
+ * A replica's newest entries, which are not in its store yet.
  *
- * An entry that is newer than all others wins at its key whatever stands there, so to hold it takes
- * no look-up. Those of a turn are put in together, after its messages have left and before the next
- * read. Nobody waits for the store then, and its code and data are fetched into the cache once.
+ * An entry that is newer than all others always wins, so it can be buffered without a lookup. A
+ * turn's entries are stored together, after its messages are sent and before the next read. That
+ * keeps the store off the latency path, and loads its code and data into the cache only once.
  */
 import type { Entry } from "./entry.ts";
 import { textSizeOf } from "./packed-entry.ts";
 
-/** Some 500 entries of 100 bytes; a turn that brings more puts them in as they come. */
+/** About 500 entries of 100 bytes. A turn with more flushes whenever the buffer fills. */
 const FULL_BYTES = 256 * 1024;
-/** What an entry counts beside its texts. */
+/** The size counted for an entry on top of its key and value. */
 const ENTRY_BYTES = 400;
 
 export class WriteBuffer {
@@ -21,14 +21,14 @@ export class WriteBuffer {
     return this.#bytes === 0;
   }
 
-  /** True where it is full now. */
+  /** Returns true if the buffer is now full. */
   add(entry: Entry): boolean {
     this.#entries.push(entry);
     this.#bytes += ENTRY_BYTES + textSizeOf(entry);
     return this.#bytes >= FULL_BYTES;
   }
 
-  /** All of them, oldest first; it is empty afterwards. */
+  /** Empties the buffer and returns its entries, oldest first. */
   take(): readonly Entry[] {
     const entries = this.#entries;
     this.#entries = [];

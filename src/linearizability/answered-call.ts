@@ -1,19 +1,19 @@
-/** What a node's answer over HTTP says of an operation: the way from calls to a history. */
+/** Converts an HTTP request and its response into an operation of a history. */
 import type { Operation, OperationOutcome } from "./history.ts";
 
-/** What a client is about to ask. */
+/** The request that a client is about to send. */
 export type Question = Pick<Operation, "client" | "node" | "key" | "kind" | "value">;
 
 export interface Answer {
-  /** 0 stands for no answer. */
+  /** 0 if there was no response. */
   readonly status: number;
-  /** Empty where no answer came. */
+  /** Empty if there was no response. */
   readonly body: string;
-  /** Nobody listened: not a byte was sent. */
+  /** Whether connecting failed, so that nothing was sent. */
   readonly neverSent: boolean;
 }
 
-/** The operation that the call was; both times are in ms on one clock. */
+/** Builds the operation. Both times are in milliseconds on the same clock. */
 export function toOperation(
   question: Question,
   answer: Answer,
@@ -25,12 +25,12 @@ export function toOperation(
   if (answer.status !== 200) return operation;
   const { existed, value } = JSON.parse(answer.body) as { existed?: unknown; value?: unknown };
   if (question.kind === "read") return { ...operation, value: JSON.stringify(value) };
-  // A delete that found nothing wrote nothing: it says what a read says.
+  // A delete that found nothing wrote nothing, so it is equivalent to a read.
   const foundNothing = question.kind === "delete" && existed === false;
   return foundNothing ? { ...operation, kind: "read" } : operation;
 }
 
-/** Everything that does not say clearly what became of it is unknown, an answer 500 included. */
+/** Any response without a definite outcome, including a 500, counts as unknown. */
 function outcomeOf(kind: Operation["kind"], { status, neverSent }: Answer): OperationOutcome {
   if (status === 200 || (kind === "read" && status === 404)) return "ok";
   if (neverSent) return "refused";

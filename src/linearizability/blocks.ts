@@ -1,22 +1,23 @@
 /**
- * A quick look for contradictions before any search, after Gibbons and Korach, "Testing Shared
- * Memories" (1997): where only one operation can have written a value, it and all reads of that
- * value stand together in any order, with no other value between them. Such a block must stand
- * wholly before or wholly behind any other; if each has an operation that ended before one of the
- * other's began, it can be neither.
+ * A quick check for contradictions before the search, based on Gibbons and Korach, "Testing Shared
+ * Memories" (1997). If only one operation can have written a value, that write and all reads of the
+ * value form a contiguous block in every valid order. One block must come entirely before or after
+ * another, which is impossible if each has an operation that ended before one of the other's began.
  *
- * What passes may still have no order; with unique values, most of what has none fails here.
+ * A history that passes may still be invalid, but with unique values most invalid ones fail here.
  */
 import { ABSENT, type RegisterHistory } from "./register-history.ts";
 
-/** Operations, by index, that stand together. */
+/** The indexes of operations that must be contiguous. */
 interface Block {
   readonly members: readonly number[];
   readonly earliestEnd: number;
   readonly latestStart: number;
 }
 
-/** Two blocks that fit in neither order; one is empty where a value was read before any write. */
+/**
+ * Two blocks that fit in neither order. The second is empty if a value was read before its write.
+ */
 export type Contradiction = readonly [readonly number[], readonly number[]];
 
 /** The first contradiction found, or undefined. */
@@ -36,8 +37,8 @@ export function findContradiction(history: RegisterHistory): Contradiction | und
       blocks.push(block);
     }
   }
-  // The one that reaches furthest is enough to compare with: as long as nothing contradicts, at
-  // most one block reaches beyond the end that is looked at.
+  // Comparing with the block that extends furthest is enough: without a contradiction, at most one
+  // block extends past the current end.
   let furthest: Block | undefined;
   for (const block of blocks.sort((one, other) => one.earliestEnd - other.earliestEnd)) {
     if (furthest !== undefined && contradict(furthest, block)) {

@@ -1,7 +1,7 @@
 /**
- * Is a history linearizable? Each key is a register of its own, absent at first, and a history is
- * linearizable when each key's part of it is (Herlihy and Wing's locality). See search.ts for the
- * search and its sources.
+ * Checks whether a history is linearizable. Each key is a separate register that starts absent, and
+ * a history is linearizable if each key's subhistory is (Herlihy and Wing's locality). See
+ * search.ts for the algorithm and its sources.
  */
 import { byKey, counts, describe, endOf, type Operation } from "./history.ts";
 import { searchOrder } from "./search.ts";
@@ -9,34 +9,34 @@ import { searchOrder } from "./search.ts";
 export type Verdict =
   | { readonly linearizable: true }
   | Violation
-  /** The bound on steps was reached: nothing is known of this key, and no other one is wrong. */
+  /** The step limit was reached for this key, and no other key has a violation. */
   | { readonly linearizable: undefined; readonly key: string; readonly explanation: string };
 
-/** What a person needs to see why one key's operations have no order. */
+/** The evidence that one key's operations have no valid order. */
 export interface Violation {
   readonly linearizable: false;
   readonly key: string;
-  /** Up to the return of this operation no order explains the history; before it, one did. */
+  /** The first operation after whose return the history has no valid order. */
   readonly culprit: Operation;
   /**
-   * Where it is that simple, two groups of operations: each stands together in any order, but
-   * neither can come first. The other two fields are empty then.
+   * In simple cases, two groups of operations that must each be contiguous, but neither can come
+   * first. `longest` and `stuck` are then empty.
    */
   readonly apart: readonly (readonly Operation[])[];
-  /** The longest order found of what was called before the culprit returned. */
+  /** The longest valid order found among the operations invoked before the culprit returned. */
   readonly longest: readonly Operation[];
-  /** What may come next behind that order, and does not fit. */
+  /** The operations that could come next in time, but whose values don't fit. */
   readonly stuck: readonly Operation[];
-  /** The above as lines for people. */
+  /** A human-readable version of the fields above. */
   readonly explanation: string;
 }
 
 export interface CheckOptions {
-  /** Operations tried for each key before the check gives up; 10 million unless told. */
+  /** How many operations are tried per key before giving up. The default is 10 million. */
   readonly stepsMax?: number;
 }
 
-/** Checks every key; a violation of any of them outweighs one that stays undecided. */
+/** Checks every key. A violation takes precedence over an undecided key. */
 export function checkLinearizable(
   history: readonly Operation[],
   { stepsMax = 10_000_000 }: CheckOptions = {},
@@ -52,7 +52,7 @@ export function checkLinearizable(
   return { linearizable: undefined, key: undecided, explanation };
 }
 
-/** Finds the first return at which the history went wrong: a shorter story is easier to read. */
+/** Finds the first return at which the history became invalid, as a short one is easier to read. */
 function explainViolation(
   key: string,
   operations: readonly Operation[],
@@ -61,7 +61,7 @@ function explainViolation(
   const answered = operations
     .filter((each) => counts(each) && each.outcome === "ok")
     .sort((one, other) => endOf(one) - endOf(other));
-  // The prefix that ends with `wrong` has no order, the one that ends with `right` may have one.
+  // The prefix that ends at `wrong` has no valid order. The one that ends at `right` may have one.
   let right = -1;
   let wrong = answered.length - 1;
   while (wrong - right > 1) {
@@ -72,7 +72,7 @@ function explainViolation(
   }
   const culprit = answered[wrong] as Operation;
   const result = searchOrder(until(operations, endOf(culprit)), stepsMax);
-  if (result.found !== false) throw new Error("the same search has found two answers");
+  if (result.found !== false) throw new Error("the same search gave two different results");
   const { apart, longest, stuck } = result;
   const heading = `key ${key}: no order explains ${describe(culprit)}`;
   const reasons = apart.length > 0 ? explainApart(apart) : explainStuck(longest, stuck);
@@ -81,11 +81,11 @@ function explainViolation(
 }
 
 function explainApart([one = [], other = []]: readonly (readonly Operation[])[]): string[] {
-  if (other.length === 0) return ["the value was read before anybody wrote it:", ...lines(one)];
+  if (other.length === 0) return ["the value was read before any client wrote it:", ...lines(one)];
   return [
-    "these stand together in any order, with no other value between them:",
+    "these operations must be adjacent in any valid order, with no other value between them:",
     ...lines(one),
-    "and so do these, but each group has an operation that ended before one of the other began:",
+    "so must these, but each group has an operation that ended before one in the other began:",
     ...lines(other),
   ];
 }
@@ -94,8 +94,8 @@ function explainStuck(longest: readonly Operation[], stuck: readonly Operation[]
   return [
     `the longest order found has ${longest.length} operations and ends with:`,
     ...lines(longest.slice(-LINES_MAX)),
-    "behind it none of these can stand, since it reads something else, or since what it would",
-    "overwrite is still to be read:",
+    "none of these can come next, because each reads a different value or would overwrite a",
+    "value that is still to be read:",
     ...lines(stuck),
   ];
 }
@@ -106,7 +106,7 @@ function lines(operations: readonly Operation[]): string[] {
 
 const LINES_MAX = 12;
 
-/** The history as it was known at this moment: what had no answer by then is unknown. */
+/** The history as of this time. Operations that had no response yet have an unknown outcome. */
 function until(operations: readonly Operation[], atMs: number): Operation[] {
   return operations
     .filter((each) => each.invokedAtMs <= atMs)

@@ -1,20 +1,20 @@
 /**
- * Groups of operations, each in an order of its own, that tell at any time which of their
- * operations is the first that has no place in the order yet.
+ * Sorted groups of operations, each of which can report its first operation that is still open,
+ * meaning not yet linearized.
  */
 
 export interface GroupedOperation {
   readonly index: number;
-  /** From 0. */
+  /** The group's number, from 0. */
   readonly group: number;
-  /** The smallest comes first in its group. */
+  /** The sort key within the group, smallest first. */
   readonly rank: number;
 }
 
-/** See the file's head; linked lists as in open-entries.ts. */
+/** One linked list per group, as in open-entries.ts. */
 export class FirstOpen {
   readonly #groups: number;
-  /** The groups' heads, which are their ends too, and behind them the operations. */
+  /** The groups' sentinel nodes come first, followed by the operations. */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
 
@@ -30,19 +30,19 @@ export class FirstOpen {
     }
   }
 
-  /** The index of the group's first operation without a place, or undefined. */
+  /** The index of the group's first open operation, or undefined. */
   of(group: number): number | undefined {
     const entry = this.#next[group] as number;
     return entry === group ? undefined : entry - this.#groups;
   }
 
-  /** The operation has its place; one that is in no group is ignored. */
+  /** Marks the operation as linearized. An operation in no group is ignored. */
   take(index: number): void {
     const entry = this.#entryOf(index);
     this.#link(this.#previous[entry] as number, this.#next[entry] as number);
   }
 
-  /** Undoes the last `take` that is not undone. */
+  /** Undoes a `take`. Calls must come in reverse order. */
   putBack(index: number): void {
     const entry = this.#entryOf(index);
     this.#next[this.#previous[entry] as number] = entry;

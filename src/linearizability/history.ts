@@ -1,30 +1,30 @@
 /**
- * A history: what clients asked of a key-value store, when they asked and when they were answered.
- * It is all that the checker knows of the store.
+ * A history records the requests that clients made to a key-value store, with their start and end
+ * times. It is all that the checker knows about the store.
  */
 
-/** What became of an operation, as its client knows it. */
+/** The outcome of an operation, from its client's point of view. */
 export type OperationOutcome =
-  /** Answered: it took effect at one moment between its invocation and its return. */
+  /** It took effect at one instant between its invocation and its return. */
   | "ok"
-  /** Certainly not applied: nobody may ever see it. */
+  /** It was definitely not applied, so no read may ever see it. */
   | "refused"
-  /** It may take effect at any time after its invocation, once, or never. */
+  /** It may take effect once, at any time after its invocation, or never. */
   | "unknown";
 
-/** One call of one client on one key. */
+/** One request by one client on one key. */
 export interface Operation {
-  /** Who asked; only for people who read the history. */
+  /** The client that sent it. Used only for display. */
   readonly client: number;
-  /** Who was asked; only for people, too. */
+  /** The node that received it. Used only for display. */
   readonly node?: string;
   readonly key: string;
   readonly kind: "write" | "read" | "delete";
-  /** JSON text: what was written or read; undefined is an absent key, and always so at a delete. */
+  /** The JSON that was written or read. Undefined for an absent key and for a delete. */
   readonly value?: string | undefined;
-  /** In ms, on one clock for the whole history. */
+  /** In milliseconds, on one clock for the whole history. */
   readonly invokedAtMs: number;
-  /** In ms, not before the invocation; undefined where no answer came. */
+  /** In milliseconds, not before the invocation. Undefined if there was no response. */
   readonly returnedAtMs: number | undefined;
   readonly outcome: OperationOutcome;
 }
@@ -41,24 +41,26 @@ export function byKey(history: readonly Operation[]): Map<string, Operation[]> {
 }
 
 /**
- * The moment from which on others must see the operation; Infinity where its outcome is unknown,
- * also where an answer (504) came, since it may still take effect afterwards.
+ * The time from which others must see the operation. It is Infinity if the outcome is unknown, even
+ * after a 504 response, because the operation may still take effect later.
  */
 export function endOf(operation: Operation): number {
   if (operation.outcome !== "ok") return Number.POSITIVE_INFINITY;
   const { returnedAtMs } = operation;
   if (returnedAtMs === undefined || !(returnedAtMs >= operation.invokedAtMs)) {
-    throw new Error(`no time of return, or one before the invocation: ${describe(operation)}`);
+    throw new Error(
+      `the return time is missing or precedes the invocation: ${describe(operation)}`,
+    );
   }
   return returnedAtMs;
 }
 
-/** Whether the operation says anything about the register: refused ones and failed reads do not. */
+/** Whether the operation constrains the register. Refused operations and failed reads do not. */
 export function counts({ kind, outcome }: Operation): boolean {
   return outcome === "ok" || (outcome === "unknown" && kind !== "read");
 }
 
-/** One operation as a line for people. */
+/** Formats an operation as one line. */
 export function describe(operation: Operation): string {
   const { client, kind, outcome, invokedAtMs, returnedAtMs } = operation;
   const what = kind === "delete" ? "delete" : `${kind} ${operation.value ?? "(absent)"}`;

@@ -1,23 +1,22 @@
 /**
- * The calls and returns of the operations that have no place in the order yet, by time: Lowe's
- * doubly linked list. Taking an operation out and putting it back cost the same few steps however
- * long the history is.
+ * The calls and returns of the open (not yet linearized) operations in time order, as Lowe's doubly
+ * linked list. Removing an operation and putting it back take constant time.
  *
- * Whatever is called before the first return in the list may come next in the order: no open
- * operation ended before it began.
+ * Any operation that is called before the first return in the list may be linearized next, because
+ * no open operation ended before it began.
  */
 
-/** Head and end of the list. */
+/** The sentinel at both ends of the list. */
 const HEAD = 0;
 
-/** See the file's head; operations are known by their index. */
+/** Operations are identified by their index. */
 export class OpenEntries {
   readonly #count: number;
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #hasReturn: readonly boolean[];
 
-  /** By operation; one that ends at Infinity has no return, and need not be taken. */
+  /** Takes each operation's times. One that ends at Infinity has no return and is optional. */
   constructor(starts: readonly number[], ends: readonly number[]) {
     this.#count = starts.length;
     this.#next = new Int32Array(2 * starts.length + 1);
@@ -27,8 +26,8 @@ export class OpenEntries {
     const returns = ends
       .map((at, index) => ({ entry: this.#returnOf(index), at }))
       .filter((_, index) => this.#hasReturn[index]);
-    // The sort is stable: at the same time calls come first. What touches is concurrent, so that a
-    // coarse clock accuses nobody.
+    // The sort is stable, so calls precede returns at the same time. Operations that touch count as
+    // concurrent, so that a coarse clock causes no false violations.
     const entries = [...calls, ...returns].sort((one, other) => one.at - other.at);
     let last = HEAD;
     for (const { entry } of entries) {
@@ -38,23 +37,23 @@ export class OpenEntries {
     this.#link(last, HEAD);
   }
 
-  /** The first operation that may come next, or undefined. */
+  /** The first candidate to be linearized next, or undefined. */
   first(): number | undefined {
     return this.#callAt(this.#next[HEAD] as number);
   }
 
-  /** The next one that may come next as well, or undefined. */
+  /** The candidate after this one, or undefined. */
   after(index: number): number | undefined {
     return this.#callAt(this.#next[this.#callOf(index)] as number);
   }
 
-  /** Gives the operation a place in the order: it is open no more. */
+  /** Marks the operation as linearized. */
   take(index: number): void {
     this.#unlink(this.#callOf(index));
     if (this.#hasReturn[index]) this.#unlink(this.#returnOf(index));
   }
 
-  /** Undoes the last `take` that is not undone. */
+  /** Undoes a `take`. Calls must come in reverse order. */
   putBack(index: number): void {
     if (this.#hasReturn[index]) this.#relink(this.#returnOf(index));
     this.#relink(this.#callOf(index));

@@ -1,26 +1,26 @@
-/** One register's operations as columns of numbers, with what can be known before any search. */
+/** One register's operations as numeric columns, with the data precomputed for the search. */
 import { counts, endOf, type Operation } from "./history.ts";
 
-/** Values are numbers here, from 0; this is the value of a key that is absent. */
+/** Values are numbered from 0. This is the value of an absent key. */
 export const ABSENT = 0;
 
-/** Column by column, the operations that count, by invocation. */
+/** The relevant operations, sorted by invocation, with one array per attribute. */
 export interface RegisterHistory {
   readonly operations: readonly Operation[];
-  /** Whether it must have a place; one of unknown outcome need not. */
+  /** Whether the operation must be linearized. One with an unknown outcome is optional. */
   readonly required: readonly boolean[];
   readonly isRead: readonly boolean[];
-  /** What it reads, or leaves behind. */
+  /** The value that the operation reads or writes. */
   readonly values: readonly number[];
-  /** How many different values there are. */
+  /** The number of distinct values. */
   readonly valueCount: number;
   readonly starts: readonly number[];
   readonly ends: readonly number[];
-  /** No read that begins after this moment can see this write. */
+  /** No read that starts after this time can see this write. */
   readonly lastSights: readonly number[];
 }
 
-/** Sorts, numbers the values, and leaves out what says nothing. */
+/** Sorts the operations, numbers their values and drops the irrelevant ones. */
 export function toRegisterHistory(history: readonly Operation[]): RegisterHistory {
   const operations = history
     .filter(counts)
@@ -47,9 +47,9 @@ export function toRegisterHistory(history: readonly Operation[]): RegisterHistor
 }
 
 /**
- * Behind a write comes every operation that begins after its end, and when the first of those has
- * ended, the write is out of sight: overwritten, or something else was read. (If that one reads the
- * write's own value it counts as able to see it, since it began before it ended.)
+ * Every operation that starts after a write ends is ordered after it. Once the first of those ends,
+ * the write is no longer visible: it was overwritten, or another value was read. (If that operation
+ * reads the write's own value, it counts as able to see it, as it started before then.)
  */
 function lastSightsOf(starts: readonly number[], ends: readonly number[]): number[] {
   const sights = ends.map(() => Number.POSITIVE_INFINITY);

@@ -1,28 +1,26 @@
 /**
- * Looks for an order of the operations on one register that explains everything that was read.
+ * Searches for an order of one register's operations that explains every read.
  *
- * What linearizable means: Herlihy and Wing, "Linearizability: A Correctness Condition for
- * Concurrent Objects" (1990): each operation seems to take effect at one moment between its
- * invocation and its return. The search is that of Wing and Gong, "Testing and Verifying
- * Concurrent Objects" (1993): take an operation that may come first, see whether the register
- * allows it, go on with the rest, and step back where nothing fits. Lowe, "Testing for
- * linearizability" (2017), made it fast: a linked list of calls and returns, a memory of
- * configurations (which operations have their place, and the value then) that led nowhere, and one
- * search for each key.
+ * Linearizability means that each operation appears to take effect at one instant between its
+ * invocation and its return (Herlihy and Wing, "Linearizability: A Correctness Condition for
+ * Concurrent Objects", 1990). The search follows Wing and Gong, "Testing and Verifying Concurrent
+ * Objects" (1993): pick an operation that may come first, check that the register allows it,
+ * continue with the rest, and backtrack when nothing fits. It uses the optimizations of Lowe,
+ * "Testing for linearizability" (2017): a linked list of calls and returns, a cache of failed
+ * configurations (the set of linearized operations plus the value), and one search per key.
  *
- * An operation of unknown outcome has no return: it may be taken at any time after its call, and
- * the search is over when all *others* have their place.
+ * An operation is *open* until it is linearized. One with an unknown outcome has no return: it may
+ * be linearized at any time after its call, and the search ends when all *others* are linearized.
  *
- * That this is a register allows four rules that spare most branches and lose no order:
- * 1. A read of the present value that may come next comes next. It changes nothing, and nobody has
- *    to stand before it.
- * 2. Else the next one is a write. One that no open read can see comes first where it must come at
- *    all: moved there from its later place it is overwritten at once. Where it need not come, it
- *    never does.
- * 3. A value that an open read wants is not overwritten when no open operation that begins before
- *    that read ends writes it again.
- * 4. Of two writes of one value that may both come next, the one that ended first is tried: they
- *    can change places in any order that begins with the other.
+ * Four rules for registers prune most branches without losing any valid order:
+ * 1. If a read of the current value may come next, it does. It changes nothing, and no operation
+ *    has to precede it.
+ * 2. Otherwise a write comes next. A required write that no open read can see goes first, because
+ *    it is then overwritten immediately. An optional one that no read can see is never taken.
+ * 3. A value that an open read needs is not overwritten, unless an open operation that starts
+ *    before that read ends writes it again.
+ * 4. Of two writes of the same value that may both come next, only the one that ended first is
+ *    tried, because they can be swapped in any order that starts with the other.
  */
 import { findContradiction } from "./blocks.ts";
 import { FirstOpen } from "./first-open.ts";
@@ -32,18 +30,18 @@ import { ABSENT, type RegisterHistory, toRegisterHistory } from "./register-hist
 
 export type SearchResult =
   | { readonly found: true; readonly order: readonly Operation[] }
-  /** The longest order found, and what may come next behind it but does not fit. */
+  /** The longest order found, and the operations that could follow it in time but don't fit. */
   | {
       readonly found: false;
-      /** Where no search was needed: these stand together, and so do those, in neither order. */
+      /** If no search was needed: two groups that must each be contiguous but fit in no order. */
       readonly apart: readonly (readonly Operation[])[];
       readonly longest: readonly Operation[];
       readonly stuck: readonly Operation[];
     }
-  /** The bound was reached before the search was over. */
+  /** The step limit was reached before the search finished. */
   | { readonly found: undefined; readonly steps: number };
 
-/** Searches one register, absent at first; gives up after `stepsMax` operations tried. */
+/** Searches one register that starts absent. Gives up after trying `stepsMax` operations. */
 export function searchOrder(operations: readonly Operation[], stepsMax: number): SearchResult {
   const history = toRegisterHistory(operations);
   const contradiction = findContradiction(history);
@@ -54,7 +52,7 @@ export function searchOrder(operations: readonly Operation[], stepsMax: number):
   return { found: false, apart, longest: [], stuck: [] };
 }
 
-/** A place in the order: what may stand here, and how many of those have been tried. */
+/** A position in the order: its candidates, and how many of them have been tried. */
 interface Place {
   readonly choices: readonly number[];
   tried: number;
@@ -63,20 +61,20 @@ interface Place {
 class Search {
   readonly #history: RegisterHistory;
   readonly #open: OpenEntries;
-  /** 1 where the operation has its place. */
+  /** 1 for each operation that is linearized. */
   readonly #taken: Uint8Array;
-  /** Those among them whose outcome is unknown. */
+  /** The linearized operations whose outcome is unknown. */
   readonly #takenUnknown = new Set<number>();
-  /** By value. */
+  /** The open operations, grouped by value. */
   readonly #readsByStart: FirstOpen;
   readonly #readsByEnd: FirstOpen;
   readonly #writersByStart: FirstOpen;
-  /** Operations that have their place, in this order, and the value before each. */
+  /** The linearized operations in order, and the register's value before each. */
   readonly #order: number[] = [];
   readonly #before: number[] = [];
   #value = ABSENT;
   #requiredLeft: number;
-  /** Configurations with several choices that were entered before. */
+  /** The configurations with several choices that were already visited. */
   readonly #seen = new Set<string>();
   #longest: readonly number[] = [];
   #stuck: readonly number[] | undefined;
@@ -124,7 +122,7 @@ class Search {
     return { found: true, order: this.#name(this.#order) };
   }
 
-  /** What may stand at the next place; nothing where this configuration is a dead end. */
+  /** The candidates for the next position. There are none if this configuration is a dead end. */
   #nextPlace(): Place {
     const available = this.#available();
     const choices = this.#choices(available);
@@ -143,7 +141,7 @@ class Search {
 
   #choices(available: readonly number[]): number[] {
     const { isRead, required, values, ends } = this.#history;
-    /** By value. */
+    /** The best visible write for each value. */
     const seen = new Map<number, number>();
     let unseen: number | undefined;
     for (const index of available) {
@@ -159,18 +157,18 @@ class Search {
     }
     if (this.#isStillWanted()) return [];
     if (unseen !== undefined) return [unseen];
-    // The most urgent one first: it is right most often, and much faster than by invocation.
+    // Try the earliest-ending write first. That is usually right, and far faster than call order.
     return [...seen.values()].sort((one, other) => ends[one]! - ends[other]!);
   }
 
-  /** Whether an open read may see this write, wherever that stands from now on. */
+  /** Whether any open read could see this write, wherever it is placed from now on. */
   #canBeSeen(index: number): boolean {
     const { values, starts, lastSights } = this.#history;
     const read = this.#readsByStart.of(values[index] as number);
     return read !== undefined && starts[read]! <= lastSights[index]!;
   }
 
-  /** Whether an open read could never see the present value any more if it were overwritten. */
+  /** Whether overwriting the current value would make an open read impossible. */
   #isStillWanted(): boolean {
     const { starts, ends } = this.#history;
     const read = this.#readsByEnd.of(this.#value);
@@ -179,7 +177,7 @@ class Search {
     return writer === undefined || starts[writer]! > ends[read]!;
   }
 
-  /** Which may come next as far as time is concerned. */
+  /** The operations whose times allow them to come next. */
   #available(): number[] {
     const available: number[] = [];
     for (let index = this.#open.first(); index !== undefined; index = this.#open.after(index)) {
@@ -213,8 +211,8 @@ class Search {
   }
 
   /**
-   * The value and the set of operations that have their place, exactly, as a short text. All
-   * required ones before the first open one have it, and none called after that one's return.
+   * Encodes the value and the exact set of linearized operations as a short string. All required
+   * operations before the first open one are linearized, and none called after its return is.
    */
   #configuration(available: readonly number[]): string {
     const { starts, ends, required } = this.#history;

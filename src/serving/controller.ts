@@ -1,4 +1,4 @@
-/** Runs one real controller from its settings until it is told to stop. */
+/** Runs a controller process until it is asked to stop. */
 import { version } from "../../package.json";
 import type { OnLinkRules } from "../api/link-rules.ts";
 import { systemClock } from "../base/clock.ts";
@@ -13,7 +13,7 @@ import { faultsBy } from "./faults.ts";
 import { type Asked, serveProcess } from "./process.ts";
 import { orRefuse } from "./start-failure.ts";
 
-/** Throws CommandError where the port, the directory or a setting can't be used. */
+/** Throws CommandError if the port, the directory or a setting is unusable. */
 export function serveController(
   given: Asked<ControllerSettings> & { readonly onLinkRules?: OnLinkRules | undefined },
 ): Promise<void> {

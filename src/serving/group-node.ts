@@ -1,4 +1,4 @@
-/** Runs one real leader or follower from its settings until it is told to stop. */
+/** Runs a leader or follower process until it is asked to stop. */
 import { systemClock } from "../base/clock.ts";
 import { systemRandom } from "../base/random.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
@@ -10,12 +10,12 @@ import { AnyNodeService } from "../worker/any-node.ts";
 import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
 import type { Asked } from "./process.ts";
 
-/** How long a leader that is told to stop waits until another one leads. */
+/** How long a stopping leader waits for its handover to complete. */
 const HAND_OVER_MS = 2_000;
-/** Time beyond the time-out for the answer of the leader, which says best what went wrong. */
+/** Extra time to wait for the leader's response, whose error is more precise than a timeout. */
 const FORWARD_MARGIN_MS = 500;
 
-/** Throws CommandError where the port, the directory or a setting can't be used. */
+/** Throws CommandError if the port, the directory or a setting is unusable. */
 export function serveGroupNode(
   options: Asked<GroupNodeSettings> & Pick<ServeOptions<GroupNodeSettings>, "onLinkRules">,
 ): Promise<void> {
@@ -25,7 +25,7 @@ export function serveGroupNode(
   const heals = failoverMs !== undefined;
   return servePeerNode({
     ...options,
-    // Where it sends calls on, one waits for a leader, and then for its answer.
+    // A forwarded request first waits for a leader, and then for its response.
     requestMsMax: heals ? replicationTimeoutMs + timeoutMs : replicationTimeoutMs,
     create: (parts) => {
       const node = new Node({ ...parts, clock: systemClock, random: systemRandom, logger });

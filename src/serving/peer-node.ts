@@ -1,4 +1,4 @@
-/** Serves a node that has links to others and keys of its own: of one group, or a worker. */
+/** Serves a node that holds replicas and has links to other nodes: a group member or a worker. */
 
 import { version } from "../../package.json";
 import type { OnLinkRules } from "../api/link-rules.ts";
@@ -28,24 +28,24 @@ import { faultsBy } from "./faults.ts";
 import { type Asked, serveProcess } from "./process.ts";
 import { orRefuse } from "./start-failure.ts";
 
-/** A node that is told to stop finishes what is under way within this time. */
+/** How long a stopping node waits for requests in progress. */
 export const DRAIN_MS = 1_500;
 
-/** What runs behind the port. */
+/** The node that a process serves. */
 export interface Served {
   readonly accept: AcceptLink;
   readonly service: KvService;
-  /** For the Redis port: it sends calls on to the leader also where `service` refuses them. */
+  /** The service for the Redis port. It forwards to the leader even if `service` would refuse. */
   readonly anyKey: KvService;
   start(): void;
-  /** It was told to stop: finishes what is under way. */
+  /** Shuts down gracefully, finishing the requests in progress. */
   end(): Promise<void>;
 }
 
 export interface ServeOptions<S> extends Asked<S> {
-  /** The longest that a request may take. */
+  /** The longest time that a request may take. */
   readonly requestMsMax: number;
-  /** Faults of its links, where they are tried out. */
+  /** Supplies link faults, if fault injection is enabled. */
   readonly onLinkRules?: OnLinkRules | undefined;
   create(parts: {
     readonly settings: S;
@@ -54,7 +54,7 @@ export interface ServeOptions<S> extends Asked<S> {
   }): Served;
 }
 
-/** Until it is told to stop. Throws CommandError where port, directory or setting can't be used. */
+/** Serves until asked to stop. Throws CommandError if a port, directory or setting is unusable. */
 export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
   options: ServeOptions<S>,
 ): Promise<void> {
@@ -116,7 +116,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   });
 }
 
-/** A meter that tells `garbage` of each message: sent or received, it is soon garbage. */
+/** Wraps a meter to report each message to `garbage`, as every message soon becomes garbage. */
 function collecting(garbage: YoungGarbage, meter: LinkMeter): LinkMeter {
   return {
     sent(bytes) {
@@ -130,7 +130,7 @@ function collecting(garbage: YoungGarbage, meter: LinkMeter): LinkMeter {
   };
 }
 
-/** In memory unless a directory is named. */
+/** Uses memory storage unless a data directory is set. */
 function openStorage({
   dataDirectory: directory,
   nodeId,

@@ -1,4 +1,4 @@
-/** What every serving process shares: its port, its signals, and the order in which it ends. */
+/** What all server processes share: the port, the signal handling and the shutdown sequence. */
 
 import type { Server } from "bun";
 import { version } from "../../package.json";
@@ -13,55 +13,55 @@ import { listen, type PeerSockets } from "../http/server/server.ts";
 import { type Security, startSecurity } from "./security.ts";
 import { orRefuse } from "./start-failure.ts";
 
-/** Time for the last answers; connections that clients keep open are closed after it. */
+/** How long the last responses get before the remaining client connections are closed. */
 const LAST_ANSWERS_MS = 100;
 
-/** What a node of one role is started with. */
+/** The inputs for starting a node of one role. */
 export interface Asked<S> {
   readonly asked: S;
   readonly described: ReadSettings["described"];
   readonly logger: CountingLogger;
-  /** Set where the node is one of several in this process, and no signal ends it. */
+  /** Set if the node is one of several in this process. It then ignores signals. */
   readonly owner?: Owner | undefined;
 }
 
-/** The ways into a node. */
+/** The ports and the service through which a node can be reached. */
 export interface Doors {
   readonly port: number;
   readonly redisPort: number | undefined;
   readonly service: KvService;
 }
 
-/** Who has started a node within this process. */
+/** The code that runs a node inside its own process. */
 export interface Owner {
   started(doors: Doors): void;
-  /** Resolves when the node is to stop. */
+  /** Resolves when the node should stop. */
   readonly stops: Promise<void>;
 }
 
-/** What answers at the port. */
+/** The application that handles requests on the port. */
 export interface Answering {
   fetch(request: Request): Response | Promise<Response>;
-  /** The process was told to stop: finishes what is under way. */
+  /** Shuts down gracefully, finishing the requests in progress. */
   end(): void | Promise<void>;
 }
 
 export interface ServeOptions<Link> extends Asked<CommonSettings> {
-  /** The longest that a request may take. */
+  /** The longest time that a request may take. */
   readonly requestMsMax: number;
-  /** Undefined where no links are taken. */
+  /** Undefined if the process accepts no links. */
   readonly peers?: PeerSockets<Link>;
-  /** Called once the port is taken. */
+  /** Called once the port is bound. */
   start(parts: {
     readonly port: number;
     readonly connections: Connections;
     readonly security: Security;
-    /** Takes what is to be closed when the server has ended, however that comes. */
+    /** Registers something to close after the server stops, even on an error. */
     closeLast(store: { close(): void }): void;
   }): Answering;
 }
 
-/** Serves until the process is told to stop. Throws CommandError where the port can't be used. */
+/** Serves until the process is asked to stop. Throws CommandError if the port is unusable. */
 export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<void> {
   const { asked, described, logger, owner, start, ...others } = options;
   const { host, port, idleTimeoutMs, maxConnections } = asked;
@@ -99,7 +99,7 @@ function nextStopSignal(): Promise<NodeJS.Signals> {
   });
 }
 
-/** Lets the last answers out, and closes what is still open then. */
+/** Waits briefly for the last responses, and then closes all remaining connections. */
 export async function endServer<D>(
   server: Listeners<Server<D>>,
   connections: Connections,

@@ -1,4 +1,4 @@
-/** TLS, tokens and the secret of one process, from its settings. */
+/** Sets up a process's TLS, tokens and peer secret from its settings. */
 import { systemClock as clock } from "../base/clock.ts";
 import { useDialer } from "../base/dial.ts";
 import type { Logger } from "../base/log.ts";
@@ -13,24 +13,24 @@ import { PeerSessions } from "../security/peer-sessions.ts";
 import { SecureDialler } from "../security/secure-dialler.ts";
 import { Tokens } from "../security/tokens.ts";
 
-/** Of MAX_CONNECTIONS, how many refusals may hold one while they wait. */
+/** The share of MAX_CONNECTIONS that delayed authentication failures may occupy. */
 const WAITING_SHARE = 0.25;
 
 export interface Security extends Disposable {
   readonly certificates: Certificates;
-  /** Undefined where everybody gets in. */
+  /** Undefined if authentication is disabled. */
   readonly access: Access | undefined;
-  /** Tells the log what these settings leave open. */
+  /** Logs a warning for each security gap in the settings. */
   warn(): void;
 }
 
-/** From here on this process dials so, too. Throws CertificateError. */
+/** Also secures this process's outgoing connections from now on. Throws CertificateError. */
 export function startSecurity(asked: CommonSettings, logger: Logger, port: () => number): Security {
   const { tls, requiresTls, tokensFile, peerSecrets } = asked.security;
   const stack = new DisposableStack();
   const certificates = stack.use(new Certificates(tls, logger));
   const tokens = tokensFile === undefined ? undefined : stack.use(new Tokens(tokensFile, logger));
-  // With tokens alone nodes still have to tell one another from clients: by the empty secret.
+  // With only tokens, nodes must still be distinguished from clients, so they use the empty secret.
   const secrets = peerSecrets ?? (tokens && [""]);
   const material = () => certificates.material;
   useDialer(new SecureDialler({ material, requiresTls, secrets, logger }));

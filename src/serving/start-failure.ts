@@ -1,6 +1,6 @@
 /**
- * The exit code of a process that can't start. A service manager must keep restarting it while the
- * cause can pass without a change of settings, and should give up when it can't.
+ * Chooses the exit code of a process that can't start. A service manager should keep restarting it
+ * if the cause may clear up by itself, and give up if the settings have to change.
  */
 import { StorageError } from "../api/storage.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
@@ -24,7 +24,7 @@ const EXPECTED = [
 const PERMANENT =
   /^(EACCES|EPERM|EEXIST|ENOTDIR|EISDIR|ELOOP|ENAMETOOLONG|SQLITE_(CORRUPT.*|NOTADB|ERROR|PERM))$/;
 
-/** Runs one step of the start, and turns its expected errors into a CommandError. */
+/** Runs one startup step, and turns its expected errors into a CommandError. */
 export function orRefuse<T>(start: () => T): T {
   try {
     return start();
@@ -38,7 +38,7 @@ function isTemporary(error: Error): boolean {
   if (error instanceof CertificateDateError) return true;
   const code = (error.cause as { code?: unknown } | undefined)?.code;
   if (typeof code !== "string") return false;
-  // Exit code 2 for a taken port is part of the public interface.
+  // Exit code 2 for a port in use is part of the public interface.
   if (code === "EADDRINUSE") return false;
   // The data directory is created if it is missing, so there ENOENT means a missing mount.
   if (code === "ENOENT") return error instanceof StorageError;

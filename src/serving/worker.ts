@@ -1,4 +1,4 @@
-/** Runs one real worker from its settings until it is told to stop. */
+/** Runs a worker process until it is asked to stop. */
 
 import { systemClock } from "../base/clock.ts";
 import { systemRandom } from "../base/random.ts";
@@ -10,15 +10,15 @@ import { Worker } from "../worker/worker.ts";
 import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
 import type { Asked } from "./process.ts";
 
-/** How long a worker that is told to stop waits until others lead what it led. */
+/** How long a stopping worker waits for others to become primaries of its partitions. */
 const LEAVE_MS = 5_000;
-/** Time beyond the time-out for the answer of a primary, which says best what went wrong. */
+/** Extra time to wait for the primary's response, whose error is more precise than a timeout. */
 const FORWARD_MARGIN_MS = 500;
 
-/** How long a worker waits for the answer to a heartbeat: the next one must not come late. */
+/** The limits on the heartbeat timeout, which must not delay the next heartbeat for long. */
 const HEARTBEAT_ANSWER_MS = { least: 500, most: 2_000 };
 
-/** Throws CommandError where the port, the directory or a setting can't be used. */
+/** Throws CommandError if the port, the directory or a setting is unusable. */
 export function serveWorker(
   options: Asked<WorkerSettings> &
     Pick<ReadSettings, "given"> &
@@ -30,7 +30,7 @@ export function serveWorker(
   const answerMs = Math.min(most, Math.max(least, 2 * heartbeatIntervalMs));
   return servePeerNode({
     ...options,
-    // A call waits for a primary, and then for its answer.
+    // A request first waits for a primary, and then for its response.
     requestMsMax: 2 * replicationTimeoutMs + FORWARD_MARGIN_MS,
     create: ({ settings, network, storage }) => {
       const worker = new Worker({

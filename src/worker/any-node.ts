@@ -1,8 +1,7 @@
 /**
- * A node of a group that heals itself, as the HTTP surface sees it. Clients need not know who
- * leads: any node takes any call, and what only the leader can do goes on to it, over one step.
- * While there is none the call waits. What concerns this node alone (its status, its own replica,
- * `promote`) stays here.
+ * The service of a node in a group with automatic failover. Clients need not know the leader: every
+ * node accepts every request, and forwards those that need the leader in one hop. Without a leader,
+ * they wait. Requests about this node itself (status, local reads, `promote`) are never forwarded.
  */
 import type { LeaderForward, Sent } from "../api/forward-port.ts";
 import type {
@@ -30,11 +29,11 @@ import { type PullMap, pull } from "./pull.ts";
 import { groupRefusals, type Whereabouts } from "./refusals.ts";
 import { mayPass, Router } from "./router.ts";
 
-/** The number of the one group, as a partition. */
+/** The router treats the group as a single partition with this number. */
 const ONLY = 0;
 
 export class AnyNodeService extends NodeService {
-  /** The half that sends nothing on: for what another node has sent here. */
+  /** The local service, which never forwards. It handles requests that other nodes forwarded. */
   readonly here: KvService;
   readonly copies: NonNullable<KvService["copies"]>;
   readonly #node: Node;
@@ -100,7 +99,7 @@ export class AnyNodeService extends NodeService {
     change: Partial<LabConfig>,
     options: { readonly force: boolean } = { force: false },
   ): Promise<LabConfig> {
-    // A leader says at once why it can't: nobody else could.
+    // A leader fails immediately instead of retrying, because no other node could succeed.
     if (this.#node.group.leader !== undefined) return super.configure(change, options);
     return this.#atLeader(
       () => this.here.configure(change, options),
@@ -116,7 +115,7 @@ export class AnyNodeService extends NodeService {
     });
   }
 
-  /** Where reads want the newest value, so do lists: the leader's. */
+  /** If reads are linearizable by default, listings also come from the leader. */
   override list(page: ListOptions): ListPage | Promise<ListPage> {
     if (this.readLevel !== "linearizable") return super.list(page);
     return this.#router.run<ListPage>(ONLY, {
@@ -131,7 +130,7 @@ export class AnyNodeService extends NodeService {
   }
 
   #atLeader<T>(here: () => Promise<T>, there: (to: string) => Promise<Sent<T>>): Promise<T> {
-    // What it refuses at once has to reach the router as a rejection.
+    // `async` turns a synchronous refusal into the rejection that the router expects.
     return this.#router.run(ONLY, { writes: true, here: async () => here(), there });
   }
 
@@ -140,14 +139,14 @@ export class AnyNodeService extends NodeService {
     return readiness.ready ? "Try again." : readiness.reason;
   }
 
-  /** A leader that this node only remembers is not asked: it may be frozen. */
+  /** Uses only a connected leader. One that is merely remembered may be frozen. */
   #whereabouts(): Whereabouts {
     const { leadership } = this.#node.group.follower;
     return { partition: ONLY, ...(leadership && { primary: leadership.address }) };
   }
 }
 
-/** The other nodes as the keepers of all keys, each called by its URL. */
+/** Presents the other members as holders of one partition, with their URLs as IDs. */
 function mapOf({ group, settings }: Node): PullMap {
   const addresses = group.record.identity?.members ?? [];
   const others = addresses.filter((address) => address !== settings.address);

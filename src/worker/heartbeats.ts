@@ -1,9 +1,9 @@
 /**
- * A worker's heartbeats: one every so often, and one at once when there is something worth telling
- * (a replica began to lead, became open, is up to date): a takeover goes as fast as its parts talk.
+ * Sends a worker's heartbeats, periodically and also immediately when a replica becomes leader,
+ * opens or catches up, so that a failover does not wait for the interval.
  *
- * One is under way at a time. Only reports that have changed since the last one that was answered
- * are told; when an answer is lost nobody knows what arrived, so the next one tells them all.
+ * Only one heartbeat is in flight at a time. It carries the reports that changed since the last
+ * acknowledged one. If a response is lost, it is unknown what arrived, so the next sends them all.
  */
 
 import {
@@ -17,13 +17,12 @@ import type { Cancel, Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 
-/** The shortest time between two heartbeats, whatever there is to tell. */
+/** The minimum time between two heartbeats. */
 const SPACING_MS = 50;
 /**
- * How often an impatient worker sends one: while calls wait for a newer map, before it has a map,
- * while one of its replicas hears no primary (this worker may be the next), and after it has heard
- * of a change. Where partitions move one step follows the other, and each would else wait for a
- * beat.
+ * The shorter interval that applies while requests wait for a newer map, before the first map,
+ * while a replica has no primary (this worker may be next), and after a map change. Moving a
+ * partition takes several steps, and each would otherwise wait for a full interval.
  */
 const IMPATIENT_MS = 200;
 
@@ -32,16 +31,18 @@ export interface HeartbeatsOptions {
   readonly intervalMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Everything but the reports. */
+  /** Returns the heartbeat's fields other than the reports. */
   readonly introduce: () => Omit<Heartbeat, "protocol" | "copies" | "complete">;
   readonly reports: () => Iterable<ReplicaReport>;
-  /** One of its replicas has lost its primary. */
+  /** Whether one of this worker's replicas has lost its primary. */
   readonly orphaned: () => boolean;
-  /** Takes an answer in; a KvError that it throws counts as the controller's refusal. */
+  /**
+   * Processes a response. If it throws a KvError, that is treated as a refusal by the controller.
+   */
   readonly heard: (answer: HeartbeatAnswer) => void;
 }
 
-/** Whether the controller answers; `reason` is a sentence for people. */
+/** The state of the connection to the controller. `reason` is a message for the operator. */
 export type Contact =
   | { readonly state: "none" }
   | { readonly state: "heard" }
@@ -49,15 +50,13 @@ export type Contact =
 
 export class Heartbeats {
   readonly #options: HeartbeatsOptions;
-  /**
-   * By partition, the report that the controller has answered; undefined: the next one tells all.
-   */
+  /** The last acknowledged report of each partition. If undefined, the next heartbeat sends all. */
   #told: ReadonlyMap<number, string> | undefined;
   #contact: Contact = { state: "none" };
   #underWay = false;
   #hasNews = false;
   #lastSentMs = Number.NEGATIVE_INFINITY;
-  /** When an answer last brought a change. */
+  /** When a response last contained a new assignment. */
   #changeHeardMs = Number.NEGATIVE_INFINITY;
   #plannedMs = Number.POSITIVE_INFINITY;
   #cancel: Cancel = () => {};
@@ -75,14 +74,14 @@ export class Heartbeats {
     this.#plan(this.#options.clock.nowMs());
   }
 
-  /** Sends a heartbeat soon: the controller may have decided something. */
+  /** Sends a heartbeat soon, because the controller may have a newer map. */
   soonish(): void {
     if (!this.#underWay && Number.isFinite(this.#lastSentMs)) {
       this.#plan(this.#lastSentMs + IMPATIENT_MS);
     }
   }
 
-  /** Sends a heartbeat at once: this worker has news. */
+  /** Sends a heartbeat as soon as possible, because this worker has a change to report. */
   soon(): void {
     this.#hasNews = true;
     if (!this.#underWay && Number.isFinite(this.#lastSentMs)) {
@@ -157,7 +156,7 @@ export class Heartbeats {
         changed.push(report);
       }
     }
-    // Only a complete list says that a replica is gone.
+    // Only a complete list can show that a replica is gone.
     const complete = told === undefined || [...told.keys()].some((one) => !telling.has(one));
     return { copies: complete ? all : changed, complete, telling };
   }
@@ -192,7 +191,7 @@ export class Heartbeats {
   }
 }
 
-/** The part of a report whose change is worth telling; a lag counts by its magnitude only. */
+/** The part of a report whose changes are worth sending. Lag counts only in powers of two. */
 function essenceOf(report: ReplicaReport): string {
   const { leads } = report;
   if (leads === undefined) {

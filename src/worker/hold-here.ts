@@ -1,4 +1,4 @@
-/** Holds back the writes to what this worker leads, or ends that. */
+/** Pauses or resumes writes to the partitions that this worker leads. */
 import type { Held, HoldCall } from "../api/hold.ts";
 import type { PartitionGeneration } from "../api/status.ts";
 import type { Clock } from "../base/clock.ts";
@@ -16,7 +16,7 @@ export interface HoldOptions {
   readonly clock: Clock;
 }
 
-/** At a hold it waits for the writes under way, at most until writes go on by themselves. */
+/** A hold waits for pending writes to finish, but no longer than the hold itself lasts. */
 export async function holdHere(options: HoldOptions, { id, does }: HoldCall): Promise<Held> {
   const { gate } = options;
   const led = leadersOf(options);
@@ -25,7 +25,7 @@ export async function holdHere(options: HoldOptions, { id, does }: HoldCall): Pr
     await settled(options, led);
     return { held: true, partitions: led.map(generationFor) };
   }
-  // Nobody else has led them since the hold if they are led here still.
+  // If this worker still leads a partition, no other worker has led it since the hold.
   const confirmed = await Promise.all(led.map(isConfirmed));
   const held = gate.release(id);
   return { held, partitions: led.filter((_, index) => confirmed[index]).map(generationFor) };

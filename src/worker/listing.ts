@@ -1,7 +1,6 @@
 /**
- * The list over all partitions: each primary gives one page of all that it leads, and they are
- * merged. A page is whole when every partition has been spoken for; where one has no primary for a
- * moment the workers are asked again.
+ * Lists keys across all partitions by merging one page from each primary. A page is complete once
+ * every partition is covered. If one briefly has no primary, the workers are queried again.
  */
 
 import type { ForwardPort } from "../api/forward-port.ts";
@@ -20,16 +19,16 @@ export interface ListingOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
   readonly forward: ForwardPort;
-  /** Own URL. */
+  /** This worker's URL. */
   readonly address: string;
   readonly partitions: number;
-  /** URL of who leads the partition, as far as is known. */
+  /** The URL of the partition's primary, if known. */
   readonly primaryOf: (partition: number) => string | undefined;
-  /** A page of what this worker leads. */
+  /** Returns a page from the partitions that this worker leads. */
   readonly here: () => ListPage | Promise<ListPage>;
 }
 
-/** Rejects with `recovering` where some partitions have no primary for too long. */
+/** Rejects with `recovering` if some partitions have no primary for too long. */
 export async function listEverywhere(
   options: ListingOptions,
   page: ListOptions,
@@ -49,7 +48,7 @@ export async function listEverywhere(
   }
 }
 
-/** This worker's own page, and the pages of all other workers that lead something and answer. */
+/** Fetches this worker's page and those of all other primaries that respond. */
 async function askEverybody(options: ListingOptions, page: ListOptions): Promise<ListPage[]> {
   const { forward, address, partitions, primaryOf, here } = options;
   const others = new Set<string>();
@@ -73,7 +72,7 @@ function partitionsWithout(pages: readonly ListPage[], partitions: number): numb
   );
 }
 
-/** By partition, the newest generation that anybody lists for. */
+/** The newest generation of each partition that any page covers. */
 function generationsOf(pages: readonly ListPage[]): Map<number, number> {
   const newest = new Map<number, number>();
   for (const { partition, generation } of pages.flatMap((page) => page.partitions ?? [])) {
@@ -82,7 +81,7 @@ function generationsOf(pages: readonly ListPage[]): Map<number, number> {
   return newest;
 }
 
-/** One page out of many; it ends where the first of them that is cut off ends. */
+/** Merges pages into one, which can't extend past the earliest end of a truncated page. */
 function merge(pages: readonly ListPage[], limit: number, partitions: number): ListPage {
   const newest = generationsOf(pages);
   const known = pages.map((page) => currentItems(page, newest, partitions));
@@ -104,7 +103,7 @@ function merge(pages: readonly ListPage[], limit: number, partitions: number): L
   return { items, next: end };
 }
 
-/** Leaves out what a worker lists of partitions that another one leads in a newer generation. */
+/** Omits a page's items from partitions that another worker leads in a newer generation. */
 function currentItems(
   page: ListPage,
   newest: ReadonlyMap<number, number>,
@@ -126,17 +125,15 @@ function nobodyLists(missing: readonly number[]): KvError {
   const more = missing.length > 5 ? ", …" : "";
   return new KvError({
     code: "recovering",
-    message: `No primary answers now for ${missing.length} partitions (${some}${more}); try again.`,
+    message: `No primary responded for ${missing.length} partitions (${some}${more}); try again.`,
     details: { partitions: missing },
   });
 }
 
-/** How many keys are taken at once; between two pages the replicas may change. */
+/** How many keys are read at once. The replicas may change between pages. */
 const PAGE_KEYS = 1_000;
 
-/**
- * The live keys of all of a worker's own replicas, in order; safe to consume while writes go on.
- */
+/** Yields the live keys of all local replicas, in order. It is safe to consume during writes. */
 export function* keysOf({ groups }: Pick<Node, "groups">): Generator<string> {
   for (let after: string | null = null; ; ) {
     const page: string[] = [];

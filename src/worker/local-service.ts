@@ -1,9 +1,10 @@
 /**
- * The half of a worker's service that sends nothing on: it answers from the worker's own replicas,
- * writes and linearizable reads only where it is the primary, and else says who is.
+ * The part of a worker's service that never forwards. It serves requests from the worker's own
+ * replicas. Writes and linearizable reads succeed only on the primary; other workers refuse them
+ * and name the primary.
  *
- * What was put into a replica by hand was never written in the cluster: only reads of that very
- * replica show it.
+ * Entries that were injected into a replica (`/replicate`, `/pull`) are not cluster writes, so only
+ * local reads of that replica show them.
  */
 
 import { partitionIn } from "../api/placement.ts";
@@ -49,13 +50,13 @@ import type { WriteGate } from "./write-gate.ts";
 export interface LocalServiceOptions {
   readonly node: Node;
   readonly map: WorkerMap;
-  /** URL of the controller, for sentences. */
+  /** The controller's URL, for messages. */
   readonly controller: string;
   readonly contact: () => Contact;
   readonly pending: PendingBudget;
-  /** Every write to what this worker leads passes here. */
+  /** Every write to a partition that this worker leads goes through this gate. */
   readonly gate: WriteGate;
-  /** Called when a request shows that the map may be old. */
+  /** Called when a request suggests that the map is outdated. */
   readonly outdated: () => void;
 }
 
@@ -68,7 +69,7 @@ export class LocalService implements KvService {
     this.nodeId = options.node.settings.nodeId;
   }
 
-  /** Throws `recovering` while this worker has no cluster. */
+  /** Throws `recovering` until this worker has joined a cluster. */
   partitionOf(key: string): number {
     const { map, controller, contact } = this.options;
     if (map.cluster === undefined) {
@@ -85,13 +86,13 @@ export class LocalService implements KvService {
   async holds(key: string, version: Version): Promise<void> {
     const { replicationTimeoutMs } = this.options.node.settings;
     const group = this.readableGroup(this.partitionOf(key));
-    // Without a replica the primary is asked, which holds what it has written.
+    // Without a local replica, the read goes to the primary, which has all its writes.
     if (group !== undefined && !(await group.holds(version, replicationTimeoutMs))) {
       throw behind(version, replicationTimeoutMs);
     }
   }
 
-  /** One key, where this worker has a copy of it. */
+  /** Watches one key, if this worker has a replica of its partition. */
   watch(options: WatchOptions): Watch {
     const partition = this.partitionOf(options.prefix);
     const group = this.readableGroup(partition);
@@ -101,9 +102,12 @@ export class LocalService implements KvService {
     return group.watch(options);
   }
 
-  /** Everybody's moment is found by WorkerService. */
+  /** A cluster-wide backup is coordinated by WorkerService. */
   async moment(): Promise<Watch> {
-    throw refusal("invalid_request", "Ask for a backup without the mark of another worker.");
+    throw refusal(
+      "invalid_request",
+      "A backup request can't be forwarded; send it without the x-kvnode-forwarded header.",
+    );
   }
 
   async transact(transaction: Transaction): Promise<TransactionAnswer> {
@@ -162,7 +166,7 @@ export class LocalService implements KvService {
     }
   }
 
-  /** As KvService.entries, of one partition; throws `not_member` where it has no replica. */
+  /** Like KvService.entries, for one partition. Throws `not_member` without a local replica. */
   entriesOf(partition: number): Iterable<ReadEntry> {
     this.#checkDisk();
     const group = this.#copyOf(partition);
@@ -178,7 +182,7 @@ export class LocalService implements KvService {
     return { keys: digest.keys, digest: digest.toHex() };
   }
 
-  /** Throws `not_member` where it has no replica. */
+  /** Throws `not_member` if this worker has no replica of the partition. */
   *digestOf(partition: number): Generator<undefined, PartitionDigest> {
     const group = this.#copyOf(partition);
     const digest = yield* group.replica.digesting();
@@ -193,7 +197,7 @@ export class LocalService implements KvService {
     return [...this.options.node.groups.values()].map((group) => group.expiryStats);
   }
 
-  /** The sums over all replicas; fields that mean nothing for a worker are 0 or empty. */
+  /** Totals over all replicas. Fields that don't apply to a worker are 0 or empty. */
   status(): NodeStatus {
     const { node, map } = this.options;
     const { settings, lab, durable } = node;
@@ -241,7 +245,7 @@ export class LocalService implements KvService {
     if (change.writeQuorum !== undefined) {
       throw invalid(
         "writeQuorum",
-        "The write quorum is the cluster's and stays as it was when the cluster began.",
+        "The write quorum of a partitioned cluster is fixed when the cluster is created.",
       );
     }
     const wanted = { ...this.config(), ...change };
@@ -255,7 +259,8 @@ export class LocalService implements KvService {
   async promote(): Promise<void> {
     throw refusal(
       "unsafe",
-      "In a partitioned cluster the controller decides who leads; kvnode drain empties a worker.",
+      "In a partitioned cluster the controller chooses the primaries; use kvnode drain to " +
+        "move partitions off a worker.",
     );
   }
 
@@ -269,14 +274,14 @@ export class LocalService implements KvService {
     if (group.leader !== undefined) {
       throw refusal(
         "not_follower",
-        `This worker is the primary of partition ${partition}, and only its other copies take ` +
-          "entries made by hand.",
+        `This worker is the primary of partition ${partition}; send injected entries to one ` +
+          "of the other replicas.",
       );
     }
     await group.putByHand(item);
   }
 
-  /** A key of the transaction; throws `many_partitions` where they belong to more than one. */
+  /** Returns one key of the transaction. Throws `many_partitions` if its keys span partitions. */
   protected keyOf({ conditions, operations }: Transaction): string {
     const keys = [...conditions, ...operations].map(({ key }) => key);
     const [first = ""] = keys;
@@ -288,7 +293,7 @@ export class LocalService implements KvService {
     return first;
   }
 
-  /** As GroupLeader.transact, but refused where too much waits at all partitions together. */
+  /** Like GroupLeader.transact, but refused if all partitions together have too much pending. */
   protected transactAt(leader: GroupLeader, transaction: Transaction): Promise<TransactionAnswer> {
     const { gate, pending } = this.options;
     if (gate.closed !== undefined) {
@@ -298,7 +303,7 @@ export class LocalService implements KvService {
     return leader.transact(transaction);
   }
 
-  /** As GroupLeader.write, but refused where too much waits at all partitions together. */
+  /** Like GroupLeader.write, but refused if all partitions together have too much pending. */
   protected writeAt(leader: GroupLeader, key: string, value: string): Promise<WriteAnswer> {
     const { gate, pending } = this.options;
     if (gate.closed !== undefined) {
@@ -308,7 +313,7 @@ export class LocalService implements KvService {
     return leader.write(key, value);
   }
 
-  /** This worker's replica of the partition; undefined where it has none, or a blank one. */
+  /** This worker's replica of the partition, or undefined if it is missing, empty or incomplete. */
   protected readableGroup(partition: number): Group | undefined {
     const group = this.options.node.groups.get(partition);
     if (group === undefined || group.blank || group.showsHalf) {
@@ -344,21 +349,21 @@ export class LocalService implements KvService {
   }
 
   /**
-   * Refuses reads while the disk fails: a crash would take away what is only in memory, and clients
-   * may have read it.
+   * Refuses reads while the disk is failing, because clients could otherwise read data that is only
+   * in memory and that a crash would lose.
    */
   #checkDisk(): void {
     const { failure } = this.options.node.journal;
     if (failure !== undefined) {
       throw new KvError({
         code: "storage_failed",
-        message: `${failure.message} Read at another worker until that is mended.`,
+        message: `${failure.message} Read from another worker until that is fixed.`,
       });
     }
   }
 }
 
-/** Removes the key at its primary; an absent key costs no write. */
+/** Deletes the key on its primary. If the key is absent, nothing is written. */
 export async function removeAt(leader: GroupLeader, key: string): Promise<RemoveAnswer> {
   for (;;) {
     const standing = leader.replica.get(key);
@@ -372,7 +377,7 @@ export async function removeAt(leader: GroupLeader, key: string): Promise<Remove
   }
 }
 
-/** A linearizable read at the primary. */
+/** A linearizable read on the primary. */
 export async function readAt(leader: GroupLeader, key: string): Promise<ReadEntry | undefined> {
   const entry = await leader.readLinearizable(key);
   return entry !== undefined && isMadeByHand(entry) ? undefined : entry;

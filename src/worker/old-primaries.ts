@@ -1,15 +1,15 @@
-/** Whether every primary can hold its writes back, without which a backup is of no one moment. */
+/** Checks that every primary can pause its writes, which a consistent backup requires. */
 import type { ForwardPort } from "../api/forward-port.ts";
 import { refusal } from "../base/errors.ts";
 import { list } from "../base/words.ts";
 
-/** Throws `upgrade_first`, which names those that run a kvnode without that call. */
+/** Throws `upgrade_first`, naming the workers whose kvnode is too old to pause writes. */
 export async function refuseOldPrimaries(
   primaries: readonly string[],
   forward: Pick<ForwardPort, "hold">,
   id: string,
 ): Promise<void> {
-  // To release what nobody holds changes nothing.
+  // Releasing a hold that does not exist is a harmless probe.
   const answers = await Promise.all(
     primaries.map(async (to) => [to, await forward.hold(to, { id, does: "release" })] as const),
   );
@@ -18,6 +18,6 @@ export async function refuseOldPrimaries(
   );
   if (old.length === 0) return;
   const [run, them] = old.length === 1 ? ["runs", "it"] : ["run", "them"];
-  const why = `${run} an earlier kvnode, which can't take part in a backup`;
+  const why = `${run} an older kvnode, which can't take part in a backup`;
   throw refusal("upgrade_first", `${list(old)} ${why}: upgrade ${them} first.`, { nodes: old });
 }

@@ -1,6 +1,4 @@
-/**
- * Merges ordered sequences into one. It is lazy: only the items that are asked for are compared.
- */
+/** Merges sorted sequences lazily, comparing only the items that are consumed. */
 import { compareKeys } from "../entries/key-order.ts";
 
 interface Keyed {
@@ -12,7 +10,7 @@ interface Head<T> {
   readonly rest: Iterator<T>;
 }
 
-/** Everything that the sources give, in key order; each of them must be in key order. */
+/** Yields the items of all sources in key order. Each source must be in key order. */
 export function* mergeOrdered<T extends Keyed>(sources: Iterable<Iterable<T>>): Generator<T> {
   const heap: Head<T>[] = [];
   for (const source of sources) {
@@ -40,7 +38,7 @@ export function* mergeOrdered<T extends Keyed>(sources: Iterable<Iterable<T>>): 
   }
 }
 
-/** Moves the head at this place down until no head below it comes earlier. */
+/** Sifts the head at this index down until the heap is in order. */
 function sink<T extends Keyed>(heap: Head<T>[], from: number): void {
   let at = from;
   for (;;) {
@@ -53,7 +51,7 @@ function sink<T extends Keyed>(heap: Head<T>[], from: number): void {
   }
 }
 
-/** The place of the earliest item among this place and the two below it. */
+/** The index of the smallest item among this node and its two children. */
 function leastOf<T extends Keyed>(heap: readonly Head<T>[], at: number): number {
   let least = at;
   for (const child of [2 * at + 1, 2 * at + 2]) {

@@ -1,7 +1,7 @@
-/** Refuses a data directory that belongs to another cluster than the settings say. */
+/** Rejects a data directory whose cluster does not match the settings. */
 import type { ClusterIdentity } from "../api/assignment.ts";
 
-/** `message` says in one sentence what to do. */
+/** The message says what to do. */
 export class OtherClusterError extends Error {
   constructor(message: string) {
     super(message);
@@ -9,7 +9,7 @@ export class OtherClusterError extends Error {
   }
 }
 
-/** Throws OtherClusterError; `partitions` is undefined where nobody has given a number. */
+/** Throws OtherClusterError on a mismatch. `partitions` is undefined if PARTITIONS is unset. */
 export function checkCluster(
   stored: ClusterIdentity,
   asked: { readonly cluster: string; readonly partitions: number | undefined },
@@ -17,14 +17,14 @@ export function checkCluster(
   if (stored.name !== asked.cluster) {
     throw new OtherClusterError(
       `CLUSTER="${asked.cluster}" is not allowed: the data directory belongs to the cluster ` +
-        `"${stored.name}"; set that, or give this worker another DATA_DIR.`,
+        `"${stored.name}"; use that name, or give this worker another DATA_DIR.`,
     );
   }
   if (asked.partitions !== undefined && asked.partitions !== stored.partitions) {
     throw new OtherClusterError(
-      `PARTITIONS="${asked.partitions}" is not allowed: the data directory belongs to a cluster ` +
-        `with ${stored.partitions} partitions, which never change; leave it out, or give this ` +
-        "worker another DATA_DIR.",
+      `PARTITIONS="${asked.partitions}" is not allowed: the data directory belongs to a ` +
+        `cluster with ${stored.partitions} partitions, which can't be changed; leave it ` +
+        "unset, or give this worker another DATA_DIR.",
     );
   }
 }

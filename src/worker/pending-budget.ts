@@ -1,12 +1,12 @@
 /**
- * The bound on writes that wait for their quorum, over all partitions that a worker leads: each of
- * them keeps to the same bound alone, but there may be hundreds.
+ * Limits the writes that wait for a quorum across all partitions that a worker leads. Each
+ * partition enforces the same limit on its own, but there may be hundreds of them.
  */
 import type { Clock } from "../base/clock.ts";
 import { refusal } from "../base/errors.ts";
 import type { Node } from "../replication/node.ts";
 
-/** How long a sum is used again: to add up hundreds of partitions for each write costs too much. */
+/** How long the total is cached. Summing hundreds of partitions for every write is too slow. */
 const SUM_LASTS_MS = 5;
 
 export class PendingBudget {
@@ -20,7 +20,7 @@ export class PendingBudget {
     this.#clock = clock;
   }
 
-  /** Throws `overloaded` where no write may be accepted now. */
+  /** Throws `overloaded` if no write can be accepted now. */
   check(): void {
     const nowMs = this.#clock.nowMs();
     if (nowMs - this.#summedMs >= SUM_LASTS_MS) {
@@ -33,7 +33,7 @@ export class PendingBudget {
     if (this.#sum >= this.#node.settings.pendingBytes) {
       throw refusal(
         "overloaded",
-        "Too many writes wait for their other copies; write again in a moment, or raise " +
+        "Too many writes are waiting for their quorum; try again in a moment, or raise " +
           "PENDING_BYTES.",
       );
     }

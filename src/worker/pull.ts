@@ -1,10 +1,10 @@
 /**
- * `POST /pull`: what another worker holds newer of the keys that this one keeps replicas of.
+ * `POST /pull`: updates this worker's replicas with the keys that another worker has newer.
  *
- * Nothing of the cluster's own is taken past its protocol: an entry that no primary has sent here
- * may be one that a takeover has left behind, and taking it would bring a dead value back. Replicas
- * bring themselves up to date, so this looks at what the source has newer and waits until that has
- * come; only what was put into the source by hand is put in here by hand.
+ * Replicated entries are never copied outside the protocol. An entry that no primary has sent here
+ * may have been discarded by an election, and copying it would resurrect a dead value. Replicas
+ * catch up on their own, so this only finds what the source has newer and waits for it to arrive.
+ * Only entries that were injected into the source are copied directly.
  */
 
 import type { ForwardPort, Sent } from "../api/forward-port.ts";
@@ -19,7 +19,7 @@ import type { Node } from "../replication/node.ts";
 
 const LOOK_EVERY_MS = 20;
 
-/** Who keeps which keys. */
+/** Which workers hold which partitions. */
 export interface PullMap {
   readonly cluster: Parameters<typeof partitionIn>[0] | undefined;
   readonly assignments: ReadonlyMap<number, Record<"members" | "learners" | "retained", Places>>;
@@ -32,11 +32,11 @@ export interface PullOptions {
   readonly map: PullMap;
   readonly forward: ForwardPort;
   readonly clock: Clock;
-  /** How long it waits for what is to come. */
+  /** How long to wait for the newer entries to arrive. */
   readonly timeoutMs: number;
 }
 
-/** Resolves with how many keys are newer here now. */
+/** Resolves to the number of keys that were updated here. */
 export async function pull(
   options: PullOptions,
   asked: { readonly source: string; readonly keys: readonly string[] | undefined },
@@ -47,7 +47,7 @@ export async function pull(
   for await (const entries of fetchEntries(options, to, asked.keys)) {
     for (const entry of entries) {
       const group = copyFor(options, entry.key);
-      // A primary has all that there is, and takes nothing that was made by hand.
+      // A primary already has everything, and accepts no injected entries.
       const isWanted = group !== undefined && group.leader === undefined;
       if (isWanted && isNewer(entry, group.replica.get(entry.key))) {
         newer.push(entry);
@@ -69,7 +69,7 @@ function copyFor({ node, map }: PullOptions, key: string) {
   return cluster === undefined ? undefined : node.groups.get(partitionIn(cluster, key));
 }
 
-/** Only workers of this cluster are asked: else anybody could have this node call anything. */
+/** The source must be in this cluster. Otherwise a client could make this node request any URL. */
 function addressOf({ map, node }: PullOptions, source: string): string {
   const wanted = withoutHttps(source).replace(/\/+$/, "");
   for (const { members, learners, retained } of map.assignments.values()) {
@@ -81,13 +81,13 @@ function addressOf({ map, node }: PullOptions, source: string): string {
   }
   throw refusal(
     "not_member",
-    `${JSON.stringify(source.slice(0, 200))} is no other worker with copies here; give the URL ` +
-      "or the id of one.",
+    `${JSON.stringify(source.slice(0, 200))} is not another worker that holds replicas in ` +
+      "this cluster; give the URL or the ID of one.",
     { source: source.slice(0, 200) },
   );
 }
 
-/** Partition by partition, so that never more than one of them is in memory twice. */
+/** Fetches one partition at a time, so that at most one is duplicated in memory. */
 async function* fetchEntries(
   options: PullOptions,
   to: string,
@@ -108,7 +108,7 @@ async function* fetchEntries(
   }
 }
 
-/** Undefined where the source has none of it. */
+/** Returns undefined if the source does not have the data. */
 function answerOf<T>(sent: Sent<T>, to: string): T | undefined {
   if (sent.kind === "answer") {
     return sent.answer;
@@ -121,7 +121,7 @@ function answerOf<T>(sent: Sent<T>, to: string): T | undefined {
   }
   throw new KvError({
     code: "worker_unreachable",
-    message: `The worker at ${to} does not answer; is it running?`,
+    message: `The worker at ${to} is not responding; check that it is running.`,
     details: { source: to },
   });
 }
@@ -133,7 +133,7 @@ async function put(options: PullOptions, entry: Entry): Promise<void> {
   }
 }
 
-/** Compared by generations: the fraction of an epoch never leaves the nodes over HTTP. */
+/** Compares generations, because the HTTP API does not expose the fractional part of an epoch. */
 function isNewer(one: Version, other: Version | undefined): boolean {
   if (other === undefined) {
     return true;

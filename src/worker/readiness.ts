@@ -1,4 +1,4 @@
-/** Whether a worker is fit to serve: a controller has taken it in, and its replicas are synced. */
+/** A worker is ready when a controller has accepted it and its replicas are synced. */
 import { replicasOf } from "../api/assignment.ts";
 import type { Readiness } from "../api/service.ts";
 import type { Node } from "../replication/node.ts";
@@ -9,15 +9,12 @@ import type { WorkerMap } from "./worker-map.ts";
 export interface ReadinessOptions {
   readonly node: Node;
   readonly map: WorkerMap;
-  /** URL of the controller, for sentences. */
+  /** The controller's URL, for messages. */
   readonly controller: string;
   readonly contact: () => Contact;
 }
 
-/**
- * Replicas that are being brought up to date count too. So a person who restarts workers one after
- * the other waits for each of them to be whole again.
- */
+/** Learners count too, so that a rolling restart waits until each worker has fully caught up. */
 export function readinessOf({ node, map, controller, contact }: ReadinessOptions): Readiness {
   if (node.stopping) {
     return { ready: false, reason: "This worker is stopping.", error: "stopping" };
@@ -42,13 +39,14 @@ export function readinessOf({ node, map, controller, contact }: ReadinessOptions
   }
   const some = behind.slice(0, 5).join(", ");
   const more = behind.length > 5 ? ", …" : "";
-  const advice = "reason" in how ? how.reason : "See kvnode status for what they wait for.";
-  const late = `${behind.length} of its copies are not up to date (partitions ${some}${more})`;
-  const reason = `${late}. ${advice}`;
+  const advice =
+    "reason" in how ? how.reason : "Run kvnode status to see what they are waiting for.";
+  const late = `${behind.length} of this worker's replicas are not up to date`;
+  const reason = `${late} (partitions ${some}${more}). ${advice}`;
   return { ready: false, reason, error: "recovering" };
 }
 
-/** Partitions whose replica here is not up to date. */
+/** The partitions whose local replica is not up to date. */
 function partitionsBehind(node: Node, map: WorkerMap): number[] {
   const { nodeId } = node.settings;
   const behind: number[] = [];
@@ -62,9 +60,8 @@ function partitionsBehind(node: Node, map: WorkerMap): number[] {
 }
 
 /**
- * Whether this worker's replica is up to date. At the primary: enough followers hold it too, or
- * will when what is under way has reached them. At a follower: it hears its primary and has
- * everything.
+ * Whether this worker's replica is up to date. A primary needs enough synced followers, counting
+ * data in flight. A follower must be connected to its primary and have everything.
  */
 export function isSynced(node: Node, partition: number, primary: string): boolean {
   const group = node.groups.get(partition);

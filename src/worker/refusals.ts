@@ -1,17 +1,19 @@
-/** The errors of a worker: calls that belong to another one, or that nobody can answer now. */
+/** A worker's errors for requests that belong to another worker or that no worker can serve now. */
 
 import type { Assignment } from "../api/assignment.ts";
 import { KvError, refusal } from "../base/errors.ts";
 
-/** Who leads a partition. A refusal carries it, so that the worker that asked learns from it. */
+/**
+ * A partition's primary. Refusals include it, so that the forwarding worker can update its route.
+ */
 export interface Whereabouts {
   readonly partition: number;
-  /** URL. */
+  /** The primary's URL. */
   readonly primary?: string;
   readonly generation?: number;
 }
 
-/** Where to ask, as far as this worker knows. */
+/** The partition's primary according to this assignment. */
 export function whereaboutsOf(partition: number, assignment: Assignment | undefined): Whereabouts {
   if (assignment === undefined) {
     return { partition };
@@ -21,26 +23,26 @@ export function whereaboutsOf(partition: number, assignment: Assignment | undefi
   return { partition, generation, ...(primary === undefined ? {} : { primary }) };
 }
 
-/** How a router says that a call came to nobody, or that its answer did not come back. */
+/** The errors that a router reports when it has no target or gets no response. */
 export interface RouterRefusals {
-  /** `why`: nobody is known, this node itself is about to lead, or that one can't be reached. */
+  /** `why`: no primary is known, this node is about to become it, or it is unreachable. */
   none(where: Whereabouts, why: "unknown" | "itself" | { readonly unreachable: string }): KvError;
   writeLost(to: string, where: Whereabouts): KvError;
   readLost(to: string, where: Whereabouts): KvError;
 }
 
-/** Of a worker. */
+/** The routing errors of a worker. */
 export const PARTITION_REFUSALS: RouterRefusals = {
   none(where, why) {
-    if (why === "unknown") return noPrimary(where, "the controller has named none yet");
-    if (why === "itself") return noPrimary(where, "this worker is taking it over");
+    if (why === "unknown") return noPrimary(where, "the controller has not assigned one yet");
+    if (why === "itself") return noPrimary(where, "this worker is still being elected");
     return noPrimary(where, `${why.unreachable} can't be reached`);
   },
   writeLost: (to, { partition }) => forwardLost(to, { partition, primary: to }),
   readLost: (to, { partition }) => readLost(to, { partition, primary: to }),
 };
 
-/** Of a node in a group with automatic failover; `whyNoLeader` gives that node's own reason. */
+/** The routing errors of a node with automatic failover. `whyNoLeader` gives its own reason. */
 export function groupRefusals(whyNoLeader: () => string): RouterRefusals {
   return {
     none(_where, why) {
@@ -55,17 +57,17 @@ export function groupRefusals(whyNoLeader: () => string): RouterRefusals {
   };
 }
 
-/** Nobody is the partition's primary now, or this worker does not know who. */
+/** The partition has no primary now, or this worker does not know it. */
 function noPrimary(where: Whereabouts, why: string): KvError {
   return refusal(
     "recovering",
-    `Partition ${where.partition} has no primary that answers now (${why}); try again, and if ` +
-      "it lasts see kvnode status.",
+    `Partition ${where.partition} has no available primary (${why}); try again, and run ` +
+      "kvnode status if this persists.",
     { ...where },
   );
 }
 
-/** It was asked as the primary and is not. */
+/** This worker received a request for a partition that it does not lead. */
 export function notPrimary(where: Whereabouts): KvError {
   return refusal(
     "recovering",
@@ -74,11 +76,11 @@ export function notPrimary(where: Whereabouts): KvError {
   );
 }
 
-/** No controller has taken this worker in yet; `reason` is a sentence. */
+/** No controller has accepted this worker yet. `reason` replaces the default message. */
 export function notRegistered(controller: string, reason: string | undefined): KvError {
   return refusal(
     "recovering",
-    reason ?? `This worker waits for its controller at ${controller} to take it in; try again.`,
+    reason ?? `This worker is waiting to register with its controller at ${controller}; try again.`,
   );
 }
 
@@ -87,8 +89,8 @@ export function manyPartitions(one: string, other: string): KvError {
   const [first, second] = [one, other].map((key) => JSON.stringify(key));
   return refusal(
     "many_partitions",
-    `${first} and ${second} are in different partitions, and a batch has one; put the same text ` +
-      "in braces into both, such as {user7}/a and {user7}/b.",
+    `${first} and ${second} are in different partitions, but a batch must stay within one; ` +
+      "give both keys the same hash tag in braces, such as {user7}/a and {user7}/b.",
     { keys: [one, other] },
   );
 }
@@ -96,29 +98,31 @@ export function manyPartitions(one: string, other: string): KvError {
 export function notMember(partition: number): KvError {
   return refusal(
     "not_member",
-    `This worker keeps no copy of partition ${partition}; ` +
-      "the controller's /map says who does.",
+    `This worker has no replica of partition ${partition}; see the controller's /map for ` +
+      "the workers that do.",
     { partition },
   );
 }
 
-/** A write was sent on and its answer did not come. */
+/** A write was forwarded, but no response arrived. */
 function forwardLost(to: string, details: KvError["details"]): KvError {
   return new KvError({
     code: "forward_lost",
     message:
-      `${to} was sent the write and did not answer; it may survive, so read the key before you ` +
-      "write it again.",
+      `The write was forwarded to ${to}, which did not respond; it may have been applied, ` +
+      "so read the key before you write it again.",
     outcome: "indeterminate",
     details,
   });
 }
 
-/** A read was sent on and no answer came in time. */
+/** A read was forwarded, but no response arrived in time. */
 function readLost(to: string, details: KvError["details"]): KvError {
   return new KvError({
     code: "forward_lost",
-    message: `${to} was asked and did not answer in time; read again, or with level=local.`,
+    message:
+      `The read was forwarded to ${to}, which did not respond in time; try again, or use ` +
+      "level=local.",
     details,
   });
 }

@@ -1,10 +1,10 @@
 /**
- * Brings a call to the primary of its partition: this worker itself, or another one over one step.
- * In a group that heals itself there is one partition, and its leader is the primary.
+ * Routes a request to its partition's primary, which is this worker or one hop away. A group with
+ * automatic failover is treated as one partition whose primary is the leader.
  *
- * Where there is none for a moment (a takeover, a handover, a worker that is down) the call waits
- * here and is tried again, so that its client sees a slow answer and no error. A write is tried
- * again only where it was certainly not carried out: it was refused, or never sent.
+ * If there is briefly no primary (during an election or handover, or while a worker is down), the
+ * request waits here and is retried, so the client sees a slow response instead of an error. A
+ * write is retried only if it was definitely not applied: it was refused or never sent.
  */
 
 import type { Sent } from "../api/forward-port.ts";
@@ -15,36 +15,36 @@ import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
 import type { RouterRefusals, Whereabouts } from "./refusals.ts";
 
-/** Between two attempts; each pause is twice the last one. */
+/** The pause between attempts starts here and doubles. */
 const FIRST_PAUSE_MS = 4;
 const PAUSE_MS_MAX = 100;
 
-/** Refusals that pass when the primary changes or its followers come back. */
+/** Refusals that clear up when the primary changes or its followers come back. */
 const PASSING: ReadonlySet<ErrorCode> = new Set([
   ...(["recovering", "not_leader", "not_enough_replicas", "stopping"] as const),
 ]);
-/** Errors after which a read may be tried again. */
+/** Errors after which a read can be retried. */
 const PASSING_FOR_READS: ReadonlySet<ErrorCode> = new Set([...PASSING, "leader_changed"]);
 
-/** A call that a partition's primary answers. */
+/** A request that a partition's primary must serve. */
 export interface PrimaryCall<T> {
-  /** It changes something. */
+  /** Whether the request modifies data. */
   readonly writes: boolean;
-  /** This worker leads the partition. */
+  /** Serves the request locally, when this worker is the primary. */
   here(leader: GroupLeader): Promise<T>;
-  /** That worker does, by its URL. */
+  /** Forwards the request to the primary at this URL. */
   there(to: string): Promise<Sent<T>>;
 }
 
 export interface RouterOptions {
   readonly node: Pick<Node, "groups" | "settings">;
-  /** Who leads this partition, as far as is known. */
+  /** Looks up the partition's primary, if known. */
   readonly whereabouts: (partition: number) => Whereabouts;
   readonly refusals: RouterRefusals;
   readonly clock: Clock;
-  /** How long a call waits for a primary. */
+  /** How long a request waits for a primary. */
   readonly timeoutMs: number;
-  /** Called while calls wait: a newer map may be what they wait for. */
+  /** Called while requests wait, because they may need a newer map. */
   readonly outdated: () => void;
 }
 
@@ -54,9 +54,9 @@ type Attempt<T> =
 
 export class Router {
   readonly #options: RouterOptions;
-  /** By partition, what refusals have said and this worker's map does not know yet. */
+  /** Primaries learned from refusals that are newer than this worker's map, by partition. */
   readonly #hints = new Map<number, Whereabouts>();
-  /** By partition, the calls that wait for a primary. */
+  /** The requests that are waiting for a primary, by partition. */
   readonly #waiting = new Map<number, Set<() => void>>();
   #sentOn = 0;
 
@@ -64,12 +64,12 @@ export class Router {
     this.#options = options;
   }
 
-  /** How many calls were sent on so far. */
+  /** How many requests have been forwarded. */
   get sentOn(): number {
     return this.#sentOn;
   }
 
-  /** Resolves with the primary's answer, or rejects with a KvError when the time is over. */
+  /** Resolves to the primary's response, or rejects with a KvError, at the latest on timeout. */
   async run<T>(partition: number, call: PrimaryCall<T>): Promise<T> {
     const { clock, timeoutMs } = this.#options;
     const deadlineMs = clock.nowMs() + timeoutMs;
@@ -84,18 +84,17 @@ export class Router {
       }
       this.#options.outdated();
       await this.#pause(partition, pauseMs);
-      // A primary that hears no follower may have been replaced: every other attempt goes to the
-      // newer one.
+      // An isolated local primary may have been replaced, so alternate with the newer one.
       elsewhere = !elsewhere;
     }
   }
 
-  /** URL of who leads the partition, as far as is known. */
+  /** The URL of the partition's primary, if known. */
   primaryOf(partition: number): string | undefined {
     return this.#whereabouts(partition).primary;
   }
 
-  /** Something has changed for this partition: whoever waits for it tries again. */
+  /** Retries the requests that are waiting for this partition, because something changed. */
   wake(partition: number): void {
     const waiting = this.#waiting.get(partition);
     if (waiting !== undefined) {
@@ -106,7 +105,7 @@ export class Router {
     }
   }
 
-  /** Resolves after the pause, or before, when something changes. */
+  /** Resolves after the pause, or earlier if `wake` is called. */
   #pause(partition: number, pauseMs: number): Promise<void> {
     return new Promise((resolve) => {
       const waiting = this.#waiting.get(partition) ?? new Set();
@@ -184,7 +183,7 @@ export class Router {
     return known;
   }
 
-  /** Takes the newer primary out of a refusal: the worker that refused may know it. */
+  /** Learns a newer primary from a refusal, if the refusing worker named one. */
   #learn(asked: number, { details }: KvError): void {
     const { partition, primary, generation } = details;
     if (
@@ -198,7 +197,7 @@ export class Router {
   }
 }
 
-/** Gives back an error after which the call may be made again; throws any other. */
+/** Returns a retryable error as a failed attempt, and throws any other error. */
 function again(error: unknown, writes: boolean): { done: false; error: KvError } {
   if (!(error instanceof KvError) || !mayPass(error, writes)) {
     throw error;
@@ -207,9 +206,9 @@ function again(error: unknown, writes: boolean): { done: false; error: KvError }
 }
 
 /**
- * Whether a call that failed so may be made again, and may then succeed. A failed write says what
- * became of it; where nothing is said it had not come to a write yet: the removal of an absent key
- * is a read.
+ * Whether a request that failed with this error is safe to retry and might succeed. A failed write
+ * has an outcome. An error without one occurred before any write, such as in the read that deletes
+ * an absent key.
  */
 export function mayPass(error: KvError, writes: boolean): boolean {
   return writes && error.outcome !== undefined

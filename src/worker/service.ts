@@ -1,6 +1,6 @@
 /**
- * A worker as the HTTP surface sees it: any key may be asked for here. What this worker leads it
- * answers itself, everything else goes on to the primary and back.
+ * A worker's full service, which accepts requests for any key. It serves the partitions that this
+ * worker leads, and forwards other requests to their primary.
  */
 
 import type { ForwardPort } from "../api/forward-port.ts";
@@ -41,7 +41,7 @@ export interface WorkerServiceOptions extends LocalServiceOptions {
   readonly router: Router;
   readonly forward: ForwardPort;
   readonly clock: Clock;
-  /** How long a call waits for a primary. */
+  /** How long a request waits for a primary. */
   readonly timeoutMs: number;
 }
 
@@ -126,7 +126,7 @@ export class WorkerService extends LocalService {
     });
   }
 
-  /** At the own replica where there is one that knows something, else at the primary. */
+  /** Reads from the local replica if there is a readable one, and otherwise from the primary. */
   override readLocal(key: string): FoundEntry | undefined | Promise<FoundEntry | undefined> {
     const partition = this.partitionOf(key);
     const own = this.readableGroup(partition);
@@ -141,7 +141,7 @@ export class WorkerService extends LocalService {
     });
   }
 
-  /** Over all partitions, each as its primary has it now. */
+  /** Lists all partitions, each from its primary's current state. */
   override async list(page: ListOptions): Promise<ListPage> {
     const { map, node, router } = this.#options;
     const { here } = this.partitioned;
@@ -160,7 +160,7 @@ export class WorkerService extends LocalService {
     );
   }
 
-  /** The whole cluster, or the one partition to which all keys of the prefix belong. */
+  /** Watches the whole cluster, or a single partition if it holds every key with the prefix. */
   override watch(options: WatchOptions): Watch {
     const { map } = this.#options;
     const only = this.partitionOf(options.prefix);
@@ -172,7 +172,9 @@ export class WorkerService extends LocalService {
     return this.#watchAt(options, partitions, (partition) => this.#workersWith(partition));
   }
 
-  /** This worker has copies of some of these partitions, and none of them hears its primary. */
+  /**
+   * Whether this worker has replicas of these partitions and all are cut off from their primary.
+   */
   #isCutOffFrom(partitions: readonly number[]): boolean {
     const { groups, settings } = this.#options.node;
     const own = partitions
@@ -183,7 +185,7 @@ export class WorkerService extends LocalService {
 
   override async moment(): Promise<Watch> {
     const { clock, router, node, forward } = this.#options;
-    // Throws while there is no cluster.
+    // Throws if this worker has not joined a cluster yet.
     this.partitionOf("");
     const partitions = this.#allPartitions();
     const primaries = () => new Set(partitions.flatMap((each) => router.primaryOf(each) ?? []));
@@ -249,7 +251,7 @@ export class WorkerService extends LocalService {
     return new OwnReplicas({ ...asked, groupOf });
   }
 
-  /** URLs of the members of the partition that may have something to tell. */
+  /** The URLs of the partition's members that may be able to serve a watch. */
   #workersWith(partition: number): readonly string[] {
     const { map, node } = this.#options;
     const { address } = node.settings;

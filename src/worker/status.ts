@@ -1,4 +1,4 @@
-/** What a worker shows of itself and its replicas. */
+/** The status of a worker and its replicas. */
 import type { Assignment } from "../api/assignment.ts";
 import type { ReplicaStatus, WorkerStatus } from "../api/status.ts";
 import type { Group } from "../replication/group.ts";
@@ -6,7 +6,7 @@ import type { LocalServiceOptions } from "./local-service.ts";
 import { isSynced } from "./readiness.ts";
 import { whereaboutsOf } from "./refusals.ts";
 
-/** Costs a walk over the replicas, and never over the keys. */
+/** Iterates over the replicas, but never over their keys. */
 export function workerStatusOf({
   node,
   map,

@@ -1,10 +1,9 @@
 /**
- * What a worker knows of the cluster: which cluster it is, and for each partition the newest of the
- * controller's decisions. It is kept with the replicas, so that after a power cut the workers go on
- * as they were last told, also where the controller does not come back.
+ * A worker's copy of the cluster identity and of each partition's latest assignment. It is stored
+ * with the replicas, so that workers can resume after a power failure even without the controller.
  *
- * A decision counts from the moment it comes, before it is on the disk: whatever a replica does
- * with it is stored in the same transaction, so that none of it can survive without the decision.
+ * An assignment takes effect when it arrives, before it is durable. That is safe because whatever a
+ * replica does in response is stored in the same transaction.
  */
 import { type Assignment, type ClusterIdentity, type Copy, isNewer } from "../api/assignment.ts";
 import { blankRecord } from "../api/group-record.ts";
@@ -14,17 +13,14 @@ import type { Entry } from "../entries/entry.ts";
 import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
 import type { Journal, Participant } from "../replication/journal.ts";
 
-/**
- * It is stored in the same file as the replicas, as if it were a group of a number that no
- * partition has.
- */
+/** The map is stored in the replicas' file, as a group whose number no partition can have. */
 export const MAP_GROUP = 2 ** 31 - 1;
 
-/** The key of the entry for the whole cluster; a partition's key is its number. */
+/** The key of the cluster-wide entry. Each partition's key is its number. */
 const HEAD_KEY = "cluster";
 /**
- * The same where keys have hash tags: a kvnode that does not know of them refuses a file with such
- * a key (see src/storage/batch-format.ts).
+ * Replaces HEAD_KEY in a cluster with hash tags. An older kvnode without them rejects a file that
+ * contains such a key (see src/storage/batch-format.ts).
  */
 const TAGGED_HEAD_KEY = `${INTERNAL_PREFIX}${HEAD_KEY}`;
 
@@ -39,7 +35,7 @@ export class WorkerMap implements Participant {
   #head: Head = { cluster: undefined, version: 0 };
   readonly #unsaved = new Set<number>();
   #headUnsaved = false;
-  /** The storage knows that there is such a group. */
+  /** Whether the map's group record has been stored. */
   #begun: boolean;
 
   constructor(stored: StoredGroup | undefined, journal: Pick<Journal, "schedule">) {
@@ -59,12 +55,12 @@ export class WorkerMap implements Participant {
     }
   }
 
-  /** Undefined until a controller has taken this worker in. */
+  /** Undefined until a controller has accepted this worker. */
   get cluster(): ClusterIdentity | undefined {
     return this.#head.cluster;
   }
 
-  /** The version of the controller's map that was taken in; 0: none. */
+  /** The version of the last map received from the controller, or 0. */
   get version(): number {
     return this.#head.version;
   }
@@ -77,13 +73,13 @@ export class WorkerMap implements Participant {
     return this.#assignments.get(partition);
   }
 
-  /** Who leads the partition, as far as this worker was told. */
+  /** The partition's primary according to this map. */
   primaryOf(partition: number): Copy | undefined {
     const assignment = this.#assignments.get(partition);
     return assignment?.members.find(({ worker }) => worker === assignment.primary);
   }
 
-  /** Takes in the assignments that are newer than the known ones, and returns those. */
+  /** Stores and returns the assignments that are newer than the known ones. */
   take({ cluster, mapVersion, assignments }: HeartbeatAnswer): readonly Assignment[] {
     const news = assignments.filter((assignment) => this.#isNews(assignment));
     for (const assignment of news) {

@@ -1,8 +1,7 @@
 /**
- * One running worker: a node with a replica of many partitions, the map that says what becomes of
- * them, and the heartbeats that bring that map. It is built from a clock, randomness, a network, a
- * storage, a controller and a way to other workers, so that tests build the same worker from other
- * ones.
+ * A running worker: a node with replicas of many partitions, the map of their assignments, and the
+ * heartbeats that fetch that map. Its clock, randomness, network, storage, controller and
+ * forwarding are injected, so that tests run the same code with substitutes.
  */
 
 import { type Assignment, type ClusterIdentity, replicasOf } from "../api/assignment.ts";
@@ -45,12 +44,10 @@ type OfNode =
   | "pendingBytes";
 
 export interface WorkerSettings extends Pick<NodeSettings, OfNode> {
-  /** URL of the controller, for sentences. */
+  /** The controller's URL, for messages. */
   readonly controller: string;
   readonly partitions: number;
-  /**
-   * Whether a person has set `partitions`: then a stored cluster with another number is refused.
-   */
+  /** Whether PARTITIONS was set explicitly. If so, it must match the stored cluster. */
   readonly partitionsGiven?: boolean;
   readonly replicas: number;
   readonly heartbeatIntervalMs: number;
@@ -76,11 +73,11 @@ export class Worker {
   readonly #router: Router;
   readonly #instance: string;
   #leaving = false;
-  /** Whether somebody is left who could lead what this worker leads; see HeartbeatAnswer. */
+  /** Whether another worker could replace this one; see HeartbeatAnswer. */
   #hasSuccessors = true;
   #settingsCompared = false;
 
-  /** Throws OtherClusterError where the stored cluster is not the one that the settings mean. */
+  /** Throws OtherClusterError if the stored cluster does not match the settings. */
   constructor(parts: WorkerParts) {
     const { settings, clock, random, controller, logger } = parts;
     this.#parts = parts;
@@ -130,12 +127,12 @@ export class Worker {
     };
   }
 
-  /** Takes a link that another node opened. */
+  /** Accepts a link that another node opened. */
   get accept(): AcceptLink {
     return this.node.accept;
   }
 
-  /** Goes on as it was last told, and tells the controller that it is there. */
+  /** Resumes from the stored map and starts sending heartbeats. */
   start(): void {
     this.node.start();
     this.#reopen();
@@ -143,8 +140,8 @@ export class Worker {
   }
 
   /**
-   * Tells the controller that it is about to stop, and resolves when no write rests on it any more,
-   * when nobody can take its place, or after `patienceMs`.
+   * Reports to the controller that this worker is about to stop. Resolves when no write depends on
+   * it any more, when no worker can replace it, or after `timeoutMs`.
    */
   async leave(patienceMs: number): Promise<void> {
     const { clock } = this.#parts;
@@ -159,16 +156,16 @@ export class Worker {
   }
 
   /**
-   * Accepts no more writes and resolves when no write or read waits, or after `patienceMs`, and a
-   * while after that: other workers that still send calls here are told to ask elsewhere, which is
-   * certain, while a connection that ends under a write leaves its outcome open.
+   * Stops accepting writes, and waits up to `timeoutMs` for pending requests. It then lingers to
+   * refuse requests that other workers still forward here: a refusal is safe to retry, while a
+   * connection that closes during a write leaves the outcome indeterminate.
    */
   async drain(patienceMs: number): Promise<void> {
     await this.node.drain(patienceMs);
     await new Promise<void>((resolve) => this.#parts.clock.after(LINGER_MS, resolve));
   }
 
-  /** Closes every link and stores nothing more. */
+  /** Closes every link and stops writing to storage. */
   stop(): void {
     this.heartbeats.stop();
     this.service.stop();
@@ -176,7 +173,7 @@ export class Worker {
     this.#parts.forward.close();
   }
 
-  /** Whether a replica that counts hears no primary. */
+  /** Whether this worker is a member of a partition whose primary it has lost contact with. */
   #hasOrphan(): boolean {
     const { nodeId } = this.#parts.settings;
     for (const { leader, follower, assignment } of this.node.groups.values()) {
@@ -204,8 +201,7 @@ export class Worker {
   }
 
   /**
-   * Opens the replicas that were stored, as was last decided; one with an outdated copy number
-   * starts blank.
+   * Opens the stored replicas under the stored map. One with an outdated copy number starts empty.
    */
   #reopen(): void {
     const { cluster } = this.map;
@@ -213,7 +209,7 @@ export class Worker {
       return;
     }
     for (const [partition, copy] of this.node.storedCopies) {
-      // One that was discarded has no number.
+      // A discarded replica has copy number 0.
       if (copy > 0) {
         this.node.open(partition, copy);
       }
@@ -245,12 +241,12 @@ export class Worker {
       this.#router.wake(partition);
     }
     if (news.length > 0) {
-      // What has come of it is told at once: whoever waits for it need not wait for a beat.
+      // Report the result immediately, so that the controller need not wait for the next interval.
       this.heartbeats.soon();
     }
   }
 
-  /** False where this worker is to have no replica. */
+  /** Applies an assignment. Returns false if it gives this worker no replica. */
   #appoint(assignment: Assignment, cluster: ClusterIdentity): boolean {
     const { partition } = assignment;
     const { nodeId } = this.#parts.settings;
@@ -258,13 +254,13 @@ export class Worker {
     if (own === undefined) {
       return false;
     }
-    // A controller whose directory is an old copy may name an older one: that throws nothing away.
+    // A controller restored from an old copy may send a lower number, which must not discard data.
     const held = this.node.groups.get(partition)?.record.copy ?? 0;
     this.node.open(partition, Math.max(own.copy, held)).assign(assignment, cluster);
     return true;
   }
 
-  /** Tells once that the cluster's settings hold, where this worker's own differ. */
+  /** Warns once if this worker's settings differ from the cluster's, which take precedence. */
   #compareSettings(cluster: ClusterIdentity): void {
     if (this.#settingsCompared) {
       return;
@@ -277,7 +273,7 @@ export class Worker {
       ["WRITE_QUORUM", settings.writeQuorum, cluster.writeQuorum],
     ] as const) {
       if (own !== holds) {
-        const reason = `${name} is ${own} here and ${holds} in the cluster, which holds`;
+        const reason = `${name} is ${own} here but ${holds} in the cluster, whose value applies`;
         logger.warn("settings.differ", { reason });
       }
     }

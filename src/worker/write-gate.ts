@@ -1,4 +1,4 @@
-/** Lets writes pass, or has them wait while somebody holds them back: never for long. */
+/** Pauses writes while a backup holds the gate. Every hold expires after a short time. */
 import { HOLD_MS_MAX } from "../api/hold.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 
@@ -12,12 +12,12 @@ export class WriteGate {
     this.#clock = clock;
   }
 
-  /** Resolves when writes go on; undefined while they pass. */
+  /** A promise that resolves when writes resume, or undefined if they are not paused. */
   get closed(): Promise<void> | undefined {
     return this.#closed;
   }
 
-  /** Runs the write, once writes pass. */
+  /** Runs the write as soon as the gate is open. */
   async pass<T>(write: () => Promise<T>): Promise<T> {
     while (this.#closed !== undefined) {
       await this.#closed;
@@ -36,7 +36,7 @@ export class WriteGate {
     });
   }
 
-  /** False where it had been released before. */
+  /** Returns false if the hold had already expired or been released. */
   release(id: string): boolean {
     const cancel = this.#holders.get(id);
     cancel?.();

@@ -1,10 +1,9 @@
 /**
- * The entries of a replica, packed: by key, in no order, and in key order.
+ * A replica's entries, packed into bytes and accessible by key, unordered, or in key order.
  *
- * Nothing in here is an object or a string for each entry: a million of them are a few thousand
- * arrays of numbers and bytes, which the garbage collector does not look into. What is read is made
- * into an entry when it is read. No call does work that grows with how much there is, but for the
- * walks over all of it.
+ * There is no object or string per entry. A million entries take a few thousand typed arrays, which
+ * the garbage collector does not scan. An entry object is created on each read. Apart from full
+ * iterations, no call does work proportional to the size of the store.
  */
 
 import { invariant } from "../../base/invariant.ts";
@@ -19,16 +18,16 @@ import { Reclaimer } from "./reclaimer.ts";
 import { Records } from "./records.ts";
 import { Segments } from "./segments.ts";
 
-/** How many UTF-16 units fit into a probe, whatever they are. */
+/** How many UTF-16 units are guaranteed to fit in a probe. */
 const LONGEST_FIRST = Math.floor(LONGEST_KEY_BYTES / 3);
 
-/** The key that is looked for now: one for all stores, since none of them waits half-way. */
+/** The key being looked up. All stores share it, because lookups are synchronous. */
 const probe = new KeyProbe();
 
 const PREFETCHED_MAX = 512;
 const hashes = new Int32Array(PREFETCHED_MAX);
 const found = new Int32Array(PREFETCHED_MAX);
-/** Nobody reads it: the compiler would leave out a read whose result goes nowhere. */
+/** Never read. It keeps the compiler from eliminating the prefetching reads. */
 const touched = new Int32Array(PREFETCHED_MAX);
 
 export class EntryStore {
@@ -39,23 +38,22 @@ export class EntryStore {
   readonly #index = new KeyIndex(this.#records);
   readonly #reclaimer = new Reclaimer(this.#segments, this.#records);
 
-  /** How many entries there are. */
   get size(): number {
     return this.#table.size;
   }
 
-  /** Bytes that hold nothing and wait to be used again. */
+  /** Unused bytes that are waiting to be reclaimed. */
   get garbage(): number {
     return this.#segments.garbage;
   }
 
-  /** The number of the entry with this key, valid until it is removed; NO_RECORD: none. */
+  /** The key's record number, which is valid until the key is removed, or NO_RECORD. */
   find(key: string): number {
     probe.set(key);
     return this.#find();
   }
 
-  /** As `find`, with the key of this entry. */
+  /** Like `find`, for this entry's key. */
   findFor(entry: Entry): number {
     probe.setOf(entry);
     return this.#find();
@@ -94,8 +92,8 @@ export class EntryStore {
   }
 
   /**
-   * Reads the records of these entries' keys into the processor's cache. One look-up waits for
-   * memory three times in a row; in these short loops the processor waits for many at once.
+   * Loads the records for these entries' keys into the CPU cache. One lookup has three dependent
+   * cache misses, while these short loops let the CPU overlap many of them.
    */
   prefetch(entries: readonly Entry[]): void {
     const count = Math.min(entries.length, PREFETCHED_MAX);
@@ -123,23 +121,23 @@ export class EntryStore {
     }
   }
 
-  /** The value at this key, where there is a plain one. */
+  /** The key's value, if it has a plain one. */
   peek(key: string): ValueBytes | undefined {
     const number = this.find(key);
     const isPlain = number !== NO_RECORD && this.#records.isPlain(number);
     return isPlain ? this.#records.valueBytes(number) : undefined;
   }
 
-  /** `key` is given where it is known. */
+  /** Decodes a record. Pass `key` if it is known, to avoid decoding it. */
   entry(number: number, key?: string): Entry {
     return this.#records.entry(number, key);
   }
 
   /**
-   * Puts the entry in, for `standing`, which `find` has just given for its key. Returns its number.
+   * Stores the entry and returns its number. `current` must come from a `find` of its key just now.
    */
   put(entry: Entry, standing: number): number {
-    invariant(probe.length !== TOO_LONG, "a key that is not too long");
+    invariant(probe.length !== TOO_LONG, "a key is not too long");
     let number = standing;
     if (number === NO_RECORD) {
       number = this.#places.take(probe.hash);
@@ -152,7 +150,7 @@ export class EntryStore {
     return number;
   }
 
-  /** Removes the entry of this number, which `find` has just given. */
+  /** Removes the record, whose number `find` must have just returned. */
   remove(number: number): void {
     this.#index.remove(number, probe);
     this.#table.remove(number);
@@ -162,8 +160,8 @@ export class EntryStore {
   }
 
   /**
-   * Every number. Entries may be put in and removed meanwhile: those that stand all the time are
-   * given once.
+   * Yields every record number. The store may change during the iteration; records that exist
+   * throughout are yielded exactly once.
    */
   *numbers(): Generator<number> {
     for (let number = 1; number <= this.#places.highest; number++) {
@@ -173,11 +171,11 @@ export class EntryStore {
     }
   }
 
-  /** Entries whose key is `first` or comes behind it, in key order; see KeyIndex. */
+  /** Yields the entries with keys ≥ `first`, in key order; see KeyIndex. */
   *from(first: string): Generator<Entry> {
     const isShort = first.length <= LONGEST_FIRST;
     for (const entry of this.#index.from(isShort ? first : first.slice(0, LONGEST_FIRST), probe)) {
-      // What comes behind the beginning of a long one may still come before all of it.
+      // A key that sorts after the truncated `first` may still sort before the full one.
       if (isShort || compareKeys(entry.key, first) >= 0) {
         yield entry;
       }

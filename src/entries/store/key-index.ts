@@ -1,20 +1,20 @@
 /**
- * Records in key order, so that a page of a listing costs its page: blocks of numbers, and the
- * blocks in an array. A block that is full is split; two neighbours that have become small are
- * joined. Keys that come in order fill each block to its end.
+ * Record numbers in key order, so that a listing costs only as much as its page. The numbers are in
+ * an array of blocks. A full block is split, and two small neighbors are merged. Keys that arrive
+ * in order fill each block completely.
  *
- * A look-up halves the array and then a block, and compares bytes of stored keys on the way. That
- * is for a new key and for the beginning of a page; an entry of a known key changes nothing here.
+ * A lookup is a binary search of the array and then of a block, comparing stored key bytes. Only
+ * new keys and the start of a page need one; updating an existing key does not touch the index.
  */
 import { invariant } from "../../base/invariant.ts";
 import type { Entry } from "../entry.ts";
 import type { KeyProbe } from "./key-probe.ts";
 import type { Records } from "./records.ts";
 
-/** Numbers in a block at most. */
+/** The capacity of a block. */
 const BLOCK = 512;
 const FIRST_BLOCK = 16;
-/** Neighbours are joined when they have no more than this together. */
+/** Neighbors are merged when they hold at most this many numbers together. */
 const JOINED = 384;
 
 interface Block {
@@ -24,16 +24,16 @@ interface Block {
 
 export class KeyIndex {
   readonly #records: Records;
-  /** None is empty, but for the only one. */
+  /** No block is empty, unless it is the only one. */
   readonly #blocks: Block[] = [createBlock(FIRST_BLOCK)];
-  /** Counts what was added and removed. */
+  /** Counts additions and removals, so that iterators notice changes. */
   #changes = 0;
 
   constructor(records: Records) {
     this.#records = records;
   }
 
-  /** Adds this record, whose key is the one that is looked for and is new. */
+  /** Adds a record. The probe must hold its key, which must be new. */
   add(number: number, probe: KeyProbe): void {
     this.#changes += 1;
     const at = this.#blockOf(probe);
@@ -61,7 +61,7 @@ export class KeyIndex {
     }
   }
 
-  /** Removes this record, whose key is the one that is looked for. */
+  /** Removes a record. The probe must hold its key. */
   remove(number: number, probe: KeyProbe): void {
     this.#changes += 1;
     const at = this.#blockOf(probe);
@@ -78,8 +78,8 @@ export class KeyIndex {
   }
 
   /**
-   * The entries whose key is `first` or comes behind it, in order, tombstones too. While they are
-   * taken the index may change: each further one comes behind those that were given.
+   * Yields the entries with keys ≥ `first` in order, including tombstones. The index may change
+   * during the iteration, and each key is still greater than the previous one.
    */
   *from(first: string, probe: KeyProbe): Generator<Entry> {
     probe.set(first);
@@ -107,7 +107,7 @@ export class KeyIndex {
     }
   }
 
-  /** The last block whose first key does not come behind the one that is looked for, or block 0. */
+  /** The last block whose first key is ≤ the probe, or block 0. */
   #blockOf(probe: KeyProbe): number {
     const blocks = this.#blocks;
     const last = blocks.length - 1;
@@ -127,7 +127,7 @@ export class KeyIndex {
     return low;
   }
 
-  /** Whether the key at this place comes behind the one that is looked for; not of no key. */
+  /** Whether the key at this position is greater than the probe. False if there is no key. */
   #comesBehind(block: Block, place: number, probe: KeyProbe): boolean {
     if (place >= block.count) {
       return false;
@@ -135,7 +135,7 @@ export class KeyIndex {
     return this.#records.compareKey(block.numbers[place] as number, probe) > 0;
   }
 
-  /** The first place of a key that is the one looked for or comes behind it. */
+  /** The first position whose key is ≥ the probe. */
   #placeIn(block: Block, probe: KeyProbe): number {
     const { numbers, count } = block;
     let low = 0;
@@ -154,7 +154,7 @@ export class KeyIndex {
     return low;
   }
 
-  /** As #placeIn, without the key that is looked for itself. */
+  /** The first position whose key is greater than the probe. */
   #placeBehind(block: Block, probe: KeyProbe): number {
     const place = this.#placeIn(block, probe);
     const isThere =
@@ -162,7 +162,7 @@ export class KeyIndex {
     return isThere ? place + 1 : place;
   }
 
-  /** Joins this block and the next one if that gives a block with room left, or one is empty. */
+  /** Merges this block with the next if the result has room to spare, or if one is empty. */
   #join(at: number): void {
     const lower = this.#blocks[at];
     const upper = this.#blocks[at + 1];

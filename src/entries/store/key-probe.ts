@@ -1,32 +1,28 @@
 /**
- * The key that is looked for, as bytes: it is compared with the bytes of stored keys, so that a
- * look-up makes no string. The order of UTF-8 bytes is the order of keys (key-order.ts).
+ * The key being looked up, as bytes. It is compared with stored key bytes directly, so a lookup
+ * creates no string. UTF-8 byte order is the key order (key-order.ts).
  */
 import { HASH_FACTOR, HASH_SEED } from "../../base/hash.ts";
 import { createTextBytes, utf8Length } from "../../base/utf8.ts";
 import type { Entry } from "../entry.ts";
 import { PackedEntry } from "../packed-entry.ts";
 
-/** Longest key in bytes; a key of 1,024 UTF-16 units, the most that a frame brings, has 3,072. */
+/** The longest key in bytes. A frame allows 1,024 UTF-16 units, which take at most 3,072. */
 export const LONGEST_KEY_BYTES = 4_095;
 
-/** The length of a key that can't be looked for. */
+/** The length of a key that does not fit in the probe. */
 export const TOO_LONG = -1;
 
-/**
- * Source: FNV-1a with 32 bits (Fowler, Noll, Vo; public domain), with a beginning and a factor of
- * our own.
- */
+/** FNV-1a, 32 bits (Fowler, Noll, Vo; public domain), with a random seed and multiplier. */
 const FIRST_HASH = HASH_SEED;
 
 export class KeyProbe {
   readonly bytes = createTextBytes(LONGEST_KEY_BYTES);
-  /** How many of the bytes are the key; TOO_LONG: none, it is longer than any that is stored. */
+  /** The key's length in bytes, or TOO_LONG if it is longer than any stored key can be. */
   length = 0;
-  /** 32 bits, with a sign. */
+  /** A signed 32-bit hash. */
   hash = 0;
 
-  /** Looks for this key from now on. */
   set(key: string): void {
     const { bytes } = this;
     if (key.length > LONGEST_KEY_BYTES) {
@@ -47,7 +43,7 @@ export class KeyProbe {
     this.hash = mix(hash);
   }
 
-  /** Looks for the key of this entry from now on. */
+  /** Sets the probe to this entry's key. */
   setOf(entry: Entry): void {
     if (entry instanceof PackedEntry) {
       this.#setBytes(entry);
@@ -63,7 +59,7 @@ export class KeyProbe {
       return;
     }
     let hash = FIRST_HASH;
-    // Copied and hashed in one pass: for a follower, which does it for every entry, two cost more.
+    // Copy and hash in one pass, because a follower does this for every entry.
     for (let at = 0; at < keyLength; at++) {
       const byte = from[keyStart + at] as number;
       bytes[at] = byte;
@@ -90,7 +86,7 @@ export class KeyProbe {
   }
 }
 
-/** Spreads what differs over all bits: the table of keys looks at the lowest ones. */
+/** Spreads differences over all bits, because the key table uses only the lowest ones. */
 function mix(hash: number): number {
   let mixed = hash ^ (hash >>> 16);
   mixed = Math.imul(mixed, 0x85ebca6b);

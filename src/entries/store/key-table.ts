@@ -1,9 +1,9 @@
 /**
- * Finds a record by the hash of its key: buckets with chains that grow one bucket at a time.
+ * A chained hash table from keys to record numbers that grows one bucket at a time.
  *
- * A table that doubles moves everything at once, which is a pause of tens of milliseconds for a
- * million keys. This one splits one bucket for each key that comes: with 2^n + s buckets the first
- * s of them have been split already and are told apart by one more bit of the hash.
+ * A table that doubles rehashes everything at once, which pauses for tens of milliseconds with a
+ * million keys. This one splits one bucket per new key. With 2^n + s buckets, the first s are
+ * already split and use one more bit of the hash.
  *
  * Source: linear hashing (W. Litwin, "Linear hashing: a new tool for file and table addressing",
  * VLDB 1980).
@@ -16,9 +16,9 @@ const FIRST_BUCKETS = 16;
 
 export class KeyTable {
   readonly #places: Places;
-  /** The first number of each bucket. */
+  /** The first record number in each bucket. */
   readonly #chunks: Int32Array[] = [new Int32Array(FIRST_BUCKETS)];
-  /** 2^n, of the 2^n + #split buckets. */
+  /** 2^n. The table has #base + #split buckets. */
   #base = FIRST_BUCKETS;
   #split = 0;
   #size = 0;
@@ -27,12 +27,12 @@ export class KeyTable {
     this.#places = places;
   }
 
-  /** How many records it knows. */
+  /** The number of records. */
   get size(): number {
     return this.#size;
   }
 
-  /** The first of the records that may have this hash; the others follow by `Places.next`. */
+  /** The first record in this hash's bucket. `Places.next` gives the others. */
   first(hash: number): number {
     const bucket = this.#bucketOf(hash);
     return (this.#chunks[bucket >>> CHUNK_BITS] as Int32Array)[bucket & (CHUNK - 1)] as number;

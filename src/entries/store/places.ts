@@ -1,14 +1,14 @@
 /**
- * Where each record is. A record has a *number* as long as its key stands: everything that speaks
- * of it (the table of keys, the orders) keeps the number, so that a record may move without any of
- * them hearing of it. Numbers of removed records are used again.
+ * Maps record numbers to locations. A record keeps its *number* as long as its key exists. The key
+ * table and the indexes refer to it by number, so it can move without updating them. The numbers of
+ * removed records are reused.
  *
- * For each number there are four words: the hash of its key, the next number in the same bucket of
- * the table of keys, the number of the segment, and the place in it together with the key's length.
- * They stand in chunks, so that there is never a large array to copy as they become more.
+ * Each number has four words: its key's hash, the next number in its hash bucket, its segment, and
+ * its offset combined with the key's length. They are stored in chunks, so that growth never copies
+ * a large array.
  */
 
-/** Numbers in a chunk, as a power of two. */
+/** The base-2 logarithm of the numbers per chunk. */
 const CHUNK_BITS = 12;
 const CHUNK = 1 << CHUNK_BITS;
 const FIRST_CHUNK = 16;
@@ -22,18 +22,18 @@ const PLACE = 3;
 /** No record has this number. */
 export const NO_RECORD = 0;
 
-/** The segment of a number that is free. */
+/** The segment value that marks a free number. */
 const NOWHERE = -1;
 
-/** Records begin at multiples of so many bytes. */
+/** Record offsets are multiples of this. */
 export const ALIGNMENT = 8;
 const ALIGNMENT_BITS = 3;
 
-/** The length of a key takes so many bits of the word that says the place. */
+/** The key's length takes this many bits of the PLACE word. */
 const KEY_BITS = 12;
 const KEY_MASK = (1 << KEY_BITS) - 1;
 
-/** Of one record: see the methods of the same names. */
+/** A record's location; see the methods with the same names. */
 export interface Place {
   readonly segment: number;
   readonly offset: number;
@@ -42,17 +42,17 @@ export interface Place {
 
 export class Places {
   readonly #chunks: Int32Array[] = [new Int32Array(FIRST_CHUNK * WORDS)];
-  /** Numbers above were never used. */
+  /** Numbers above this have never been used. */
   #highest = 0;
-  /** First of the free ones, which are chained by NEXT. */
+  /** The head of the free list, which is linked through NEXT. */
   #free = NO_RECORD;
 
-  /** No number is higher. */
+  /** The highest number ever used. */
   get highest(): number {
     return this.#highest;
   }
 
-  /** A number that nobody has. */
+  /** Allocates an unused number. */
   take(hash: number): number {
     let number = this.#free;
     if (number === NO_RECORD) {
@@ -94,13 +94,13 @@ export class Places {
     return this.#chunkOf(number)[wordOf(number) + SEGMENT] as number;
   }
 
-  /** In bytes from the beginning of the segment. */
+  /** The offset in bytes from the start of the segment. */
   offset(number: number): number {
     const place = this.#chunkOf(number)[wordOf(number) + PLACE] as number;
     return (place >>> KEY_BITS) << ALIGNMENT_BITS;
   }
 
-  /** In bytes. */
+  /** The key's length in bytes. */
   keyLength(number: number): number {
     return (this.#chunkOf(number)[wordOf(number) + PLACE] as number) & KEY_MASK;
   }
@@ -129,7 +129,7 @@ export class Places {
   }
 }
 
-/** Where the words of a number begin in its chunk. */
+/** The index of a number's first word in its chunk. */
 function wordOf(number: number): number {
   return (number & (CHUNK - 1)) * WORDS;
 }

@@ -1,28 +1,28 @@
 /**
- * Gives garbage back, a little with each write.
+ * Reclaims garbage incrementally, with each write.
  *
- * Once garbage is more than a fifth of what is alive, the emptiest segment is walked from its
- * beginning and what is alive in it is moved behind the newest records; then it is empty and goes.
- * At least a sixth of it is garbage, so that to win one byte at most five are moved; each write
- * moves up to WORK times what it has made garbage or taken, and so the garbage never gets away.
+ * Once garbage exceeds a fifth of the live bytes, the live records of the emptiest segment are
+ * moved to the current one, and the segment is freed. At least a sixth of it is garbage, so
+ * reclaiming one byte moves at most five. Each write moves up to WORK times the bytes it freed or
+ * allocated, so reclaiming always keeps up.
  */
 import type { Records } from "./records.ts";
 import type { Segments } from "./segments.ts";
 
-/** Garbage may be such a part of what is alive, and one segment. */
+/** The tolerated garbage, as a share of the live bytes. One more segment is allowed on top. */
 const GARBAGE_SHARE = 1 / 5;
-/** Bytes moved for each that was written. */
+/** Bytes moved per byte changed. */
 const WORK = 6;
-/** A write does at least and at most so much; in bytes. */
+/** The limits on the bytes that one write moves. */
 const WORK_MIN = 1_024;
 const WORK_MAX = 262_144;
-/** To look at a place with nothing alive costs about as much as to move so many bytes. */
+/** Skipping a dead record costs about as much as moving this many bytes. */
 const LOOK_COST = 32;
 
 export class Reclaimer {
   readonly #segments: Segments;
   readonly #records: Records;
-  /** How far the segment that is being emptied has been walked, in bytes. */
+  /** The scan position in the segment being emptied, in bytes. */
   #at = 0;
 
   constructor(segments: Segments, records: Records) {
@@ -30,7 +30,7 @@ export class Reclaimer {
     this.#records = records;
   }
 
-  /** To be called after each change, which has taken or freed so many bytes in segments. */
+  /** Call this after each change, with the number of segment bytes it allocated or freed. */
   work(changedBytes: number): void {
     const segments = this.#segments;
     if (changedBytes === 0) {
@@ -45,7 +45,7 @@ export class Reclaimer {
     }
   }
 
-  /** Chooses the next segment to empty; false where there is not enough garbage. */
+  /** Chooses the next segment to empty. Returns false if there is too little garbage. */
   #begin(): boolean {
     const segments = this.#segments;
     const bound = segments.live * GARBAGE_SHARE + segments.fillingCapacity;

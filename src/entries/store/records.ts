@@ -1,16 +1,16 @@
 /**
- * Entries as bytes, one record each.
+ * Encodes entries as bytes, one record each.
  *
- * | bytes | what |
+ * | bytes | content |
  * |---|---|
  * | 0–3 | the record's number (places.ts) |
- * | 4–7 | how many bytes it has in all; with TOMBSTONE set where it has no value |
+ * | 4–7 | its total length, with TOMBSTONE set if it has no value |
  * | 8–15 | sequence, a double |
  * | 16–23 | epoch, a double |
  * | 24– | the key, then the value, both as UTF-8 |
  *
- * It begins at a multiple of 8. A newer entry of the same key is written over the old one where it
- * takes as much room; otherwise it is written elsewhere and the old place is garbage.
+ * Records are aligned to 8 bytes. A newer entry overwrites the old one in place if it has the same
+ * padded size. Otherwise it is written elsewhere, and the old bytes become garbage.
  */
 
 import { type TextBytes, utf8Length } from "../../base/utf8.ts";
@@ -29,7 +29,7 @@ const LENGTH_MASK = 0x7fffffff;
 export class Records {
   readonly #places: Places;
   readonly #segments: Segments;
-  /** The record that was looked at last, and its place: a write asks a dozen things of one. */
+  /** Caches the last record's location, because one write accesses a record about a dozen times. */
   #number = NO_RECORD;
   #segment: Segment | undefined;
   #offset = 0;
@@ -52,7 +52,7 @@ export class Records {
     return (this.#locate(number).words[(this.#offset >> 2) + 1] as number) < 0;
   }
 
-  /** Whether it has a value that is not sealed, at a key that can't be one of the group's own. */
+  /** Whether the record has an unsealed value and a key that can't be internal. */
   isPlain(number: number): boolean {
     const { bytes, words } = this.#locate(number);
     const keyStart = this.#offset + HEADER;
@@ -65,7 +65,7 @@ export class Records {
     );
   }
 
-  /** Reads the record's first lines into the processor's cache; the result means nothing. */
+  /** Loads the record's first cache lines. The result is meaningless. */
   touch(number: number): number {
     const { bytes } = this.#segments.at(this.#places.segment(number));
     const offset = this.#places.offset(number);
@@ -77,7 +77,7 @@ export class Records {
     );
   }
 
-  /** The entry as an object; `key` is given where it is known. */
+  /** Decodes the record. Pass `key` if it is known, to avoid decoding it. */
   entry(number: number, key?: string): Entry {
     const { bytes, words, doubles } = this.#locate(number);
     const offset = this.#offset;
@@ -92,7 +92,7 @@ export class Records {
     };
   }
 
-  /** Of a record that is no tombstone. */
+  /** The location of the value. The record must not be a tombstone. */
   valueBytes(number: number): ValueBytes {
     const { bytes, words } = this.#locate(number);
     const before = HEADER + this.#keyLength;
@@ -115,7 +115,7 @@ export class Records {
     return true;
   }
 
-  /** Negative where its key comes before the one that is looked for, 0 where it is that one. */
+  /** Negative if the record's key sorts before the probe, 0 if equal, and positive otherwise. */
   compareKey(number: number, probe: KeyProbe): number {
     const { length, bytes } = probe;
     const ownLength = this.#places.keyLength(number);
@@ -131,7 +131,7 @@ export class Records {
     return ownLength - length;
   }
 
-  /** Writes a first record for this number, whose key is the one that is looked for. */
+  /** Writes the first record for this number. The probe must hold its key. */
   create(number: number, probe: KeyProbe, entry: Entry): void {
     const length = HEADER + probe.length + valueLength(entry);
     this.#allocate(number, length, probe);
@@ -139,8 +139,8 @@ export class Records {
   }
 
   /**
-   * Puts another entry of the same key, the one that is looked for, in the place of this one.
-   * Returns how many bytes became garbage.
+   * Replaces the record with another entry for the same key, which the probe must hold. Returns how
+   * many bytes became garbage.
    */
   replace(number: number, probe: KeyProbe, entry: Entry): number {
     const length = HEADER + probe.length + valueLength(entry);
@@ -156,7 +156,7 @@ export class Records {
     return old;
   }
 
-  /** Its bytes, which it returns the number of, are garbage from now on. */
+  /** Frees the record and returns its size. */
   remove(number: number): number {
     const segment = this.#places.segment(number);
     const size = sizeAt(this.#segments.at(segment), this.#places.offset(number));
@@ -166,12 +166,12 @@ export class Records {
     return size;
   }
 
-  /** How many bytes stand at this place of a segment, of a record or of what was one. */
+  /** The size of the live or dead record at this offset. */
   sizeAt(segment: number, offset: number): number {
     return sizeAt(this.#segments.at(segment), offset);
   }
 
-  /** Moves the record at this place of a segment elsewhere; false where there is none. */
+  /** Moves the record at this offset to the current segment. Returns false if it is dead. */
   moveAway(from: number, offset: number): boolean {
     const places = this.#places;
     const segment = this.#segments.at(from);
@@ -193,7 +193,7 @@ export class Records {
     return number === this.#number ? (this.#segment as Segment) : this.#select(number);
   }
 
-  /** To be called also when a record has got another place. */
+  /** Refreshes the cached location. It must also be called after a record moves. */
   #select(number: number): Segment {
     const places = this.#places;
     this.#number = number;
@@ -203,7 +203,7 @@ export class Records {
     return this.#segment;
   }
 
-  /** Gives the record a new place, and writes its number and key there. */
+  /** Allocates a new location for the record, and writes its number and key there. */
   #allocate(number: number, length: number, probe: KeyProbe): void {
     const segment = this.#segments.allocate(padded(length));
     const { offset } = this.#segments;
@@ -215,7 +215,7 @@ export class Records {
     }
   }
 
-  /** Writes version and value into the record that was looked at last. */
+  /** Writes the version and value into the cached record. */
   #write(entry: Entry, length: number): void {
     const { bytes, words, doubles } = this.#segment as Segment;
     const offset = this.#offset;
@@ -235,7 +235,7 @@ function valueLength(entry: Entry): number {
   return value === undefined ? 0 : utf8Length(value);
 }
 
-/** False where there is none. */
+/** Returns false for a tombstone. */
 function writeValue(entry: Entry, to: TextBytes, at: number, length: number): boolean {
   if (entry instanceof PackedEntry) {
     entry.bytes.copy(to, at, entry.valueStart, entry.valueStart + length);

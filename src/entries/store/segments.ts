@@ -1,67 +1,68 @@
 /**
- * The memory that records stand in: segments that are filled one after the other.
+ * The memory for records, as segments that are filled one after another.
  *
- * A segment that nothing alive is left in is given back, or kept for the next one. What is alive in
- * an almost empty one has to be moved before that (reclaimer.ts). A large record has a segment to
- * itself, which goes when the record does. How large a segment is follows what there is, so that a
- * store of a few keys takes a few kilobytes.
+ * A segment without live records is released or kept as a spare. The live records of a nearly empty
+ * one must be moved first (reclaimer.ts). A large record gets its own segment, which is freed with
+ * it. Segment sizes grow with the store, so a store with a few keys takes a few kilobytes.
  */
 import { createTextBytes, type TextBytes } from "../../base/utf8.ts";
 import { ALIGNMENT } from "./places.ts";
 
 const SMALLEST = 1_024;
-/** Not above 8 MiB: a place has no room for a higher offset (places.ts). */
+/** Must not exceed 8 MiB, the highest offset that places.ts can encode. */
 const LARGEST = 1_048_576;
-/** A larger record has a segment to itself: a rest that it does not fit into would be wasted. */
+/**
+ * Larger records get their own segment, as they would waste too much at the end of a shared one.
+ */
 const LARGEST_SHARED = 65_536;
-/** A new segment is about this part of what is alive. */
+/** A new segment has about 1 / SHARE of the live bytes. */
 const SHARE = 8;
-/** Empty segments of the largest size that are kept. */
+/** How many empty segments of the largest size are kept for reuse. */
 const SPARES = 2;
 
-/** The same memory, as texts, as 32-bit words and as doubles. */
+/** One block of memory, viewed as bytes, 32-bit words and doubles. */
 export interface Segment {
   readonly bytes: TextBytes;
   readonly words: Int32Array;
   readonly doubles: Float64Array;
   readonly capacity: number;
-  /** How many bytes of it have been given out. */
+  /** How many bytes have been allocated. */
   used: number;
-  /** How many of these belong to records that are still in use. */
+  /** How many of the allocated bytes belong to live records. */
   live: number;
 }
 
 export class Segments {
-  /** By number; undefined where a number is free. */
+  /** Segments by number. Free numbers are undefined. */
   readonly #all: (Segment | undefined)[] = [];
   readonly #freeNumbers: number[] = [];
   readonly #spares: Segment[] = [];
-  /** The number of the one that is being emptied, by the reclaimer; -1 where none is. */
+  /** The segment that the reclaimer is emptying, or -1. */
   victim = -1;
-  /** The number of the one that is being filled. */
+  /** The segment that is being filled. */
   #filling = -1;
   #live = 0;
   #capacity = 0;
   #offset = 0;
 
-  /** Bytes of records that stand. */
+  /** The total bytes of live records. */
   get live(): number {
     return this.#live;
   }
 
-  /** Bytes that hold nothing and that nothing can be written to. */
+  /** Bytes that are neither live nor available for allocation. */
   get garbage(): number {
     const filling = this.#all[this.#filling];
     const left = filling === undefined ? 0 : filling.capacity - filling.used;
     return this.#capacity - left - this.#live;
   }
 
-  /** Bytes of the segment that is being filled; 0 where none is. */
+  /** The capacity of the segment that is being filled, or 0. */
   get fillingCapacity(): number {
     return this.#all[this.#filling]?.capacity ?? 0;
   }
 
-  /** Where the room that was given out last begins, in bytes. */
+  /** The offset in bytes of the last allocation. */
   get offset(): number {
     return this.#offset;
   }
@@ -70,7 +71,7 @@ export class Segments {
     return this.#all[number] as Segment;
   }
 
-  /** Gives room for so many bytes, a multiple of the alignment: a segment's number, `offset`. */
+  /** Allocates `size` bytes, a multiple of ALIGNMENT. Returns the segment and sets `offset`. */
   allocate(size: number): number {
     let number = this.#filling;
     let segment = this.#all[number];
@@ -88,7 +89,7 @@ export class Segments {
     return number;
   }
 
-  /** How many bytes of this segment belong to no record any more. */
+  /** Marks `size` bytes of this segment as garbage. */
   free(number: number, size: number): void {
     const segment = this.at(number);
     segment.live -= size;
@@ -98,7 +99,7 @@ export class Segments {
     }
   }
 
-  /** The segment whose records would be moved for the most room; -1 where none can be moved. */
+  /** The segment with the lowest share of live bytes, or -1 if none can be reclaimed. */
   emptiest(): number {
     let emptiest = -1;
     let least = 1;

@@ -1,4 +1,4 @@
-/** The clients of a warm-up: each sends its next call as soon as anything has come back. */
+/** The warm-up's clients. Each sends its next request as soon as it receives any data. */
 
 import type { Socket } from "bun";
 import type { Writes } from "../../api/service.ts";
@@ -6,10 +6,10 @@ import { KvError } from "../../base/errors.ts";
 import { requestTo } from "../../base/http-connection.ts";
 
 const KEYS = 6_000;
-/** One call of so many reads. */
+/** One in this many requests is a read. */
 const READ_EVERY = 5;
 
-/** The bytes of a write, or without a value of a read. */
+/** Encodes a write, or a read if there is no value. */
 type Calls = (key: string, value: string | undefined) => string | Uint8Array;
 
 export const HTTP_CALLS: Calls = (key, value) => {
@@ -23,7 +23,7 @@ export const REDIS_CALLS: Calls = (key, value) =>
     ? command("GET", key)
     : command("SET", key, value) + command("WAIT", "1", "10");
 
-/** Resolves when the signal has ended and each client has had its last answer. */
+/** Resolves once the signal has aborted and every client has received its last response. */
 export async function load(
   port: number,
   calls: Calls,
@@ -49,7 +49,7 @@ export async function load(
   await Promise.all(Array.from({ length: clients }, client));
 }
 
-/** As `load`, of writes that pass through no port. */
+/** Like `load`, but calls the service directly and only writes. */
 export async function writeDirectly(
   service: Writes,
   clients: number,
@@ -61,7 +61,7 @@ export async function writeDirectly(
       try {
         await service.write(`key-${number}`, `"${"x".repeat(number % 200)}"`);
       } catch (error) {
-        // The group is not whole yet, or the machine is too busy for it.
+        // The group is not ready yet, or the machine is too busy.
         if (!(error instanceof KvError)) throw error;
         await Bun.sleep(1);
       }

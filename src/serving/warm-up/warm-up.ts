@@ -1,10 +1,10 @@
 /**
- * WARM_UP: the runtime compiles code when it has run for a while, and until then a node is several
- * times slower. So before a node opens its port, it runs a group of its own in this process, on
- * free ports of 127.0.0.1, and writes to it. Nothing of that group is kept or counted.
+ * Implements WARM_UP. The runtime JIT-compiles code only after it has run for a while, and until
+ * then a node is several times slower. So before a node opens its port, it runs a scratch group in
+ * this process, on free ports of 127.0.0.1, and writes to it. None of it is kept or counted.
  *
- * Compiled code is thrown away when it meets anything that it has not met before. So the scratch
- * nodes are served by the same functions as the real one, and the load has many shapes.
+ * Compiled code is discarded when it meets a case that it has not seen. So the scratch nodes use
+ * the same functions as the real one, and the load is varied.
  */
 
 import { countingLogger, type Logger, silentLogger } from "../../base/log.ts";
@@ -16,9 +16,9 @@ import type { Doors } from "../process.ts";
 import { HTTP_CALLS, load, REDIS_CALLS, writeDirectly } from "./load.ts";
 
 /**
- * Each round has a new group, and a share of the time. The short ones show the runtime how a group
- * begins and ends, before much is compiled. Many clients run what is done for each write; few
- * run what is done for each message.
+ * Each round uses a new group and a share of the time. The short rounds exercise startup and
+ * shutdown before much is compiled. Many clients exercise the per-write code, and few clients the
+ * per-message code.
  */
 const ROUNDS = [
   { share: 0.04, clients: [16] },
@@ -26,12 +26,12 @@ const ROUNDS = [
   { share: 0.3, clients: [64, 3] },
   { share: 0.6, clients: [3, 16, 3] },
 ] as const;
-/** Where starting the groups has taken all the time, a load still runs for so long. */
+/** The minimum duration of a load, even if starting the groups used up all the time. */
 const LOAD_MS_MIN = 50;
 
 /**
- * False where the process was told to stop meanwhile. To be called before it has a dialler of its
- * own: the scratch group has neither TLS nor a secret.
+ * Returns false if the process was asked to stop during the warm-up. Call it before the secure
+ * dialer is installed, because the scratch group has neither TLS nor a secret.
  */
 export async function warmUp(
   real: GroupNodeSettings | WorkerSettings,
@@ -56,7 +56,7 @@ export async function warmUp(
       );
       const signal = AbortSignal.any([told.signal, over]);
       await Promise.all([
-        // Writes reach a follower over its link, so no time goes into the ports.
+        // A follower gets writes over its link, so don't spend time on the client ports.
         follows ? writeDirectly(service, count, signal) : load(port, HTTP_CALLS, count, signal),
         !follows && real.redisPort !== undefined && load(redisPort, REDIS_CALLS, count, signal),
       ]);
@@ -67,7 +67,7 @@ export async function warmUp(
   return !told.signal.aborted;
 }
 
-/** Gives the doors of its leader. */
+/** Starts a scratch group and returns its leader's endpoints. */
 async function startGroup(stack: AsyncDisposableStack, followers: number): Promise<Doors> {
   const addresses: string[] = [];
   for (let number = 1; number <= followers; number++) {

@@ -1,11 +1,10 @@
 /**
- * The whole cluster as it stood at one moment, though each partition has a history of its own.
+ * Takes a consistent snapshot of the whole cluster, although each partition has its own history.
  *
- * First a watch tells everything while writes go on, each partition by its primary. Then all
- * primaries hold new writes back and finish those that are under way, so that nothing changes
- * anywhere; the watch tells the little that is missing, and writes go on. It counts only if each
- * primary was held the whole time and still leads its partitions afterwards: else somebody else may
- * have taken a write meanwhile, and it is tried again.
+ * First, a watch streams every partition from its primary while writes continue. Then all primaries
+ * pause new writes and finish the pending ones, the watch sends the few remaining changes, and
+ * writes resume. The result counts only if every primary stayed paused throughout and still leads
+ * its partitions. Otherwise another worker may have accepted a write, so the pause is repeated.
  */
 
 import type { Held, HoldCall } from "../../api/hold.ts";
@@ -20,13 +19,13 @@ const PAUSE_MS = { first: 20, most: 1_000 };
 export interface ClusterMomentOptions {
   readonly clock: Clock;
   readonly partitions: number;
-  /** Another one for each moment that is looked for, in the whole cluster. */
+  /** Identifies this snapshot, uniquely across the cluster. */
   readonly id: string;
-  /** Of every key, as the primaries tell it. */
+  /** A watch of every key, served by the primaries. */
   readonly watch: ClusterWatch;
-  /** URLs of all who lead something, as far as is known. */
+  /** The URLs of all known primaries. */
   readonly primaries: () => ReadonlySet<string>;
-  /** Undefined where that worker gives no answer. */
+  /** Resolves to undefined if that worker does not respond. */
   readonly ask: (to: string, call: HoldCall) => Promise<Held | undefined>;
 }
 
@@ -51,7 +50,7 @@ export class ClusterMoment implements Watch {
     this.#options.watch.close();
   }
 
-  /** What changed up to a moment at which writes were held everywhere; then `caught-up`. */
+  /** Returns the changes up to a point at which all writes were paused, followed by `caught-up`. */
   async #finish(): Promise<readonly WatchEvent[]> {
     const { clock } = this.#options;
     const told: WatchEvent[] = [];
@@ -68,7 +67,9 @@ export class ClusterMoment implements Watch {
     return told;
   }
 
-  /** Adds what the watch tells; the last event, where it is of one moment. */
+  /**
+   * Appends the watch's events to `collected`. Returns the final event if the result is consistent.
+   */
   async #attempt(told: WatchEvent[]): Promise<WatchEvent | undefined> {
     const primaries = [...this.#options.primaries()];
     const before = await this.#askAll(primaries, "hold");
@@ -81,7 +82,7 @@ export class ClusterMoment implements Watch {
     return isSame ? last : undefined;
   }
 
-  /** By partition, the generation in which it is led; undefined where anything is missing. */
+  /** Returns each partition's generation, or undefined if a response or partition is missing. */
   async #askAll(
     primaries: readonly string[],
     does: HoldCall["does"],
@@ -96,10 +97,7 @@ export class ClusterMoment implements Watch {
     return generations.size === partitions && led.length === partitions ? generations : undefined;
   }
 
-  /**
-   * Undefined where the watch has ended. Should it take longer than writes are held, the release
-   * says so.
-   */
+  /** Returns undefined if the watch ended. If this outlasts the hold, the release reports it. */
   async #catchUp(told: WatchEvent[]): Promise<WatchEvent | undefined> {
     const { watch } = this.#options;
     watch.catchUp();

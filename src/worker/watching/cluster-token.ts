@@ -1,29 +1,29 @@
 /**
- * Where a watcher of the whole cluster is: one short text with its position in each partition.
+ * The resume token of a cluster watch, which encodes its position in each partition:
  *
- *   a one · 48 bits over the lives of all partitions · the first partition · a position for each
+ *   the byte 1 · 48-bit hash of all history IDs · first partition · one position per partition
  *
- * as base64 for URLs, the numbers 7 bits a byte. A browser sends it in a header, next to a URL that
- * may hold an older one, and servers take 16 KiB of both: so it is bounded.
+ * Numbers are varints, and the whole is base64url. Its length is limited, because a browser sends
+ * it in a header next to a URL that may contain an older token, and servers accept 16 KiB in total.
  */
 import { refusal } from "../../base/errors.ts";
 import { sha256Prefix } from "../../base/hash.ts";
 import { readToken } from "../../replication/watching/token.ts";
 
-/** Who has not yet been told everything has no position, and neither has who watches too much. */
+/** The token without a position, used before the first `caught-up` and for too many partitions. */
 export const NOWHERE = "0";
 
 const TOKEN_LENGTH_MAX = 6_000;
 const FORM = 1;
 const CHECK_BYTES = 6;
-/** Of 53 bits. */
+/** The length of a 53-bit varint. */
 const NUMBER_BYTES_MAX = 8;
 
 export interface ClusterPosition {
-  /** Positions count only with the lives of the partitions from which this comes. */
+  /** The hash of the partitions' history IDs. The positions are valid only for those histories. */
   readonly check: number;
   readonly first: number;
-  /** Of the partitions from the first on: up to which sequence all has been told. */
+  /** For each partition from `first` on, the sequence number up to which events were sent. */
   readonly positions: readonly number[];
 }
 
@@ -42,7 +42,7 @@ export function formatClusterToken({ check, first, positions }: ClusterPosition)
   return token.length > TOKEN_LENGTH_MAX ? NOWHERE : token;
 }
 
-/** Undefined for a token that says nothing here; throws `invalid_request` for what is none. */
+/** Returns undefined for a token with no position here. Throws `invalid_request` if malformed. */
 export function readClusterToken(text: string): ClusterPosition | undefined {
   if (text === NOWHERE) {
     return undefined;
@@ -56,16 +56,17 @@ export function readClusterToken(text: string): ClusterPosition | undefined {
   if (!text.includes(".")) {
     throw refusal(
       "invalid_request",
-      "That is no token of a watch; send the id of an event as it came, or none for everything.",
+      "That is not a valid watch token; send an event's ID unchanged, or omit it to get " +
+        "everything.",
       { field: "after" },
     );
   }
-  // Of a group that is no cluster: another store.
+  // This is a token from an unpartitioned group, so it belongs to another store.
   readToken(text);
   return undefined;
 }
 
-/** Gives back where the next one begins. */
+/** Writes a varint and returns the offset after it. */
 function writeNumber(bytes: Buffer, at: number, number: number): number {
   let [end, left] = [at, number];
   for (; left > 127; left = Math.floor(left / 128)) {
@@ -75,7 +76,7 @@ function writeNumber(bytes: Buffer, at: number, number: number): number {
   return end;
 }
 
-/** Undefined where the last one is cut off, or one is too large. */
+/** Decodes varints. Returns undefined if the last is truncated or any is too large. */
 function numbersIn(bytes: Buffer): number[] | undefined {
   const numbers: number[] = [];
   let [number, scale] = [0, 1];

@@ -1,10 +1,10 @@
 /**
- * Watches the keys of a whole cluster, or of some of its partitions, as if they were one group's.
+ * Watches a whole cluster, or some of its partitions, as if it were one group.
  *
- * Each partition is told in its order by whoever keeps a copy; their events are passed on as they
- * come, each with the position in every partition as its token. Where the past of one partition
- * can't be told (it was lost and has begun anew, or the watcher was away for too long) everything
- * is told anew: that is rare, and a watcher knows nothing of partitions.
+ * Each partition is streamed in order from a worker with a replica. Events are passed on as they
+ * arrive, each with a token that holds the position in every partition. If one partition can't
+ * resume (it restarted empty, or the watcher was away too long), the whole watch resets. That is
+ * rare, and clients know nothing about partitions.
  *
  * The watch is in a gap while any partition lags. If a gap makes no progress, this worker may be
  * the one that is cut off, so the watch ends and its client tries another worker.
@@ -24,15 +24,15 @@ import { Lagging } from "./lagging.ts";
 import { Sources, type SourcesOptions, type Told } from "./sources.ts";
 
 /**
- * How long a gap may make no progress: enough for a failover, or to try each copy of a partition.
- * A watcher without a position would have to read everything again, so it is given longer.
+ * How long a gap may make no progress: enough for a failover, or to try each of a partition's
+ * replicas. A watcher without a position would have to read everything again, so it gets longer.
  */
 const STALL_MS_MAX = { resumable: 15_000, fresh: 60_000 };
 
 export interface ClusterWatchOptions extends Omit<SourcesOptions, keyof WatchOptions> {
-  /** Those that are watched: one after the other in the cluster's order. */
+  /** The watched partitions, which must be consecutive. */
   readonly partitions: readonly number[];
-  /** Called once, when it ends. */
+  /** Called once, when the watch ends. */
   readonly closed: () => void;
 }
 
@@ -41,27 +41,27 @@ export class ClusterWatch implements Watch, Told {
   readonly #exact: boolean;
   readonly #requireLeader: boolean;
   readonly #sources: Sources;
-  /** All that was committed up to here has been told, by partition. */
+  /** For each partition, the sequence number up to which all commits have been sent. */
   readonly #positions = new Map<number, number>();
   readonly #historyIds = new Map<number, string>();
-  /** Over all lives, once they are known or the watcher has brought it. */
+  /** The hash of all history IDs, once they are known or the client's token has supplied it. */
   #check: number | undefined;
-  /** Partitions of which more stands than has been told. */
+  /** The partitions that have changes that are not sent yet. */
   readonly #behind: Lagging;
-  /** `caught-up` was sent, and no gap has begun since. */
+  /** Whether `caught-up` was sent and no gap has started since. */
   #live = false;
-  /** Of these, keys were told without any position. */
+  /** The partitions for which keys were sent without a position to resume from. */
   readonly #begun = new Set<number>();
-  /** How many copies of a partition have forgotten what the watcher would have to know. */
+  /** How many replicas of each partition no longer have the history that the watcher needs. */
   readonly #forgotten = new Map<number, number>();
-  /** Where it begins in a partition without a position. */
+  /** Where to start in a partition that has no position. */
   #start: typeof ALL | typeof NOW = ALL;
-  /** The watcher has been told everything once, and goes on from there. */
+  /** Whether the watcher has received a full snapshot and now gets only changes. */
   #whole = false;
   #told: WatchEvent[] = [];
   readonly #coming = new EventsToCome<WatchEvent>();
 
-  /** Throws `invalid_request` for a token that is none. */
+  /** Throws `invalid_request` for a malformed token. */
   constructor(options: ClusterWatchOptions, asked: WatchOptions) {
     const { prefix, exact = false, requireLeader = false, after } = asked;
     this.#options = options;
@@ -90,7 +90,7 @@ export class ClusterWatch implements Watch, Told {
     }
   }
 
-  /** Tells `caught-up` once more, when all that is committed by now has been told. */
+  /** Sends `caught-up` again once everything that is committed by now has been sent. */
   catchUp(): void {
     if (!this.#coming.closed) {
       this.#begin();
@@ -136,7 +136,7 @@ export class ClusterWatch implements Watch, Told {
     }
   }
 
-  /** What the watcher knows may be wrong: it is to forget it, and is told everything. */
+  /** The watcher's state may be wrong, so sends `reset` followed by a full snapshot. */
   #beginAnew(): void {
     this.#positions.clear();
     this.#historyIds.clear();
@@ -177,7 +177,7 @@ export class ClusterWatch implements Watch, Told {
     }
   }
 
-  /** False where everything has to be told anew. */
+  /** Processes an event. Returns false if the watch must reset. */
   #hear(event: ReplicaEvent): boolean {
     const { partition } = event;
     switch (event.type) {
@@ -210,14 +210,14 @@ export class ClusterWatch implements Watch, Told {
     }
   }
 
-  /** A copy that is new knows of no removals, and an older one may. */
+  /** A new replica has no record of past deletes, but an older one may. */
   #mayAskOthers(partition: number): boolean {
     const times = 1 + (this.#forgotten.get(partition) ?? 0);
     this.#forgotten.set(partition, times);
     return times < this.#options.workersWith(partition).length;
   }
 
-  /** Who waits for one key is told at each worker what stands there, and so has no position. */
+  /** A single-key watch gets the current value from each worker, so it has no position. */
   #moveTo(partition: number, position: number): void {
     this.#positions.set(partition, position);
     if (position === 0 || this.#exact) {

@@ -1,9 +1,9 @@
-/** Who watches waits here for the next events, until there are some or the watch is closed. */
+/** Lets a watcher wait until there are events or the watch is closed. */
 export class EventsToCome<T> {
   #wake: () => void = () => {};
   #closed = false;
 
-  /** What `take` gives, as soon as it gives anything; nothing once it is closed. */
+  /** Resolves to the first non-empty result of `take`, or to an empty list once closed. */
   async next(take: () => readonly T[]): Promise<readonly T[]> {
     while (!this.#closed) {
       const events = take();
@@ -21,10 +21,10 @@ export class EventsToCome<T> {
     return this.#closed;
   }
 
-  /** There may be events. */
+  /** Signals that there may be new events. */
   readonly wake = (): void => this.#wake();
 
-  /** False where it was closed before. */
+  /** Returns false if it was already closed. */
   close(): boolean {
     const closes = !this.#closed;
     this.#closed = true;

@@ -8,7 +8,7 @@ export class Lagging {
   #progressAtMs = 0;
   #cancel: Cancel | undefined;
 
-  /** `wake` is called when it is time to ask `isStalled` again. */
+  /** `wake` is called when it is time to check `isStalled` again. */
   constructor(clock: Clock, wake: () => void) {
     this.#clock = clock;
     this.#wake = wake;
@@ -25,7 +25,7 @@ export class Lagging {
     this.#partitions.add(partition);
   }
 
-  /** Changes of this partition have arrived. */
+  /** Records that changes from this partition have arrived. */
   advance(partition: number): void {
     if (this.#partitions.has(partition)) {
       this.#progressAtMs = this.#clock.nowMs();
@@ -58,5 +58,5 @@ export class Lagging {
   }
 }
 
-/** The limit may shrink between two checks, so no timer runs for all of it. */
+/** The limit may shrink between checks, so a timer never waits for the whole of it. */
 const CHECK_EVERY_MS = 1_000;

@@ -1,7 +1,6 @@
 /**
- * Watches many partitions at this worker's own replicas, for whoever watches the whole cluster.
- * Each replica keeps little for a slow watcher (see replication/watching), and only one of them is
- * asked at a time.
+ * Watches many partitions on this worker's own replicas, on behalf of a cluster watch. Replicas
+ * buffer little for a slow watcher (see replication/watching), and only one is read at a time.
  */
 
 import {
@@ -18,24 +17,24 @@ import type { GroupWatch } from "../../replication/watching/group-watch.ts";
 import { formatToken, readToken } from "../../replication/watching/token.ts";
 import { EventsToCome } from "./events-to-come.ts";
 
-/** So many events without a value go out together. */
+/** How many events without values are sent in one batch. */
 const TOGETHER_MAX = 1_000;
 
 export interface OwnReplicasOptions extends ReplicasWatchOptions {
-  /** This worker's replica, where it is one to read from. */
+  /** This worker's replica of the partition, if it is readable. */
   readonly groupOf: (partition: number) => Group | undefined;
 }
 
 interface Watched {
   readonly historyId: string;
   readonly watch: GroupWatch;
-  /** Until then the first `begins` announces the gap. */
+  /** Until the first `caught-up`, the initial `begins` already announces the gap. */
   caughtUpOnce: boolean;
 }
 
 export class OwnReplicas implements ReplicasWatch {
   readonly #watched = new Map<number, Watched>();
-  /** Partitions that may have something to tell. */
+  /** The partitions that may have new events. */
   readonly #woken = new Set<number>();
   #told: ReplicaEvent[] = [];
   readonly #coming = new EventsToCome<ReplicaEvent>();
@@ -81,12 +80,12 @@ export class OwnReplicas implements ReplicasWatch {
     this.#told.push({ partition, type: "begins", life: historyId });
   }
 
-  /** What the next partition has to tell, with what others say that has no value. */
+  /** Takes the next partition's changes, together with other partitions' events without values. */
   #take(): readonly ReplicaEvent[] {
     const events = this.#told;
     this.#told = [];
     for (const partition of this.#woken) {
-      // It comes last from now on, if it has more.
+      // If the partition has more events, it is added again at the end of the queue.
       this.#woken.delete(partition);
       const watched = this.#watched.get(partition);
       if (watched === undefined) {

@@ -1,7 +1,6 @@
 /**
- * Has every partition that is watched told by some worker that keeps a copy: this one where it has
- * one, else as few others as possible, each over one stream. What is lost with a worker is looked
- * for at the next one.
+ * Finds a worker to stream each watched partition: this one if it has a replica, and otherwise as
+ * few others as possible, with one stream each. If a worker fails, its partitions move to the next.
  */
 import type {
   ReplicaEvent,
@@ -13,19 +12,19 @@ import type { Cancel, Clock } from "../../base/clock.ts";
 
 export interface SourcesOptions extends Omit<ReplicasWatchOptions, "after"> {
   readonly clock: Clock;
-  /** Own URL. */
+  /** This worker's URL. */
   readonly address: string;
-  /** URLs of the workers that have a copy, as far as is known; this one's only if it can read. */
+  /** The URLs of the known workers with a replica. It includes this one only if it is readable. */
   readonly workersWith: (partition: number) => readonly string[];
   readonly open: (to: string, options: ReplicasWatchOptions) => ReplicasWatch;
-  /** Called when somebody had no copy who should have one. */
+  /** Called when a worker that should have had a replica did not. */
   readonly outdated: () => void;
 }
 
-/** What the watcher has been told. */
+/** What has been sent to the watcher so far. */
 export interface Told {
   startIn(partition: number): ReplicaStart;
-  /** Nothing is left to tell of the partition but what is written from now on. */
+  /** Whether only future writes remain to be sent for this partition. */
   isCaughtUp(partition: number): boolean;
 }
 
@@ -33,21 +32,21 @@ interface Stream {
   readonly to: string;
   readonly watch: ReplicasWatch;
   readonly partitions: Set<number>;
-  /** The next events, once they have come. */
+  /** The next events, once they have arrived. */
   events: readonly ReplicaEvent[] | undefined;
 }
 
 const PAUSE_MS = { first: 20, most: 1_000 };
-/** With so many to one worker, all that they carry is put into one. */
+/** When there are this many streams to one worker, they are merged into one. */
 const STREAMS_EACH_MAX = 4;
 
 export class Sources {
   readonly #options: SourcesOptions;
   readonly #told: Told;
   readonly #streams = new Set<Stream>();
-  /** Nobody tells of them now. */
+  /** The partitions that currently have no stream. */
   readonly #left = new Set<number>();
-  /** By partition, the workers that could not tell of it since it had last caught up. */
+  /** For each partition, the workers that failed to stream it since it last caught up. */
   readonly #tried = new Map<number, Set<string>>();
   #pauseMs = PAUSE_MS.first;
   #cancel: Cancel | undefined;
@@ -59,7 +58,7 @@ export class Sources {
     this.#told = told;
   }
 
-  /** Begins with these partitions alone. */
+  /** Closes all streams and starts over with these partitions. */
   begin(partitions: Iterable<number>): void {
     this.close();
     for (const partition of partitions) {
@@ -78,14 +77,14 @@ export class Sources {
   }
 
   /**
-   * What one worker has told, undefined where none has yet. Of a partition that is `gone` or
-   * `forgotten` there, another one is going to tell.
+   * Returns one worker's next events, or undefined if none have arrived. A partition that is `gone`
+   * or `forgotten` there moves to another worker.
    */
   take(): readonly ReplicaEvent[] | undefined {
     for (const stream of this.#streams) {
       const { events, partitions } = stream;
       if (events !== undefined) {
-        // The others come first next time.
+        // Move this stream to the end, so that the others come first next time.
         this.#streams.delete(stream);
         this.#streams.add(stream);
         const told = events.length > 0 ? events : [...partitions].map(goneFrom);
@@ -143,7 +142,7 @@ export class Sources {
     this.#placeSoon();
   }
 
-  /** This worker, or one that is asked anyway; who could not tell of it comes again last. */
+  /** Prefers this worker, then one that already has a stream. Workers that failed come last. */
   #workerFor(partition: number, wanted: ReadonlyMap<string, unknown>): string | undefined {
     const { address, workersWith } = this.#options;
     const all = workersWith(partition);
@@ -157,7 +156,7 @@ export class Sources {
     return workers.find((worker) => worker === address) ?? workers.find(asked) ?? workers[0];
   }
 
-  /** Ends the many streams that there are to this worker, and adds what they carry. */
+  /** If there are too many streams to this worker, closes them and adds their partitions. */
   #gather(to: string, partitions: Set<number>): void {
     const streams = [...this.#streams].filter((stream) => stream.to === to);
     const carried = streams.flatMap((stream) => [...stream.partitions]);
@@ -185,7 +184,7 @@ export class Sources {
     this.#read(stream);
   }
 
-  /** Only what has been taken makes room for more. */
+  /** Reads more only after the previous events were taken, which provides backpressure. */
   #read(stream: Stream): void {
     stream.events = undefined;
     void stream.watch.next().then((events) => {
