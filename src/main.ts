@@ -30,11 +30,11 @@ async function serve(read: ReadSettings, onLinkRules?: OnLinkRules): Promise<voi
   if (settings.role !== "controller" && !(await warmUp(settings, logger))) return;
   switch (settings.role) {
     case "controller":
-      return serveController({ asked: settings, described, logger, onLinkRules });
+      return serveController({ configured: settings, described, logger, onLinkRules });
     case "worker":
-      return serveWorker({ asked: settings, described, given, logger, onLinkRules });
+      return serveWorker({ configured: settings, described, given, logger, onLinkRules });
     default:
-      return serveGroupNode({ asked: settings, described, logger, onLinkRules });
+      return serveGroupNode({ configured: settings, described, logger, onLinkRules });
   }
 }
 

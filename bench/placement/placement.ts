@@ -6,7 +6,7 @@ import type { ClusterState } from "../../src/controller/cluster-state.ts";
 import { createCluster } from "../../src/controller/create-cluster.ts";
 import { Ideals } from "../../src/controller/ideals.ts";
 import { partitionStatus } from "../../src/controller/partition-status.ts";
-import { pass } from "../../src/controller/pass.ts";
+import { tick } from "../../src/controller/tick.ts";
 import { terminalTable } from "../runner/tables.ts";
 import { beat, decide, reportsOf } from "./steady-workers.ts";
 
@@ -42,7 +42,7 @@ export function measurePlacement(workers: number, partitions: number): Placement
     for (let count = 0; count < IDLE_BEATS; count++) beat(state, count % workers, TIMEOUT_MS);
   });
   note("heartbeat when nothing has changed", microseconds(idle / IDLE_BEATS));
-  note("look at who is silent", milliseconds(timed(() => pass(state, TIMEOUT_MS))));
+  note("look at who is silent", milliseconds(timed(() => tick(state, TIMEOUT_MS))));
   const restart = timed(() => restarted(state));
   note("state from what is stored, after a restart", milliseconds(restart));
   const all = timed(() => {
@@ -68,10 +68,10 @@ function noteEvenness(state: ClusterState, note: Note): void {
 function noteFailure(state: ClusterState, workers: number, note: Note): void {
   const laterMs = 2 * TIMEOUT_MS + 1;
   for (let worker = 1; worker < workers; worker++) beat(state, worker, laterMs - 1);
-  state.passedMs = laterMs - 1;
+  state.lastTickMs = laterMs - 1;
   let decided = 0;
   const failing = timed(() => {
-    pass(state, laterMs);
+    tick(state, laterMs);
     decided = decide(state, laterMs).assignments.length;
   });
   note("a worker is found down: its partitions planned anew", milliseconds(failing));

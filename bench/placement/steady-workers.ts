@@ -3,7 +3,7 @@
 import type { Heartbeat, LeadReport, ReplicaReport } from "../../src/api/heartbeat.ts";
 import type { ClusterState } from "../../src/controller/cluster-state.ts";
 import { apply, type Decisions, plan } from "../../src/controller/plan.ts";
-import { heard } from "../../src/controller/receive-heartbeat.ts";
+import { receiveHeartbeat } from "../../src/controller/receive-heartbeat.ts";
 
 /** One heartbeat and the plan that follows it; it reports these replicas, if any are given. */
 export function beat(
@@ -25,7 +25,7 @@ export function beat(
     copies: copies ?? [],
     complete: copies !== undefined,
   };
-  const { refused } = heard(state, heartbeat, nowMs);
+  const { refused } = receiveHeartbeat(state, heartbeat, nowMs);
   if (refused !== undefined) throw new Error(refused.message);
   decide(state, nowMs);
 }

@@ -54,13 +54,13 @@ export type Liveness = "unheard" | "up" | "down";
 export interface Worker {
   record: WorkerRecord;
   liveness: Liveness;
-  lastHeardMs: number;
+  lastHeartbeatMs: number;
   /** The random ID of its process, from the last heartbeat. Undefined before the first one. */
   instance: string | undefined;
   /** Earlier instances. Heartbeats from them are most likely delayed. */
   formerInstances: readonly string[];
   /** The former instance that sent a heartbeat after the last one from `instance`, if any. */
-  formerHeard: string | undefined;
+  formerSender: string | undefined;
   /** Whether it reported that it is about to stop. */
   stopping: boolean;
   /** The latest map version that it reported having. */
@@ -78,7 +78,7 @@ export interface Worker {
 }
 
 /** A worker's report on one of its replicas. */
-export interface HeardCopy {
+export interface WorkerReport {
   readonly slot: number;
   readonly report: ReplicaReport;
 }
@@ -94,7 +94,7 @@ export interface Partition {
   /** The stored assignment. Undefined before the first placement. */
   assignment: Assignment | undefined;
   /** The latest report from each worker that the assignment names. */
-  copies: readonly HeardCopy[];
+  copies: readonly WorkerReport[];
   /** The assigned primary's report for exactly this generation. Undefined if it is not leading. */
   lead: LeadReport | undefined;
   /** Whether the controller has seen a leader in this generation. */
@@ -109,15 +109,15 @@ export interface Partition {
   /** The IDs of the workers that the last leader reported as synced. */
   lastSynced: readonly string[];
   /** Whether a `lost` event was emitted for it. */
-  toldLost: boolean;
+  lossReported: boolean;
   /** The epoch in which it was last bootstrapped, or 0 if the controller does not know. */
-  foundedIn: number;
+  bootstrapEpoch: number;
   /** How many possible losses each worker has reported, by slot. */
   readonly possibleLosses: Map<number, number>;
 }
 
 /** The kinds of work that `movesAtOnce` limits; see PlanSettings. */
-export type Bounded = "repair" | "rebalance" | "handover";
+export type MoveKind = "repair" | "rebalance" | "handover";
 
 export interface ClusterState {
   readonly identity: ClusterIdentity;
@@ -126,9 +126,9 @@ export interface ClusterState {
   /** The latest time passed to any call. */
   nowMs: number;
   /** When `tick` was last called. */
-  passedMs: number;
+  lastTickMs: number;
   /** When the first worker contacted this controller process, and when the latest one joined. */
-  firstHeardMs: number | undefined;
+  firstHeartbeatMs: number | undefined;
   lastJoinedMs: number;
   /** The version of the latest stored map. It rises with each plan that changes an assignment. */
   mapVersion: number;
@@ -151,9 +151,9 @@ export interface ClusterState {
   /** The partitions to reevaluate, because an input of a rule has changed. */
   readonly dirty: Set<number>;
   /** The partitions waiting for move budget, each with the target slot of its repair. */
-  readonly waiting: Readonly<Record<Bounded, Map<number, number | undefined>>>;
+  readonly waiting: Readonly<Record<MoveKind, Map<number, number | undefined>>>;
   /** Whether budget may have been freed since the waiting partitions were last checked. */
-  roomFreed: boolean;
+  budgetFreed: boolean;
   /** Partitions without an assignment. */
   readonly unplaced: Set<number>;
   /** Partitions with learners. */
@@ -175,7 +175,7 @@ export interface ClusterState {
 }
 
 /** How many votes an election needs so that every acknowledged write is held by some voter. */
-export function promisesOf(members: number, writeQuorum: number): number {
+export function votesNeeded(members: number, writeQuorum: number): number {
   return members - writeQuorum + 1;
 }
 

@@ -27,18 +27,18 @@ import { createCluster } from "./create-cluster.ts";
 import { type ClusterEvent, EventLog } from "./events.ts";
 import { assignmentsSince, hasSuccessors } from "./heartbeat-answer.ts";
 import {
-  beginsHashTags,
   type ClusterSettings,
   checkSettings,
+  enablesHashTags,
   identityOfFirst,
   identityOfSettings,
 } from "./identity.ts";
-import { pass } from "./pass.ts";
 import { apply, isEmpty, plan } from "./plan.ts";
-import { heard, setDraining } from "./receive-heartbeat.ts";
+import { receiveHeartbeat, setDraining } from "./receive-heartbeat.ts";
 import { decisionRecords, fromRecords, identityRecord, type StoredCluster } from "./records.ts";
 import { Refusals, refused, stopping, storageFailed, unknownWorker } from "./refusals.ts";
 import { Rounds } from "./rounds.ts";
+import { tick } from "./tick.ts";
 
 /** A former member that is down for longer than this is forgotten, and comes back empty. */
 const RETAIN_MS = 3_600_000;
@@ -114,10 +114,10 @@ export class Controller implements ControllerPort {
     } else {
       const own = identityOfSettings(settings, random);
       if (own !== undefined) {
-        this.#found(own);
+        this.#bootstrap(own);
       }
     }
-    this.#cancelTimer = clock.every(settings.checkIntervalMs, () => this.#look());
+    this.#cancelTimer = clock.every(settings.checkIntervalMs, () => this.#check());
   }
 
   stop(): void {
@@ -168,7 +168,7 @@ export class Controller implements ControllerPort {
    */
   async heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer> {
     try {
-      const { state, wantsAll } = this.#hear(heartbeat);
+      const { state, wantsAll } = this.#receive(heartbeat);
       await this.#rounds.next();
       this.#count("taken");
       this.refusals.forget(heartbeat.id, heartbeat.address);
@@ -202,12 +202,12 @@ export class Controller implements ControllerPort {
     await this.#rounds.next();
   }
 
-  #hear(heartbeat: Heartbeat): { state: ClusterState; wantsAll: boolean } {
+  #receive(heartbeat: Heartbeat): { state: ClusterState; wantsAll: boolean } {
     if (this.#stopped) {
       throw stopping();
     }
     const state = this.#stateFor(heartbeat);
-    const answer = heard(state, heartbeat, this.nowMs);
+    const answer = receiveHeartbeat(state, heartbeat, this.nowMs);
     if (answer.refused !== undefined) {
       throw refused(answer.refused);
     }
@@ -219,12 +219,12 @@ export class Controller implements ControllerPort {
    */
   #stateFor(heartbeat: Heartbeat): ClusterState {
     const state = this.#state;
-    if (state !== undefined && (state.workers.length > 0 || !beginsHashTags(heartbeat))) {
+    if (state !== undefined && (state.workers.length > 0 || !enablesHashTags(heartbeat))) {
       return state;
     }
     try {
       if (state === undefined) {
-        return this.#found(identityOfFirst(this.settings, heartbeat, this.#parts.random));
+        return this.#bootstrap(identityOfFirst(this.settings, heartbeat, this.#parts.random));
       }
       if (!state.identity.hashTags) {
         const identity = { ...state.identity, hashTags: true } as const;
@@ -241,7 +241,7 @@ export class Controller implements ControllerPort {
   }
 
   /** Bootstraps a cluster. Its ID is stored before any worker can learn it. */
-  #found(identity: ClusterIdentity): ClusterState {
+  #bootstrap(identity: ClusterIdentity): ClusterState {
     this.#commit([identityRecord(identity)]);
     const { name, partitions, replicas, writeQuorum } = identity;
     this.#parts.logger.info("cluster.founded", { name, partitions, replicas, writeQuorum });
@@ -264,9 +264,9 @@ export class Controller implements ControllerPort {
     return createCluster({ identity, settings: planSettings, workers, assignments, nowMs });
   }
 
-  #look(): void {
+  #check(): void {
     if (this.#state !== undefined) {
-      pass(this.#state, this.nowMs);
+      tick(this.#state, this.nowMs);
       this.#rounds.soon();
     }
   }

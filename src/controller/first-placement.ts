@@ -9,14 +9,14 @@ import type { ClusterState } from "./cluster-state.ts";
 export function isTimeToPlace(state: ClusterState): boolean {
   const { identity, nowMs, settings, workers } = state;
   const { expected } = settings;
-  if (state.firstHeardMs === undefined || workers.some((one) => one.liveness === "unheard")) {
+  if (state.firstHeartbeatMs === undefined || workers.some((one) => one.liveness === "unheard")) {
     return false;
   }
   const up = workers.filter((one) => one.liveness === "up" && !one.record.draining);
   if (up.length < identity.writeQuorum) {
     return false;
   }
-  if (nowMs - state.firstHeardMs >= settings.heartbeatTimeoutMs) {
+  if (nowMs - state.firstHeartbeatMs >= settings.heartbeatTimeoutMs) {
     return true;
   }
   const addresses = new Set(up.map((one) => one.record.address));

@@ -26,21 +26,21 @@ export class ClusterSettingError extends Error {
 }
 
 /** Throws a ClusterSettingError that names the first setting that differs from the stored value. */
-export function checkSettings(stored: ClusterIdentity, asked: ClusterSettings): void {
-  refuseOther("CLUSTER", stored.name, asked.cluster);
-  refuseOther("PARTITIONS", stored.partitions, asked.partitions);
-  refuseOther("REPLICAS", stored.replicas, asked.replicas);
-  refuseOther("WRITE_QUORUM", stored.writeQuorum, asked.writeQuorum);
+export function checkSettings(stored: ClusterIdentity, configured: ClusterSettings): void {
+  refuseOther("CLUSTER", stored.name, configured.cluster);
+  refuseOther("PARTITIONS", stored.partitions, configured.partitions);
+  refuseOther("REPLICAS", stored.replicas, configured.replicas);
+  refuseOther("WRITE_QUORUM", stored.writeQuorum, configured.writeQuorum);
 }
 
 type Value = string | number;
 
-function refuseOther(name: string, stored: Value, asked: Value | undefined): void {
-  if (asked === undefined || asked === stored) {
+function refuseOther(name: string, stored: Value, configured: Value | undefined): void {
+  if (configured === undefined || configured === stored) {
     return;
   }
   throw new ClusterSettingError(
-    `${name}="${asked}" is not allowed: this cluster was created with ${stored}, which ` +
+    `${name}="${configured}" is not allowed: this cluster was created with ${stored}, which ` +
       `can't be changed; set ${name} to ` +
       `${stored}${name === "CLUSTER" ? "" : ", or leave it unset"} (another value needs a new ` +
       "cluster with new directories).",
@@ -49,10 +49,10 @@ function refuseOther(name: string, stored: Value, asked: Value | undefined): voi
 
 /** Returns undefined if a parameter is unset, so that the first worker has to supply it. */
 export function identityOfSettings(
-  asked: ClusterSettings,
+  configured: ClusterSettings,
   random: Random,
 ): ClusterIdentity | undefined {
-  const { cluster: name, partitions, replicas, writeQuorum } = asked;
+  const { cluster: name, partitions, replicas, writeQuorum } = configured;
   if (partitions === undefined || replicas === undefined || writeQuorum === undefined) {
     return undefined;
   }
@@ -64,14 +64,14 @@ export function identityOfSettings(
  * belongs to another cluster, and `invalid_request` if the settings conflict.
  */
 export function identityOfFirst(
-  asked: ClusterSettings,
+  configured: ClusterSettings,
   heartbeat: Heartbeat,
   random: Random,
 ): ClusterIdentity {
-  refuseForeign(heartbeat, asked.cluster);
-  const partitions = asked.partitions ?? heartbeat.settings.partitions;
-  const replicas = asked.replicas ?? heartbeat.settings.replicas;
-  const writeQuorum = asked.writeQuorum ?? heartbeat.settings.writeQuorum;
+  refuseForeign(heartbeat, configured.cluster);
+  const partitions = configured.partitions ?? heartbeat.settings.partitions;
+  const replicas = configured.replicas ?? heartbeat.settings.replicas;
+  const writeQuorum = configured.writeQuorum ?? heartbeat.settings.writeQuorum;
   if (writeQuorum > replicas) {
     throw refusal(
       "invalid_request",
@@ -81,13 +81,13 @@ export function identityOfFirst(
     );
   }
   return {
-    ...{ id: randomId(random), name: asked.cluster, partitions, replicas, writeQuorum },
-    ...(beginsHashTags(heartbeat) && { hashTags: true }),
+    ...{ id: randomId(random), name: configured.cluster, partitions, replicas, writeQuorum },
+    ...(enablesHashTags(heartbeat) && { hashTags: true }),
   };
 }
 
 /** Whether this worker, as a cluster's first, permanently enables hash tags in keys. */
-export function beginsHashTags({ build = 1 }: Heartbeat): boolean {
+export function enablesHashTags({ build = 1 }: Heartbeat): boolean {
   return build >= WORKER_BUILD;
 }
 
@@ -95,8 +95,8 @@ export function beginsHashTags({ build = 1 }: Heartbeat): boolean {
  * Whether the worker is safe in a cluster with hash tags. A worker without an instance is not
  * kvnode but a program that uses the compatibility heartbeat, and it routes no keys.
  */
-export function knowsHashTags(heartbeat: Heartbeat): boolean {
-  return beginsHashTags(heartbeat) || heartbeat.instance === "";
+export function supportsHashTags(heartbeat: Heartbeat): boolean {
+  return enablesHashTags(heartbeat) || heartbeat.instance === "";
 }
 
 function refuseForeign({ id, cluster, clusterId }: Heartbeat, name: string): void {

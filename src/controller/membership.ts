@@ -3,14 +3,14 @@
  * primary reports it synced, and replaces an unwanted member. The member count never decreases.
  */
 import { type Copy, replicasOf } from "../api/assignment.ts";
-import { appoint, isWorthKeeping, revise, type Step } from "./step.ts";
+import { isWorthKeeping, nextGeneration, revise, type Step } from "./step.ts";
 import {
-  canPromise,
+  hasData,
+  hasEnoughVotes,
   inIdealOrder,
   isFit,
   isSynced,
   nextEarlier,
-  remembers,
   type View,
   workerOf,
 } from "./view.ts";
@@ -58,8 +58,8 @@ export function promote(view: View): Step | undefined {
   const learners = assignment.learners.filter((copy) => !joined.includes(copy));
   const instead = left.length === 0 ? "" : ` , replacing ${left.map((one) => one.worker).join()}`;
   return {
-    assignment: appoint(view, { members, learners, primary: primary.worker }),
-    fact: {
+    assignment: nextGeneration(view, { members, learners, primary: primary.worker }),
+    change: {
       type: "replaced",
       worker: joined.map((copy) => copy.worker).join(),
       partition: assignment.partition,
@@ -95,8 +95,8 @@ export function addLearner(view: View): Step | undefined {
       learners: [...assignment.learners, learner],
       retained: assignment.retained.filter((copy) => copy.worker !== id),
     }),
-    fact: { type: "learning", worker: id, partition: assignment.partition },
-    bounded: repair ? "repair" : "rebalance",
+    change: { type: "learning", worker: id, partition: assignment.partition },
+    moveKind: repair ? "repair" : "rebalance",
     into: slot,
   };
 }
@@ -166,6 +166,6 @@ function canServe(view: View, members: readonly Copy[]): boolean {
   const synced = members.filter((copy) => isSynced(view, copy));
   return (
     synced.length >= view.state.identity.writeQuorum &&
-    canPromise(view, sets, (copy) => remembers(view, copy))
+    hasEnoughVotes(view, sets, (copy) => hasData(view, copy))
   );
 }

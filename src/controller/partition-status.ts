@@ -3,8 +3,8 @@ import { type Assignment, type Copy, isFirst } from "../api/assignment.ts";
 import type { MemberView, PartitionState, PartitionView, WorkerView } from "../api/status.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import { nameOf } from "./cluster-state.ts";
-import { canTakeOver, missingForElection } from "./primaries.ts";
-import { isSynced, remembers, saysBlank, type View, viewOf, workerOf } from "./view.ts";
+import { canElect, missingForElection } from "./primaries.ts";
+import { hasData, isSynced, reportsEmpty, type View, viewOf, workerOf } from "./view.ts";
 
 export function partitionStatus(state: ClusterState, partition: Partition): PartitionView {
   const { assignment } = partition;
@@ -31,13 +31,13 @@ export function partitionStatus(state: ClusterState, partition: Partition): Part
 export function workerStatus(state: ClusterState, worker: Worker, nowMs: number): WorkerView {
   const { id, address, slot, draining } = worker.record;
   const alive = draining ? "draining" : "up";
-  const heardMs = worker.instance === undefined ? undefined : worker.lastHeardMs;
+  const heartbeatMs = worker.instance === undefined ? undefined : worker.lastHeartbeatMs;
   return {
     id,
     address,
     slot,
     status: worker.liveness === "down" ? "down" : alive,
-    heartbeatAgeMs: heardMs === undefined ? null : Math.max(state.nowMs, nowMs) - heardMs,
+    heartbeatAgeMs: heartbeatMs === undefined ? null : Math.max(state.nowMs, nowMs) - heartbeatMs,
     partitions: worker.memberships,
     primaries: worker.primaries,
   };
@@ -72,31 +72,31 @@ function conditionOf(view: View): PartitionState {
     return "catching up";
   }
   const member = (slot: number) => assignment.members.some((copy) => copy.slot === slot);
-  const settled = assignment.learners.length === 0 && assignment.earlier.length === 0;
-  return settled && ideal.every(member) ? "ok" : "moving";
+  const stable = assignment.learners.length === 0 && assignment.earlier.length === 0;
+  return stable && ideal.every(member) ? "ok" : "moving";
 }
 
 /** Whether no primary can be elected, and no outstanding report could change that. */
 function isLost(view: View): boolean {
   const { assignment, partition } = view;
-  const founding = isFirst(assignment) && !partition.led;
-  if (founding && workerOf(view, primaryCopy(assignment)).liveness !== "down") {
+  const bootstrapping = isFirst(assignment) && !partition.led;
+  if (bootstrapping && workerOf(view, primaryCopy(assignment)).liveness !== "down") {
     return false;
   }
   const unknown = assignment.members.some((copy) => {
     const { liveness, reported } = workerOf(view, copy);
     return liveness === "unheard" || (liveness === "up" && !reported);
   });
-  return !unknown && !canTakeOver(view);
+  return !unknown && !canElect(view);
 }
 
 function missingOf(view: View): string[] {
   const { assignment, partition } = view;
-  const founding = isFirst(assignment) && !partition.led;
+  const bootstrapping = isFirst(assignment) && !partition.led;
   const copies = [assignment, ...assignment.earlier].flatMap((one) => one.members);
   const missing = copies.filter((copy) => {
     const { liveness } = workerOf(view, copy);
-    return liveness === "down" || (!founding && saysBlank(view, copy));
+    return liveness === "down" || (!bootstrapping && reportsEmpty(view, copy));
   });
   return [...new Set(missing.map((copy) => copy.worker))];
 }
@@ -151,7 +151,7 @@ function memberState(view: View, copy: Copy): MemberView["state"] {
   if (isSynced(view, copy)) {
     return "synced";
   }
-  return view.lead !== undefined || remembers(view, copy) ? "catching up" : "unknown";
+  return view.lead !== undefined || hasData(view, copy) ? "catching up" : "unknown";
 }
 
 function primaryCopy(assignment: Assignment): Copy {

@@ -28,36 +28,39 @@ const NAMED_MAX = 8;
 
 /** Returns the events in order, merging changes that have the same type, worker and detail. */
 export function eventsOf(clusterChanges: readonly ClusterChange[]): PlanEvent[] {
-  const groups = new Map<string, { readonly fact: ClusterChange; readonly partitions: number[] }>();
-  for (const fact of clusterChanges) {
-    const name = `${fact.type} ${fact.worker ?? ""} ${fact.detail ?? ""}`;
-    const group = groups.get(name) ?? { fact, partitions: [] };
+  const groups = new Map<
+    string,
+    { readonly change: ClusterChange; readonly partitions: number[] }
+  >();
+  for (const change of clusterChanges) {
+    const name = `${change.type} ${change.worker ?? ""} ${change.detail ?? ""}`;
+    const group = groups.get(name) ?? { change, partitions: [] };
     groups.set(name, group);
-    if (fact.partition !== undefined) {
-      group.partitions.push(fact.partition);
+    if (change.partition !== undefined) {
+      group.partitions.push(change.partition);
     }
   }
-  return [...groups.values()].map(({ fact, partitions }) => toEvent(fact, partitions));
+  return [...groups.values()].map(({ change, partitions }) => toEvent(change, partitions));
 }
 
-function toEvent(fact: ClusterChange, partitions: readonly number[]): PlanEvent {
+function toEvent(change: ClusterChange, partitions: readonly number[]): PlanEvent {
   const [only, ...others] = partitions;
   return {
-    type: fact.type,
-    message: sentence(fact, partitions),
-    ...(fact.worker === undefined ? {} : { worker: fact.worker }),
+    type: change.type,
+    message: messageOf(change, partitions),
+    ...(change.worker === undefined ? {} : { worker: change.worker }),
     ...(only === undefined || others.length > 0 ? {} : { partition: only }),
   };
 }
 
-function sentence(fact: ClusterChange, partitions: readonly number[]): string {
-  const worker = fact.worker ?? "";
+function messageOf(change: ClusterChange, partitions: readonly number[]): string {
+  const worker = change.worker ?? "";
   const which = named(partitions);
-  switch (fact.type) {
+  switch (change.type) {
     case "worker_joined":
-      return `${worker} joined at ${fact.detail}.`;
+      return `${worker} joined at ${change.detail}.`;
     case "worker_moved":
-      return `${worker} moved to ${fact.detail}.`;
+      return `${worker} moved to ${change.detail}.`;
     case "worker_restarted":
       return `${worker} was restarted.`;
     case "worker_stopping":
@@ -71,19 +74,19 @@ function sentence(fact: ClusterChange, partitions: readonly number[]): string {
     case "worker_undrained":
       return `${worker} is no longer being drained and can be assigned partitions.`;
     case "placed":
-      return `Placed: ${fact.detail}.`;
+      return `Placed: ${change.detail}.`;
     case "takeover":
-      return `${worker} will replace ${fact.detail} as the primary of ${which}.`;
+      return `${worker} will replace ${change.detail} as the primary of ${which}.`;
     case "handover":
-      return `${fact.detail} will hand ${which} over to ${worker}.`;
+      return `${change.detail} will hand ${which} over to ${worker}.`;
     case "opened":
       return `${worker} is now the primary of ${which}.`;
     case "learning":
       return `${worker} is catching up on ${which}.`;
     case "replaced":
-      return `${worker} caught up on ${which} and is now a member${fact.detail}.`;
+      return `${worker} caught up on ${which} and is now a member${change.detail}.`;
     case "lost":
-      return `${capital(which)} can't be served: bring ${fact.detail} back with their data.`;
+      return `${capital(which)} can't be served: bring ${change.detail} back with their data.`;
     case "began_anew":
       return `${capital(which)} restarted empty on ${worker}: every member had lost its data.`;
     case "possible_loss":

@@ -5,15 +5,15 @@
 
 import type { Assignment } from "../api/assignment.ts";
 import { anyOf } from "../base/words.ts";
-import type { Bounded, ClusterState, Partition, WorkerRecord } from "./cluster-state.ts";
+import type { ClusterState, MoveKind, Partition, WorkerRecord } from "./cluster-state.ts";
 import { setAssignment } from "./create-cluster.ts";
 import { firstAssignment, isTimeToPlace } from "./first-placement.ts";
-import { avoidedUntilMs } from "./patience.ts";
+import { MoveBudget } from "./move-budget.ts";
 import { type ClusterChange, eventsOf, type PlanEvent } from "./plan-events.ts";
 import { missingForElection } from "./primaries.ts";
-import { Room } from "./room.ts";
 import type { Step } from "./step.ts";
 import { nextStep } from "./steps.ts";
+import { avoidedUntilMs } from "./timeouts.ts";
 import { viewOf } from "./view.ts";
 
 /** Must be stored atomically before they are published, and then passed to `apply`. */
@@ -32,10 +32,10 @@ export interface Decisions {
   /** For `apply`: the partitions that were newly found unable to elect a primary. */
   readonly lost: readonly number[];
   /** For `apply`: how many of the state's `clusterChanges` the events cover. */
-  readonly told: number;
+  readonly reportedChanges: number;
 }
 
-const KINDS: readonly Bounded[] = ["repair", "rebalance", "handover"];
+const KINDS: readonly MoveKind[] = ["repair", "rebalance", "handover"];
 
 /**
  * Decides what is due now, at almost no cost if nothing has changed. It does not modify decided
@@ -58,33 +58,33 @@ export function plan(state: ClusterState, nowMs: number): Decisions {
     unqueue(state, number);
     if (verdict === "lost") {
       lost.push(number);
-    } else if (verdict?.bounded !== undefined) {
-      state.waiting[verdict.bounded].set(number, verdict.into);
+    } else if (verdict?.moveKind !== undefined) {
+      state.waiting[verdict.moveKind].set(number, verdict.into);
       queued = true;
     } else if (verdict !== undefined) {
       steps.set(number, verdict);
     }
   }
-  if (queued || state.roomFreed) {
-    useRoom(state, steps);
+  if (queued || state.budgetFreed) {
+    useBudget(state, steps);
   }
-  const untold = lost.filter((number) => state.partitions[number]?.toldLost === false);
+  const unreported = lost.filter((number) => state.partitions[number]?.lossReported === false);
   const made = [...steps.values()];
   return decisionsOf(state, {
     considered,
     steps: made,
-    lost: untold,
+    lost: unreported,
     clusterChanges: [
       ...clusterChanges,
-      ...made.flatMap((step) => step.fact ?? []),
-      ...untold.map((number) => lossOf(state, number)),
+      ...made.flatMap((step) => step.change ?? []),
+      ...unreported.map((number) => lossOf(state, number)),
     ],
   });
 }
 
 function nothing({ mapVersion }: ClusterState): Decisions {
   const none = { assignments: [], workers: [], events: [], steps: [], lost: [] };
-  return { ...none, mapVersion, considered: new Set(), told: 0 };
+  return { ...none, mapVersion, considered: new Set(), reportedChanges: 0 };
 }
 
 /** Whether there is nothing to store or publish. `apply` must be called anyway. */
@@ -97,8 +97,8 @@ export function isEmpty(decisions: Decisions): boolean {
 export function apply(state: ClusterState, decisions: Decisions, nowMs: number): void {
   state.nowMs = Math.max(state.nowMs, nowMs);
   state.mapVersion = decisions.mapVersion;
-  state.clusterChanges.splice(0, decisions.told);
-  state.roomFreed = false;
+  state.clusterChanges.splice(0, decisions.reportedChanges);
+  state.budgetFreed = false;
   for (const number of decisions.considered) {
     state.dirty.delete(number);
   }
@@ -106,7 +106,7 @@ export function apply(state: ClusterState, decisions: Decisions, nowMs: number):
     applyStep(state, step);
   }
   for (const number of decisions.lost) {
-    (state.partitions[number] as Partition).toldLost = true;
+    (state.partitions[number] as Partition).lossReported = true;
   }
   for (const record of decisions.workers) {
     if (state.workers[record.slot]?.record === record) {
@@ -129,12 +129,12 @@ function applyStep(state: ClusterState, step: Step): void {
   const newGeneration = partition.assignment?.generation !== assignment.generation;
   setAssignment(state, assignment);
   unqueue(state, number);
-  if (step.bounded === "handover") {
+  if (step.moveKind === "handover") {
     state.handingOver.add(number);
   } else if (newGeneration && state.handingOver.delete(number)) {
-    state.roomFreed = true;
+    state.budgetFreed = true;
   }
-  state.roomFreed ||= assignment.learners.length < learners;
+  state.budgetFreed ||= assignment.learners.length < learners;
   state.dirty.add(number);
 }
 
@@ -173,22 +173,22 @@ function place(
   clusterChanges.push({ type: "placed", detail: `${steps.size} partitions on ${workers} workers` });
 }
 
-function useRoom(state: ClusterState, steps: Map<number, Step>): void {
+function useBudget(state: ClusterState, steps: Map<number, Step>): void {
   if (KINDS.every((kind) => state.waiting[kind].size === 0)) {
     return;
   }
-  const room = new Room(state);
+  const budget = new MoveBudget(state);
   for (const kind of KINDS) {
     for (const [number, into] of state.waiting[kind]) {
-      if (!room.has(kind, into)) {
+      if (!budget.has(kind, into)) {
         if (kind === "repair") {
           continue;
         }
         break;
       }
       const verdict = nextStep(state, state.partitions[number] as Partition);
-      if (verdict !== "lost" && verdict?.bounded === kind && room.has(kind, verdict.into)) {
-        room.take(verdict);
+      if (verdict !== "lost" && verdict?.moveKind === kind && budget.has(kind, verdict.into)) {
+        budget.take(verdict);
         steps.set(number, verdict);
       }
     }
@@ -229,6 +229,6 @@ function decisionsOf(
     steps: made.steps,
     considered: made.considered,
     lost: made.lost,
-    told: state.clusterChanges.length,
+    reportedChanges: state.clusterChanges.length,
   };
 }

@@ -2,17 +2,17 @@
 
 import { type Copy, isFirst } from "../api/assignment.ts";
 import type { Want } from "../base/words.ts";
-import { isOverdue } from "./patience.ts";
-import { appoint, type Step } from "./step.ts";
+import { nextGeneration, type Step } from "./step.ts";
+import { isOverdue } from "./timeouts.ts";
 import {
-  canPromise,
+  hasData,
+  hasEnoughVotes,
   inIdealOrder,
   isFit,
   isSynced,
-  missingPromises,
+  missingVotes,
   nextEarlier,
-  remembers,
-  saysBlank,
+  reportsEmpty,
   type View,
   workerOf,
 } from "./view.ts";
@@ -36,12 +36,12 @@ export function replacePrimary(view: View): Step | "lost" | undefined {
   const successor = successorOf(view, trouble);
   if (successor === undefined || !isWorthwhile(view, trouble)) {
     const leads = trouble === "starved" || trouble === "leaving";
-    return leads || isBeingFounded(view) || canTakeOver(view) ? undefined : "lost";
+    return leads || isBootstrapping(view) || canElect(view) ? undefined : "lost";
   }
   const { assignment, primary } = view;
   return {
-    assignment: appoint(view, { primary: successor.worker }),
-    fact: {
+    assignment: nextGeneration(view, { primary: successor.worker }),
+    change: {
       type: trouble === "leaving" ? "handover" : "takeover",
       worker: successor.worker,
       partition: assignment.partition,
@@ -52,7 +52,7 @@ export function replacePrimary(view: View): Step | "lost" | undefined {
 }
 
 /** Hands the partition over to its ideal primary, once no membership change is in progress. */
-export function giveBack(view: View): Step | undefined {
+export function restoreIdealPrimary(view: View): Step | undefined {
   const { assignment, lead, primary, ideal } = view;
   if (lead?.open !== true || assignment.earlier.length > 0 || assignment.learners.length > 0) {
     return undefined;
@@ -63,29 +63,29 @@ export function giveBack(view: View): Step | undefined {
   const wanted = primary.record.draining
     ? fit[0]
     : fit.find((copy) => copy.slot === ideal[0] && copy.slot !== primary.record.slot);
-  if (wanted === undefined || !canTakeOver(view)) {
+  if (wanted === undefined || !canElect(view)) {
     return undefined;
   }
   return {
-    assignment: appoint(view, { primary: wanted.worker }),
-    fact: {
+    assignment: nextGeneration(view, { primary: wanted.worker }),
+    change: {
       type: "handover",
       worker: wanted.worker,
       partition: assignment.partition,
       detail: assignment.primary,
     },
-    bounded: "handover",
+    moveKind: "handover",
   };
 }
 
 /** Whether enough members are up and have their data for an election to succeed. */
-export function canTakeOver(view: View): boolean {
-  return canPromise(view, setsOf(view), (copy) => remembers(view, copy));
+export function canElect(view: View): boolean {
+  return hasEnoughVotes(view, setsOf(view), (copy) => hasData(view, copy));
 }
 
 /** The workers that must come back before an election can succeed. */
 export function missingForElection(view: View): Want {
-  return missingPromises(view, setsOf(view), (copy) => remembers(view, copy));
+  return missingVotes(view, setsOf(view), (copy) => hasData(view, copy));
 }
 
 function setsOf(view: View): (readonly Copy[])[] {
@@ -99,8 +99,8 @@ function troubleOf(view: View): Trouble | undefined {
   }
   const own = assignment.members.find((copy) => copy.worker === assignment.primary);
   // A bootstrapping primary starts empty, and its followers may report before it does.
-  const remembered = partition.led || !isFirst(assignment);
-  if (own !== undefined && lead === undefined && remembered && saysBlank(view, own)) {
+  const hadData = partition.led || !isFirst(assignment);
+  if (own !== undefined && lead === undefined && hadData && reportsEmpty(view, own)) {
     return "forgot";
   }
   if (isOverdue(state, partition)) {
@@ -116,7 +116,7 @@ function troubleOf(view: View): Trouble | undefined {
 function successorOf(view: View, trouble: Trouble): Copy | undefined {
   const { assignment, partition } = view;
   const others = inIdealOrder(view, assignment.members).filter((copy) => {
-    return copy.worker !== assignment.primary && remembers(view, copy);
+    return copy.worker !== assignment.primary && hasData(view, copy);
   });
   if (trouble === "leaving") {
     return others.find((copy) => isFit(view, copy) && isSynced(view, copy));
@@ -132,19 +132,19 @@ function successorOf(view: View, trouble: Trouble): Copy | undefined {
 /** Whether another primary could do better than the assigned one. */
 function isWorthwhile(view: View, trouble: Trouble): boolean {
   const { assignment, state } = view;
-  const others = (copy: Copy) => copy.worker !== assignment.primary && remembers(view, copy);
+  const others = (copy: Copy) => copy.worker !== assignment.primary && hasData(view, copy);
   if (trouble === "starved") {
     const reachable = assignment.members.filter(others).length;
-    return reachable >= state.identity.writeQuorum && canPromise(view, setsOf(view), others);
+    return reachable >= state.identity.writeQuorum && hasEnoughVotes(view, setsOf(view), others);
   }
   if (trouble === "idle") {
     const living = assignment.members.filter((copy) => workerOf(view, copy).liveness === "up");
-    return living.length >= state.identity.writeQuorum && canTakeOver(view);
+    return living.length >= state.identity.writeQuorum && canElect(view);
   }
-  return canTakeOver(view);
+  return canElect(view);
 }
 
 /** Whether the first primary is up but has not led yet, so that there is no data to lose. */
-function isBeingFounded({ assignment, partition, primary }: View): boolean {
+function isBootstrapping({ assignment, partition, primary }: View): boolean {
   return isFirst(assignment) && !partition.led && primary.liveness === "up";
 }

@@ -13,7 +13,7 @@ import {
 } from "../api/heartbeat.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import { addWorker, setPresence } from "./create-cluster.ts";
-import { knowsHashTags } from "./identity.ts";
+import { supportsHashTags } from "./identity.ts";
 
 export type RefusalCode =
   | "other_protocol"
@@ -31,7 +31,7 @@ export interface Refusal {
   readonly message: string;
 }
 
-export type Heard =
+export type HeartbeatResult =
   | { readonly refused: Refusal }
   | { readonly refused: undefined; readonly wantsAll: boolean };
 
@@ -40,16 +40,20 @@ const REPORT_ALL_MS = 60_000;
 const FORMER_INSTANCES_MAX = 16;
 
 /** Processes a well-formed heartbeat. Call `plan` afterward. */
-export function heard(state: ClusterState, heartbeat: Heartbeat, nowMs: number): Heard {
+export function receiveHeartbeat(
+  state: ClusterState,
+  heartbeat: Heartbeat,
+  nowMs: number,
+): HeartbeatResult {
   state.nowMs = Math.max(state.nowMs, nowMs);
   const refused = refusalOf(state, heartbeat);
   if (refused !== undefined) {
     return { refused };
   }
   const worker = state.byId.get(heartbeat.id) ?? join(state, heartbeat);
-  meet(state, worker, heartbeat);
-  worker.lastHeardMs = state.nowMs;
-  worker.formerHeard = undefined;
+  updateWorker(state, worker, heartbeat);
+  worker.lastHeartbeatMs = state.nowMs;
+  worker.formerSender = undefined;
   worker.mapVersion = heartbeat.mapVersion;
   if (worker.stopping !== heartbeat.stopping) {
     worker.stopping = heartbeat.stopping;
@@ -68,7 +72,7 @@ export function heard(state: ClusterState, heartbeat: Heartbeat, nowMs: number):
     forgetUnnamed(state, worker, heartbeat.copies);
   }
   for (const report of heartbeat.copies) {
-    hearCopy(state, worker, report);
+    receiveReport(state, worker, report);
   }
   const old = state.nowMs - worker.reportedMs >= REPORT_ALL_MS;
   return { refused: undefined, wantsAll: !worker.reported || old };
@@ -140,7 +144,7 @@ function refusalOf(state: ClusterState, heartbeat: Heartbeat): Refusal | undefin
     }
     return { code: "controller_behind", message };
   }
-  if (identity.hashTags && !knowsHashTags(heartbeat)) {
+  if (identity.hashTags && !supportsHashTags(heartbeat)) {
     const message =
       `${id} runs an older kvnode than this cluster was created with, and would route keys ` +
       "with braces to the wrong partition; upgrade it to the version that the other workers " +
@@ -184,10 +188,10 @@ function refusedName(state: ClusterState, heartbeat: Heartbeat): Refusal | undef
 function refusedInstance(state: ClusterState, heartbeat: Heartbeat): Refusal | undefined {
   const { id, instance } = heartbeat;
   const worker = state.byId.get(id);
-  if (!worker?.formerInstances.includes(instance) || worker.formerHeard === instance) {
+  if (!worker?.formerInstances.includes(instance) || worker.formerSender === instance) {
     return undefined;
   }
-  worker.formerHeard = instance;
+  worker.formerSender = instance;
   const message = `A newer process is running as ${id}: stop this one, or give it another NODE_ID.`;
   return { code: "superseded", message };
 }
@@ -202,9 +206,9 @@ function join(state: ClusterState, heartbeat: Heartbeat): Worker {
 }
 
 /** Records whether the worker has moved, restarted or come back. */
-function meet(state: ClusterState, worker: Worker, heartbeat: Heartbeat): void {
+function updateWorker(state: ClusterState, worker: Worker, heartbeat: Heartbeat): void {
   const { id, address, instance } = heartbeat;
-  state.firstHeardMs ??= state.nowMs;
+  state.firstHeartbeatMs ??= state.nowMs;
   if (worker.record.address !== address) {
     setRecord(state, worker, { address });
     state.clusterChanges.push({ type: "worker_moved", worker: id, detail: address });
@@ -255,7 +259,7 @@ function forgetUnnamed(state: ClusterState, worker: Worker, named: readonly Repl
   }
 }
 
-function hearCopy(state: ClusterState, worker: Worker, report: ReplicaReport): void {
+function receiveReport(state: ClusterState, worker: Worker, report: ReplicaReport): void {
   const partition = state.partitions[report.partition];
   if (partition !== undefined && worker.partitions.has(report.partition)) {
     setReport(state, partition, worker, report);
@@ -290,12 +294,12 @@ function leadOf(assignment: Assignment, report: ReplicaReport | undefined): Lead
     : undefined;
 }
 
-function setLead(state: ClusterState, partition: Partition, heardLead: LeadReport | undefined) {
+function setLead(state: ClusterState, partition: Partition, reportedLead: LeadReport | undefined) {
   const before = partition.lead;
   // An epoch that is open stays open, so a report to the contrary is outdated.
-  const open = heardLead?.open || (before?.open && before.epoch === heardLead?.epoch);
-  const lead = heardLead === undefined ? undefined : { ...heardLead, open: open === true };
-  if (essenceOf(before) !== essenceOf(lead)) {
+  const open = reportedLead?.open || (before?.open && before.epoch === reportedLead?.epoch);
+  const lead = reportedLead === undefined ? undefined : { ...reportedLead, open: open === true };
+  if (fingerprintOf(before) !== fingerprintOf(lead)) {
     state.dirty.add(partition.partition);
   }
   partition.lead = lead;
@@ -307,7 +311,7 @@ function setLead(state: ClusterState, partition: Partition, heardLead: LeadRepor
     state.unserved.add(partition.partition);
     return;
   }
-  tellLosses(state, partition, lead);
+  reportLosses(state, partition, lead);
   partition.led = true;
   partition.lastSynced = lead.followers.flatMap((one) => (one.synced ? [one.worker] : []));
   const starved = reachedMembers(partition, lead) < state.identity.writeQuorum;
@@ -322,16 +326,16 @@ function setLead(state: ClusterState, partition: Partition, heardLead: LeadRepor
 }
 
 /** Emits events when a partition continues although acknowledged writes may be lost. */
-function tellLosses(state: ClusterState, partition: Partition, lead: LeadReport): void {
-  const { assignment, foundedIn, possibleLosses, lastSynced } = partition;
+function reportLosses(state: ClusterState, partition: Partition, lead: LeadReport): void {
+  const { assignment, bootstrapEpoch, possibleLosses, lastSynced } = partition;
   const worker = assignment?.primary;
   const slot = assignment?.members.find((copy) => copy.worker === worker)?.slot ?? -1;
-  if (lead.founded && lead.epoch !== foundedIn) {
+  if (lead.founded && lead.epoch !== bootstrapEpoch) {
     // If no follower was ever synced, there was nothing to lose.
-    if (foundedIn > 0 || lastSynced.length > 0) {
+    if (bootstrapEpoch > 0 || lastSynced.length > 0) {
       state.clusterChanges.push({ type: "began_anew", worker, partition: partition.partition });
     }
-    partition.foundedIn = lead.epoch;
+    partition.bootstrapEpoch = lead.epoch;
   }
   if (lead.possibleLosses > (possibleLosses.get(slot) ?? 0)) {
     state.clusterChanges.push({ type: "possible_loss", worker, partition: partition.partition });
@@ -342,10 +346,10 @@ function tellLosses(state: ClusterState, partition: Partition, lead: LeadReport)
 function opened(state: ClusterState, partition: Partition): void {
   const { assignment } = partition;
   if (state.handingOver.delete(partition.partition)) {
-    state.roomFreed = true;
+    state.budgetFreed = true;
   }
-  if (partition.toldLost) {
-    partition.toldLost = false;
+  if (partition.lossReported) {
+    partition.lossReported = false;
     state.clusterChanges.push({ type: "found", partition: partition.partition });
   }
   if (assignment !== undefined && assignment.earlier.length > 0) {
@@ -371,7 +375,7 @@ export function isCopy(
 }
 
 /** The part of a leader's report that decisions depend on: everything except follower lag. */
-function essenceOf(lead: LeadReport | undefined): string {
+function fingerprintOf(lead: LeadReport | undefined): string {
   if (lead === undefined) {
     return "";
   }

@@ -119,12 +119,12 @@ export class ControllerView implements ControllerService {
     const { uptimeMs, settings } = this.#controller;
     const { heartbeatTimeoutMs } = settings;
     if (uptimeMs < heartbeatTimeoutMs) {
-      const heardFor = formatDuration(Math.round(uptimeMs));
+      const elapsed = formatDuration(Math.round(uptimeMs));
       const whole = formatDuration(heartbeatTimeoutMs);
       return {
         ready: false,
         reason:
-          `The controller is still collecting heartbeats after its start (${heardFor} of ` +
+          `The controller is still collecting heartbeats after its start (${elapsed} of ` +
           `${whole}).`,
         error: "recovering",
       };

@@ -1,15 +1,15 @@
 /** One change to a partition's assignment, and helpers for the rules that produce it. */
 import type { Assignment, Copy } from "../api/assignment.ts";
-import type { Bounded } from "./cluster-state.ts";
+import type { MoveKind } from "./cluster-state.ts";
 import type { ClusterChange } from "./plan-events.ts";
 import { nextEarlier, type View, workerOf } from "./view.ts";
 
 export interface Step {
   readonly assignment: Assignment;
   /** The change to report to operators, if any. */
-  readonly fact?: ClusterChange;
+  readonly change?: ClusterChange;
   /** The kind of move budget that the step uses and may have to wait for. */
-  readonly bounded?: Bounded;
+  readonly moveKind?: MoveKind;
   /** The slot of the new learner. */
   readonly into?: number;
   /** The slot of a primary that was up but failed to lead. */
@@ -25,7 +25,7 @@ export function revise(
 }
 
 /** Starts a new generation. Generations that may hold acknowledged writes are kept in `earlier`. */
-export function appoint(
+export function nextGeneration(
   view: View,
   change: Partial<Pick<Assignment, "primary" | "members" | "learners">>,
 ): Assignment {

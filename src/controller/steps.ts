@@ -5,9 +5,9 @@
 import type { Copy } from "../api/assignment.ts";
 import type { ClusterState, Partition } from "./cluster-state.ts";
 import { addLearner, promote, withoutLearners } from "./membership.ts";
-import { isRetainedTooLong } from "./patience.ts";
-import { canTakeOver, giveBack, replacePrimary } from "./primaries.ts";
-import { appoint, isWorthKeeping, revise, type Step } from "./step.ts";
+import { canElect, replacePrimary, restoreIdealPrimary } from "./primaries.ts";
+import { isWorthKeeping, nextGeneration, revise, type Step } from "./step.ts";
+import { isRetainedTooLong } from "./timeouts.ts";
 import { type View, viewOf, workerOf } from "./view.ts";
 
 /**
@@ -20,14 +20,14 @@ export function nextStep(state: ClusterState, partition: Partition): Step | "los
   }
   const view = viewOf(state, partition, assignment);
   return (
-    lookElsewhere(view) ??
+    updateAddresses(view) ??
     replacePrimary(view) ??
-    settle(view) ??
+    dropEarlier(view) ??
     withoutLearners(view) ??
     withoutRetained(view) ??
     promote(view) ??
     addLearner(view) ??
-    giveBack(view)
+    restoreIdealPrimary(view)
   );
 }
 
@@ -35,16 +35,16 @@ export function nextStep(state: ClusterState, partition: Partition): Step | "los
  * If a worker has come back with its data at a new address, starts a generation with the current
  * addresses of all replicas.
  */
-function lookElsewhere(view: View): Step | undefined {
+function updateAddresses(view: View): Step | undefined {
   const { members, learners, retained, earlier } = view.assignment;
   const isThere = (copy: Copy) => copy.address === workerOf(view, copy).record.address;
   const all = [members, learners, retained, ...earlier.map((one) => one.members)].flat();
-  if (all.every(isThere) || !canTakeOver(view)) {
+  if (all.every(isThere) || !canElect(view)) {
     return undefined;
   }
   const now = (copies: readonly Copy[]): readonly Copy[] =>
     copies.map((copy) => ({ ...copy, address: workerOf(view, copy).record.address }));
-  const next = appoint(view, { members: now(members), learners: now(learners) });
+  const next = nextGeneration(view, { members: now(members), learners: now(learners) });
   return {
     assignment: {
       ...next,
@@ -58,10 +58,10 @@ function lookElsewhere(view: View): Step | undefined {
  * Once the primary is open, it has everything from earlier generations, so they are dropped. Former
  * members that are wanted again or are down are retained; the rest may delete their replicas.
  */
-function settle(view: View): Step | undefined {
+function dropEarlier(view: View): Step | undefined {
   const { assignment, lead } = view;
-  const isSettled = assignment.earlier.length === 0 && assignment.begun;
-  if (isSettled || lead?.open !== true) {
+  const isDone = assignment.earlier.length === 0 && assignment.begun;
+  if (isDone || lead?.open !== true) {
     return undefined;
   }
   const named = [...assignment.members, ...assignment.learners, ...assignment.retained];

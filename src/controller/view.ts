@@ -4,7 +4,7 @@ import type { Assignment, Configuration, Copy } from "../api/assignment.ts";
 import type { LeadReport } from "../api/heartbeat.ts";
 import { allWants, type Want } from "../base/words.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
-import { promisesOf } from "./cluster-state.ts";
+import { votesNeeded } from "./cluster-state.ts";
 
 export interface View {
   readonly state: ClusterState;
@@ -28,22 +28,22 @@ export function workerOf(view: View, copy: Copy): Worker {
 }
 
 /** Whether the worker is up and has reported this replica, with this copy number, as not empty. */
-export function remembers(view: View, copy: Copy): boolean {
-  const heard = view.partition.copies.find(({ slot }) => slot === copy.slot)?.report;
+export function hasData(view: View, copy: Copy): boolean {
+  const report = view.partition.copies.find(({ slot }) => slot === copy.slot)?.report;
   return (
     workerOf(view, copy).liveness === "up" &&
-    heard !== undefined &&
-    heard.copy === copy.copy &&
-    !heard.blank
+    report !== undefined &&
+    report.copy === copy.copy &&
+    !report.blank
   );
 }
 
 /** Whether the worker has reported that it has no data for this copy number. */
-export function saysBlank(view: View, copy: Copy): boolean {
-  const heard = view.partition.copies.find(({ slot }) => slot === copy.slot)?.report;
-  return heard === undefined
+export function reportsEmpty(view: View, copy: Copy): boolean {
+  const report = view.partition.copies.find(({ slot }) => slot === copy.slot)?.report;
+  return report === undefined
     ? workerOf(view, copy).reported
-    : heard.copy < copy.copy || (heard.copy === copy.copy && heard.blank);
+    : report.copy < copy.copy || (report.copy === copy.copy && report.blank);
 }
 
 /** Whether the primary reports this replica as connected and synced. Its own always is. */
@@ -80,19 +80,19 @@ function sameMembers(some: readonly Copy[], others: readonly Copy[]): boolean {
 }
 
 /** Whether enough members of each set can vote for an election to succeed. */
-export function canPromise(
+export function hasEnoughVotes(
   view: View,
   sets: readonly (readonly Copy[])[],
   counts: (copy: Copy) => boolean,
 ): boolean {
   const { writeQuorum } = view.state.identity;
   return sets.every((members) => {
-    return members.filter(counts).length >= promisesOf(members.length, writeQuorum);
+    return members.filter(counts).length >= votesNeeded(members.length, writeQuorum);
   });
 }
 
 /** The workers that must come back, with their data, before each set has enough votes. */
-export function missingPromises(
+export function missingVotes(
   view: View,
   sets: readonly (readonly Copy[])[],
   counts: (copy: Copy) => boolean,
@@ -101,7 +101,7 @@ export function missingPromises(
   const wants = sets.map((members) => {
     const missing = members.filter((copy) => !counts(copy)).map(({ worker }) => worker);
     const there = members.length - missing.length;
-    return { missing, needed: promisesOf(members.length, writeQuorum) - there };
+    return { missing, needed: votesNeeded(members.length, writeQuorum) - there };
   });
   return allWants(wants.filter(({ needed }) => needed > 0));
 }
@@ -114,7 +114,7 @@ export function missingPromises(
 export function isFit(view: View, copy: Copy): boolean {
   const worker = workerOf(view, copy);
   const avoided = view.partition.avoided.some((one) => one.slot === copy.slot);
-  return remembers(view, copy) && !worker.stopping && !worker.record.draining && !avoided;
+  return hasData(view, copy) && !worker.stopping && !worker.record.draining && !avoided;
 }
 
 /** Sorts replicas in the order of the ideal placement, followed by the rest. */

@@ -21,14 +21,14 @@ export class DigestWalk {
   }
 
   /** Call this before an entry is removed from a record. */
-  gone(number: number, entry: Entry): void {
+  entryRemoved(number: number, entry: Entry): void {
     if (number <= this.#number) {
       this.#count(entry, "remove");
     }
   }
 
   /** Call this after an entry is stored in a record. */
-  came(number: number, entry: Entry): void {
+  entryAdded(number: number, entry: Entry): void {
     if (number <= this.#number) {
       this.#count(entry, "add");
     }

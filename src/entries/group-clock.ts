@@ -12,10 +12,10 @@
 const SLOWER = 1 / 1_000;
 
 export class GroupClock {
-  #heardMs = 0;
+  #baseMs = 0;
   #atMs: number | undefined;
   /** The last time received, and the epoch of the leader that stored it. */
-  #toldMs = 0;
+  #receivedMs = 0;
   #epoch = 0;
   #leads = false;
 
@@ -30,28 +30,28 @@ export class GroupClock {
       return 0;
     }
     const passedMs = nowMs - this.#atMs;
-    return this.#heardMs + (this.#leads ? passedMs : passedMs * (1 - SLOWER));
+    return this.#baseMs + (this.#leads ? passedMs : passedMs * (1 - SLOWER));
   }
 
   /** Records the time stored by this epoch's leader, which is a lower bound on the group clock. */
-  hear({ clockMs, epoch }: { clockMs: number; epoch: number }, nowMs: number): void {
-    if (this.#atMs !== undefined && clockMs === this.#toldMs) {
+  observe({ clockMs, epoch }: { clockMs: number; epoch: number }, nowMs: number): void {
+    if (this.#atMs !== undefined && clockMs === this.#receivedMs) {
       // Already received. An election may have stored the same time again.
       return;
     }
     if (this.#atMs === undefined || epoch !== this.#epoch || clockMs > this.read(nowMs)) {
       this.#leads &&= epoch === this.#epoch;
-      this.#heardMs = clockMs;
+      this.#baseMs = clockMs;
       this.#atMs = nowMs;
     }
-    this.#toldMs = clockMs;
+    this.#receivedMs = clockMs;
     this.#epoch = epoch;
   }
 
   /** Makes this node's own clock the group clock, because it leads in this epoch. */
   lead(epoch: number, nowMs: number): void {
     if (!this.#leads && this.#atMs !== undefined) {
-      this.#heardMs = this.read(nowMs);
+      this.#baseMs = this.read(nowMs);
       this.#atMs = nowMs;
       this.#leads = true;
     }

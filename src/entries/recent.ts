@@ -87,13 +87,13 @@ export class Recent {
   }
 
   /** The key's entry as of this sequence number, given its `current` one. */
-  at(key: string, sequence: number, standing: Entry | undefined): Entry | undefined {
+  at(key: string, sequence: number, current: Entry | undefined): Entry | undefined {
     for (const { entry, replaced } of this.#above(sequence)) {
       if (entry.key === key) {
         return replaced;
       }
     }
-    return standing;
+    return current;
   }
 
   /** Yields the entries, as of this sequence number, of the keys that have changed since. */

@@ -112,16 +112,16 @@ export class Replica {
   }
 
   /** Up to `limit` client keys that have expired at `nowMs` on the group clock. */
-  ended(nowMs: number, limit: number): string[] {
-    return this.#expiredKeys(this.#expiries, nowMs, limit);
+  expiredKeys(nowMs: number, limit: number): string[] {
+    return this.#expiredIn(this.#expiries, nowMs, limit);
   }
 
   /** Up to `limit` internal keys that have expired at `nowMs` on the group clock. */
   expiredInternalKeys(nowMs: number, limit: number): string[] {
-    return this.#expiredKeys(this.#internalExpiries, nowMs, limit);
+    return this.#expiredIn(this.#internalExpiries, nowMs, limit);
   }
 
-  #expiredKeys(index: ExpiryIndex, nowMs: number, limit: number): string[] {
+  #expiredIn(index: ExpiryIndex, nowMs: number, limit: number): string[] {
     this.flush();
     return index.expired(nowMs, limit).map((number) => this.#store.entry(number).key);
   }
@@ -174,12 +174,12 @@ export class Replica {
   }
 
   #merge(entry: Entry): boolean {
-    const standing = this.#store.findFor(entry);
-    if (standing !== NO_RECORD) {
-      const epoch = this.#store.epoch(standing);
+    const current = this.#store.findFor(entry);
+    if (current !== NO_RECORD) {
+      const epoch = this.#store.epoch(current);
       const isNewer =
         entry.epoch > epoch ||
-        (entry.epoch === epoch && entry.sequence > this.#store.sequence(standing));
+        (entry.epoch === epoch && entry.sequence > this.#store.sequence(current));
       if (!isNewer) {
         if (entry.epoch > 0) {
           this.#recent?.putOvertaken(unpacked(entry));
@@ -187,7 +187,7 @@ export class Replica {
         return false;
       }
     }
-    this.#put(entry, standing);
+    this.#put(entry, current);
     return true;
   }
 
@@ -200,10 +200,10 @@ export class Replica {
   /** Removes the key without leaving a tombstone. */
   forget(key: string): void {
     this.flush();
-    const standing = this.#store.find(key);
-    if (standing !== NO_RECORD) {
-      this.#takeOut(standing);
-      this.#store.remove(standing);
+    const current = this.#store.find(key);
+    if (current !== NO_RECORD) {
+      this.#takeOut(current);
+      this.#store.remove(current);
     }
   }
 
@@ -334,18 +334,18 @@ export class Replica {
     }
   }
 
-  #put(entry: Entry, standing: number): void {
+  #put(entry: Entry, current: number): void {
     if (this.#recent !== undefined && entry.epoch > 0) {
-      const replaced = standing === NO_RECORD ? undefined : this.#store.entry(standing);
+      const replaced = current === NO_RECORD ? undefined : this.#store.entry(current);
       this.#recent.put(unpacked(entry), replaced);
     }
-    if (standing !== NO_RECORD) {
-      this.#takeOut(standing);
+    if (current !== NO_RECORD) {
+      this.#takeOut(current);
     }
-    const number = this.#store.put(entry, standing);
+    const number = this.#store.put(entry, current);
     if (this.#walks.size > 0) {
       for (const walk of this.#walks) {
-        walk.came(number, entry);
+        walk.entryAdded(number, entry);
       }
     }
     if (!this.#store.isPlain(number)) {
@@ -389,7 +389,7 @@ export class Replica {
     if (this.#walks.size > 0) {
       const entry = store.entry(number);
       for (const walk of this.#walks) {
-        walk.gone(number, entry);
+        walk.entryRemoved(number, entry);
       }
     }
     if (!store.isPlain(number)) {

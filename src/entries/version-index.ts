@@ -155,13 +155,13 @@ export class VersionIndex {
       insert(block, firstAbove(block, low), low, number);
       return;
     }
-    const isBehind = (block.lows[block.count - 1] as number) <= low;
+    const isAppend = (block.lows[block.count - 1] as number) <= low;
     if (block.live <= JOINED) {
       dropHoles(block);
       insert(block, firstAbove(block, low), low, number);
     } else {
       // An append leaves the block full. Otherwise both halves get free space.
-      const upper = split(block, isBehind ? BLOCK : BLOCK / 2);
+      const upper = split(block, isAppend ? BLOCK : BLOCK / 2);
       const goesUp = upper.count === 0 || low >= (upper.lows[0] as number);
       const target = goesUp ? upper : block;
       insert(target, firstAbove(target, low), low, number);

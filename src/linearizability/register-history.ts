@@ -17,7 +17,7 @@ export interface RegisterHistory {
   readonly starts: readonly number[];
   readonly ends: readonly number[];
   /** No read that starts after this time can see this write. */
-  readonly lastSights: readonly number[];
+  readonly visibleUntil: readonly number[];
 }
 
 /** Sorts the operations, numbers their values and drops the irrelevant ones. */
@@ -42,7 +42,7 @@ export function toRegisterHistory(history: readonly Operation[]): RegisterHistor
     valueCount: numbers.size,
     starts,
     ends,
-    lastSights: lastSightsOf(starts, ends),
+    visibleUntil: visibleUntilOf(starts, ends),
   };
 }
 
@@ -51,8 +51,8 @@ export function toRegisterHistory(history: readonly Operation[]): RegisterHistor
  * the write is no longer visible: it was overwritten, or another value was read. (If that operation
  * reads the write's own value, it counts as able to see it, as it started before then.)
  */
-function lastSightsOf(starts: readonly number[], ends: readonly number[]): number[] {
-  const sights = ends.map(() => Number.POSITIVE_INFINITY);
+function visibleUntilOf(starts: readonly number[], ends: readonly number[]): number[] {
+  const deadlines = ends.map(() => Number.POSITIVE_INFINITY);
   const fromLastEnd = [...ends.keys()].sort((one, other) => ends[other]! - ends[one]!);
   let earliestEnd = Number.POSITIVE_INFINITY;
   let later = starts.length - 1;
@@ -60,7 +60,7 @@ function lastSightsOf(starts: readonly number[], ends: readonly number[]): numbe
     for (; later >= 0 && starts[later]! > ends[index]!; later -= 1) {
       earliestEnd = Math.min(earliestEnd, ends[later]!);
     }
-    sights[index] = earliestEnd;
+    deadlines[index] = earliestEnd;
   }
-  return sights;
+  return deadlines;
 }

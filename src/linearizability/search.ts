@@ -163,9 +163,9 @@ class Search {
 
   /** Whether any open read could see this write, wherever it is placed from now on. */
   #canBeSeen(index: number): boolean {
-    const { values, starts, lastSights } = this.#history;
+    const { values, starts, visibleUntil } = this.#history;
     const read = this.#readsByStart.of(values[index] as number);
-    return read !== undefined && starts[read]! <= lastSights[index]!;
+    return read !== undefined && starts[read]! <= visibleUntil[index]!;
   }
 
   /** Whether overwriting the current value would make an open read impossible. */

@@ -215,7 +215,7 @@ export class GroupState {
     const clockMs = Math.max(first, metadataOf(stored).clockMs);
     const nowMs = this.options.clock.nowMs();
     if (clockMs > 0) {
-      this.#clock.hear({ clockMs, epoch: stored?.epoch ?? 0 }, nowMs);
+      this.#clock.observe({ clockMs, epoch: stored?.epoch ?? 0 }, nowMs);
     }
     if (this.leader !== undefined) {
       this.#clock.lead(this.leader.epoch, nowMs);

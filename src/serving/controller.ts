@@ -9,25 +9,28 @@ import { ControllerView } from "../controller/service.ts";
 import { createControllerApp } from "../http/controller/app.ts";
 import { createControllerMetrics } from "../http/controller/metrics.ts";
 import { openControllerStore } from "../storage/sqlite-controller.ts";
-import { faultsBy } from "./faults.ts";
-import { type Asked, serveProcess } from "./process.ts";
-import { orRefuse } from "./start-failure.ts";
+import { injectFaults } from "./faults.ts";
+import { type ServeInput, serveProcess } from "./process.ts";
+import { startupStep } from "./start-failure.ts";
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
 export function serveController(
-  given: Asked<ControllerSettings> & { readonly onLinkRules?: OnLinkRules | undefined },
+  given: ServeInput<ControllerSettings> & { readonly onLinkRules?: OnLinkRules | undefined },
 ): Promise<void> {
   const { onLinkRules, ...options } = given;
-  const { asked, logger } = options;
-  faultsBy(onLinkRules);
+  const { configured, logger } = options;
+  injectFaults(onLinkRules);
   return serveProcess({
     ...options,
-    requestMsMax: asked.replicationTimeoutMs,
+    requestMsMax: configured.replicationTimeoutMs,
     start({ connections, security, closeLast }) {
-      const controller = orRefuse(() => {
-        const store = openControllerStore({ directory: asked.dataDirectory, nodeId: asked.nodeId });
+      const controller = startupStep(() => {
+        const store = openControllerStore({
+          directory: configured.dataDirectory,
+          nodeId: configured.nodeId,
+        });
         closeLast(store);
-        const given = { settings: asked, store, logger };
+        const given = { settings: configured, store, logger };
         const made = new Controller({ ...given, clock: systemClock, random: systemRandom });
         made.start();
         return made;
@@ -35,9 +38,9 @@ export function serveController(
       const { fetch } = createControllerApp({
         service: new ControllerView(controller),
         logger,
-        maxValueBytes: asked.maxValueBytes,
-        pendingBytes: asked.pendingBytes,
-        forwardTimeoutMs: asked.replicationTimeoutMs,
+        maxValueBytes: configured.maxValueBytes,
+        pendingBytes: configured.pendingBytes,
+        forwardTimeoutMs: configured.replicationTimeoutMs,
         version,
         connections,
         access: security.access,

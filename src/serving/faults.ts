@@ -5,7 +5,7 @@ import { createDetour } from "../transport/detour.ts";
 import { LinkFaults } from "../transport/link-faults.ts";
 
 /** Applies the faults to HTTP requests from now on, and returns them for use by the links. */
-export function faultsBy(onLinkRules: OnLinkRules | undefined): LinkFaults | undefined {
+export function injectFaults(onLinkRules: OnLinkRules | undefined): LinkFaults | undefined {
   if (onLinkRules === undefined) return undefined;
   const faults = new LinkFaults();
   onLinkRules((rules) => faults.set(rules));

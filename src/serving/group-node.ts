@@ -8,7 +8,7 @@ import { NodeService } from "../replication/service.ts";
 import { createHttpForward } from "../transport/http-forward.ts";
 import { AnyNodeService } from "../worker/any-node.ts";
 import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
-import type { Asked } from "./process.ts";
+import type { ServeInput } from "./process.ts";
 
 /** How long a stopping leader waits for its handover to complete. */
 const HAND_OVER_MS = 2_000;
@@ -17,16 +17,16 @@ const FORWARD_MARGIN_MS = 500;
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
 export function serveGroupNode(
-  options: Asked<GroupNodeSettings> & Pick<ServeOptions<GroupNodeSettings>, "onLinkRules">,
+  options: ServeInput<GroupNodeSettings> & Pick<ServeOptions<GroupNodeSettings>, "onLinkRules">,
 ): Promise<void> {
-  const { asked, logger } = options;
-  const { nodeId, replicationTimeoutMs, failoverMs } = asked;
+  const { configured, logger } = options;
+  const { nodeId, replicationTimeoutMs, failoverMs } = configured;
   const timeoutMs = replicationTimeoutMs + FORWARD_MARGIN_MS;
-  const heals = failoverMs !== undefined;
+  const autoFailover = failoverMs !== undefined;
   return servePeerNode({
     ...options,
     // A forwarded request first waits for a leader, and then for its response.
-    requestMsMax: heals ? replicationTimeoutMs + timeoutMs : replicationTimeoutMs,
+    requestMsMax: autoFailover ? replicationTimeoutMs + timeoutMs : replicationTimeoutMs,
     create: (parts) => {
       const node = new Node({ ...parts, clock: systemClock, random: systemRandom, logger });
       const forward = createHttpForward({ nodeId, timeoutMs });
@@ -34,7 +34,7 @@ export function serveGroupNode(
       const membership = new MembershipCheck({ ...parts, node, clock: systemClock, logger });
       return {
         accept: node.accept,
-        service: heals ? anyKey : new NodeService(node),
+        service: autoFailover ? anyKey : new NodeService(node),
         anyKey,
         start: () => {
           node.start();

@@ -24,9 +24,9 @@ import {
   createWebSocketNetwork,
   type LinkMeter,
 } from "../transport/web-socket-network.ts";
-import { faultsBy } from "./faults.ts";
-import { type Asked, serveProcess } from "./process.ts";
-import { orRefuse } from "./start-failure.ts";
+import { injectFaults } from "./faults.ts";
+import { type ServeInput, serveProcess } from "./process.ts";
+import { startupStep } from "./start-failure.ts";
 
 /** How long a stopping node waits for requests in progress. */
 export const DRAIN_MS = 1_500;
@@ -42,7 +42,7 @@ export interface Served {
   end(): Promise<void>;
 }
 
-export interface ServeOptions<S> extends Asked<S> {
+export interface ServeOptions<S> extends ServeInput<S> {
   /** The longest time that a request may take. */
   readonly requestMsMax: number;
   /** Supplies link faults, if fault injection is enabled. */
@@ -58,25 +58,25 @@ export interface ServeOptions<S> extends Asked<S> {
 export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
   options: ServeOptions<S>,
 ): Promise<void> {
-  const { asked, described, logger, owner, requestMsMax, create, onLinkRules } = options;
+  const { configured, described, logger, owner, requestMsMax, create, onLinkRules } = options;
   sharpenSleeps();
-  const { redisPort } = asked;
+  const { redisPort } = configured;
   let served: Served;
-  const metrics = createMetrics({ ...asked, events: logger.counts });
+  const metrics = createMetrics({ ...configured, events: logger.counts });
   const garbage = new YoungGarbage(systemClock);
   const meter = collecting(garbage, metrics.links);
-  const faults = faultsBy(onLinkRules);
+  const faults = injectFaults(onLinkRules);
   const peers = createPeerSockets((link) => served.accept(link), meter, faults);
   return serveProcess({
-    ...{ asked, described, logger, owner, requestMsMax },
+    ...{ configured, described, logger, owner, requestMsMax },
     peers,
     start({ port, connections, security, closeLast }) {
-      const storage = orRefuse(() => openStorage(asked));
+      const storage = startupStep(() => openStorage(configured));
       closeLast(storage);
-      const settings = withListeningPort(asked, port);
+      const settings = withListeningPort(configured, port);
       const measured = measureStorage(storage, metrics.storage);
       const network = createWebSocketNetwork(meter, faults);
-      served = orRefuse(() => create({ settings, network, storage: measured }));
+      served = startupStep(() => create({ settings, network, storage: measured }));
       const app = createApp({
         service: served.service,
         logger,
@@ -93,10 +93,14 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const openRedis = (port: number) =>
         new RedisListener({
           ...{ ...settings, ...security, port, logger, version },
-          ...{ service: served.anyKey, meter: metrics, durable: asked.dataDirectory !== undefined },
+          ...{
+            service: served.anyKey,
+            meter: metrics,
+            durable: configured.dataDirectory !== undefined,
+          },
           received: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
         });
-      const redis = redisPort === undefined ? undefined : orRefuse(() => openRedis(redisPort));
+      const redis = redisPort === undefined ? undefined : startupStep(() => openRedis(redisPort));
       if (redis !== undefined) {
         closeLast(redis);
         metrics.addRedis(() => redis.counts());

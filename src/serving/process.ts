@@ -11,14 +11,14 @@ import type { CommonSettings } from "../config/settings.ts";
 import { Connections } from "../http/server/connections.ts";
 import { listen, type PeerSockets } from "../http/server/server.ts";
 import { type Security, startSecurity } from "./security.ts";
-import { orRefuse } from "./start-failure.ts";
+import { startupStep } from "./start-failure.ts";
 
 /** How long the last responses get before the remaining client connections are closed. */
 const LAST_ANSWERS_MS = 100;
 
 /** The inputs for starting a node of one role. */
-export interface Asked<S> {
-  readonly asked: S;
+export interface ServeInput<S> {
+  readonly configured: S;
   readonly described: ReadSettings["described"];
   readonly logger: CountingLogger;
   /** Set if the node is one of several in this process. It then ignores signals. */
@@ -26,7 +26,7 @@ export interface Asked<S> {
 }
 
 /** The ports and the service through which a node can be reached. */
-export interface Doors {
+export interface Endpoints {
   readonly port: number;
   readonly redisPort: number | undefined;
   readonly service: KvService;
@@ -34,19 +34,19 @@ export interface Doors {
 
 /** The code that runs a node inside its own process. */
 export interface Owner {
-  started(doors: Doors): void;
+  started(endpoints: Endpoints): void;
   /** Resolves when the node should stop. */
   readonly stops: Promise<void>;
 }
 
 /** The application that handles requests on the port. */
-export interface Answering {
+export interface Application {
   fetch(request: Request): Response | Promise<Response>;
   /** Shuts down gracefully, finishing the requests in progress. */
   end(): void | Promise<void>;
 }
 
-export interface ServeOptions<Link> extends Asked<CommonSettings> {
+export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
   /** The longest time that a request may take. */
   readonly requestMsMax: number;
   /** Undefined if the process accepts no links. */
@@ -58,24 +58,24 @@ export interface ServeOptions<Link> extends Asked<CommonSettings> {
     readonly security: Security;
     /** Registers something to close after the server stops, even on an error. */
     closeLast(store: { close(): void }): void;
-  }): Answering;
+  }): Application;
 }
 
 /** Serves until the process is asked to stop. Throws CommandError if the port is unusable. */
 export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<void> {
-  const { asked, described, logger, owner, start, ...others } = options;
-  const { host, port, idleTimeoutMs, maxConnections } = asked;
+  const { configured, described, logger, owner, start, ...others } = options;
+  const { host, port, idleTimeoutMs, maxConnections } = configured;
   const connections = new Connections({ connectionsMax: maxConnections, logger });
-  let answering: Answering;
-  const fetch = (request: Request) => answering.fetch(request);
-  using security = orRefuse(() => startSecurity(asked, logger, (): number => server.port));
+  let application: Application;
+  const fetch = (request: Request) => application.fetch(request);
+  using security = startupStep(() => startSecurity(configured, logger, (): number => server.port));
   const { certificates, access } = security;
-  const server = orRefuse(() =>
+  const server = startupStep(() =>
     listen({ ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch }),
   );
   const stores: { close(): void }[] = [];
   try {
-    answering = start({
+    application = start({
       port: server.port,
       security,
       connections,
@@ -85,7 +85,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     security.warn();
     const signal = await (owner?.stops ?? nextStopSignal());
     logger.info("node.stopping", { signal });
-    await answering.end();
+    await application.end();
   } finally {
     await endServer(server, connections);
     for (const store of stores) store.close();

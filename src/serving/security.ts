@@ -25,8 +25,12 @@ export interface Security extends Disposable {
 }
 
 /** Also secures this process's outgoing connections from now on. Throws CertificateError. */
-export function startSecurity(asked: CommonSettings, logger: Logger, port: () => number): Security {
-  const { tls, requiresTls, tokensFile, peerSecrets } = asked.security;
+export function startSecurity(
+  configured: CommonSettings,
+  logger: Logger,
+  port: () => number,
+): Security {
+  const { tls, requiresTls, tokensFile, peerSecrets } = configured.security;
   const stack = new DisposableStack();
   const certificates = stack.use(new Certificates(tls, logger));
   const tokens = tokensFile === undefined ? undefined : stack.use(new Tokens(tokensFile, logger));
@@ -34,20 +38,20 @@ export function startSecurity(asked: CommonSettings, logger: Logger, port: () =>
   const secrets = peerSecrets ?? (tokens && [""]);
   const material = () => certificates.material;
   useDialer(new SecureDialler({ material, requiresTls, secrets, logger }));
-  const waitingMax = Math.floor(WAITING_SHARE * asked.maxConnections);
+  const waitingMax = Math.floor(WAITING_SHARE * configured.maxConnections);
   const access = secrets && {
     tokens,
     authFailures: new AuthFailures({ clock, logger, waitingMax }),
     peers: new PeerSessions({
       ...{ secrets, clock, overTls: certificates.server !== undefined },
-      isOwnAddress: (target) => isOwnAddress(withListeningPort(asked, port()), target),
+      isOwnAddress: (target) => isOwnAddress(withListeningPort(configured, port()), target),
     }),
   };
   return {
     certificates,
     access,
     warn() {
-      for (const reason of securityWarnings(asked)) logger.warn("access.open", { reason });
+      for (const reason of securityWarnings(configured)) logger.warn("access.open", { reason });
     },
     [Symbol.dispose]: () => stack.dispose(),
   };

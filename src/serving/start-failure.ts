@@ -25,7 +25,7 @@ const PERMANENT =
   /^(EACCES|EPERM|EEXIST|ENOTDIR|EISDIR|ELOOP|ENAMETOOLONG|SQLITE_(CORRUPT.*|NOTADB|ERROR|PERM))$/;
 
 /** Runs one startup step, and turns its expected errors into a CommandError. */
-export function orRefuse<T>(start: () => T): T {
+export function startupStep<T>(start: () => T): T {
   try {
     return start();
   } catch (error) {

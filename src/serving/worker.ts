@@ -8,7 +8,7 @@ import { createHttpController } from "../transport/http-controller.ts";
 import { createHttpForward } from "../transport/http-forward.ts";
 import { Worker } from "../worker/worker.ts";
 import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
-import type { Asked } from "./process.ts";
+import type { ServeInput } from "./process.ts";
 
 /** How long a stopping worker waits for others to become primaries of its partitions. */
 const LEAVE_MS = 5_000;
@@ -20,12 +20,12 @@ const HEARTBEAT_ANSWER_MS = { least: 500, most: 2_000 };
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
 export function serveWorker(
-  options: Asked<WorkerSettings> &
+  options: ServeInput<WorkerSettings> &
     Pick<ReadSettings, "given"> &
     Pick<ServeOptions<WorkerSettings>, "onLinkRules">,
 ): Promise<void> {
-  const { asked, given, logger } = options;
-  const { nodeId, controller, heartbeatIntervalMs, replicationTimeoutMs } = asked;
+  const { configured, given, logger } = options;
+  const { nodeId, controller, heartbeatIntervalMs, replicationTimeoutMs } = configured;
   const { least, most } = HEARTBEAT_ANSWER_MS;
   const answerMs = Math.min(most, Math.max(least, 2 * heartbeatIntervalMs));
   return servePeerNode({

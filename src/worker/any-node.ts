@@ -26,8 +26,8 @@ import type { Node } from "../replication/node.ts";
 import { NodeService } from "../replication/service.ts";
 import { keysOf } from "./listing.ts";
 import { type PullMap, pull } from "./pull.ts";
-import { groupRefusals, type Whereabouts } from "./refusals.ts";
-import { mayPass, Router } from "./router.ts";
+import { groupRefusals, type Route } from "./refusals.ts";
+import { isRetryable, Router } from "./router.ts";
 
 /** The router treats the group as a single partition with this number. */
 const ONLY = 0;
@@ -48,7 +48,7 @@ export class AnyNodeService extends NodeService {
     this.#router = new Router({
       ...{ node, clock: parts.clock, refusals: groupRefusals(() => this.#whyNoLeader()) },
       timeoutMs: node.settings.replicationTimeoutMs,
-      whereabouts: () => this.#whereabouts(),
+      route: () => this.#route(),
       outdated() {},
     });
     const { forward, clock } = parts;
@@ -65,7 +65,7 @@ export class AnyNodeService extends NodeService {
       try {
         return super.write(key, value);
       } catch (error) {
-        if (!(error instanceof KvError) || !mayPass(error, true)) throw error;
+        if (!(error instanceof KvError) || !isRetryable(error, true)) throw error;
       }
     }
     return this.#atLeader(
@@ -81,10 +81,10 @@ export class AnyNodeService extends NodeService {
     );
   }
 
-  override settle(doubtful: InDoubtRequest): Promise<Settled> {
+  override settle(request: InDoubtRequest): Promise<Settled> {
     return this.#atLeader(
-      () => this.here.settle(doubtful),
-      (to) => this.#forward.settle(to, doubtful),
+      () => this.here.settle(request),
+      (to) => this.#forward.settle(to, request),
     );
   }
 
@@ -140,7 +140,7 @@ export class AnyNodeService extends NodeService {
   }
 
   /** Uses only a connected leader. One that is merely remembered may be frozen. */
-  #whereabouts(): Whereabouts {
+  #route(): Route {
     const { leadership } = this.#node.group.follower;
     return { partition: ONLY, ...(leadership && { primary: leadership.address }) };
   }

@@ -24,7 +24,7 @@ const SPACING_MS = 50;
  * while a replica has no primary (this worker may be next), and after a map change. Moving a
  * partition takes several steps, and each would otherwise wait for a full interval.
  */
-const IMPATIENT_MS = 200;
+const FAST_INTERVAL_MS = 200;
 
 export interface HeartbeatsOptions {
   readonly controller: ControllerPort;
@@ -32,14 +32,14 @@ export interface HeartbeatsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Returns the heartbeat's fields other than the reports. */
-  readonly introduce: () => Omit<Heartbeat, "protocol" | "copies" | "complete">;
+  readonly describeWorker: () => Omit<Heartbeat, "protocol" | "copies" | "complete">;
   readonly reports: () => Iterable<ReplicaReport>;
   /** Whether one of this worker's replicas has lost its primary. */
   readonly orphaned: () => boolean;
   /**
    * Processes a response. If it throws a KvError, that is treated as a refusal by the controller.
    */
-  readonly heard: (answer: HeartbeatAnswer) => void;
+  readonly onResponse: (answer: HeartbeatAnswer) => void;
 }
 
 /** The state of the connection to the controller. `reason` is a message for the operator. */
@@ -51,13 +51,13 @@ export type Contact =
 export class Heartbeats {
   readonly #options: HeartbeatsOptions;
   /** The last acknowledged report of each partition. If undefined, the next heartbeat sends all. */
-  #told: ReadonlyMap<number, string> | undefined;
+  #acknowledged: ReadonlyMap<number, string> | undefined;
   #contact: Contact = { state: "none" };
-  #underWay = false;
-  #hasNews = false;
+  #inFlight = false;
+  #hasChanges = false;
   #lastSentMs = Number.NEGATIVE_INFINITY;
   /** When a response last contained a new assignment. */
-  #changeHeardMs = Number.NEGATIVE_INFINITY;
+  #lastMapChangeMs = Number.NEGATIVE_INFINITY;
   #plannedMs = Number.POSITIVE_INFINITY;
   #cancel: Cancel = () => {};
   #stopped = false;
@@ -75,16 +75,16 @@ export class Heartbeats {
   }
 
   /** Sends a heartbeat soon, because the controller may have a newer map. */
-  soonish(): void {
-    if (!this.#underWay && Number.isFinite(this.#lastSentMs)) {
-      this.#plan(this.#lastSentMs + IMPATIENT_MS);
+  sendSoon(): void {
+    if (!this.#inFlight && Number.isFinite(this.#lastSentMs)) {
+      this.#plan(this.#lastSentMs + FAST_INTERVAL_MS);
     }
   }
 
   /** Sends a heartbeat as soon as possible, because this worker has a change to report. */
-  soon(): void {
-    this.#hasNews = true;
-    if (!this.#underWay && Number.isFinite(this.#lastSentMs)) {
+  sendNow(): void {
+    this.#hasChanges = true;
+    if (!this.#inFlight && Number.isFinite(this.#lastSentMs)) {
       this.#plan(this.#lastSentMs + SPACING_MS);
     }
   }
@@ -105,63 +105,64 @@ export class Heartbeats {
   }
 
   async #send(): Promise<void> {
-    const { clock, controller, introduce, intervalMs, heard } = this.#options;
+    const { clock, controller, describeWorker, intervalMs, onResponse } = this.#options;
     this.#plannedMs = Number.POSITIVE_INFINITY;
-    this.#underWay = true;
-    this.#hasNews = false;
+    this.#inFlight = true;
+    this.#hasChanges = false;
     this.#lastSentMs = clock.nowMs();
-    const { copies, complete, telling } = this.#collect();
+    const { copies, complete, sending } = this.#collect();
     let waitMs = intervalMs;
     try {
       const answer = await controller.heartbeat({
         protocol: HEARTBEAT_PROTOCOL,
-        ...introduce(),
+        ...describeWorker(),
         copies,
         complete,
       });
       if (!this.#stopped) {
-        this.#told = answer.wantsAll ? undefined : telling;
-        this.#hasNews ||= answer.wantsAll;
-        heard(answer);
-        this.#heardAgain();
-        waitMs = this.#isPatient(answer) ? intervalMs : Math.min(IMPATIENT_MS, intervalMs);
+        this.#acknowledged = answer.wantsAll ? undefined : sending;
+        this.#hasChanges ||= answer.wantsAll;
+        onResponse(answer);
+        this.#succeeded();
+        waitMs = this.#isSteady(answer) ? intervalMs : Math.min(FAST_INTERVAL_MS, intervalMs);
       }
     } catch (error) {
-      this.#told = undefined;
+      this.#acknowledged = undefined;
       this.#failed(error);
     }
-    this.#underWay = false;
-    this.#plan(this.#lastSentMs + (this.#hasNews ? SPACING_MS : waitMs));
+    this.#inFlight = false;
+    this.#plan(this.#lastSentMs + (this.#hasChanges ? SPACING_MS : waitMs));
   }
 
-  #isPatient({ mapVersion, assignments }: HeartbeatAnswer): boolean {
+  #isSteady({ mapVersion, assignments }: HeartbeatAnswer): boolean {
     const { clock, intervalMs, orphaned } = this.#options;
     const nowMs = clock.nowMs();
     if (assignments.length > 0) {
-      this.#changeHeardMs = nowMs;
+      this.#lastMapChangeMs = nowMs;
     }
-    return mapVersion > 0 && !orphaned() && nowMs - this.#changeHeardMs >= intervalMs;
+    return mapVersion > 0 && !orphaned() && nowMs - this.#lastMapChangeMs >= intervalMs;
   }
 
   #collect() {
-    const told = this.#told;
-    const telling = new Map<number, string>();
+    const acknowledged = this.#acknowledged;
+    const sending = new Map<number, string>();
     const all: ReplicaReport[] = [];
     const changed: ReplicaReport[] = [];
     for (const report of this.#options.reports()) {
-      const text = essenceOf(report);
-      telling.set(report.partition, text);
+      const text = fingerprintOf(report);
+      sending.set(report.partition, text);
       all.push(report);
-      if (told?.get(report.partition) !== text) {
+      if (acknowledged?.get(report.partition) !== text) {
         changed.push(report);
       }
     }
     // Only a complete list can show that a replica is gone.
-    const complete = told === undefined || [...told.keys()].some((one) => !telling.has(one));
-    return { copies: complete ? all : changed, complete, telling };
+    const complete =
+      acknowledged === undefined || [...acknowledged.keys()].some((one) => !sending.has(one));
+    return { copies: complete ? all : changed, complete, sending };
   }
 
-  #heardAgain(): void {
+  #succeeded(): void {
     const { state } = this.#contact;
     this.#contact = { state: "heard" };
     if (state === "none") {
@@ -192,7 +193,7 @@ export class Heartbeats {
 }
 
 /** The part of a report whose changes are worth sending. Lag counts only in powers of two. */
-function essenceOf(report: ReplicaReport): string {
+function fingerprintOf(report: ReplicaReport): string {
   const { leads } = report;
   if (leads === undefined) {
     return JSON.stringify(report);

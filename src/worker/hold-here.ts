@@ -8,7 +8,7 @@ import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
 import type { WriteGate } from "./write-gate.ts";
 
-const LOOK_EVERY_MS = 1;
+const POLL_INTERVAL_MS = 1;
 
 export interface HoldOptions {
   readonly node: Pick<Node, "groups">;
@@ -22,7 +22,7 @@ export async function holdHere(options: HoldOptions, { id, does }: HoldCall): Pr
   const led = leadersOf(options);
   if (does === "hold") {
     gate.hold(id);
-    await settled(options, led);
+    await pendingWritesDone(options, led);
     return { held: true, partitions: led.map(generationFor) };
   }
   // If this worker still leads a partition, no other worker has led it since the hold.
@@ -39,9 +39,9 @@ function leadersOf({ node }: HoldOptions): readonly Led[] {
   );
 }
 
-async function settled({ gate, clock }: HoldOptions, led: readonly Led[]): Promise<void> {
+async function pendingWritesDone({ gate, clock }: HoldOptions, led: readonly Led[]): Promise<void> {
   while (gate.closed !== undefined && led.some(([, { pendingCount }]) => pendingCount > 0)) {
-    await new Promise<void>((resolve) => clock.after(LOOK_EVERY_MS, resolve));
+    await new Promise<void>((resolve) => clock.after(POLL_INTERVAL_MS, resolve));
   }
 }
 

@@ -36,20 +36,20 @@ export async function listEverywhere(
   const { clock, timeoutMs } = options;
   const deadlineMs = clock.nowMs() + timeoutMs;
   for (;;) {
-    const pages = await askEverybody(options, page);
+    const pages = await fetchPages(options, page);
     const missing = partitionsWithout(pages, options.partitions);
     if (missing.length === 0) {
       return merge(pages, page.limit, options.partitions);
     }
     if (clock.nowMs() + PAUSE_MS > deadlineMs) {
-      throw nobodyLists(missing);
+      throw noPrimariesError(missing);
     }
     await new Promise<void>((resolve) => clock.after(PAUSE_MS, resolve));
   }
 }
 
 /** Fetches this worker's page and those of all other primaries that respond. */
-async function askEverybody(options: ListingOptions, page: ListOptions): Promise<ListPage[]> {
+async function fetchPages(options: ListingOptions, page: ListOptions): Promise<ListPage[]> {
   const { forward, address, partitions, primaryOf, here } = options;
   const others = new Set<string>();
   for (let partition = 0; partition < partitions; partition++) {
@@ -66,9 +66,9 @@ async function askEverybody(options: ListingOptions, page: ListOptions): Promise
 }
 
 function partitionsWithout(pages: readonly ListPage[], partitions: number): number[] {
-  const spokenFor = generationsOf(pages);
+  const covered = generationsOf(pages);
   return Array.from({ length: partitions }, (_, partition) => partition).filter(
-    (partition) => !spokenFor.has(partition),
+    (partition) => !covered.has(partition),
   );
 }
 
@@ -120,7 +120,7 @@ function currentItems(
     : page.items.filter(({ key }) => !old.has(partitionOf(key, partitions)));
 }
 
-function nobodyLists(missing: readonly number[]): KvError {
+function noPrimariesError(missing: readonly number[]): KvError {
   const some = missing.slice(0, 5).join(", ");
   const more = missing.length > 5 ? ", …" : "";
   return new KvError({

@@ -43,7 +43,7 @@ import type { Contact } from "./heartbeats.ts";
 import { mergeOrdered } from "./ordered-merge.ts";
 import type { PendingBudget } from "./pending-budget.ts";
 import { readinessOf } from "./readiness.ts";
-import { manyPartitions, notMember, notPrimary, notRegistered, whereaboutsOf } from "./refusals.ts";
+import { manyPartitions, notMember, notPrimary, notRegistered, routeOf } from "./refusals.ts";
 import type { WorkerMap } from "./worker-map.ts";
 import type { WriteGate } from "./write-gate.ts";
 
@@ -114,8 +114,8 @@ export class LocalService implements KvService {
     return this.transactAt(this.#leader(this.keyOf(transaction)), transaction);
   }
 
-  async settle(doubtful: InDoubtRequest): Promise<Settled> {
-    return this.options.gate.pass(() => this.#leader(doubtful.key).settle(doubtful));
+  async settle(request: InDoubtRequest): Promise<Settled> {
+    return this.options.gate.pass(() => this.#leader(request.key).settle(request));
   }
 
   async remove(key: string): Promise<RemoveAnswer> {
@@ -148,7 +148,7 @@ export class LocalService implements KvService {
     }
     const items: ReadEntry[] = [];
     for (const entry of mergeOrdered(sources)) {
-      if (isMadeByHand(entry)) {
+      if (isInjected(entry)) {
         continue;
       }
       if (items.length === limit) {
@@ -286,9 +286,9 @@ export class LocalService implements KvService {
     const keys = [...conditions, ...operations].map(({ key }) => key);
     const [first = ""] = keys;
     const partition = this.partitionOf(first);
-    const stranger = keys.find((key) => this.partitionOf(key) !== partition);
-    if (stranger !== undefined) {
-      throw manyPartitions(first, stranger);
+    const outsider = keys.find((key) => this.partitionOf(key) !== partition);
+    if (outsider !== undefined) {
+      throw manyPartitions(first, outsider);
     }
     return first;
   }
@@ -345,7 +345,7 @@ export class LocalService implements KvService {
 
   #notPrimary(partition: number): KvError {
     this.options.outdated();
-    return notPrimary(whereaboutsOf(partition, this.options.map.get(partition)));
+    return notPrimary(routeOf(partition, this.options.map.get(partition)));
   }
 
   /**
@@ -366,8 +366,8 @@ export class LocalService implements KvService {
 /** Deletes the key on its primary. If the key is absent, nothing is written. */
 export async function removeAt(leader: GroupLeader, key: string): Promise<RemoveAnswer> {
   for (;;) {
-    const standing = leader.replica.get(key);
-    if (standing?.value !== undefined && !isMadeByHand(standing)) {
+    const current = leader.replica.get(key);
+    if (current?.value !== undefined && !isInjected(current)) {
       return leader.remove(key);
     }
     const entry = await readAt(leader, key);
@@ -380,10 +380,10 @@ export async function removeAt(leader: GroupLeader, key: string): Promise<Remove
 /** A linearizable read on the primary. */
 export async function readAt(leader: GroupLeader, key: string): Promise<ReadEntry | undefined> {
   const entry = await leader.readLinearizable(key);
-  return entry !== undefined && isMadeByHand(entry) ? undefined : entry;
+  return entry !== undefined && isInjected(entry) ? undefined : entry;
 }
 
-function isMadeByHand({ epoch }: Entry): boolean {
+function isInjected({ epoch }: Entry): boolean {
   return epoch === 0;
 }
 

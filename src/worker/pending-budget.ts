@@ -7,7 +7,7 @@ import { refusal } from "../base/errors.ts";
 import type { Node } from "../replication/node.ts";
 
 /** How long the total is cached. Summing hundreds of partitions for every write is too slow. */
-const SUM_LASTS_MS = 5;
+const SUM_TTL_MS = 5;
 
 export class PendingBudget {
   readonly #node: Pick<Node, "groups" | "settings">;
@@ -23,7 +23,7 @@ export class PendingBudget {
   /** Throws `overloaded` if no write can be accepted now. */
   check(): void {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#summedMs >= SUM_LASTS_MS) {
+    if (nowMs - this.#summedMs >= SUM_TTL_MS) {
       this.#summedMs = nowMs;
       this.#sum = 0;
       for (const { leader } of this.#node.groups.values()) {

@@ -17,7 +17,7 @@ import { generationOf } from "../entries/epoch.ts";
 import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
 
-const LOOK_EVERY_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 /** Which workers hold which partitions. */
 export interface PullMap {
@@ -59,7 +59,7 @@ export async function pull(
   const arrived = () =>
     newer.filter((entry) => !isNewer(entry, copyFor(options, entry.key)?.replica.get(entry.key)));
   while (arrived().length < newer.length && clock.nowMs() < deadlineMs && !node.stopping) {
-    await new Promise<void>((resolve) => clock.after(LOOK_EVERY_MS, resolve));
+    await new Promise<void>((resolve) => clock.after(POLL_INTERVAL_MS, resolve));
   }
   return arrived().length;
 }

@@ -6,7 +6,7 @@ import { KvError, refusal } from "../base/errors.ts";
 /**
  * A partition's primary. Refusals include it, so that the forwarding worker can update its route.
  */
-export interface Whereabouts {
+export interface Route {
   readonly partition: number;
   /** The primary's URL. */
   readonly primary?: string;
@@ -14,7 +14,7 @@ export interface Whereabouts {
 }
 
 /** The partition's primary according to this assignment. */
-export function whereaboutsOf(partition: number, assignment: Assignment | undefined): Whereabouts {
+export function routeOf(partition: number, assignment: Assignment | undefined): Route {
   if (assignment === undefined) {
     return { partition };
   }
@@ -26,9 +26,9 @@ export function whereaboutsOf(partition: number, assignment: Assignment | undefi
 /** The errors that a router reports when it has no target or gets no response. */
 export interface RouterRefusals {
   /** `why`: no primary is known, this node is about to become it, or it is unreachable. */
-  none(where: Whereabouts, why: "unknown" | "itself" | { readonly unreachable: string }): KvError;
-  writeLost(to: string, where: Whereabouts): KvError;
-  readLost(to: string, where: Whereabouts): KvError;
+  none(where: Route, why: "unknown" | "itself" | { readonly unreachable: string }): KvError;
+  writeLost(to: string, where: Route): KvError;
+  readLost(to: string, where: Route): KvError;
 }
 
 /** The routing errors of a worker. */
@@ -58,7 +58,7 @@ export function groupRefusals(whyNoLeader: () => string): RouterRefusals {
 }
 
 /** The partition has no primary now, or this worker does not know it. */
-function noPrimary(where: Whereabouts, why: string): KvError {
+function noPrimary(where: Route, why: string): KvError {
   return refusal(
     "recovering",
     `Partition ${where.partition} has no available primary (${why}); try again, and run ` +
@@ -68,7 +68,7 @@ function noPrimary(where: Whereabouts, why: string): KvError {
 }
 
 /** This worker received a request for a partition that it does not lead. */
-export function notPrimary(where: Whereabouts): KvError {
+export function notPrimary(where: Route): KvError {
   return refusal(
     "recovering",
     `This worker is not the primary of partition ${where.partition}; try again soon.`,

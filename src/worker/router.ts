@@ -13,18 +13,18 @@ import { type ErrorCode, KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
-import type { RouterRefusals, Whereabouts } from "./refusals.ts";
+import type { Route, RouterRefusals } from "./refusals.ts";
 
 /** The pause between attempts starts here and doubles. */
 const FIRST_PAUSE_MS = 4;
 const PAUSE_MS_MAX = 100;
 
 /** Refusals that clear up when the primary changes or its followers come back. */
-const PASSING: ReadonlySet<ErrorCode> = new Set([
+const RETRYABLE: ReadonlySet<ErrorCode> = new Set([
   ...(["recovering", "not_leader", "not_enough_replicas", "stopping"] as const),
 ]);
 /** Errors after which a read can be retried. */
-const PASSING_FOR_READS: ReadonlySet<ErrorCode> = new Set([...PASSING, "leader_changed"]);
+const RETRYABLE_FOR_READS: ReadonlySet<ErrorCode> = new Set([...RETRYABLE, "leader_changed"]);
 
 /** A request that a partition's primary must serve. */
 export interface PrimaryCall<T> {
@@ -39,7 +39,7 @@ export interface PrimaryCall<T> {
 export interface RouterOptions {
   readonly node: Pick<Node, "groups" | "settings">;
   /** Looks up the partition's primary, if known. */
-  readonly whereabouts: (partition: number) => Whereabouts;
+  readonly route: (partition: number) => Route;
   readonly refusals: RouterRefusals;
   readonly clock: Clock;
   /** How long a request waits for a primary. */
@@ -55,7 +55,7 @@ type Attempt<T> =
 export class Router {
   readonly #options: RouterOptions;
   /** Primaries learned from refusals that are newer than this worker's map, by partition. */
-  readonly #hints = new Map<number, Whereabouts>();
+  readonly #hints = new Map<number, Route>();
   /** The requests that are waiting for a primary, by partition. */
   readonly #waiting = new Map<number, Set<() => void>>();
   #sentOn = 0;
@@ -91,7 +91,7 @@ export class Router {
 
   /** The URL of the partition's primary, if known. */
   primaryOf(partition: number): string | undefined {
-    return this.#whereabouts(partition).primary;
+    return this.#route(partition).primary;
   }
 
   /** Retries the requests that are waiting for this partition, because something changed. */
@@ -131,7 +131,7 @@ export class Router {
     elsewhere: boolean,
   ): Promise<Attempt<T>> {
     const { node, refusals } = this.#options;
-    const where = this.#whereabouts(partition);
+    const where = this.#route(partition);
     const { primary } = where;
     const leader = node.groups.get(partition)?.leader;
     const isOld = leader !== undefined && generationOf(leader.epoch) < (where.generation ?? 0);
@@ -152,7 +152,7 @@ export class Router {
     return this.#judge(where, primary, await call.there(primary), call.writes);
   }
 
-  #judge<T>(where: Whereabouts, to: string, sent: Sent<T>, writes: boolean): Attempt<T> {
+  #judge<T>(where: Route, to: string, sent: Sent<T>, writes: boolean): Attempt<T> {
     const { refusals } = this.#options;
     switch (sent.kind) {
       case "answer":
@@ -170,8 +170,8 @@ export class Router {
     }
   }
 
-  #whereabouts(partition: number): Whereabouts {
-    const known = this.#options.whereabouts(partition);
+  #route(partition: number): Route {
+    const known = this.#options.route(partition);
     const hint = this.#hints.get(partition);
     if (hint === undefined) {
       return known;
@@ -190,7 +190,7 @@ export class Router {
       partition === asked &&
       typeof primary === "string" &&
       typeof generation === "number" &&
-      generation > (this.#whereabouts(asked).generation ?? 0)
+      generation > (this.#route(asked).generation ?? 0)
     ) {
       this.#hints.set(asked, { partition, primary, generation });
     }
@@ -199,7 +199,7 @@ export class Router {
 
 /** Returns a retryable error as a failed attempt, and throws any other error. */
 function again(error: unknown, writes: boolean): { done: false; error: KvError } {
-  if (!(error instanceof KvError) || !mayPass(error, writes)) {
+  if (!(error instanceof KvError) || !isRetryable(error, writes)) {
     throw error;
   }
   return { done: false, error };
@@ -210,8 +210,8 @@ function again(error: unknown, writes: boolean): { done: false; error: KvError }
  * has an outcome. An error without one occurred before any write, such as in the read that deletes
  * an absent key.
  */
-export function mayPass(error: KvError, writes: boolean): boolean {
+export function isRetryable(error: KvError, writes: boolean): boolean {
   return writes && error.outcome !== undefined
-    ? PASSING.has(error.code) && error.outcome === "refused"
-    : PASSING_FOR_READS.has(error.code);
+    ? RETRYABLE.has(error.code) && error.outcome === "refused"
+    : RETRYABLE_FOR_READS.has(error.code);
 }

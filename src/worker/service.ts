@@ -31,11 +31,11 @@ import { keysOf, listEverywhere } from "./listing.ts";
 import { LocalService, type LocalServiceOptions, readAt, removeAt } from "./local-service.ts";
 import { refuseOldPrimaries } from "./old-primaries.ts";
 import { pull } from "./pull.ts";
-import { mayPass, type Router } from "./router.ts";
+import { isRetryable, type Router } from "./router.ts";
 import { workerStatusOf } from "./status.ts";
 import { ClusterMoment } from "./watching/cluster-moment.ts";
 import { ClusterWatch } from "./watching/cluster-watch.ts";
-import { OwnReplicas } from "./watching/own-copies.ts";
+import { OwnReplicas } from "./watching/own-replicas.ts";
 
 export interface WorkerServiceOptions extends LocalServiceOptions {
   readonly router: Router;
@@ -77,7 +77,7 @@ export class WorkerService extends LocalService {
       try {
         return this.writeAt(leader, key, value);
       } catch (error) {
-        if (!(error instanceof KvError) || !mayPass(error, true)) {
+        if (!(error instanceof KvError) || !isRetryable(error, true)) {
           throw error;
         }
       }
@@ -99,12 +99,12 @@ export class WorkerService extends LocalService {
     });
   }
 
-  override async settle(doubtful: InDoubtRequest): Promise<Settled> {
+  override async settle(request: InDoubtRequest): Promise<Settled> {
     const { router, forward } = this.#options;
-    return router.run(this.#partitionForWrite(doubtful.key), {
+    return router.run(this.#partitionForWrite(request.key), {
       writes: true,
-      here: (leader) => this.options.gate.pass(() => leader.settle(doubtful)),
-      there: (to) => forward.settle(to, doubtful),
+      here: (leader) => this.options.gate.pass(() => leader.settle(request)),
+      there: (to) => forward.settle(to, request),
     });
   }
 

@@ -4,7 +4,7 @@ import type { ReplicaStatus, WorkerStatus } from "../api/status.ts";
 import type { Group } from "../replication/group.ts";
 import type { LocalServiceOptions } from "./local-service.ts";
 import { isSynced } from "./readiness.ts";
-import { whereaboutsOf } from "./refusals.ts";
+import { routeOf } from "./refusals.ts";
 
 /** Iterates over the replicas, but never over their keys. */
 export function workerStatusOf({
@@ -25,7 +25,7 @@ export function workerStatusOf({
       partition,
       generation: assignment?.generation ?? generation,
       role: roleOf(group, assignment, settings.nodeId),
-      primary: whereaboutsOf(partition, assignment).primary ?? null,
+      primary: routeOf(partition, assignment).primary ?? null,
       synced: isSynced(node, partition, assignment?.primary ?? ""),
       blank,
       watermark: sequence ?? core.summary.watermark,

@@ -36,11 +36,11 @@ export class WorkerMap implements Participant {
   readonly #unsaved = new Set<number>();
   #headUnsaved = false;
   /** Whether the map's group record has been stored. */
-  #begun: boolean;
+  #recordStored: boolean;
 
   constructor(stored: StoredGroup | undefined, journal: Pick<Journal, "schedule">) {
     this.#journal = journal;
-    this.#begun = stored !== undefined;
+    this.#recordStored = stored !== undefined;
     for (const { key, value } of stored?.entries ?? []) {
       if (value === undefined) {
         continue;
@@ -81,8 +81,8 @@ export class WorkerMap implements Participant {
 
   /** Stores and returns the assignments that are newer than the known ones. */
   take({ cluster, mapVersion, assignments }: HeartbeatAnswer): readonly Assignment[] {
-    const news = assignments.filter((assignment) => this.#isNews(assignment));
-    for (const assignment of news) {
+    const updates = assignments.filter((assignment) => this.#isUpdate(assignment));
+    for (const assignment of updates) {
       this.#assignments.set(assignment.partition, assignment);
       this.#unsaved.add(assignment.partition);
     }
@@ -90,10 +90,10 @@ export class WorkerMap implements Participant {
       this.#head = { cluster, version: mapVersion };
       this.#headUnsaved = true;
     }
-    if (this.#headUnsaved || news.length > 0) {
+    if (this.#headUnsaved || updates.length > 0) {
       this.#journal.schedule(this);
     }
-    return news;
+    return updates;
   }
 
   takeChanges(): readonly GroupChange[] {
@@ -110,8 +110,8 @@ export class WorkerMap implements Participant {
     if (entries.length === 0) {
       return [];
     }
-    const record = this.#begun ? {} : { record: blankRecord("") };
-    this.#begun = true;
+    const record = this.#recordStored ? {} : { record: blankRecord("") };
+    this.#recordStored = true;
     return [{ group: MAP_GROUP, entries, ...record }];
   }
 
@@ -119,7 +119,7 @@ export class WorkerMap implements Participant {
 
   storageFailed(): void {}
 
-  #isNews(assignment: Assignment): boolean {
+  #isUpdate(assignment: Assignment): boolean {
     const known = this.#assignments.get(assignment.partition);
     return known === undefined || isNewer(assignment, known);
   }

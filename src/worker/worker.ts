@@ -23,13 +23,13 @@ import { Node, type NodeSettings } from "../replication/node.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { checkCluster } from "./other-cluster.ts";
 import { PendingBudget } from "./pending-budget.ts";
-import { PARTITION_REFUSALS, whereaboutsOf } from "./refusals.ts";
+import { PARTITION_REFUSALS, routeOf } from "./refusals.ts";
 import { Router } from "./router.ts";
 import { WorkerService } from "./service.ts";
 import { MAP_GROUP, WorkerMap } from "./worker-map.ts";
 import { WriteGate } from "./write-gate.ts";
 
-const LOOK_EVERY_MS = 10;
+const POLL_INTERVAL_MS = 10;
 const LINGER_MS = 300;
 
 type OfNode =
@@ -92,10 +92,10 @@ export class Worker {
         partitions: partitionsGiven ? partitions : undefined,
       });
     }
-    const outdated = () => this.heartbeats.soonish();
+    const outdated = () => this.heartbeats.sendSoon();
     this.#router = new Router({
       ...{ node: this.node, clock, timeoutMs, outdated },
-      whereabouts: (partition) => whereaboutsOf(partition, this.map.get(partition)),
+      route: (partition) => routeOf(partition, this.map.get(partition)),
       refusals: PARTITION_REFUSALS,
     });
     this.heartbeats = new Heartbeats({
@@ -103,10 +103,10 @@ export class Worker {
       clock,
       logger,
       intervalMs: settings.heartbeatIntervalMs,
-      introduce: () => this.#introduce(),
+      describeWorker: () => this.#describeWorker(),
       reports: () => [...this.node.groups.values()].map((group) => group.report()),
       orphaned: () => this.#hasOrphan(),
-      heard: (answer) => this.#heard(answer),
+      onResponse: (answer) => this.#onResponse(answer),
     });
     this.service = new WorkerService({
       node: this.node,
@@ -123,7 +123,7 @@ export class Worker {
     });
     this.node.groupChanged = (group) => {
       this.#router.wake(group);
-      this.heartbeats.soon();
+      this.heartbeats.sendNow();
     };
   }
 
@@ -143,15 +143,15 @@ export class Worker {
    * Reports to the controller that this worker is about to stop. Resolves when no write depends on
    * it any more, when no worker can replace it, or after `timeoutMs`.
    */
-  async leave(patienceMs: number): Promise<void> {
+  async leave(timeoutMs: number): Promise<void> {
     const { clock } = this.#parts;
     this.#leaving = true;
-    this.heartbeats.soon();
-    const deadlineMs = clock.nowMs() + patienceMs;
-    const isHeard = () => this.heartbeats.contact.state === "heard";
-    while (isHeard() && this.#hasSuccessors && clock.nowMs() < deadlineMs) {
-      this.heartbeats.soonish();
-      await new Promise<void>((resolve) => clock.after(LOOK_EVERY_MS, resolve));
+    this.heartbeats.sendNow();
+    const deadlineMs = clock.nowMs() + timeoutMs;
+    const isConnected = () => this.heartbeats.contact.state === "heard";
+    while (isConnected() && this.#hasSuccessors && clock.nowMs() < deadlineMs) {
+      this.heartbeats.sendSoon();
+      await new Promise<void>((resolve) => clock.after(POLL_INTERVAL_MS, resolve));
     }
   }
 
@@ -160,8 +160,8 @@ export class Worker {
    * refuse requests that other workers still forward here: a refusal is safe to retry, while a
    * connection that closes during a write leaves the outcome indeterminate.
    */
-  async drain(patienceMs: number): Promise<void> {
-    await this.node.drain(patienceMs);
+  async drain(timeoutMs: number): Promise<void> {
+    await this.node.drain(timeoutMs);
     await new Promise<void>((resolve) => this.#parts.clock.after(LINGER_MS, resolve));
   }
 
@@ -185,7 +185,7 @@ export class Worker {
     return false;
   }
 
-  #introduce(): Omit<Heartbeat, "protocol" | "copies" | "complete"> {
+  #describeWorker(): Omit<Heartbeat, "protocol" | "copies" | "complete"> {
     const { nodeId, address, cluster, partitions, replicas, writeQuorum } = this.#parts.settings;
     return {
       build: WORKER_BUILD,
@@ -215,11 +215,11 @@ export class Worker {
       }
     }
     for (const assignment of this.map.assignments.values()) {
-      this.#appoint(assignment, cluster);
+      this.#assign(assignment, cluster);
     }
   }
 
-  #heard(answer: HeartbeatAnswer): void {
+  #onResponse(answer: HeartbeatAnswer): void {
     const { cluster } = this.map;
     if (cluster !== undefined && cluster.id !== answer.cluster.id) {
       throw new KvError({
@@ -231,23 +231,23 @@ export class Worker {
       });
     }
     this.#hasSuccessors = answer.successors ?? true;
-    const news = this.map.take(answer);
+    const updates = this.map.take(answer);
     this.#compareSettings(answer.cluster);
-    for (const assignment of news) {
+    for (const assignment of updates) {
       const { partition } = assignment;
-      if (!this.#appoint(assignment, answer.cluster)) {
+      if (!this.#assign(assignment, answer.cluster)) {
         this.node.discard(partition);
       }
       this.#router.wake(partition);
     }
-    if (news.length > 0) {
+    if (updates.length > 0) {
       // Report the result immediately, so that the controller need not wait for the next interval.
-      this.heartbeats.soon();
+      this.heartbeats.sendNow();
     }
   }
 
   /** Applies an assignment. Returns false if it gives this worker no replica. */
-  #appoint(assignment: Assignment, cluster: ClusterIdentity): boolean {
+  #assign(assignment: Assignment, cluster: ClusterIdentity): boolean {
     const { partition } = assignment;
     const { nodeId } = this.#parts.settings;
     const own = replicasOf(assignment).find(({ worker }) => worker === nodeId);
@@ -267,13 +267,13 @@ export class Worker {
     }
     this.#settingsCompared = true;
     const { logger, settings } = this.#parts;
-    for (const [name, own, holds] of [
+    for (const [name, own, clusterValue] of [
       ["PARTITIONS", settings.partitions, cluster.partitions],
       ["REPLICAS", settings.replicas, cluster.replicas],
       ["WRITE_QUORUM", settings.writeQuorum, cluster.writeQuorum],
     ] as const) {
-      if (own !== holds) {
-        const reason = `${name} is ${own} here but ${holds} in the cluster, whose value applies`;
+      if (own !== clusterValue) {
+        const reason = `${name} is ${own} here, but the cluster's value ${clusterValue} applies`;
         logger.warn("settings.differ", { reason });
       }
     }

@@ -123,7 +123,7 @@ describe.skipIf(!hasBrowser)("a controller's page", () => {
     await cluster.kill("worker2");
     await rowOf(page, "worker2").getByText("down").waitFor();
     await page.getByText("worker2 is down.").waitFor();
-    await inCard(page, "Events").getByText("worker2 is silent: it is taken for down.").waitFor();
+    await inCard(page, "Events").getByText("worker2 stopped sending heartbeats").waitFor();
     await page.getByText(`all ${PARTITIONS} partitions have 3 replicas on 3 workers.`).waitFor();
     expect(await primariesOf(page, "worker2")).toBe(0);
     const others = ["worker1", "worker3", "worker4"];

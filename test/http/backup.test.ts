@@ -127,7 +127,7 @@ test("a backup names the workers that must be upgraded first", async () => {
     expect([status, body.error, body.outcome]).toEqual([409, "upgrade_first", "refused"]);
     expect(body.nodes).toEqual(old.sort());
     expect(body.message).toBe(
-      `${old.join(" and ")} run an earlier kvnode, which can't take part in a backup: ` +
+      `${old.join(" and ")} run an older kvnode, which can't take part in a backup: ` +
         "upgrade them first.",
     );
   } finally {

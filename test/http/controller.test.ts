@@ -70,7 +70,10 @@ describe("before any worker has registered", () => {
 
   test("it is ready after collecting heartbeats for one HEARTBEAT_TIMEOUT", async () => {
     const early = await call("GET", `${controller.url}/ready`);
-    if (early.status === 503) expect(early.body.reason).toMatch(/^It has listened .* of 600ms\.$/);
+    if (early.status === 503)
+      expect(early.body.reason).toMatch(
+        /^The controller is still collecting heartbeats .* of 600ms\)\.$/,
+      );
     await waitUntil(async () => (await call("GET", `${controller.url}/ready`)).status === 200, {
       what: "the controller to be ready",
     });

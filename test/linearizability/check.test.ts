@@ -153,8 +153,8 @@ describe("the checker", () => {
   });
 
   test("refuses an answer from before its call", () => {
-    expect(() => checkLinearizable([write("1", 5, 4)])).toThrow("before the invocation");
-    expect(() => checkLinearizable([write("1", 5)])).toThrow("no time of return");
+    expect(() => checkLinearizable([write("1", 5, 4)])).toThrow("precedes the invocation");
+    expect(() => checkLinearizable([write("1", 5)])).toThrow("the return time is missing");
   });
 
   test("agrees with every order tried, on small random histories", () => {

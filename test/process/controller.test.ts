@@ -79,9 +79,9 @@ describe("a controller", () => {
     first.kill("SIGTERM");
     await first.finished;
     for (const [env, sentence] of [
-      [{ PARTITIONS: "9" }, `PARTITIONS="9" is not allowed: this cluster was begun with 8`],
-      [{ REPLICAS: "4" }, `REPLICAS="4" is not allowed: this cluster was begun with 3`],
-      [{ WRITE_QUORUM: "3" }, `WRITE_QUORUM="3" is not allowed: this cluster was begun with 2`],
+      [{ PARTITIONS: "9" }, `PARTITIONS="9" is not allowed: this cluster was created with 8`],
+      [{ REPLICAS: "4" }, `REPLICAS="4" is not allowed: this cluster was created with 3`],
+      [{ WRITE_QUORUM: "3" }, `WRITE_QUORUM="3" is not allowed: this cluster was created with 2`],
     ] as const) {
       const refused = await refusalIn(directory, env);
       expectRefusal(refused, sentence);

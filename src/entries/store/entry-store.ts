@@ -136,9 +136,9 @@ export class EntryStore {
   /**
    * Stores the entry and returns its number. `current` must come from a `find` of its key just now.
    */
-  put(entry: Entry, standing: number): number {
+  put(entry: Entry, current: number): number {
     invariant(probe.length !== TOO_LONG, "a key is not too long");
-    let number = standing;
+    let number = current;
     if (number === NO_RECORD) {
       number = this.#places.take(probe.hash);
       this.#records.create(number, probe, entry);

@@ -102,7 +102,7 @@ export class KeyIndex {
       if (changes !== this.#changes) {
         probe.set(entry.key);
         at = this.#blockOf(probe);
-        place = this.#placeBehind(this.#blocks[at] as Block, probe);
+        place = this.#placeAfter(this.#blocks[at] as Block, probe);
       }
     }
   }
@@ -112,13 +112,13 @@ export class KeyIndex {
     const blocks = this.#blocks;
     const last = blocks.length - 1;
     let low = 0;
-    let high = this.#comesBehind(blocks[last] as Block, 0, probe) ? last - 1 : last;
+    let high = this.#comesAfter(blocks[last] as Block, 0, probe) ? last - 1 : last;
     if (high === last) {
       return last;
     }
     while (low < high) {
       const middle = (low + high + 1) >> 1;
-      if (this.#comesBehind(blocks[middle] as Block, 0, probe)) {
+      if (this.#comesAfter(blocks[middle] as Block, 0, probe)) {
         high = middle - 1;
       } else {
         low = middle;
@@ -128,7 +128,7 @@ export class KeyIndex {
   }
 
   /** Whether the key at this position is greater than the probe. False if there is no key. */
-  #comesBehind(block: Block, place: number, probe: KeyProbe): boolean {
+  #comesAfter(block: Block, place: number, probe: KeyProbe): boolean {
     if (place >= block.count) {
       return false;
     }
@@ -155,7 +155,7 @@ export class KeyIndex {
   }
 
   /** The first position whose key is greater than the probe. */
-  #placeBehind(block: Block, probe: KeyProbe): number {
+  #placeAfter(block: Block, probe: KeyProbe): number {
     const place = this.#placeIn(block, probe);
     const isThere =
       place < block.count && this.#records.compareKey(block.numbers[place] as number, probe) === 0;

@@ -17,7 +17,7 @@ const WORK = 6;
 const WORK_MIN = 1_024;
 const WORK_MAX = 262_144;
 /** Skipping a dead record costs about as much as moving this many bytes. */
-const LOOK_COST = 32;
+const SKIP_COST = 32;
 
 export class Reclaimer {
   readonly #segments: Segments;
@@ -40,7 +40,7 @@ export class Reclaimer {
     while (left > 0 && (segments.victim >= 0 || this.#begin())) {
       const { victim } = segments;
       const size = this.#records.sizeAt(victim, this.#at);
-      left -= this.#records.moveAway(victim, this.#at) ? size : LOOK_COST;
+      left -= this.#records.moveAway(victim, this.#at) ? size : SKIP_COST;
       this.#at += size;
     }
   }

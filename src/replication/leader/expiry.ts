@@ -50,7 +50,7 @@ export class Expiry {
     }
     const clockMs = this.#parts.clockMs();
     const records = replica.expiredInternalKeys(this.#forgetUpTo(clockMs), REMOVED_AT_ONCE);
-    const keys = replica.ended(clockMs, REMOVED_AT_ONCE);
+    const keys = replica.expiredKeys(clockMs, REMOVED_AT_ONCE);
     const removed = [...records, ...keys].filter((key) => this.#mayGo(replica.get(key)));
     const forgottenMs = this.#forgottenMs(records);
     const known = metadataOf(replica.get(METADATA_KEY));

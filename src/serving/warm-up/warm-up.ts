@@ -12,7 +12,7 @@ import { stopSignals } from "../../base/stop-signals.ts";
 import { readSettings } from "../../config/read-settings.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../../config/settings.ts";
 import { serveGroupNode } from "../group-node.ts";
-import type { Doors } from "../process.ts";
+import type { Endpoints } from "../process.ts";
 import { HTTP_CALLS, load, REDIS_CALLS, writeDirectly } from "./load.ts";
 
 /**
@@ -39,14 +39,14 @@ export async function warmUp(
 ): Promise<boolean> {
   const { warmUpMs: forMs } = real;
   if (!forMs) return true;
-  const told = new AbortController();
-  for (const signal of stopSignals()) process.once(signal, () => told.abort());
+  const stopRequest = new AbortController();
+  for (const signal of stopSignals()) process.once(signal, () => stopRequest.abort());
   log.info("node.warming", { forMs });
   const follows = real.role === "follower";
   let endsMs = performance.now();
   let writes = 0;
   for (const { share, clients } of ROUNDS) {
-    if (told.signal.aborted) break;
+    if (stopRequest.signal.aborted) break;
     await using stack = new AsyncDisposableStack();
     const { port, redisPort = 0, service } = await startGroup(stack, follows ? 5 : 2);
     for (const count of clients) {
@@ -54,7 +54,7 @@ export async function warmUp(
       const over = AbortSignal.timeout(
         Math.ceil(Math.max(LOAD_MS_MIN, endsMs - performance.now())),
       );
-      const signal = AbortSignal.any([told.signal, over]);
+      const signal = AbortSignal.any([stopRequest.signal, over]);
       await Promise.all([
         // A follower gets writes over its link, so don't spend time on the client ports.
         follows ? writeDirectly(service, count, signal) : load(port, HTTP_CALLS, count, signal),
@@ -64,11 +64,11 @@ export async function warmUp(
     writes += service.status().watermark;
   }
   log.info("node.warmed", { writes });
-  return !told.signal.aborted;
+  return !stopRequest.signal.aborted;
 }
 
 /** Starts a scratch group and returns its leader's endpoints. */
-async function startGroup(stack: AsyncDisposableStack, followers: number): Promise<Doors> {
+async function startGroup(stack: AsyncDisposableStack, followers: number): Promise<Endpoints> {
   const addresses: string[] = [];
   for (let number = 1; number <= followers; number++) {
     const { port } = await start(stack, { ROLE: "follower", NODE_ID: `f${number}` });
@@ -77,13 +77,21 @@ async function startGroup(stack: AsyncDisposableStack, followers: number): Promi
   return start(stack, { FOLLOWERS: addresses.join(), WRITE_QUORUM: String(followers - 1) });
 }
 
-function start(stack: AsyncDisposableStack, own: Readonly<Record<string, string>>): Promise<Doors> {
+function start(
+  stack: AsyncDisposableStack,
+  own: Readonly<Record<string, string>>,
+): Promise<Endpoints> {
   const { settings, described } = readSettings({ env: { HOST: "127.0.0.1", PORT: "0", ...own } });
-  const asked = { ...(settings as GroupNodeSettings), redisPort: 0 };
-  const listening = Promise.withResolvers<Doors>();
+  const configured = { ...(settings as GroupNodeSettings), redisPort: 0 };
+  const listening = Promise.withResolvers<Endpoints>();
   const stopping = Promise.withResolvers<void>();
   const owner = { started: listening.resolve, stops: stopping.promise };
-  const served = serveGroupNode({ asked, described, owner, logger: countingLogger(silentLogger) });
+  const served = serveGroupNode({
+    configured,
+    described,
+    owner,
+    logger: countingLogger(silentLogger),
+  });
   const ended = served.catch(listening.reject);
   stack.defer(() => {
     stopping.resolve();

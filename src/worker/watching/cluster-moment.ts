@@ -53,27 +53,27 @@ export class ClusterMoment implements Watch {
   /** Returns the changes up to a point at which all writes were paused, followed by `caught-up`. */
   async #finish(): Promise<readonly WatchEvent[]> {
     const { clock } = this.#options;
-    const told: WatchEvent[] = [];
+    const collected: WatchEvent[] = [];
     let pauseMs = PAUSE_MS.first;
     for (let attempt = 0; attempt < ATTEMPTS_MAX && !this.#closed; attempt++) {
-      const last = await this.#attempt(told);
+      const last = await this.#attempt(collected);
       if (last !== undefined) {
-        return [...told, last];
+        return [...collected, last];
       }
       await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS.most);
     }
     this.close();
-    return told;
+    return collected;
   }
 
   /**
    * Appends the watch's events to `collected`. Returns the final event if the result is consistent.
    */
-  async #attempt(told: WatchEvent[]): Promise<WatchEvent | undefined> {
+  async #attempt(collected: WatchEvent[]): Promise<WatchEvent | undefined> {
     const primaries = [...this.#options.primaries()];
     const before = await this.#askAll(primaries, "hold");
-    const last = before === undefined ? undefined : await this.#catchUp(told);
+    const last = before === undefined ? undefined : await this.#catchUp(collected);
     const after = await this.#askAll(primaries, "release");
     const isSame =
       before !== undefined &&
@@ -98,13 +98,13 @@ export class ClusterMoment implements Watch {
   }
 
   /** Returns undefined if the watch ended. If this outlasts the hold, the release reports it. */
-  async #catchUp(told: WatchEvent[]): Promise<WatchEvent | undefined> {
+  async #catchUp(collected: WatchEvent[]): Promise<WatchEvent | undefined> {
     const { watch } = this.#options;
     watch.catchUp();
     for (;;) {
       const events = await watch.next();
       pushAll(
-        told,
+        collected,
         events.filter((event) => !isCaughtUp(event)),
       );
       const last = events.find(isCaughtUp);

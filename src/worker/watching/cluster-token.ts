@@ -27,8 +27,8 @@ export interface ClusterPosition {
   readonly positions: readonly number[];
 }
 
-export function checkOf(lives: Iterable<string>): number {
-  return sha256Prefix([...lives].join(" "));
+export function checkOf(historyIds: Iterable<string>): number {
+  return sha256Prefix([...historyIds].join(" "));
 }
 
 export function formatClusterToken({ check, first, positions }: ClusterPosition): string {

@@ -19,9 +19,9 @@ import {
   type WatchOptions,
 } from "../../api/watch.ts";
 import { checkOf, formatClusterToken, NOWHERE, readClusterToken } from "./cluster-token.ts";
-import { EventsToCome } from "./events-to-come.ts";
+import { EventWaiter } from "./event-waiter.ts";
 import { Lagging } from "./lagging.ts";
-import { Sources, type SourcesOptions, type Told } from "./sources.ts";
+import { Sources, type SourcesOptions, type WatchProgress } from "./sources.ts";
 
 /**
  * How long a gap may make no progress: enough for a failover, or to try each of a partition's
@@ -36,7 +36,7 @@ export interface ClusterWatchOptions extends Omit<SourcesOptions, keyof WatchOpt
   readonly closed: () => void;
 }
 
-export class ClusterWatch implements Watch, Told {
+export class ClusterWatch implements Watch, WatchProgress {
   readonly #options: ClusterWatchOptions;
   readonly #exact: boolean;
   readonly #requireLeader: boolean;
@@ -58,8 +58,8 @@ export class ClusterWatch implements Watch, Told {
   #start: typeof ALL | typeof NOW = ALL;
   /** Whether the watcher has received a full snapshot and now gets only changes. */
   #whole = false;
-  #told: WatchEvent[] = [];
-  readonly #coming = new EventsToCome<WatchEvent>();
+  #outgoing: WatchEvent[] = [];
+  readonly #waiter = new EventWaiter<WatchEvent>();
 
   /** Throws `invalid_request` for a malformed token. */
   constructor(options: ClusterWatchOptions, asked: WatchOptions) {
@@ -67,23 +67,23 @@ export class ClusterWatch implements Watch, Told {
     this.#options = options;
     this.#exact = exact;
     this.#requireLeader = requireLeader;
-    this.#behind = new Lagging(options.clock, this.#coming.wake);
+    this.#behind = new Lagging(options.clock, this.#waiter.wake);
     this.#sources = new Sources({ ...options, prefix, exact, requireLeader }, this);
-    this.#sources.woken = this.#coming.wake;
+    this.#sources.woken = this.#waiter.wake;
     if (after === NOW) {
       this.#start = NOW;
     } else if (after !== undefined) {
-      this.#goOn(after);
+      this.#resume(after);
     }
     this.#begin();
   }
 
   next(): Promise<readonly WatchEvent[]> {
-    return this.#coming.next(() => this.#take());
+    return this.#waiter.next(() => this.#take());
   }
 
   close(): void {
-    if (this.#coming.close()) {
+    if (this.#waiter.close()) {
       this.#sources.close();
       this.#behind.close();
       this.#options.closed();
@@ -92,7 +92,7 @@ export class ClusterWatch implements Watch, Told {
 
   /** Sends `caught-up` again once everything that is committed by now has been sent. */
   catchUp(): void {
-    if (!this.#coming.closed) {
+    if (!this.#waiter.closed) {
       this.#begin();
     }
   }
@@ -105,12 +105,12 @@ export class ClusterWatch implements Watch, Told {
     return !this.#behind.has(partition);
   }
 
-  #goOn(after: string): void {
+  #resume(after: string): void {
     const { partitions } = this.#options;
     const known = readClusterToken(after);
-    this.#told.push({ type: "catching-up" });
+    this.#outgoing.push({ type: "catching-up" });
     if (known?.first !== partitions[0] || known?.positions.length !== partitions.length) {
-      this.#told.push({ type: "reset", token: NOWHERE });
+      this.#outgoing.push({ type: "reset", token: NOWHERE });
       return;
     }
     this.#check = known.check;
@@ -132,12 +132,12 @@ export class ClusterWatch implements Watch, Told {
     this.#behind.add(partition);
     if (this.#live) {
       this.#live = false;
-      this.#told.push({ type: "catching-up" });
+      this.#outgoing.push({ type: "catching-up" });
     }
   }
 
   /** The watcher's state may be wrong, so sends `reset` followed by a full snapshot. */
-  #beginAnew(): void {
+  #reset(): void {
     this.#positions.clear();
     this.#historyIds.clear();
     this.#begun.clear();
@@ -146,25 +146,25 @@ export class ClusterWatch implements Watch, Told {
     this.#whole = false;
     this.#start = ALL;
     this.#begin();
-    this.#told.push({ type: "reset", token: NOWHERE });
+    this.#outgoing.push({ type: "reset", token: NOWHERE });
   }
 
   #take(): readonly WatchEvent[] {
-    while (this.#told.length === 0) {
-      const heard = this.#sources.take();
-      if (heard === undefined) {
+    while (this.#outgoing.length === 0) {
+      const received = this.#sources.take();
+      if (received === undefined) {
         this.#endIfStalled();
         break;
       }
-      for (const event of heard) {
-        if (!this.#hear(event)) {
-          this.#beginAnew();
+      for (const event of received) {
+        if (!this.#handle(event)) {
+          this.#reset();
           break;
         }
       }
     }
-    const events = this.#told;
-    this.#told = [];
+    const events = this.#outgoing;
+    this.#outgoing = [];
     return events;
   }
 
@@ -178,7 +178,7 @@ export class ClusterWatch implements Watch, Told {
   }
 
   /** Processes an event. Returns false if the watch must reset. */
-  #hear(event: ReplicaEvent): boolean {
+  #handle(event: ReplicaEvent): boolean {
     const { partition } = event;
     switch (event.type) {
       case "begins":
@@ -193,7 +193,7 @@ export class ClusterWatch implements Watch, Told {
       case "changes":
         this.#behind.advance(partition);
         this.#moveTo(partition, event.position);
-        this.#told.push({ type: "changes", token: this.#token(), entries: event.entries });
+        this.#outgoing.push({ type: "changes", token: this.#token(), entries: event.entries });
         return true;
       case "caught-up":
         this.#moveTo(partition, event.position);
@@ -204,7 +204,7 @@ export class ClusterWatch implements Watch, Told {
         if (this.#behind.remove(partition)) {
           this.#live = true;
           this.#whole = true;
-          this.#told.push({ type: "caught-up", token: this.#token() });
+          this.#outgoing.push({ type: "caught-up", token: this.#token() });
         }
         return true;
     }

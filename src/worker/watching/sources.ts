@@ -22,7 +22,7 @@ export interface SourcesOptions extends Omit<ReplicasWatchOptions, "after"> {
 }
 
 /** What has been sent to the watcher so far. */
-export interface Told {
+export interface WatchProgress {
   startIn(partition: number): ReplicaStart;
   /** Whether only future writes remain to be sent for this partition. */
   isCaughtUp(partition: number): boolean;
@@ -42,7 +42,7 @@ const STREAMS_EACH_MAX = 4;
 
 export class Sources {
   readonly #options: SourcesOptions;
-  readonly #told: Told;
+  readonly #progress: WatchProgress;
   readonly #streams = new Set<Stream>();
   /** The partitions that currently have no stream. */
   readonly #left = new Set<number>();
@@ -53,9 +53,9 @@ export class Sources {
   /** Called when there may be more to take. */
   woken: () => void = () => {};
 
-  constructor(options: SourcesOptions, told: Told) {
+  constructor(options: SourcesOptions, progress: WatchProgress) {
     this.#options = options;
-    this.#told = told;
+    this.#progress = progress;
   }
 
   /** Closes all streams and starts over with these partitions. */
@@ -87,8 +87,8 @@ export class Sources {
         // Move this stream to the end, so that the others come first next time.
         this.#streams.delete(stream);
         this.#streams.add(stream);
-        const told = events.length > 0 ? events : [...partitions].map(goneFrom);
-        const own = told.filter(({ partition }) => partitions.has(partition));
+        const progress = events.length > 0 ? events : [...partitions].map(goneFrom);
+        const own = progress.filter(({ partition }) => partitions.has(partition));
         this.#note(stream, own);
         if (partitions.size === 0) {
           this.#end(stream);
@@ -162,7 +162,7 @@ export class Sources {
     const carried = streams.flatMap((stream) => [...stream.partitions]);
     if (
       streams.length >= STREAMS_EACH_MAX &&
-      carried.every((partition) => this.#told.isCaughtUp(partition))
+      carried.every((partition) => this.#progress.isCaughtUp(partition))
     ) {
       for (const stream of streams) {
         this.#end(stream);
@@ -176,7 +176,7 @@ export class Sources {
   #open(to: string, partitions: Set<number>): void {
     const { prefix, exact, requireLeader = false, open } = this.#options;
     const after = new Map(
-      [...partitions].map((partition) => [partition, this.#told.startIn(partition)]),
+      [...partitions].map((partition) => [partition, this.#progress.startIn(partition)]),
     );
     const watch = open(to, { prefix, ...(exact && { exact }), requireLeader, after });
     const stream: Stream = { to, watch, partitions, events: undefined };

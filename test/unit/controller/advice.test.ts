@@ -10,15 +10,15 @@ const stuck = (needed: number, ...missing: readonly string[]) => ({ needed, miss
 
 test.each([
   ["nobody is needed", [stuck(0, "w1"), stuck(0)], workers("w1"), undefined],
-  ["one is enough", [stuck(1, "w2", "w3")], workers("w2", "w3"), "Start any one of w2 and w3,"],
+  ["one is enough", [stuck(1, "w2", "w3")], workers("w2", "w3"), "Start any one of w2 and w3 with"],
   [
     "partitions miss different ones",
     [stuck(1, "w1", "w2"), stuck(1, "w2", "w3")],
     workers("w1", "w2", "w3"),
-    "Start any 2 of w1, w2 and w3,",
+    "Start any 2 of w1, w2 and w3 with",
   ],
-  ["one is back without its data", [stuck(1, "w2", "w3")], workers("w3"), "Start w3,"],
-  ["all are", [stuck(1, "w2", "w3")], workers(), "w2 and w3 lost what they held:"],
+  ["one is back without its data", [stuck(1, "w2", "w3")], workers("w3"), "Start w3 with"],
+  ["all are", [stuck(1, "w2", "w3")], workers(), "w2 and w3 lost their data:"],
 ])("where %s", (_, partitions, all, said) => {
   const advice = adviceOn(partitions, all);
   if (said === undefined) expect(advice).toBeUndefined();

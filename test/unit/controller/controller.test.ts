@@ -331,10 +331,10 @@ describe("what holds for a cluster", () => {
   });
 
   const CHANGED: readonly (readonly [string, Partial<ControllerOptions>])[] = [
-    ['PARTITIONS="64" is not allowed: this cluster was begun with 8', { partitions: 64 }],
-    ['REPLICAS="2" is not allowed: this cluster was begun with 3', { replicas: 2 }],
-    ['WRITE_QUORUM="3" is not allowed: this cluster was begun with 2', { writeQuorum: 3 }],
-    ['CLUSTER="other" is not allowed: this cluster was begun with kvnode', { cluster: "other" }],
+    ['PARTITIONS="64" is not allowed: this cluster was created with 8', { partitions: 64 }],
+    ['REPLICAS="2" is not allowed: this cluster was created with 3', { replicas: 2 }],
+    ['WRITE_QUORUM="3" is not allowed: this cluster was created with 2', { writeQuorum: 3 }],
+    ['CLUSTER="other" is not allowed: this cluster was created with kvnode', { cluster: "other" }],
   ];
   for (const [sentence, change] of CHANGED) {
     test(`can't be changed: ${sentence.split('"')[0]}`, async () => {
@@ -391,7 +391,7 @@ describe("a heartbeat is refused, and changes nothing,", () => {
       "start the controller with the DATA_DIR of abc",
     ],
     ["of another protocol", { protocol: 9 }, "invalid_request", "protocol 9"],
-    ["of a taken id", { id: "w1", address: "http://else:1" }, "id_taken", "The id w1 belongs"],
+    ["of a taken id", { id: "w1", address: "http://else:1" }, "id_taken", "The ID w1 belongs"],
     ["that has heard of a newer map", { mapVersion: 1e6 }, "unsafe", "newest directory"],
   ];
   for (const [what, change, code, sentence] of REFUSED) {

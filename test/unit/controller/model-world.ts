@@ -11,9 +11,9 @@ import type {
 import { createCluster } from "../../../src/controller/create-cluster.ts";
 import { assignmentsSince } from "../../../src/controller/heartbeat-answer.ts";
 import { partitionStatus } from "../../../src/controller/partition-status.ts";
-import { pass } from "../../../src/controller/pass.ts";
 import { apply, plan } from "../../../src/controller/plan.ts";
-import { heard, setDraining } from "../../../src/controller/receive-heartbeat.ts";
+import { receiveHeartbeat, setDraining } from "../../../src/controller/receive-heartbeat.ts";
+import { tick } from "../../../src/controller/tick.ts";
 import { DecisionRules } from "./decision-rules.ts";
 import { type ModelWorker, ModelWorkers } from "./model-workers.ts";
 
@@ -156,7 +156,7 @@ export class ModelWorld {
   }
 
   #hear(heartbeat: Heartbeat): void {
-    heard(this.state, heartbeat, this.#nowMs);
+    receiveHeartbeat(this.state, heartbeat, this.#nowMs);
     this.#decide();
   }
 
@@ -165,7 +165,7 @@ export class ModelWorld {
       return;
     }
     const heartbeat = this.workers.heartbeat(worker);
-    const answer = heard(this.state, heartbeat, this.#nowMs);
+    const answer = receiveHeartbeat(this.state, heartbeat, this.#nowMs);
     if (answer.refused !== undefined) {
       // A late heartbeat of an older instance came first.
       expect(answer.refused.code).toBe("superseded");
@@ -180,7 +180,7 @@ export class ModelWorld {
 
   #pass(ms: number): void {
     this.#nowMs += ms;
-    pass(this.state, this.#nowMs);
+    tick(this.state, this.#nowMs);
     this.#decide();
   }
 

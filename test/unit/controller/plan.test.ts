@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import type { Copy } from "../../../src/api/assignment.ts";
 import type { LeadReport } from "../../../src/api/heartbeat.ts";
 import { hasSuccessors } from "../../../src/controller/heartbeat-answer.ts";
-import { heard } from "../../../src/controller/receive-heartbeat.ts";
+import { receiveHeartbeat } from "../../../src/controller/receive-heartbeat.ts";
 import { ModelWorld, type WorldStep } from "./model-world.ts";
 
 function settled(workers: number, options: { partitions?: number; joined?: number } = {}) {
@@ -244,7 +244,7 @@ describe("heard", () => {
   ] as const)("refuses %s and changes nothing", (_, change, code) => {
     const { dirty, clusterChanges, workers } = world.state;
     const before = [dirty.size, clusterChanges.length, workers.length];
-    const answer = heard(world.state, { ...heartbeat, ...change }, world.state.nowMs);
+    const answer = receiveHeartbeat(world.state, { ...heartbeat, ...change }, world.state.nowMs);
     expect(answer.refused?.code).toBe(code);
     expect([dirty.size, clusterChanges.length, workers.length]).toEqual(before);
   });
@@ -252,10 +252,10 @@ describe("heard", () => {
   test("a process that was replaced is believed only when the newer one stays silent", () => {
     const { state } = world;
     const newer = { ...heartbeat, instance: "newer" };
-    expect(heard(state, newer, state.nowMs).refused).toBeUndefined();
-    expect(heard(state, heartbeat, state.nowMs).refused?.code).toBe("superseded");
-    expect(heard(state, newer, state.nowMs).refused).toBeUndefined();
-    expect(heard(state, heartbeat, state.nowMs).refused?.code).toBe("superseded");
-    expect(heard(state, heartbeat, state.nowMs).refused).toBeUndefined();
+    expect(receiveHeartbeat(state, newer, state.nowMs).refused).toBeUndefined();
+    expect(receiveHeartbeat(state, heartbeat, state.nowMs).refused?.code).toBe("superseded");
+    expect(receiveHeartbeat(state, newer, state.nowMs).refused).toBeUndefined();
+    expect(receiveHeartbeat(state, heartbeat, state.nowMs).refused?.code).toBe("superseded");
+    expect(receiveHeartbeat(state, heartbeat, state.nowMs).refused).toBeUndefined();
   });
 });

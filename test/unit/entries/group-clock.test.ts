@@ -5,20 +5,20 @@ import { GroupClock } from "../../../src/entries/group-clock.ts";
 test("a node that was ahead goes by the clock of the leader of today", () => {
   const clock = new GroupClock();
   // It led for an hour; nothing was to end, so nobody heard of its time.
-  clock.hear({ clockMs: 1, epoch: 0 }, 0);
+  clock.observe({ clockMs: 1, epoch: 0 }, 0);
   clock.lead(1, 0);
   expect(clock.read(3_600_000)).toBe(3_600_001);
-  clock.hear({ clockMs: 50, epoch: 2 }, 3_600_000);
+  clock.observe({ clockMs: 50, epoch: 2 }, 3_600_000);
   expect(clock.read(3_600_010)).toBeCloseTo(60, 0);
 });
 
 test("a leader goes by its own clock, and what a takeover stores anew takes no time away", () => {
   const clock = new GroupClock();
-  clock.hear({ clockMs: 1_000, epoch: 1 }, 0);
+  clock.observe({ clockMs: 1_000, epoch: 1 }, 0);
   clock.lead(2, 0);
-  clock.hear({ clockMs: 1_400, epoch: 2 }, 900);
+  clock.observe({ clockMs: 1_400, epoch: 2 }, 900);
   expect(clock.read(900)).toBe(1_900);
-  clock.hear({ clockMs: 1_400, epoch: 3 }, 950);
+  clock.observe({ clockMs: 1_400, epoch: 3 }, 950);
   expect(clock.read(1_000)).toBe(2_000);
 });
 
@@ -29,7 +29,7 @@ test.each([1.000_3, 0.999_7])(
     const weekMs = 7 * 24 * 3_600_000;
     const storedEveryMs = 10_000;
     for (let leaderMs = 1; leaderMs < weekMs; leaderMs += storedEveryMs) {
-      clock.hear({ clockMs: leaderMs, epoch: 1 }, leaderMs * speed);
+      clock.observe({ clockMs: leaderMs, epoch: 1 }, leaderMs * speed);
       const laterMs = leaderMs + storedEveryMs - 1;
       const behindMs = laterMs - clock.read(laterMs * speed);
       expect(behindMs).toBeGreaterThanOrEqual(0);

@@ -21,7 +21,7 @@ const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = 
   internalKeys: (it) => it.internalKeys,
   mayLack: (it) => it.mayLack(3),
   removed: (it) => it.removed(0, ALL),
-  ended: (it) => it.ended(1_000, 9),
+  expiredKeys: (it) => it.expiredKeys(1_000, 9),
   expiredInternalKeys: (it) => it.expiredInternalKeys(1_000, 9),
   get: (it) => it.get("a"),
   peek: (it) => it.peek("a")?.valueLength,

@@ -42,7 +42,7 @@ function speaking(answer: (heartbeat: Heartbeat, count: number) => Promise<Heart
     intervalMs: 1_000,
     clock,
     logger: { ...silentLogger, info: note, warn: note, error: note },
-    introduce: () => ({
+    describeWorker: () => ({
       id: "w1",
       address: "http://w1",
       cluster: "test",
@@ -54,7 +54,7 @@ function speaking(answer: (heartbeat: Heartbeat, count: number) => Promise<Heart
     }),
     reports: () => copies.values(),
     orphaned: () => false,
-    heard: () => {},
+    onResponse: () => {},
     controller: {
       heartbeat: (heartbeat) => {
         const told = heartbeat.copies.map(({ partition }) => partition);
@@ -82,8 +82,8 @@ describe("a worker's heartbeats", () => {
     heartbeats.start();
     await clock.advance(4_000);
     const changedAtMs = 1_000;
-    const soon = [200, 400, 600, 800, 1_000].map((ms) => changedAtMs + ms);
-    expect(sent.map(({ atMs }) => atMs)).toEqual([0, changedAtMs, ...soon, 3_000, 4_000]);
+    const sendNow = [200, 400, 600, 800, 1_000].map((ms) => changedAtMs + ms);
+    expect(sent.map(({ atMs }) => atMs)).toEqual([0, changedAtMs, ...sendNow, 3_000, 4_000]);
   });
 
   test("tell all at first, then what has changed, and all again when a copy is gone", async () => {
@@ -118,10 +118,10 @@ describe("a worker's heartbeats", () => {
     const { clock, sent, heartbeats } = speaking(async () => ANSWER);
     heartbeats.start();
     await clock.advance(400);
-    heartbeats.soon();
+    heartbeats.sendNow();
     await clock.advance(10);
     for (let news = 0; news < 10; news++) {
-      heartbeats.soon();
+      heartbeats.sendNow();
       await clock.advance(5);
     }
     await clock.advance(200);
@@ -135,7 +135,7 @@ describe("a worker's heartbeats", () => {
     );
     heartbeats.start();
     await clock.advance(300);
-    heartbeats.soon();
+    heartbeats.sendNow();
     await clock.advance(300);
     expect(sent).toHaveLength(1);
     waiting[0]?.(ANSWER);
@@ -193,7 +193,7 @@ describe("a worker's heartbeats", () => {
     heartbeats.start();
     await clock.advance(1_500);
     heartbeats.stop();
-    heartbeats.soon();
+    heartbeats.sendNow();
     await clock.advance(5_000);
     expect(sent).toHaveLength(2);
   });

@@ -1,7 +1,7 @@
 /** Any worker takes any call: it is answered by the primary, wherever that is. */
 import { describe, expect, test } from "bun:test";
 import { type ErrorCode, KvError, type Outcome } from "../../../src/base/errors.ts";
-import { mayPass } from "../../../src/worker/router.ts";
+import { isRetryable } from "../../../src/worker/router.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
 
@@ -227,6 +227,10 @@ test("a call is made again where it has certainly changed nothing, and may succe
   ] as const;
   for (const [code, outcome, write, read] of table) {
     const error = failed(code, outcome);
-    expect([code, mayPass(error, true), mayPass(error, false)]).toEqual([code, write, read]);
+    expect([code, isRetryable(error, true), isRetryable(error, false)]).toEqual([
+      code,
+      write,
+      read,
+    ]);
   }
 });

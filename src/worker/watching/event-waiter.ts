@@ -1,5 +1,5 @@
 /** Lets a watcher wait until there are events or the watch is closed. */
-export class EventsToCome<T> {
+export class EventWaiter<T> {
   #wake: () => void = () => {};
   #closed = false;
 

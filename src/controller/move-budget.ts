@@ -3,13 +3,13 @@
  * the cluster, so they are limited only per target worker. Rebalancing is limited across the
  * cluster, and waits for repairs.
  */
-import type { Bounded, ClusterState, Partition } from "./cluster-state.ts";
+import type { ClusterState, MoveKind, Partition } from "./cluster-state.ts";
 import { nameOf } from "./cluster-state.ts";
 import { isShort } from "./membership.ts";
 import type { Step } from "./step.ts";
 import { viewOf } from "./view.ts";
 
-export class Room {
+export class MoveBudget {
   readonly #state: ClusterState;
   /** The number of repairs in progress, by target slot. */
   readonly #into = new Map<number, number>();
@@ -25,7 +25,7 @@ export class Room {
   }
 
   /** Whether a move of this kind may start. */
-  has(kind: Bounded, into: number | undefined): boolean {
+  has(kind: MoveKind, into: number | undefined): boolean {
     const { movesAtOnce } = this.#state.settings;
     switch (kind) {
       case "repair":
@@ -39,7 +39,7 @@ export class Room {
 
   /** Charges a step that is about to be taken to the budget. */
   take(step: Step): void {
-    switch (step.bounded) {
+    switch (step.moveKind) {
       case "repair":
         this.#into.set(step.into ?? -1, (this.#into.get(step.into ?? -1) ?? 0) + 1);
         break;

@@ -15,7 +15,7 @@ import { pushAll } from "../../base/arrays.ts";
 import type { Group } from "../../replication/group.ts";
 import type { GroupWatch } from "../../replication/watching/group-watch.ts";
 import { formatToken, readToken } from "../../replication/watching/token.ts";
-import { EventsToCome } from "./events-to-come.ts";
+import { EventWaiter } from "./event-waiter.ts";
 
 /** How many events without values are sent in one batch. */
 const TOGETHER_MAX = 1_000;
@@ -36,8 +36,8 @@ export class OwnReplicas implements ReplicasWatch {
   readonly #watched = new Map<number, Watched>();
   /** The partitions that may have new events. */
   readonly #woken = new Set<number>();
-  #told: ReplicaEvent[] = [];
-  readonly #coming = new EventsToCome<ReplicaEvent>();
+  #outgoing: ReplicaEvent[] = [];
+  readonly #waiter = new EventWaiter<ReplicaEvent>();
 
   constructor(options: OwnReplicasOptions) {
     for (const [partition, start] of options.after) {
@@ -46,11 +46,11 @@ export class OwnReplicas implements ReplicasWatch {
   }
 
   next(): Promise<readonly ReplicaEvent[]> {
-    return this.#coming.next(() => this.#take());
+    return this.#waiter.next(() => this.#take());
   }
 
   close(): void {
-    if (this.#coming.close()) {
+    if (this.#waiter.close()) {
       for (const { watch } of this.#watched.values()) {
         watch.close();
       }
@@ -64,7 +64,7 @@ export class OwnReplicas implements ReplicasWatch {
   ): void {
     const group = groupOf(partition);
     if (group === undefined || (requireLeader && group.cutOff)) {
-      this.#told.push({ partition, type: "gone" });
+      this.#outgoing.push({ partition, type: "gone" });
       return;
     }
     const historyId = group.historyId;
@@ -73,17 +73,17 @@ export class OwnReplicas implements ReplicasWatch {
     const watch = group.watch({ prefix, exact, requireLeader, after, watches: all.size });
     watch.onWake = () => {
       this.#woken.add(partition);
-      this.#coming.wake();
+      this.#waiter.wake();
     };
     this.#watched.set(partition, { historyId, watch, caughtUpOnce: false });
     this.#woken.add(partition);
-    this.#told.push({ partition, type: "begins", life: historyId });
+    this.#outgoing.push({ partition, type: "begins", life: historyId });
   }
 
   /** Takes the next partition's changes, together with other partitions' events without values. */
   #take(): readonly ReplicaEvent[] {
-    const events = this.#told;
-    this.#told = [];
+    const events = this.#outgoing;
+    this.#outgoing = [];
     for (const partition of this.#woken) {
       // If the partition has more events, it is added again at the end of the queue.
       this.#woken.delete(partition);
@@ -92,22 +92,22 @@ export class OwnReplicas implements ReplicasWatch {
         continue;
       }
       const { watch } = watched;
-      const told = watch.closed ? [] : watch.take();
-      const isLost = told.some(({ type }) => type === "reset");
+      const outgoing = watch.closed ? [] : watch.take();
+      const isLost = outgoing.some(({ type }) => type === "reset");
       if (watch.closed || isLost) {
         this.#watched.delete(partition);
         watch.close();
         events.push({ partition, type: isLost ? "forgotten" : "gone" });
         continue;
       }
-      if (told.length > 0) {
+      if (outgoing.length > 0) {
         this.#woken.add(partition);
         pushAll(
           events,
-          told.flatMap((event) => copyEvents(partition, watched, event)),
+          outgoing.flatMap((event) => copyEvents(partition, watched, event)),
         );
       }
-      if (events.length > TOGETHER_MAX || told.some(({ type }) => type === "changes")) {
+      if (events.length > TOGETHER_MAX || outgoing.some(({ type }) => type === "changes")) {
         break;
       }
     }

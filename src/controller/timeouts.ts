@@ -8,12 +8,12 @@ const DOUBLINGS_MAX = 5;
 /** Whether the assigned primary has failed to lead for so long that another should try. */
 export function isOverdue(state: ClusterState, partition: Partition): boolean {
   const { nowMs, settings } = state;
-  const patienceMs = settings.heartbeatTimeoutMs * 2 ** Math.min(partition.attempts, DOUBLINGS_MAX);
+  const timeoutMs = settings.heartbeatTimeoutMs * 2 ** Math.min(partition.attempts, DOUBLINGS_MAX);
   if (partition.lead === undefined) {
-    return nowMs - partition.waitingSinceMs >= patienceMs;
+    return nowMs - partition.waitingSinceMs >= timeoutMs;
   }
   const { starvedSinceMs } = partition;
-  return starvedSinceMs !== undefined && nowMs - starvedSinceMs >= patienceMs;
+  return starvedSinceMs !== undefined && nowMs - starvedSinceMs >= timeoutMs;
 }
 
 export function isRetainedTooLong(state: ClusterState, partition: number, worker: string): boolean {

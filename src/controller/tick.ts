@@ -1,23 +1,23 @@
 /** Applies the passage of time: marks workers as down and detects expired timeouts. */
 import type { ClusterState, Partition } from "./cluster-state.ts";
-import { isOverdue, isRetainedTooLong } from "./patience.ts";
 import { forgetReports } from "./receive-heartbeat.ts";
+import { isOverdue, isRetainedTooLong } from "./timeouts.ts";
 
 /**
  * Call this every `checkIntervalMs`, followed by `plan`. If the controller itself was paused
  * (stopped, starved or suspended), it could not receive heartbeats, so that time does not count
  * against the workers.
  */
-export function pass(state: ClusterState, nowMs: number): void {
+export function tick(state: ClusterState, nowMs: number): void {
   state.nowMs = Math.max(state.nowMs, nowMs);
   const { checkIntervalMs, heartbeatTimeoutMs } = state.settings;
-  const gapMs = state.nowMs - state.passedMs;
-  state.passedMs = state.nowMs;
+  const gapMs = state.nowMs - state.lastTickMs;
+  state.lastTickMs = state.nowMs;
   if (gapMs > 2 * checkIntervalMs) {
-    forgive(state, gapMs - checkIntervalMs);
+    extendTimeouts(state, gapMs - checkIntervalMs);
   }
   for (const worker of state.workers) {
-    if (worker.liveness !== "down" && state.nowMs - worker.lastHeardMs > heartbeatTimeoutMs) {
+    if (worker.liveness !== "down" && state.nowMs - worker.lastHeartbeatMs > heartbeatTimeoutMs) {
       worker.liveness = "down";
       state.idealsStale = true;
       state.clusterChanges.push({ type: "worker_down", worker: worker.record.id });
@@ -29,7 +29,7 @@ export function pass(state: ClusterState, nowMs: number): void {
       state.dirty.add(number);
     }
   }
-  passAvoided(state);
+  expireAvoided(state);
   for (const number of state.retaining) {
     const retained = state.partitions[number]?.assignment?.retained ?? [];
     if (retained.some((copy) => isRetainedTooLong(state, number, copy.worker))) {
@@ -37,12 +37,12 @@ export function pass(state: ClusterState, nowMs: number): void {
     }
   }
   // A learner that has become unreachable frees its share of the move budget.
-  state.roomFreed ||= state.learning.size > 0;
+  state.budgetFreed ||= state.learning.size > 0;
 }
 
-function forgive(state: ClusterState, missedMs: number): void {
+function extendTimeouts(state: ClusterState, missedMs: number): void {
   for (const worker of state.workers) {
-    worker.lastHeardMs = Math.min(state.nowMs, worker.lastHeardMs + missedMs);
+    worker.lastHeartbeatMs = Math.min(state.nowMs, worker.lastHeartbeatMs + missedMs);
   }
   for (const number of state.unserved) {
     const partition = state.partitions[number] as Partition;
@@ -53,7 +53,7 @@ function forgive(state: ClusterState, missedMs: number): void {
   }
 }
 
-function passAvoided(state: ClusterState): void {
+function expireAvoided(state: ClusterState): void {
   for (const number of state.avoiding) {
     const partition = state.partitions[number] as Partition;
     const still = partition.avoided.filter((one) => one.untilMs > state.nowMs);
