@@ -8,8 +8,6 @@ import { SLOW_FILES } from "./tiers.mjs";
 
 /** Tests of real processes spend much of their time waiting, so workers outnumber cores. */
 const WORKERS = process.env.TEST_WORKERS ?? String(Math.min(8, 2 * availableParallelism()));
-/** The limit for one test or hook. It only stops a test that hangs; it does not assert speed. */
-const HANG_GUARD_MS = 120_000;
 const SLOWEST_SHOWN = 5;
 
 /**
@@ -41,11 +39,7 @@ export async function runTests(args, env) {
   const directory = mkdtempSync(join(tmpdir(), "kvnode-test-"));
   const report = join(directory, "report.xml");
   try {
-    const options = [
-      `--timeout=${HANG_GUARD_MS}`,
-      "--reporter=junit",
-      `--reporter-outfile=${report}`,
-    ];
+    const options = ["--reporter=junit", `--reporter-outfile=${report}`];
     const code = await runInForeground(BUN, ["test", ...options, ...args], {
       TEST_WORKERS: "1",
       ...env,

@@ -226,7 +226,8 @@ describe("alerts of a partitioned cluster", () => {
     const urls = newUrls(4);
     const [controller = "", ...workers] = urls;
     const hold = async (minutes: number) => ({ scrape: await scrape(urls), minutes });
-    const timers = { HEARTBEAT_INTERVAL: "100ms", HEARTBEAT_TIMEOUT: "1s", CHECK_INTERVAL: "50ms" };
+    // The controller waits one HEARTBEAT_TIMEOUT for all workers, then places partitions anyway.
+    const timers = { HEARTBEAT_INTERVAL: "100ms", HEARTBEAT_TIMEOUT: "5s", CHECK_INTERVAL: "50ms" };
     await start(controller, {
       ROLE: "controller",
       PARTITIONS: "4",
