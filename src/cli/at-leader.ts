@@ -22,7 +22,7 @@ const HOPS_MAX = 5;
 export async function requestAtLeader(
   first: NodeClient,
   request: NodeRequest,
-  onHop: (from: string, to: string) => void,
+  onHop?: (from: string, to: string) => void,
 ): Promise<Reply> {
   let client = first;
   for (let hops = 0; ; hops++) {
@@ -32,7 +32,7 @@ export async function requestAtLeader(
     const { error, leader } = reply.body;
     const elsewhere = typeof leader === "string" && leader !== client.url;
     if (error !== "not_leader" || !elsewhere || hops === HOPS_MAX) return reply;
-    onHop(client.url, leader);
+    onHop?.(client.url, leader);
     client = await clientOfNamed(client, leader);
   }
 }

@@ -50,7 +50,7 @@ export function addGet(program: Command): void {
 async function get(key: string, options: GetOptions): Promise<void> {
   const { level } = options;
   const path = withQuery(pathOfKey(key), level === undefined ? {} : { level });
-  const reply = await requestAtLeader(clientOf(options), { path }, () => {});
+  const reply = await requestAtLeader(clientOf(options), { path });
   onClosedOutput("fail");
   if (options.json) printLine(reply.text.trim());
   if (reply.status === 404 && reply.body.error === "not_found") {

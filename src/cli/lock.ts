@@ -3,8 +3,9 @@ import { hostname } from "node:os";
 import type { Command } from "commander";
 import { CommandEnd } from "../base/exit-code.ts";
 import { stopSignals } from "../base/stop-signals.ts";
-import { AnyNode } from "./any-node.ts";
+import { NodeOrder } from "../client/node-order.ts";
 import { addNodeOptions, type ClientOptions, clientOf, exampleHelp } from "./client-options.ts";
+import { discoverNodes } from "./failover.ts";
 import { findProgram } from "./guard/find-program.ts";
 import { Guard } from "./guard/guard.ts";
 import { readInherited } from "./guard/inherited.ts";
@@ -125,14 +126,15 @@ async function waitFor(
   options: LockOptions,
   signal: AbortSignal,
 ): Promise<HeldLock | undefined> {
-  const { ttl: ttlMs, wait = Number.POSITIVE_INFINITY, timeout: patienceMs } = options;
-  const nodes = new AnyNode(clientOf(options));
+  const { ttl: ttlMs, wait = Number.POSITIVE_INFINITY } = options;
+  const client = clientOf(options);
+  const nodes = new NodeOrder([client.url]);
   const holder = `${hostname()} (process ${process.pid})`;
   const waitMs = wait === false ? 0 : wait;
   // The node that was named may end before the command.
-  await nodes.learn();
+  await discoverNodes(nodes, client);
   const onTaken = (other: string) => {
     if (waitMs > 0) printNote(`Waiting for the lock ${showKey(name)}, held by ${other}.`);
   };
-  return takeLock({ nodes, name, ttlMs, patienceMs, holder }, { waitMs, signal, onTaken });
+  return takeLock({ client, nodes, name, ttlMs, holder }, { waitMs, signal, onTaken });
 }

@@ -1,5 +1,6 @@
 /** Talks to one node by the canonical HTTP surface and turns what can go wrong into sentences. */
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { parseObject } from "../client/exchange.ts";
 import { transport } from "./access/transport.ts";
 import {
   DeniedError,
@@ -238,14 +239,4 @@ function isWrite({ method = "GET" }: NodeRequest): boolean {
 
 function typeOf(body: string | Uint8Array): string {
   return typeof body === "string" ? "application/json" : "application/octet-stream";
-}
-
-function parseObject(text: string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
-    return isObject ? (value as Record<string, unknown>) : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -59,7 +59,7 @@ async function restore(file: string, options: RestoreOptions): Promise<void> {
 
 async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
   const request = { method: "POST", path: "/restore" } as const;
-  const reply = await requestAtLeader(client, request, () => {}).catch((error: unknown) => {
+  const reply = await requestAtLeader(client, request).catch((error: unknown) => {
     // The request is a POST, but it writes nothing.
     if (!(error instanceof CommandError) || error.exitCode !== EXIT.indeterminate) throw error;
     throw new CommandError(

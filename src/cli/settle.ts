@@ -37,7 +37,7 @@ async function settle(key: string, idempotencyKey: string, options: SettleOption
   const { age } = options;
   const asked = { idempotencyKey, key, ...(age === undefined ? {} : { age: ttlText(age) }) };
   const request = { method: "POST", path: "/settle", body: JSON.stringify(asked) } as const;
-  const reply = await requestAtLeader(clientOf(options), request, () => {});
+  const reply = await requestAtLeader(clientOf(options), request);
   if (options.json) printLine(reply.text.trim());
   if (!reply.ok) throw refusalOfWrite(reply);
   const { outcome, version } = reply.body;

@@ -1,7 +1,6 @@
 /** `kvnode watch`: shows changes as they come, or runs a command for each. */
 import { once } from "node:events";
 import type { Command } from "commander";
-import { AnyNode } from "./any-node.ts";
 import { addExamples, addNodeOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { onClosedOutput, printNote } from "./output.ts";
 import { type Change, watchChanges, withPlainStart } from "./watch/changes.ts";
@@ -43,9 +42,8 @@ export function addWatch(program: Command): void {
 async function watch(prefix = "", options: WatchOptions): Promise<void> {
   const { state = false, exec } = options;
   onClosedOutput("stop");
-  const nodes = new AnyNode(clientOf(options));
   await using command = exec === undefined ? undefined : new ExecCommand(exec);
-  const changes = watchChanges({ nodes, prefix, state });
+  const changes = watchChanges({ client: clientOf(options), prefix, state });
   for await (const change of command ? holdBackGaps(changes) : withPlainStart(changes)) {
     if (command === undefined) await print(change);
     else if (change.event !== "reset") await command.run(change);

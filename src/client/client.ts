@@ -1,5 +1,6 @@
 /** The calls of a client, each a method; what HTTP makes of them stays in here. */
 import { invalid, KvnodeError } from "./errors.ts";
+import { SILENCE_MS } from "./event-stream.ts";
 import type { Answer, Call } from "./exchange.ts";
 import { bodyOf } from "./json.ts";
 import { type Lock, type LockOptions, takeLock } from "./lock.ts";
@@ -32,9 +33,6 @@ export interface ConnectOptions extends Credentials {
   /** Each call ends within this time; default: 10s. */
   readonly timeout?: Duration;
 }
-
-/** Nodes say every 10 s that they are there. */
-const SILENCE_MS = 30_000;
 
 /** A store on the nodes of a group or cluster. */
 export class Client {

@@ -9,8 +9,51 @@ export interface StreamEvent {
 
 const END = "\n\n";
 
+/** A stream that is silent for this long is dead: nodes send a keep-alive every 10 s. */
+export const SILENCE_MS = 30_000;
+
+/** Yields events until the stream ends. Throws if it breaks, stays silent or is aborted. */
+export async function* readEvents(
+  body: ReadableStream<Uint8Array>,
+  silenceMs = SILENCE_MS,
+  connection = new AbortController(),
+): AsyncGenerator<StreamEvent, void> {
+  const stream = body.getReader();
+  const events = new EventReader();
+  try {
+    for (;;) {
+      const { done, value } = await within(silenceMs, stream.read(), connection);
+      if (done) return;
+      yield* events.read(value);
+    }
+  } finally {
+    // This fails for a broken stream, which needs no cleanup.
+    stream.cancel().catch(() => {});
+  }
+}
+
+/** What the promise gives. Closes the connection if that takes longer; throws if it is closed. */
+export function within<T>(
+  limitMs: number,
+  promise: Promise<T>,
+  connection: AbortController,
+): Promise<T> {
+  const { signal } = connection;
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => connection.abort(), limitMs);
+    const fail = () => reject(signal.reason);
+    signal.addEventListener("abort", fail);
+    if (signal.aborted) fail();
+    const end = () => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", fail);
+    };
+    promise.then(resolve, reject).finally(end);
+  });
+}
+
 /** Takes pieces of a stream, and gives the events that are whole. */
-export class EventReader {
+class EventReader {
   readonly #decoder = new TextDecoder();
   #rest = "";
 

@@ -95,7 +95,7 @@ async function answerOf(
   { method }: Call,
 ): Promise<Answer | undefined> {
   try {
-    return parse(await response.text());
+    return parseObject(await response.text());
   } catch (error) {
     throw unreachable(node, method, error);
   }
@@ -155,7 +155,8 @@ function notKvnode(node: string, method: string, status: number): KvnodeError {
   });
 }
 
-function parse(text: string): Answer | undefined {
+/** Returns undefined unless the text is a JSON object. */
+export function parseObject(text: string): Answer | undefined {
   try {
     const value: unknown = JSON.parse(text);
     const isObject = typeof value === "object" && value !== null && !Array.isArray(value);

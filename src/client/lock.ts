@@ -3,7 +3,8 @@
  * dies loses it when that is over; its version is higher than that of any holder before.
  */
 import { KvnodeError } from "./errors.ts";
-import { about, type Duration, msOf, pause, TIMER_MS_MAX } from "./time.ts";
+import { Lease } from "./lease.ts";
+import { type Duration, jittered, msOf, pause, TIMER_MS_MAX } from "./time.ts";
 import type { Batch, BatchAnswer } from "./types.ts";
 
 export interface LockOptions {
@@ -65,7 +66,7 @@ export async function takeLock(
       const isTaken = error instanceof KvnodeError && error.code === "condition_failed";
       if (!isTaken || performance.now() >= endMs) throw error;
     }
-    await pause(Math.min(about(LOOK_EVERY_MS), Math.max(0, endMs - performance.now())));
+    await pause(Math.min(jittered(LOOK_EVERY_MS), Math.max(0, endMs - performance.now())));
   }
 }
 
@@ -81,25 +82,35 @@ class HeldLock implements Lock {
   readonly name: string;
   readonly version: string;
   readonly #calls: LockCalls;
-  readonly #terms: Terms;
-  readonly #lost = new AbortController();
-  #renewal: Timer | undefined;
-  #end: Timer | undefined;
+  readonly #lease: Lease<KvnodeError>;
 
-  constructor(calls: LockCalls, terms: Terms, askedMs: number) {
-    this.name = terms.name;
-    this.version = terms.version;
+  constructor(calls: LockCalls, { name, version, ttl, heldMs }: Terms, askedMs: number) {
+    this.name = name;
+    this.version = version;
     this.#calls = calls;
-    this.#terms = terms;
-    this.#renewed(askedMs);
+    const message = `The lock ${JSON.stringify(name)} is lost; stop what it protects.`;
+    const expired = () => new KvnodeError({ code: "lock_lost", message });
+    const renew = async () => {
+      const sentMs = performance.now();
+      try {
+        await calls.repeatedly({ if: [{ key: name, version }], do: [{ renew: name, ttl }] });
+        return { sentMs };
+      } catch (error) {
+        if (isGone(error)) return { loss: expired() };
+        throw error;
+      }
+    };
+    const everyMs = heldMs / RENEWALS;
+    const timing = { heldMs, renewInMs: () => everyMs, retryMs: everyMs / RENEWALS };
+    this.#lease = new Lease({ ...timing, renew, expired }, askedMs);
   }
 
   get signal(): AbortSignal {
-    return this.#lost.signal;
+    return this.#lease.lost;
   }
 
   async release(): Promise<void> {
-    this.#stop();
+    this.#lease.stop();
     const { name, version } = this;
     try {
       await this.#calls.repeatedly({ if: [{ key: name, version }], do: [{ delete: name }] });
@@ -108,57 +119,6 @@ class HeldLock implements Lock {
       if (!isGone(error)) throw error;
     }
   }
-
-  /** The lock counts as held for `heldMs` from `askedMs`. */
-  #renewed(askedMs: number): void {
-    this.#stop();
-    const { heldMs } = this.#terms;
-    const leftMs = askedMs + heldMs - performance.now();
-    if (leftMs <= 0) {
-      this.#lose();
-      return;
-    }
-    this.#end = later(leftMs, () => this.#lose());
-    this.#renewal = later(Math.min(leftMs, heldMs / RENEWALS), () => void this.#renew());
-  }
-
-  async #renew(): Promise<void> {
-    const { name, version, ttl, heldMs } = this.#terms;
-    const end = this.#end;
-    const askedMs = performance.now();
-    try {
-      const batch = { if: [{ key: name, version }], do: [{ renew: name, ttl }] };
-      await this.#calls.repeatedly(batch);
-      // Meanwhile it may have been released, or lost.
-      if (this.#end === end && end !== undefined) this.#renewed(askedMs);
-    } catch (error) {
-      if (this.#end !== end || end === undefined) return;
-      if (isGone(error)) this.#lose();
-      else this.#renewal = later(heldMs / RENEWALS / RENEWALS, () => void this.#renew());
-    }
-  }
-
-  #lose(): void {
-    this.#stop();
-    const message = `The lock ${JSON.stringify(this.name)} is lost; stop what it protects.`;
-    this.#lost.abort(new KvnodeError({ code: "lock_lost", message }));
-  }
-
-  #stop(): void {
-    clearTimeout(this.#renewal);
-    clearTimeout(this.#end);
-    this.#renewal = undefined;
-    this.#end = undefined;
-  }
-}
-
-type Timer = ReturnType<typeof setTimeout>;
-
-/** A program may end with a lock in its hands: no timer keeps it alive, and the lock expires. */
-function later(ms: number, act: () => void): Timer {
-  const timer = setTimeout(act, ms);
-  (timer as { unref?: () => void }).unref?.();
-  return timer;
 }
 
 function isGone(error: unknown): boolean {

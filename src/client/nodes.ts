@@ -1,29 +1,28 @@
 /** The nodes that a client knows, and which of them it asks next. */
 import { invalid, type KvnodeError } from "./errors.ts";
 import type { Route } from "./exchange.ts";
+import { NodeOrder } from "./node-order.ts";
 import { Transport } from "./transport.ts";
 import type { Credentials } from "./types.ts";
 
 const DEFAULT_NODE = "127.0.0.1:5000";
 
-export class Nodes {
-  readonly #given: readonly string[];
+export class Nodes extends NodeOrder {
   /** A browser lets a page speak to no others. */
   readonly #onlyGiven: boolean;
   /** The credentials are for https: plain HTTP is spoken only where the caller wrote `http://`. */
   readonly #wantsTls: boolean;
   readonly #transport: Transport;
-  /** Who took the last change, or is said to lead. */
-  #preferred: string | undefined;
 
   constructor(addresses: string | readonly string[] | undefined, { token, tls }: Credentials = {}) {
     const page = originOfPage();
     const named = typeof addresses === "string" ? addresses.split(",") : (addresses ?? []);
     const hasHttps = named.some((text) => /^\s*https:/i.test(text));
-    this.#wantsTls = tls !== undefined || (token !== undefined && hasHttps);
-    const scheme = this.#wantsTls ? "https" : "http";
+    const wantsTls = tls !== undefined || (token !== undefined && hasHttps);
+    const scheme = wantsTls ? "https" : "http";
     const urls = named.filter((text) => text.trim() !== "").map((text) => urlOf(text, scheme));
-    this.#given = urls.length > 0 ? urls : [page ?? urlOf(DEFAULT_NODE, scheme)];
+    super(urls.length > 0 ? urls : [page ?? urlOf(DEFAULT_NODE, scheme)]);
+    this.#wantsTls = wantsTls;
     this.#onlyGiven = page !== undefined;
     this.#transport = new Transport({ token, tls });
   }
@@ -33,31 +32,17 @@ export class Nodes {
     return { node, transport: this.#transport };
   }
 
-  /** A node that is not among those that were tried; undefined where all were. */
-  next(tried: ReadonlySet<string>): string | undefined {
-    const all = this.#preferred === undefined ? this.#given : [this.#preferred, ...this.#given];
-    return all.find((node) => !tried.has(node));
-  }
-
-  /** This node took a change. */
-  took(node: string): void {
-    this.#preferred = node;
-  }
-
   /** This node did not do what it was asked for. Gives whether one that may be asked might. */
   refused(node: string, { code, details }: KvnodeError): boolean {
     const leader = code === "not_leader" ? details.leader : undefined;
-    const mayAsk = !this.#onlyGiven || this.#given.includes(leader as string);
-    if (typeof leader === "string" && mayAsk && this.#isSafe(leader)) {
-      this.#preferred = leader;
-    } else if (this.#preferred === node) {
-      this.#preferred = undefined;
-    }
+    const mayAsk = !this.#onlyGiven || this.known.has(leader as string);
+    if (typeof leader === "string" && mayAsk && this.#isSafe(leader)) this.prefer(leader);
+    else this.demote(node);
     return typeof leader !== "string" || mayAsk;
   }
 
   #isSafe(node: string): boolean {
-    return !this.#wantsTls || node.startsWith("https://") || this.#given.includes(node);
+    return !this.#wantsTls || node.startsWith("https://") || this.known.has(node);
   }
 }
 

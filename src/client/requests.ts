@@ -94,7 +94,7 @@ export class Requests {
       try {
         const limitMs = call.repeatable ? Math.min(leftMs, this.#timeoutMs * COPY_PART) : leftMs;
         const answer = await exchange(this.#nodes.routeTo(node), call, limitMs);
-        if (call.method !== "GET") this.#nodes.took(node);
+        if (call.method !== "GET") this.#nodes.prefer(node);
         return answer;
       } catch (thrown) {
         const error = await this.#understand(thrown, node, call);
@@ -102,7 +102,8 @@ export class Requests {
         if (isDoubt) onDoubt?.();
         const isOpen = this.#nodes.refused(node, error) && passes(error);
         const mayRepeat = isOpen && (!isDoubt || call.repeatable);
-        if (!mayRepeat || !(await rounds.goOn(endMs, error))) throw error;
+        if (!mayRepeat || !(await rounds.waitToRetry(endMs, error.code === "tls_failed")))
+          throw error;
       }
     }
   }

@@ -1,43 +1,59 @@
-/** Asks one node after another, and pauses longer and longer when all have been asked. */
-import type { KvnodeError } from "./errors.ts";
-import type { Nodes } from "./nodes.ts";
-import { about, pause } from "./time.ts";
+/** Failover with backoff: tries each node in turn, and pauses after every full round. */
+import type { NodeOrder } from "./node-order.ts";
+import { jittered, pause } from "./time.ts";
 
-const PAUSE_MS_MIN = 20;
-const PAUSE_MS_MAX = 500;
+/** The pause between rounds starts at `minMs` and doubles up to `maxMs`. */
+export interface Backoff {
+  readonly minMs: number;
+  readonly maxMs: number;
+}
+
+export interface RoundsOptions {
+  /** A node that counts as already tried, so that the others come first. */
+  readonly last?: string;
+  readonly backoff?: Backoff | undefined;
+  /** Ends the retries. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+const BACKOFF: Backoff = { minMs: 20, maxMs: 500 };
 
 export class Rounds {
-  readonly #nodes: Nodes;
+  readonly #nodes: NodeOrder;
   readonly #tried = new Set<string>();
-  #pauseMs = PAUSE_MS_MIN;
-  /** Whether TLS has failed at every node so far, which no waiting mends. */
+  readonly #pauseMsMax: number;
+  readonly #signal: AbortSignal | undefined;
+  #pauseMs: number;
+  /** Whether every failure so far was a TLS failure, which waiting cannot fix. */
   #onlyTlsFailed = true;
 
-  /** `last` is a node that has just failed: the others come first. */
-  constructor(nodes: Nodes, last?: string) {
+  constructor(nodes: NodeOrder, { last, backoff = BACKOFF, signal }: RoundsOptions = {}) {
     this.#nodes = nodes;
+    this.#pauseMs = backoff.minMs;
+    this.#pauseMsMax = backoff.maxMs;
+    this.#signal = signal;
     if (last !== undefined) this.#tried.add(last);
   }
 
-  /** The node to ask now. */
+  /** Returns the node to try now. */
   next(): string {
     const node = this.#nodes.next(this.#tried) as string;
     this.#tried.add(node);
     return node;
   }
 
-  /** Resolves when the next node may be asked; with false where that is too late or of no use. */
-  async goOn(endMs: number, { code }: KvnodeError): Promise<boolean> {
-    this.#onlyTlsFailed &&= code === "tls_failed";
+  /** Waits until the next attempt is due. Returns false if it would be too late or pointless. */
+  async waitToRetry(endMs: number, isTlsFailure = false): Promise<boolean> {
+    this.#onlyTlsFailed &&= isTlsFailure;
     if (this.#nodes.next(this.#tried) === undefined) {
       if (this.#onlyTlsFailed) return false;
       this.#tried.clear();
-      const waitMs = about(this.#pauseMs);
-      // As much again is left to the node: a change that is cut off at once would be a new doubt.
+      const waitMs = jittered(this.#pauseMs);
+      // Leave the node as much time again: a write that is cut off at once would be in doubt.
       if (performance.now() + 2 * waitMs >= endMs) return false;
-      await pause(waitMs);
-      this.#pauseMs = Math.min(this.#pauseMs * 2, PAUSE_MS_MAX);
+      await pause(waitMs, this.#signal);
+      this.#pauseMs = Math.min(this.#pauseMs * 2, this.#pauseMsMax);
     }
-    return performance.now() < endMs;
+    return performance.now() < endMs && !this.#signal?.aborted;
   }
 }

@@ -16,14 +16,22 @@ export function msOf(duration: Duration): number {
   throw invalid(`"${String(duration)}" is not a duration; write it with its unit, such as "30s".`);
 }
 
-/** Resolves after so many milliseconds. */
-export function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, ms);
+/** Resolves after `ms` milliseconds, or as soon as the signal is aborted. */
+export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
+  if (signal?.aborted) return;
+  await new Promise<void>((resolve) => {
+    const end = () => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = setTimeout(end, Math.max(0, Math.min(ms, TIMER_MS_MAX)));
+    signal?.addEventListener("abort", end);
   });
+  if (ms > TIMER_MS_MAX) await pause(ms - TIMER_MS_MAX, signal);
 }
 
-/** More or less that much, so that those who wait for the same thing don't come all at once. */
-export function about(ms: number): number {
+/** Varies a delay by up to 50%, so that waiting clients do not all retry at once. */
+export function jittered(ms: number): number {
   return ms * (0.5 + Math.random());
 }

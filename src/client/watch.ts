@@ -3,10 +3,10 @@
  * node goes on behind the last one that was taken in.
  */
 import { KvnodeError, passes } from "./errors.ts";
-import { EventReader, type StreamEvent } from "./event-stream.ts";
+import { readEvents, type StreamEvent, within } from "./event-stream.ts";
 import { openStream, type Route, unreachable } from "./exchange.ts";
+import { followWatch, type WatchSource } from "./follow-watch.ts";
 import type { Nodes } from "./nodes.ts";
-import { Rounds } from "./rounds.ts";
 import type { Change, WatchEvent, WatchOptions } from "./types.ts";
 import { withBytes } from "./values.ts";
 
@@ -26,48 +26,27 @@ export async function* watchKeys<Value>(
   { prefix = "", after, signal }: WatchOptions,
   limits: WatchLimits,
 ): AsyncGenerator<WatchEvent<Value>, void> {
-  let token = after;
-  let endMs = performance.now() + limits.timeoutMs;
-  let rounds = new Rounds(nodes);
-  /** The caller may think that it is up to date, so the next gap has to be announced. */
-  let caughtUp = after !== undefined && after !== "now";
-  function* openGap(): Generator<WatchEvent<Value>> {
-    if (caughtUp && token !== undefined) yield { type: "catching-up", changes: [], token };
-    caughtUp = false;
-  }
-  while (!signal?.aborted) {
-    const node = rounds.next();
-    const route = nodes.routeTo(node);
-    const query = new URLSearchParams({ prefix, ...(token !== undefined && { after: token }) });
-    let isConnected = false;
-    try {
-      for await (const event of eventsAt(route, `/watch?${query}`, { ...limits, signal })) {
-        endMs = Number.POSITIVE_INFINITY;
-        // Older nodes announce neither a resumed stream nor a `reset`.
-        if (!isConnected || event.event === "catching-up" || event.event === "reset") {
-          yield* openGap();
-        }
-        isConnected = true;
-        if (event.event === "caught-up") {
-          caughtUp = true;
-          // Only now: two nodes that never catch up must not keep a third from being tried.
-          rounds = new Rounds(nodes, node);
-        }
-        const told = watchEventOf<Value>(event);
-        if (told !== undefined && !signal?.aborted) {
-          token = told.token;
-          yield told;
-        }
-        if (signal?.aborted) return;
-      }
-    } catch (error) {
-      if (signal?.aborted) return;
-      if (!(error instanceof KvnodeError) || !passes(error)) throw error;
+  const source: WatchSource = {
+    nodes,
+    eventsAt(node, token) {
+      const query = new URLSearchParams({ prefix, ...(token !== undefined && { after: token }) });
+      return eventsAt(nodes.routeTo(node), `/watch?${query}`, { ...limits, signal });
+    },
+    classify(node, error) {
+      if (!(error instanceof KvnodeError) || !passes(error)) return "fatal";
       nodes.refused(node, error);
-      // The first attempt to reconnect has failed, so the caller's state is getting old.
-      if (!isConnected && endMs === Number.POSITIVE_INFINITY) yield* openGap();
-      if (!(await rounds.goOn(endMs, error))) throw error;
-    }
+      return error.code === "tls_failed" ? "tls" : "transient";
+    },
+  };
+  let token = after;
+  const startByMs = performance.now() + limits.timeoutMs;
+  for await (const event of followWatch(source, { after, startByMs, signal })) {
+    const next = watchEventOf<Value>(
+      event.event === "catching-up" ? { ...event, id: token } : event,
+    );
+    if (next === undefined) continue;
+    token = next.token;
+    yield next;
   }
 }
 
@@ -83,13 +62,8 @@ async function* eventsAt(
   try {
     const opening = openStream(route, path, connection.signal);
     const body = await within(Math.min(timeoutMs, silenceMs), opening, connection);
-    const stream = body.getReader();
-    const events = new EventReader();
-    for (;;) {
-      const { done, value } = await within(silenceMs, stream.read(), connection);
-      if (done) throw unreachable(route.node, "GET", undefined);
-      yield* events.read(value);
-    }
+    yield* readEvents(body, silenceMs, connection);
+    throw unreachable(route.node, "GET", undefined);
   } catch (error) {
     throw error instanceof KvnodeError ? error : unreachable(route.node, "GET", error);
   } finally {
@@ -98,26 +72,12 @@ async function* eventsAt(
   }
 }
 
-/** What the promise gives. Closes the connection if that takes longer; throws if it is closed. */
-function within<T>(limitMs: number, promise: Promise<T>, connection: AbortController): Promise<T> {
-  const { signal } = connection;
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => connection.abort(), limitMs);
-    const fail = () => reject(signal.reason);
-    signal.addEventListener("abort", fail);
-    if (signal.aborted) fail();
-    const end = () => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", fail);
-    };
-    promise.then(resolve, reject).finally(end);
-  });
-}
-
-/** Undefined for `catching-up`, and for events that a later release may add. */
+/** Returns undefined for events that a later release may add. */
 function watchEventOf<Value>({ event, id, data }: StreamEvent): WatchEvent<Value> | undefined {
   if (id === undefined) return undefined;
-  if (event === "caught-up" || event === "reset") return { type: event, changes: [], token: id };
+  if (event === "catching-up" || event === "caught-up" || event === "reset") {
+    return { type: event, changes: [], token: id };
+  }
   if (event !== "put" && event !== "delete" && event !== "batch") return undefined;
   const parsed = JSON.parse(data);
   const changes: Change<Value>[] = event === "batch" ? parsed.changes : [parsed];

@@ -1,8 +1,8 @@
 /** kvnode's end of the guard process, through which it runs commands. See DESIGN.md. */
 import { constants } from "node:os";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { pause } from "../../client/time.ts";
 import { printNote } from "../output.ts";
-import { pause } from "../pause.ts";
 import { selfCommand } from "../self-command.ts";
 import { findProgram, startError } from "./find-program.ts";
 import { environmentWith, type Inherited, NO_ORPHANS } from "./inherited.ts";

@@ -1,6 +1,6 @@
 /** The guard's rules: when a command starts, and how its processes are ended. */
 import { constants } from "node:os";
-import { pause } from "../pause.ts";
+import { pause } from "../../client/time.ts";
 import type { Launcher } from "./launcher.ts";
 import type { Deadline, Launch, Order, Report } from "./messages.ts";
 import { sendSignal } from "./process-tree.ts";

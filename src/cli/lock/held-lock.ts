@@ -1,117 +1,111 @@
-/**
- * A lock is a key that only its holder has made, with a time to live that the holder renews. Its
- * version is higher than that of every holder before: the fencing token.
- *
- * All times are taken before the call that counts, and the nodes begin to count later. So the key
- * stands for longer than is reckoned here, whatever the clocks say.
- */
+/** A lock held by `kvnode lock`: the client library's lease, plus deadlines for the guard. */
 import { randomUUID } from "node:crypto";
+import { Lease, type Renewal } from "../../client/lease.ts";
+import { pause } from "../../client/time.ts";
 import type { Deadline } from "../guard/messages.ts";
-import { isDenial, type NodeRequest, pathOfKey, type Reply } from "../node-client.ts";
-import { pause } from "../pause.ts";
+import { isDenial, type NodeRequest, pathOfKey } from "../node-client.ts";
 import { headersOf, ttlText } from "../write-options.ts";
-import { askUntil, type LockTerms } from "./lock-terms.ts";
+import { type FinalReply, type LockTarget, sendLockRequest } from "./lock-request.ts";
 
-/** The time to live is renewed when this part of it is over. */
-const RENEWED_AFTER = 1 / 4;
-/** A deleted key is only noticed by a renewal, so a long time to live is renewed earlier. */
+/** Fractions of the TTL. The time after `giveUp` is for the command to handle SIGTERM. */
+const AFTER = { renew: 1 / 4, giveUp: 3 / 4, kill: 9 / 10 };
+/** Only a renewal detects a deleted key, so a long TTL is renewed more often. */
 const RENEW_EVERY_MS_MAX = 10_000;
-/** From here on it is given up: the rest of its time is for a command that is told to end. */
-const SURE_UNTIL = 3 / 4;
-/** SIGKILL is sent at this part of the time to live, so that it has taken effect by the end. */
-const KILLED_AFTER = 9 / 10;
-/** Nobody waits longer for the end of a command; the lock goes by itself. */
+/** The longest wait for a release. If it fails, the lock expires by itself. */
 const RELEASE_MS_MAX = 5_000;
+const RETRY_MS = 100;
+/** One attempt gets only part of the TTL, so that a hung node leaves time for the others. */
+const ATTEMPT = { part: 1 / 8, msMin: 250 };
 
-/** Why a lock is lost. */
+/** Why a lock was lost. */
 export interface Loss {
   readonly reason: string;
   /** Whether its key is gone, so that another holder may have started already. */
   readonly isGone: boolean;
 }
 
-/** The loss of a lock that was not renewed. */
 export const LATE: Loss = { reason: "no node has renewed it in time", isGone: false };
+const DENIED: Loss = { reason: "the nodes no longer take KVNODE_TOKEN for it", isGone: false };
+const GONE: Loss = { reason: "its key was removed, or has run out", isGone: true };
 
 export class HeldLock {
   /** The fencing token. */
   readonly version: string;
-  readonly #terms: LockTerms;
-  /** From when on the time to live counts at least. */
-  #renewedMs: number;
+  readonly lease: Lease<Loss>;
+  readonly #target: LockTarget;
 
-  constructor(terms: LockTerms, version: string, askedMs: number) {
+  /** Starts renewing at once. `sentMs` is when the lock was first requested. */
+  constructor(target: LockTarget, version: string, sentMs: number) {
     this.version = version;
-    this.#terms = terms;
-    this.#renewedMs = askedMs;
+    this.#target = target;
+    const { ttlMs } = target;
+    this.lease = new Lease(
+      {
+        heldMs: ttlMs * AFTER.giveUp,
+        renewInMs: (elapsedMs) => Math.min(ttlMs * AFTER.renew - elapsedMs, RENEW_EVERY_MS_MAX),
+        retryMs: RETRY_MS,
+        renew: (ended) => this.#renew(ended),
+        expired: () => LATE,
+      },
+      sentMs,
+    );
   }
 
-  /** How long it stands at least, in ms; below 0 somebody else may have it. */
+  /** The minimum remaining TTL. Below 0, another process may hold the lock. */
   get leftMs(): number {
-    return this.#msUntil(1);
+    return this.#at(1) - performance.now();
   }
 
-  /** When the command has to be ended unless the lock is renewed. */
+  /** When the command must be terminated unless the lock is renewed. */
   get deadline(): Deadline {
-    const at = (part: number) => this.#renewedMs + this.#terms.ttlMs * part;
-    return { termAtMs: at(SURE_UNTIL), killAtMs: at(KILLED_AFTER) };
+    return { termAtMs: this.#at(AFTER.giveUp), killAtMs: this.#at(AFTER.kill) };
   }
 
-  /** Renews it until `ended` comes. Resolves with the loss if it is lost before that. */
-  async keep(ended: AbortSignal, onRenewed: () => void): Promise<Loss | undefined> {
-    for (;;) {
-      await pause(Math.min(this.#msUntil(RENEWED_AFTER), RENEW_EVERY_MS_MAX), ended);
-      if (ended.aborted) return undefined;
-      const renewed = await this.#renew(ended);
-      if (ended.aborted) return undefined;
-      if (renewed === undefined) return LATE;
-      if (isDenial(renewed)) {
-        return { reason: "the nodes no longer take KVNODE_TOKEN for it", isGone: false };
-      }
-      if (!renewed.ok) return { reason: "its key was removed, or has run out", isGone: true };
-      onRenewed();
+  /** Whether most of the TTL is left. If the lock was granted late, this waits for a renewal. */
+  async isFresh(stopped: AbortSignal): Promise<boolean> {
+    if (this.#at(AFTER.renew) > performance.now()) return true;
+    const renewed = new AbortController();
+    this.lease.onRenewed = () => renewed.abort();
+    await pause(this.leftMs, AbortSignal.any([renewed.signal, this.lease.lost, stopped]));
+    if (!renewed.signal.aborted) this.lease.stop();
+    return renewed.signal.aborted;
+  }
+
+  /** Returns false if the lock was already lost, and undefined if no node accepts the request. */
+  async release(): Promise<boolean | undefined> {
+    this.lease.stop();
+    // With an idempotency key, a retry gets the same reply as the first attempt.
+    const headers = headersOf({ ifVersion: this.version, idempotencyKey: randomUUID() });
+    const done = new AbortController();
+    try {
+      // Looking up the leader ignores the signal, so the timeout has to race with the request.
+      const reply = await Promise.race([
+        this.#send({ method: "DELETE", headers }, done.signal),
+        pause(Math.min(this.leftMs, RELEASE_MS_MAX), done.signal),
+      ]);
+      return reply === undefined || isDenial(reply) ? undefined : reply.ok;
+    } finally {
+      done.abort();
     }
   }
 
-  /** Whether it is held now with most of its time: the answer that gave it may have come late. */
-  async isFresh(ended: AbortSignal): Promise<boolean> {
-    return this.#msUntil(RENEWED_AFTER) > 0 || (await this.#renew(ended))?.ok === true;
+  async #renew(ended: AbortSignal): Promise<Renewal<Loss>> {
+    const body = JSON.stringify({ ttl: ttlText(this.#target.ttlMs) });
+    const headers = headersOf({ ifVersion: this.version });
+    const reply = await this.#send({ method: "PATCH", body, headers }, ended);
+    if (reply.ok) return { sentMs: reply.sentMs };
+    return { loss: isDenial(reply) ? DENIED : GONE };
   }
 
-  /** Gives it back; false where it was somebody else's by then, undefined where nobody answers. */
-  async release(): Promise<boolean | undefined> {
-    const request: NodeRequest = {
-      method: "DELETE",
-      path: pathOfKey(this.#terms.name),
-      // A second copy gets the answer of the first.
-      headers: headersOf({ ifVersion: this.version, idempotencyKey: randomUUID() }),
-    };
-    const patienceMs = Math.min(this.leftMs, RELEASE_MS_MAX);
-    const reply = await askUntil(this.#terms, request, AbortSignal.timeout(atLeast0(patienceMs)));
-    return reply === undefined || isDenial(reply) ? undefined : reply.ok;
+  #send(request: Omit<NodeRequest, "path">, signal: AbortSignal): Promise<FinalReply> {
+    const { name, ttlMs } = this.#target;
+    const attemptMs = Math.max(ATTEMPT.msMin, Math.ceil(ttlMs * ATTEMPT.part));
+    const options = { attemptMs, pauseMs: RETRY_MS, signal };
+    return sendLockRequest(this.#target, { ...request, path: pathOfKey(name) }, options);
   }
 
-  /** Undefined where nobody has answered as long as it was sure. */
-  async #renew(ended: AbortSignal): Promise<Reply | undefined> {
-    const { name, ttlMs } = this.#terms;
-    const request: NodeRequest = {
-      method: "PATCH",
-      path: pathOfKey(name),
-      body: JSON.stringify({ ttl: ttlText(ttlMs) }),
-      headers: headersOf({ ifVersion: this.version }),
-    };
-    const late = AbortSignal.timeout(atLeast0(this.#msUntil(SURE_UNTIL)));
-    const reply = await askUntil(this.#terms, request, AbortSignal.any([ended, late]));
-    if (reply?.ok) this.#renewedMs = reply.askedMs;
-    return reply;
+  /** The time at which this fraction of the TTL has passed. */
+  #at(fraction: number): number {
+    return this.lease.renewedMs + this.#target.ttlMs * fraction;
   }
-
-  /** How long until this part of its time to live is over. */
-  #msUntil(part: number): number {
-    return this.#renewedMs + this.#terms.ttlMs * part - performance.now();
-  }
-}
-
-function atLeast0(ms: number): number {
-  return Math.max(0, Math.floor(ms));
 }

@@ -27,8 +27,9 @@ export async function runHeld(
   guard.onExpired = () => lose(LATE);
   const setDeadline = () => guard.setDeadline(held.deadline);
   setDeadline();
-  const done = new AbortController();
-  void held.keep(done.signal, setDeadline).then((loss) => loss && lose(loss));
+  const { lease } = held;
+  lease.onRenewed = setDeadline;
+  lease.lost.addEventListener("abort", () => lose(lease.lost.reason));
 
   let code: number;
   let released: boolean | undefined;
@@ -38,7 +39,7 @@ export async function runHeld(
   } finally {
     // The lock is renewed until the last process has gone.
     await guard.stop({ delayMs: LEFTOVER_MS, onTerminate });
-    done.abort();
+    lease.stop();
     if (!isLost) released = await held.release();
   }
   if (isLost) return EXIT.indeterminate;

@@ -6,10 +6,11 @@ import { randomUUID } from "node:crypto";
 import { partitionIn } from "../../api/placement.ts";
 import type { WorkerStatus } from "../../api/status.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { NodeOrder } from "../../client/node-order.ts";
 import { refusalOfWrite, requestAtLeader } from "../at-leader.ts";
 import { ForbiddenError, isShutOut } from "../call-errors.ts";
-import type { NodeClient } from "../node-client.ts";
-import { pause } from "../pause.ts";
+import { retry } from "../failover.ts";
+import type { NodeClient, NodeRequest } from "../node-client.ts";
 
 /** One operation of a batch, as JSON text. */
 export interface BulkOperation {
@@ -145,15 +146,15 @@ export class BulkWriter {
     const headers = { "idempotency-key": randomUUID() };
     const body = `{"do":[${texts.join(",")}]}`;
     const request = { method: "POST", path: "/batch", body, headers } as const;
-    const deadlineMs = performance.now() + RETRY.forMs;
-    for (;;) {
-      const failure = await this.#try(request);
-      if (failure === undefined) break;
-      if (failure instanceof ManyPartitionsError) return this.#sendSingly(texts);
-      const mayPass =
-        failure.exitCode === EXIT.indeterminate || failure.exitCode === EXIT.unreachable;
-      if (!mayPass || isShutOut(failure) || performance.now() > deadlineMs) throw failure;
-      await pause(RETRY.everyMs);
+    try {
+      await retry(new NodeOrder([this.#client.url]), () => this.#attempt(request), {
+        pauseMs: RETRY.everyMs,
+        endMs: performance.now() + RETRY.forMs,
+        isTransient,
+      });
+    } catch (error) {
+      if (error instanceof ManyPartitionsError) return this.#sendSingly(texts);
+      throw error;
     }
     this.written += texts.length;
   }
@@ -166,21 +167,21 @@ export class BulkWriter {
     }
   }
 
-  /** Why it was not done; `unreachable` stands for everything that may pass. */
-  async #try(request: Parameters<typeof requestAtLeader>[1]): Promise<CommandError | undefined> {
-    try {
-      const reply = await requestAtLeader(this.#client, request, () => {});
-      if (reply.ok) return undefined;
-      const refusal = refusalOfWrite(reply);
-      if (reply.body.error === "many_partitions") {
-        return new ManyPartitionsError(refusal.message, refusal.exitCode);
-      }
-      if (reply.status === 413) return new TooLargeError(refusal, reply.body.maxValueBytes);
-      const passes = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);
-      return passes ? new CommandError(refusal.message, EXIT.unreachable) : refusal;
-    } catch (error) {
-      if (error instanceof CommandError) return error;
-      throw error;
+  /** Sends a batch once. A transient refusal is thrown with the exit code `unreachable`. */
+  async #attempt(request: NodeRequest): Promise<void> {
+    const reply = await requestAtLeader(this.#client, request);
+    if (reply.ok) return;
+    const refusal = refusalOfWrite(reply);
+    if (reply.body.error === "many_partitions") {
+      throw new ManyPartitionsError(refusal.message, refusal.exitCode);
     }
+    if (reply.status === 413) throw new TooLargeError(refusal, reply.body.maxValueBytes);
+    const mayRetry = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);
+    throw mayRetry ? new CommandError(refusal.message, EXIT.unreachable) : refusal;
   }
+}
+
+function isTransient(error: CommandError): boolean {
+  const { exitCode } = error;
+  return (exitCode === EXIT.indeterminate || exitCode === EXIT.unreachable) && !isShutOut(error);
 }

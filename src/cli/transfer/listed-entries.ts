@@ -16,7 +16,7 @@ export async function listedEntries(
   // A follower lists its own copy without saying so; a linearizable read needs a leader.
   if (first !== undefined) {
     const path = withQuery(pathOfKey(first.key), { level: "linearizable" });
-    const reply = await requestAtLeader(client, { path }, () => {});
+    const reply = await requestAtLeader(client, { path });
     if (isLeaderless(reply) && !stale) throw new NoLeaderError(client, reply);
     if (isLeaderless(reply)) warnStale(client);
   }

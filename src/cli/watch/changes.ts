@@ -1,13 +1,14 @@
 /** What changes at the nodes, one change at a time and for as long as anybody listens. */
 import { CommandError } from "../../base/exit-code.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
-import type { AnyNode } from "../any-node.ts";
+import { readEvents, type StreamEvent } from "../../client/event-stream.ts";
+import { CATCHING_UP, followWatch, type WatchSource } from "../../client/follow-watch.ts";
+import { NodeOrder } from "../../client/node-order.ts";
 import { refusalOfWrite } from "../at-leader.ts";
 import { DeniedError, UntrustedError } from "../call-errors.ts";
+import { discoverNodes } from "../failover.ts";
 import { type NodeClient, refuseController, withQuery } from "../node-client.ts";
 import { printNote } from "../output.ts";
-import { pause } from "../pause.ts";
-import { readEvents, type ServerEvent } from "./server-events.ts";
 
 export interface KeyChange {
   readonly event: "put" | "delete";
@@ -24,13 +25,13 @@ export interface Marker {
 export type Change = KeyChange | Marker;
 
 export interface Watched {
-  readonly nodes: AnyNode;
+  readonly client: NodeClient;
   readonly prefix: string;
   /** First everything that stands; else only what changes from now on. */
   readonly state: boolean;
 }
 
-const RETRY_MS = 250;
+const BACKOFF = { minMs: 250, maxMs: 250 };
 
 /**
  * Goes on for ever, after a broken connection behind the last event and at whichever node answers.
@@ -38,50 +39,57 @@ const RETRY_MS = 250;
  * Throws CommandError where the first node refuses or does not answer, where the token is revoked,
  * and where no node can be trusted any more.
  */
-export async function* watchChanges({ nodes, prefix, state }: Watched): AsyncGenerator<Change> {
-  let after = state ? undefined : "now";
-  let stream: ReadableStream<Uint8Array> | undefined = await open(nodes.client, prefix, after);
-  await nodes.learn();
+export async function* watchChanges({ client, prefix, state }: Watched): AsyncGenerator<Change> {
+  const after = state ? undefined : "now";
   let inGap = true;
-  function* openGap(): Generator<Change> {
-    if (!inGap) yield marker("catching-up");
-    inGap = true;
-  }
   yield marker("catching-up");
-  for (;;) {
-    const { url } = nodes.client;
-    let isNew = true;
-    for await (const event of stream === undefined ? [] : readEvents(stream)) {
-      // Older nodes send `reset` unannounced.
-      if (event.name === "catching-up" || event.name === "reset") yield* openGap();
-      yield* changesIn(event);
-      after = event.id ?? after;
-      if (event.name !== "caught-up") continue;
-      if (isNew) printNote(`Watching ${url}.`);
-      if (inGap) yield marker("caught-up");
-      [isNew, inGap] = [false, false];
-    }
-    if (stream !== undefined) {
-      printNote(`The connection to ${url} has ended; continuing at any node that answers.`);
-      yield* openGap();
-    }
-    nodes.skip();
-    await pause(RETRY_MS);
-    stream = await reopen(nodes, prefix, after);
+  for await (const event of followWatch(sourceOf(client, prefix), { after })) {
+    if (event.event === "caught-up" && !inGap) continue;
+    if (event.event === "caught-up" || event.event === "catching-up")
+      inGap = event.event === "catching-up";
+    yield* changesIn(event);
   }
 }
 
-/** Undefined where the node can't go on now. */
-async function reopen(nodes: AnyNode, prefix: string, after: string | undefined) {
+function sourceOf(client: NodeClient, prefix: string): WatchSource {
+  const nodes = new NodeOrder([client.url]);
+  /** The nodes at which TLS has failed since the last successful connection. */
+  const untrusted = new Set<string>();
+  let hasStarted = false;
+  return {
+    nodes,
+    backoff: BACKOFF,
+    async *eventsAt(node, after) {
+      const stream = await open(client.at(node), prefix, after);
+      untrusted.clear();
+      if (!hasStarted) await discoverNodes(nodes, client);
+      hasStarted = true;
+      yield* eventsWithNotes(node, stream);
+    },
+    classify(node, error) {
+      if (!hasStarted || !(error instanceof CommandError) || error instanceof DeniedError) {
+        return "fatal";
+      }
+      if (error instanceof UntrustedError) untrusted.add(node);
+      return untrusted.size >= nodes.known.size ? "fatal" : "transient";
+    },
+  };
+}
+
+/** Yields the events of one connection, and reports on stderr when it is live and when it ends. */
+async function* eventsWithNotes(node: string, stream: ReadableStream<Uint8Array>) {
+  let isLive = false;
   try {
-    const stream = await open(nodes.client, prefix, after);
-    nodes.admitted();
-    return stream;
-  } catch (error) {
-    if (!(error instanceof CommandError) || error instanceof DeniedError) throw error;
-    if (error instanceof UntrustedError && nodes.shutOut()) throw error;
-    return undefined;
+    for await (const event of readEvents(stream)) {
+      if (event.event === "caught-up" && !isLive) printNote(`Watching ${node}.`);
+      isLive ||= event.event === "caught-up";
+      yield event;
+    }
+  } catch {
+    // A broken or silent stream is handled like one that has ended.
   }
+  printNote(`The connection to ${node} has ended; continuing at any node that answers.`);
+  yield CATCHING_UP;
 }
 
 async function open(
@@ -96,7 +104,7 @@ async function open(
   throw refusalOfWrite(answer);
 }
 
-function changesIn({ name, data }: ServerEvent): readonly Change[] {
+function changesIn({ event: name, data }: StreamEvent): readonly Change[] {
   switch (name) {
     case "put":
     case "delete":
@@ -107,8 +115,10 @@ function changesIn({ name, data }: ServerEvent): readonly Change[] {
         const event = members.has("value") || members.has("base64") ? "put" : "delete";
         return withMore(changeOf(event, text), index < all.length - 1);
       });
+    case "catching-up":
+    case "caught-up":
     case "reset":
-      return [marker("reset")];
+      return [marker(name)];
     default:
       return [];
   }

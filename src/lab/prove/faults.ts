@@ -7,7 +7,7 @@ import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import { DeniedError } from "../../cli/call-errors.ts";
 import { isDenial, refusal } from "../../cli/node-client.ts";
-import { pause } from "../../cli/pause.ts";
+import { pause } from "../../client/time.ts";
 import { missingOf, toleratesKill } from "./health.ts";
 import type { TestedNode, TestedNodes } from "./tested-nodes.ts";
 

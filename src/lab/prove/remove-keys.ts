@@ -3,7 +3,7 @@
 import { CommandError } from "../../base/exit-code.ts";
 import { systemRandom } from "../../base/random.ts";
 import { pathOfKey } from "../../cli/node-client.ts";
-import { pause } from "../../cli/pause.ts";
+import { pause } from "../../client/time.ts";
 import type { TestedNodes } from "./tested-nodes.ts";
 
 const REQUEST_TIMEOUT_MS = 10_000;

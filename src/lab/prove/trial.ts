@@ -3,7 +3,7 @@
  */
 import { CommandError } from "../../base/exit-code.ts";
 import { randomId, systemRandom } from "../../base/random.ts";
-import { pause } from "../../cli/pause.ts";
+import { pause } from "../../client/time.ts";
 import { checkLinearizable, type Verdict } from "../../linearizability/check.ts";
 import type { Operation } from "../../linearizability/history.ts";
 import { type FaultInjector, type Incident, makeFaults, untilHealthy } from "./faults.ts";
