@@ -1,4 +1,4 @@
-/** Picks the command and, for `serve`, the role; src/serving wires the real parts. */
+/** The entry point. It runs the command line and, for `serve`, starts the configured role. */
 
 // First, because it records the open file descriptors before other modules add theirs.
 import "./cli/guard/open-files.ts";
@@ -18,7 +18,7 @@ import { warmUp } from "./serving/warm-up/warm-up.ts";
 import { serveWorker } from "./serving/worker.ts";
 import { storedMembers } from "./storage/stored-members.ts";
 
-/** Runs one real node from its settings until it is told to stop. */
+/** Runs one node until it is stopped. */
 async function serve(read: ReadSettings, onLinkRules?: OnLinkRules): Promise<void> {
   const { settings } = read;
   const hasTls = settings.security.tls.TLS_CERT !== undefined;
@@ -39,13 +39,11 @@ async function serve(read: ReadSettings, onLinkRules?: OnLinkRules): Promise<voi
 }
 
 /**
- * What nobody caught is a broken invariant or worse: the process ends at once. Without this the
- * runtime prints it and goes on, since this file waits for as long as the node lives.
+ * An uncaught error means a broken invariant, so the process exits at once. Without this handler
+ * the runtime would print the error and continue, because this module is still awaiting the node.
  */
 function crash(error: unknown): never {
-  process.stderr.write(
-    `kvnode: a fault in kvnode itself, so this node ends.\n${Bun.inspect(error)}\n`,
-  );
+  process.stderr.write(`kvnode: internal error; this node is exiting.\n${Bun.inspect(error)}\n`);
   process.exit(EXIT.fault);
 }
 

@@ -1,4 +1,4 @@
-/** `kvnode add`: adds to a number. */
+/** `kvnode add`: increments or decrements a number. */
 import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
 import { NotAllowed } from "../config/setting.ts";
@@ -9,23 +9,23 @@ import { printLine, showKey, showTtl } from "./output.ts";
 import {
   headersOf,
   idempotencyKeyOption,
-  type TermOptions,
   ttlOption,
   ttlText,
+  type WriteOptions,
 } from "./write-options.ts";
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addAdd(program: Command): void {
   const command = program
     .command("add")
-    .summary("add to a number")
+    .summary("increment or decrement a number")
     .description(
-      "Adds a whole number to the one that stands at a key, and prints the sum. A key that is " +
-        "not there counts as 0. What stands there keeps its time to live, unless --ttl names one.",
+      "Adds an integer to the number stored at a key and prints the result. A missing key " +
+        "counts as 0. An existing key keeps its TTL unless you pass --ttl.",
     )
-    .argument("<key>", "the key; one that begins with - comes behind --")
-    .argument("[by]", "what to add; below 0 it is taken away", asOption(parseSummand), 1)
-    .addOption(ttlOption("how long the key lives from now on"))
+    .argument("<key>", "the key (put -- before a key that starts with -)")
+    .argument("[by]", "the amount to add; a negative amount subtracts", asOption(parseSummand), 1)
+    .addOption(ttlOption("set a new TTL for the key"))
     .addOption(idempotencyKeyOption())
     .action(add);
   addClientOptions(command, [
@@ -38,11 +38,11 @@ export function addAdd(program: Command): void {
 function parseSummand(text: string): number {
   const number = /^[+-]?\d+$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(number)) return number;
-  throw new NotAllowed("allowed is a whole number below 2^53, such as 1 or -3");
+  throw new NotAllowed("expected an integer below 2^53, such as 1 or -3");
 }
 
-async function add(key: string, by: number, options: ClientOptions & TermOptions): Promise<void> {
-  // An answer may be lost, and a second try would add again: so the first can be settled.
+async function add(key: string, by: number, options: ClientOptions & WriteOptions): Promise<void> {
+  // If the response is lost, a retry would add twice. The key lets the user settle the request.
   const { idempotencyKey = randomUUID(), ttl } = options;
   const request: NodeRequest = {
     method: "PATCH",

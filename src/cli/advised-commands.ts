@@ -1,7 +1,7 @@
-/** Commands that messages advise, with the credentials of the running command so that they work. */
+/** Builds the commands that messages suggest, including the running command's credentials. */
 import { firstGiven, type TlsFlags } from "./access/credentials.ts";
 
-/** `kvnode promote` at this node. Environment variables carry over by themselves; flags do not. */
+/** A `kvnode promote` command for this node. Flags are repeated; the environment carries over. */
 export function promoteCommand(url: string, flags: TlsFlags): string {
   const tls = (["ca", "cert", "key"] as const).flatMap((name) => {
     const path = flags[name];

@@ -8,7 +8,7 @@ import { isStandardOutput } from "./transfer/open-target.ts";
 import { saveAs } from "./transfer/save-as.ts";
 import { type StaleOptions, staleOption } from "./transfer/stale.ts";
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addBackup(program: Command): void {
   const command = program
     .command("backup")
@@ -18,7 +18,7 @@ export function addBackup(program: Command): void {
         "continue. A file is replaced only once the backup is complete; pipes and devices are " +
         "written to. Use kvnode restore to check or restore it.",
     )
-    .argument("<file>", "the file (.gz and .zst are compressed), or - for the standard output")
+    .argument("<file>", "the file (.gz and .zst are compressed), or - for standard output")
     .addOption(staleOption())
     .action(backup);
   addClientOptions(command, [

@@ -1,4 +1,4 @@
-/** `kvnode batch`: several changes, all of them or none. */
+/** `kvnode batch`: applies several operations atomically. */
 import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
@@ -9,20 +9,21 @@ import { readStdin, textOf } from "./input.ts";
 import type { Reply } from "./node-client.ts";
 import { printLine } from "./output.ts";
 import { readBytes } from "./transfer/read-bytes.ts";
-import { headersOf, idempotencyKeyOption, type TermOptions } from "./write-options.ts";
+import { headersOf, idempotencyKeyOption, type WriteOptions } from "./write-options.ts";
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addBatch(program: Command): void {
   const command = program
     .command("batch")
-    .summary("several changes, all of them or none")
+    .summary("apply several operations atomically")
     .description(
-      'Does what a JSON file says: {"if": [conditions], "do": [operations]}. Conditions name a ' +
-        '"key" and its "version", "exists" or "value". Operations are {"put": KEY, "value": …}, ' +
-        '{"delete": KEY}, {"add": KEY, "by": 1}, {"get": KEY} and {"renew": KEY, "ttl": "30s"}. ' +
-        "In a partitioned cluster the keys share a part in braces, such as {user7}/cart.",
+      'Applies the batch in a JSON file, completely or not at all: {"if": [conditions], ' +
+        '"do": [operations]}. A condition has a "key" and one of "version", "exists" or ' +
+        '"value". Operations are {"put": KEY, "value": …}, {"delete": KEY}, {"add": KEY, ' +
+        '"by": 1}, {"get": KEY} and {"renew": KEY, "ttl": "30s"}. In a partitioned cluster, ' +
+        "all keys must share a hash tag in braces, such as {user7}/cart.",
     )
-    .argument("<file>", "the file, or - for the standard input")
+    .argument("<file>", "the file, or - for standard input")
     .addOption(idempotencyKeyOption())
     .action(batch);
   addClientOptions(command, [
@@ -31,7 +32,7 @@ export function addBatch(program: Command): void {
   ]);
 }
 
-async function batch(file: string, options: ClientOptions & TermOptions): Promise<void> {
+async function batch(file: string, options: ClientOptions & WriteOptions): Promise<void> {
   const body = await readBatch(file);
   const { idempotencyKey = randomUUID() } = options;
   const headers = headersOf({ idempotencyKey });
@@ -42,7 +43,7 @@ async function batch(file: string, options: ClientOptions & TermOptions): Promis
   printLine(summary(reply));
 }
 
-/** The file's text, once it is plain that there is something to send. */
+/** Returns the file's text after checking that it looks like a batch. */
 async function readBatch(file: string): Promise<string> {
   const source = file === "-" ? "The standard input" : file;
   const text = textOf(file === "-" ? await readStdin() : await readBytes(file), source);
@@ -52,16 +53,16 @@ async function readBatch(file: string): Promise<string> {
     value = JSON.parse(text);
   } catch (error) {
     const reason = (error as Error).message.replace(/^JSON Parse error: /, "").replace(/\.$/, "");
-    throw new CommandError(`${source} is not the JSON of a batch: ${reason}.`, EXIT.usage);
+    throw new CommandError(`${source} is not a valid batch: ${reason}.`, EXIT.usage);
   }
   if (typeof value === "object" && value !== null && "do" in value) return text;
   throw new CommandError(
-    `${source} is not the JSON of a batch: it needs {"do": [operations]}.`,
+    `${source} is not a valid batch: it needs {"do": [operations]}.`,
     EXIT.usage,
   );
 }
 
-/** Some key that the batch names: it says whom to ask what became of it. */
+/** Returns a key of the batch, which identifies the partition that can settle it. */
 function firstKeyIn(text: string): string {
   const { do: operations } = JSON.parse(text) as { do: unknown };
   const [first] = Array.isArray(operations) ? operations : [];

@@ -1,35 +1,35 @@
-/** The failures of a call that commands tell apart. */
+/** The kinds of request failure that commands handle differently. */
 import { CommandError, EXIT } from "../base/exit-code.ts";
 
-/** There was no connection, so that nothing was sent. */
+/** The connection failed, so nothing was sent. */
 export class NeverSentError extends CommandError {
   constructor(message: string) {
     super(message, EXIT.unreachable);
   }
 }
 
-/** A host's name is unknown here; where the nodes run it may mean one of them. */
+/** The host name does not resolve here, though it may on the nodes' own network. */
 export class UnknownHostError extends NeverSentError {}
 
-/** The two ends do not agree on TLS. */
+/** TLS failed: a certificate was rejected, or only one side uses TLS. */
 export class UntrustedError extends NeverSentError {
-  /** `why` is half a sentence. */
+  /** `why` is a clause that completes the message. */
   constructor(why: string) {
-    super(`Nothing was done, since ${why}.`);
+    super(`The request was not sent because ${why}.`);
   }
 }
 
-/** A node does not take the token, or misses one. */
+/** The token is missing or invalid. */
 export class DeniedError extends CommandError {
   constructor(message: string) {
     super(message, EXIT.no);
   }
 }
 
-/** The token is good, but not for this call. */
+/** The token is valid but does not permit this request. */
 export class ForbiddenError extends DeniedError {}
 
-/** Whether another try at that node would end the same until a person has changed something. */
-export function isShutOut(error: unknown): error is CommandError {
+/** Whether TLS or the token was rejected, so that retrying the same node is pointless. */
+export function isAccessError(error: unknown): error is CommandError {
   return error instanceof UntrustedError || error instanceof DeniedError;
 }

@@ -1,4 +1,4 @@
-/** `kvnode certificates`: a private authority, and certificates that it has signed. */
+/** `kvnode certificates`: creates a private CA and certificates signed by it. */
 import { isIP } from "node:net";
 import { domainToASCII } from "node:url";
 import { type Command, InvalidArgumentError } from "commander";
@@ -13,20 +13,24 @@ interface CertificatesOptions {
   readonly client?: string;
 }
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addCertificates(program: Command): void {
   const command = program
     .command("certificates")
-    .summary("make an authority and certificates for TLS")
+    .summary("create a CA and certificates for TLS")
     .description(
-      "Makes an authority (ca.pem, ca.key) and one certificate for all nodes (node.pem, " +
-        "node.key). A second run keeps the authority and renews the certificate, for the same " +
-        "hosts unless others are named. Keep ca.key away from the nodes.",
+      "Creates a certificate authority (ca.pem, ca.key) and one certificate for all nodes " +
+        "(node.pem, node.key). Running it again keeps the CA and renews the certificate, for " +
+        "the same hosts unless you list others. Do not copy ca.key to the nodes.",
     )
-    .argument("[host...]", "names and IP addresses, beside localhost, 127.0.0.1 and ::1", addHost)
-    .option("--out <directory>", "where the files go", "certs")
-    .option("--days <count>", "how long a certificate is valid", parseCount(1, 3650), 365)
-    .option("--client <name>", "make NAME.pem and NAME.key for a client", parseClient)
+    .argument(
+      "[host...]",
+      "host names and IP addresses, besides localhost, 127.0.0.1 and ::1",
+      addHost,
+    )
+    .option("--out <directory>", "the output directory", "certs")
+    .option("--days <count>", "how many days a certificate is valid", parseCount(1, 3650), 365)
+    .option("--client <name>", "create NAME.pem and NAME.key for a client", parseClient)
     .action(certificates);
   addExamples(command, [
     "kvnode certificates",
@@ -37,7 +41,7 @@ export function addCertificates(program: Command): void {
 
 async function certificates(hosts: string[], options: CertificatesOptions): Promise<void> {
   const directory = pathOf({ label: "--out", text: options.out });
-  // Only here: its libraries would slow the start of every other command.
+  // Loaded lazily, because its libraries would slow down the start of every other command.
   const { writeCertificates } = await import("./certificates/directory.ts");
   try {
     for (const line of writeCertificates({ ...options, directory, hosts })) printLine(line);
@@ -51,10 +55,12 @@ function addHost(typed: string, before: readonly string[] = []): string[] {
   if (isIP(ip) !== 0 && !ip.includes("%")) return [...before, ip];
   const name = /[/:?#\\]/.test(typed) ? "" : domainToASCII(typed);
   if (/^(\*\.)?[\w-]+(\.[\w-]+)*$/.test(name) && isIP(name) === 0) return [...before, name];
-  throw new InvalidArgumentError("Allowed is one name or IP address, without scheme and port.");
+  throw new InvalidArgumentError("Expected a host name or IP address, without a scheme or port.");
 }
 
 function parseClient(name: string): string {
   if (/^\w[\w.@-]{0,63}$/.test(name) && !/^(ca|node)$/i.test(name)) return name;
-  throw new InvalidArgumentError("Allowed are letters, digits, dots, - and _, but not ca or node.");
+  throw new InvalidArgumentError(
+    "Use letters, digits, dots, - and _. The names ca and node are reserved.",
+  );
 }

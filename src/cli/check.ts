@@ -1,18 +1,18 @@
-/** `kvnode check`: do all nodes hold the same keys, values and versions? */
+/** `kvnode check`: verifies that all nodes hold the same keys, values and versions. */
 import { type Command, Option } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { addClientOptions, type ClientOptions, clientOf, parseWait } from "./client-options.ts";
 import { countDifferences, type Differences } from "./compare-dumps.ts";
 import {
   areEqual,
-  askDigest,
+  fetchDigest,
   findDifferences,
   printDifferences,
   type Replica,
   showCounts,
 } from "./compare-replicas.ts";
 import { findGroup, type Group, type Member, nameOf } from "./group.ts";
-import { lookUntil, type NodeClient } from "./node-client.ts";
+import { type NodeClient, pollUntil } from "./node-client.ts";
 import { colors, count, printJson, printLine, printTable } from "./output.ts";
 import { checkCluster } from "./partitioned/check-cluster.ts";
 import { findPartitioned } from "./partitioned/cluster-status.ts";
@@ -21,39 +21,40 @@ interface CheckOptions extends ClientOptions {
   readonly wait: number;
 }
 
-/** A node of the group, with the digest of all that it holds. */
+/** A node of the group, with the digest of its data. */
 interface Digested extends Replica {
   readonly node: string;
   readonly address: string;
-  /** The node with the highest one is compared with: the leader, else whoever is furthest. */
-  readonly standing: number;
-  /** As in Member. */
-  readonly unknownHere: boolean;
-  /** It holds nothing, not even who belongs to its group. */
+  /**
+   * The node with the highest rank is the reference: the leader, or else the most up-to-date node.
+   */
+  readonly rank: number;
+  /** See Member. */
+  readonly isHostUnknown: boolean;
+  /** The node is empty: it has no data and no member list. */
   readonly blank: boolean;
 }
 
-/** By node; without the one that all are compared with, and those that do not answer. */
+/** The differences of each node, except the reference and unreachable nodes. */
 type AllDifferences = ReadonlyMap<Digested, Differences>;
 
-/** A node that hangs must not hold up the answer about the others. */
-const ASK_TIMEOUT_MS = 2_000;
+/** A hung node must not delay the result for the others. */
+const STATUS_TIMEOUT_MS = 2_000;
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addCheck(program: Command): void {
   const command = program
     .command("check")
-    .summary("are all nodes equal?")
+    .summary("check that all replicas are equal")
     .description(
-      "Compares the digests of all nodes, also where nobody leads, and waits a while for copies " +
-        "that are under way. Where they stay different it compares every key with the leader " +
-        "(without one, with the node that is furthest) and lists what is missing, extra and " +
-        "stale. Writes that arrive meanwhile show up as differences. In a partitioned cluster it " +
-        "asks the controller or any worker who keeps what, and compares the copies of each " +
-        "partition.",
+      "Compares the digests of all nodes, even without a leader, and waits briefly for " +
+        "replication to catch up. If they still differ, it compares every key with the leader " +
+        "(or the most up-to-date node) and lists missing, extra and stale keys. Concurrent " +
+        "writes show up as differences. In a partitioned cluster, it gets the placement from " +
+        "the controller or any worker and compares the replicas of each partition.",
     )
     .addOption(
-      new Option("--wait <duration>", "how long nodes may take to answer and become equal")
+      new Option("--wait <duration>", "how long to wait for the nodes to respond and converge")
         .argParser(parseWait)
         .default(5_000, "5s"),
     )
@@ -64,20 +65,20 @@ export function addCheck(program: Command): void {
     "kvnode check --json",
     "kvnode check --node 127.0.0.1:8000",
   ];
-  addClientOptions(command, examples, ASK_TIMEOUT_MS);
+  addClientOptions(command, examples, STATUS_TIMEOUT_MS);
 }
 
 async function check(options: CheckOptions): Promise<void> {
-  const beganAtMs = performance.now();
+  const startedAtMs = performance.now();
   const find = () => findPartitioned(clientOf(options));
-  const cluster = await lookUntil(options.wait, find, () => true);
-  const wait = Math.max(0, options.wait - (performance.now() - beganAtMs));
+  const cluster = await pollUntil(options.wait, find, () => true);
+  const wait = Math.max(0, options.wait - (performance.now() - startedAtMs));
   if (cluster === undefined) return checkGroup({ ...options, wait });
   return checkCluster(cluster, { waitMs: wait, json: options.json ?? false });
 }
 
 async function checkGroup(options: CheckOptions): Promise<void> {
-  const nodes = await lookUntil(options.wait, () => askGroup(options), isSettled);
+  const nodes = await pollUntil(options.wait, () => fetchDigests(options), hasConverged);
   const silent = nodes.filter(({ digest }) => digest === undefined);
   const equal = areEqual(nodes);
   const differences: AllDifferences = equal ? new Map() : await compareAll(nodes);
@@ -88,11 +89,11 @@ async function checkGroup(options: CheckOptions): Promise<void> {
   if (!equal) throw new CommandError("The nodes differ.", EXIT.no);
   if (silent.length > 0) {
     const names = silent.map(({ node, address }) => `${node} (${address})`).join(", ");
-    const advice = silent.every(({ unknownHere }) => unknownHere)
-      ? " from here: run this where their names are known (docker compose exec)"
+    const advice = silent.every(({ isHostUnknown }) => isHostUnknown)
+      ? " from here: run this where their host names resolve (docker compose exec)"
       : "";
     throw new CommandError(
-      `The nodes that answer are equal, but ${names} can't be reached${advice}.`,
+      `The reachable nodes are equal, but ${names} can't be reached${advice}.`,
       EXIT.unreachable,
     );
   }
@@ -103,29 +104,29 @@ async function checkGroup(options: CheckOptions): Promise<void> {
   }
 }
 
-async function askGroup(options: CheckOptions): Promise<readonly Digested[]> {
+async function fetchDigests(options: CheckOptions): Promise<readonly Digested[]> {
   const group = await findGroup(options.node, options.timeout);
   return Promise.all(group.members.map((member) => digestOf(member, group, clientOf(options))));
 }
 
-/** Waiting longer changes nothing; a node whose host is unknown here stays unknown. */
-function isSettled(nodes: readonly Digested[]): boolean {
-  const all = nodes.every(({ digest, unknownHere }) => digest !== undefined || unknownHere);
+/** Whether waiting longer is pointless. A host name that does not resolve will not start to. */
+function hasConverged(nodes: readonly Digested[]): boolean {
+  const all = nodes.every(({ digest, isHostUnknown }) => digest !== undefined || isHostUnknown);
   return all && areEqual(nodes) && !nodes.every(({ blank }) => blank);
 }
 
 async function digestOf(member: Member, group: Group, asked: NodeClient): Promise<Digested> {
-  const { address, url, status, unknownHere } = member;
+  const { address, url, status, isHostUnknown } = member;
   const node = nameOf(member);
-  const standing = member === group.leader ? Number.POSITIVE_INFINITY : (status?.watermark ?? 0);
+  const rank = member === group.leader ? Number.POSITIVE_INFINITY : (status?.watermark ?? 0);
   const blank = status?.blank === true;
-  return { node, address, standing, unknownHere, blank, ...(await askDigest(node, asked.at(url))) };
+  return { node, address, rank, isHostUnknown, blank, ...(await fetchDigest(node, asked.at(url))) };
 }
 
 async function compareAll(nodes: readonly Digested[]): Promise<AllDifferences> {
   const [reference, ...others] = nodes
     .filter(({ digest }) => digest !== undefined)
-    .sort((a, b) => b.standing - a.standing);
+    .sort((a, b) => b.rank - a.rank);
   return reference === undefined ? new Map() : findDifferences(reference, others);
 }
 
@@ -141,7 +142,7 @@ function printComparison(nodes: readonly Digested[], differences: AllDifferences
     printDifferences(`${one.node} `, found);
     if (countDifferences(found) === 0) {
       printLine(
-        `${one.node}: the keys became equal while they were compared, or differ in their epochs.`,
+        `${one.node}: the keys converged during the comparison, or differ only in their epochs.`,
       );
     }
   }
@@ -151,7 +152,7 @@ function rowOf(
   { node, address, keys, digest }: Digested,
   found: Differences | undefined,
 ): string[] {
-  if (digest === undefined) return [node, address, colors.red("no answer"), "", "", "", ""];
+  if (digest === undefined) return [node, address, colors.red("unreachable"), "", "", "", ""];
   const counts = showCounts(found === undefined ? [] : [found]);
   return [node, address, String(keys), ...counts, digest.slice(0, 12)];
 }

@@ -1,4 +1,4 @@
-/** The options that every command shares which talks to a node. */
+/** The options shared by all commands that connect to a node. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { EXIT_HELP } from "../base/exit-code.ts";
@@ -7,7 +7,7 @@ import { NotAllowed, parseTimeout, parseWhole } from "../config/setting.ts";
 import { addTlsOptions, readTls, readToken, type TlsFlags } from "./access/credentials.ts";
 import { ClientTransport, useTransport } from "./access/transport.ts";
 import { NodeClient } from "./node-client.ts";
-import { DEFAULT_NODE, parseNode, refuseCallAsNode } from "./node-url.ts";
+import { DEFAULT_NODE, parseNode, refuseEndpointUrl } from "./node-url.ts";
 
 export interface ClientOptions extends TlsFlags {
   readonly node: string;
@@ -17,18 +17,18 @@ export interface ClientOptions extends TlsFlags {
 
 const WAIT_MS_MAX = 3_600_000;
 
-/** Adds --node, --timeout and --json, the examples and the meaning of the exit codes. */
+/** Adds --node, --timeout, --json and the TLS options, plus examples and exit codes in the help. */
 export function addClientOptions(
   command: Command,
   examples: readonly string[],
   timeoutMs = 10_000,
   defaultNode = DEFAULT_NODE,
 ): Command {
-  addNodeOptions(command, timeoutMs, defaultNode).option("--json", "print JSON for programs");
+  addNodeOptions(command, timeoutMs, defaultNode).option("--json", "print the result as JSON");
   return addExamples(command, examples);
 }
 
-/** Adds --node, --timeout and the options of TLS. */
+/** Adds --node, --timeout and the TLS options. */
 export function addNodeOptions(
   command: Command,
   timeoutMs = 10_000,
@@ -39,45 +39,45 @@ export function addNodeOptions(
     const options = command.opts<ClientOptions>();
     const [token, tls] = [readToken(process.env), readTls(options, process.env)];
     useTransport(new ClientTransport({ node: options.node, token, tls }));
-    return refuseCallAsNode(options.node, options.timeout);
+    return refuseEndpointUrl(options.node, options.timeout);
   });
 }
 
-/** Adds the examples and the meaning of the exit codes to the help. */
+/** Appends the examples and the exit codes to the help. */
 export function addExamples(command: Command, examples: readonly string[]): Command {
   return command.addHelpText("after", exampleHelp(examples) + EXIT_HELP);
 }
 
-/** A client as the options say. */
+/** Returns a client for --node and --timeout. */
 export function clientOf(options: ClientOptions): NodeClient {
   return new NodeClient(options.node, options.timeout);
 }
 
-/** Which node a command asks. */
+/** The --node option. */
 export function nodeOption(): Option {
-  // An empty one, as compose files and scripts hand on what nobody has set, is as good as none.
+  // Treat an empty value as unset: Compose files and scripts pass unset variables on that way.
   if (process.env.KVNODE_URL?.trim() === "") delete process.env.KVNODE_URL;
-  return new Option("--node <url>", "the node to ask")
+  return new Option("--node <url>", "the node to connect to")
     .env("KVNODE_URL")
     .argParser(asOption(parseNode));
 }
 
-/** How long a command waits for each answer. */
+/** The --timeout option, which applies to each request. */
 export function timeoutOption(byDefaultMs: number): Option {
-  return new Option("--timeout <duration>", "how long to wait for an answer")
+  return new Option("--timeout <duration>", "how long to wait for each response")
     .argParser(asOption(parseTimeout(1, WAIT_MS_MAX)))
     .default(byDefaultMs, formatDuration(byDefaultMs));
 }
 
-/** A time to wait in ms; a bare number is seconds. */
+/** Parses a duration to milliseconds. A number without a unit means seconds. */
 export const parseWait = asOption(parseTimeout(0, WAIT_MS_MAX));
 
-/** A whole number from `least` to `most`. */
+/** Parses an integer from `least` to `most`. */
 export function parseCount(least: number, most: number): (text: string) => number {
   return asOption(parseWhole(least, most));
 }
 
-/** The reader of an option by that of a setting: both understand the same, and refuse alike. */
+/** Adapts a setting's parser for an option, so that both accept and reject the same input. */
 export function asOption<T>(parse: (text: string) => T): (typed: string) => T {
   return (typed) => {
     const text = cleanValue(typed);
@@ -93,7 +93,7 @@ export function asOption<T>(parse: (text: string) => T): (typed: string) => T {
   };
 }
 
-/** The help's paragraph of examples. */
+/** Formats the Examples section of the help. */
 export function exampleHelp(examples: readonly string[]): string {
   return `\nExamples:\n${examples.map((example) => `  ${example}`).join("\n")}\n`;
 }

@@ -1,14 +1,14 @@
-/** Compares what two nodes hold, key by key, by their answers to /dump. */
+/** Compares the /dump responses of two nodes, key by key. */
 
 export interface DumpedValue {
   readonly value: unknown;
   readonly version: number;
 }
 
-/** A node's /dump: every live key. */
+/** A node's /dump response, which has every live key. */
 export type Dump = Readonly<Record<string, DumpedValue>>;
 
-/** A key that both hold, differently. */
+/** A key whose value or version differs between the two nodes. */
 export interface StaleKey {
   readonly key: string;
   readonly expected: DumpedValue;
@@ -16,15 +16,15 @@ export interface StaleKey {
 }
 
 export interface Differences {
-  /** The reference has it, the other has not. */
+  /** Keys that only the reference has. */
   readonly missing: readonly string[];
-  /** The other has it, the reference has not. */
+  /** Keys that only the other node has. */
   readonly extra: readonly string[];
-  /** Both have it, with another value or version. */
+  /** Keys that both have, with a different value or version. */
   readonly stale: readonly StaleKey[];
 }
 
-/** What `other` holds otherwise than `reference`, each list in key order. */
+/** Returns how `other` differs from `reference`. Each list is sorted by key. */
 export function compareDumps(reference: Dump, other: Dump): Differences {
   const missing: string[] = [];
   const stale: StaleKey[] = [];
@@ -41,7 +41,7 @@ export function compareDumps(reference: Dump, other: Dump): Differences {
   };
 }
 
-/** How many keys differ in all. */
+/** Returns the total number of keys that differ. */
 export function countDifferences({ missing, extra, stale }: Differences): number {
   return missing.length + extra.length + stale.length;
 }

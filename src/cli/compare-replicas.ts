@@ -1,29 +1,29 @@
 /**
- * How `kvnode check` compares replicas, whether of a whole group or of one partition: by their
- * digests until those are equal or time is up, and then key by key.
+ * Compares the replicas of a group or partition for `kvnode check`: first by digest and then, if
+ * the digests still differ when the wait is over, key by key.
  */
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { compareDumps, type Differences, type Dump } from "./compare-dumps.ts";
 import type { NodeClient } from "./node-client.ts";
 import { colors, printable, printLine, showKey } from "./output.ts";
 
-/** One replica with its digest, or with the reason why there is none. */
+/** A replica with its digest, or with the reason why the digest is missing. */
 export interface Replica {
-  /** Undefined where no way leads to the node. */
+  /** Undefined if the node is unreachable. */
   readonly client: NodeClient | undefined;
-  /** Undefined: it is compared by all keys of the node. */
+  /** Undefined to compare all keys of the node. */
   readonly partition: number | undefined;
   readonly keys: number | undefined;
   readonly digest: string | undefined;
   readonly problem: string | undefined;
 }
 
-/** How much longer than a short answer a dump may take. */
+/** A dump gets this multiple of the normal timeout. */
 const DUMP_FACTOR = 15;
 const KEYS_SHOWN = 10;
 
-/** Asks a node for the digest of all its keys, or of one partition. */
-export async function askDigest(
+/** Requests the digest of a node's keys, or of one partition. */
+export async function fetchDigest(
   node: string,
   client: NodeClient | undefined,
   partition?: number,
@@ -31,7 +31,8 @@ export async function askDigest(
   const asked = { client, partition };
   try {
     const { keys, digest } = (await client?.get(`/digest${queryOf(partition)}`)) ?? {};
-    if (typeof digest !== "string") throw new CommandError(`${node} gives no digest.`, EXIT.no);
+    if (typeof digest !== "string")
+      throw new CommandError(`${node} did not return a digest.`, EXIT.no);
     return { ...asked, keys: Number(keys), digest, problem: undefined };
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
@@ -39,13 +40,13 @@ export async function askDigest(
   }
 }
 
-/** Whether the replicas that answered hold the same. */
+/** Whether all replicas that responded have the same digest. */
 export function areEqual(replicas: readonly Replica[]): boolean {
   const answered = replicas.filter(({ digest }) => digest !== undefined);
   return answered.every(({ digest }) => digest === answered[0]?.digest);
 }
 
-/** What each of `others` holds otherwise than `reference`. */
+/** Returns how each of `others` differs from `reference`. */
 export async function findDifferences<R extends Replica>(
   reference: R,
   others: readonly R[],
@@ -66,7 +67,7 @@ function queryOf(partition: number | undefined): string {
   return partition === undefined ? "" : `?partition=${partition}`;
 }
 
-/** How many keys are missing, extra and stale in all, as a table shows them. */
+/** Formats the totals of missing, extra and stale keys as table cells. */
 export function showCounts(differences: readonly Differences[]): string[] {
   return (["missing", "extra", "stale"] as const).map((kind) => {
     const sum = differences.reduce((total, each) => total + each[kind].length, 0);
@@ -74,7 +75,7 @@ export function showCounts(differences: readonly Differences[]): string[] {
   });
 }
 
-/** A line for each kind of difference; `whose` stands before the kind. */
+/** Prints one line for each kind of difference, prefixed with `whose`. */
 export function printDifferences(whose: string, { missing, extra, stale }: Differences): void {
   const staleKeys = stale.map(
     ({ key, expected, found }) =>

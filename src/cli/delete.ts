@@ -6,22 +6,22 @@ import { addClientOptions, type ClientOptions } from "./client-options.ts";
 import { type NodeRequest, pathOfKey, type Reply } from "./node-client.ts";
 import { printLine, showKey } from "./output.ts";
 import {
-  hasTerms,
+  hasWriteOptions,
   headersOf,
   idempotencyKeyOption,
   ifVersionOption,
-  type TermOptions,
+  type WriteOptions,
 } from "./write-options.ts";
 
-interface DeleteOptions extends ClientOptions, TermOptions {}
+interface DeleteOptions extends ClientOptions, WriteOptions {}
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addDelete(program: Command): void {
   const command = program
     .command("delete")
     .summary("remove a key")
-    .description("Removes a key and says when the write quorum has confirmed it.")
-    .argument("<key>", "the key; one that begins with - comes behind --")
+    .description("Removes a key and waits until the write quorum has confirmed it.")
+    .argument("<key>", "the key (put -- before a key that starts with -)")
     .addOption(ifVersionOption())
     .addOption(idempotencyKeyOption())
     .action(remove);
@@ -34,9 +34,9 @@ export function addDelete(program: Command): void {
 
 async function remove(key: string, options: DeleteOptions): Promise<void> {
   const reply = await sendWrite(options, requestFor(key, options), key, (answer) =>
-    hasTerms(options) ? JSON.stringify(answerOfBatch(key, answer)) : answer.text.trim(),
+    hasWriteOptions(options) ? JSON.stringify(answerOfBatch(key, answer)) : answer.text.trim(),
   );
-  const { existed, version } = hasTerms(options) ? answerOfBatch(key, reply) : reply.body;
+  const { existed, version } = hasWriteOptions(options) ? answerOfBatch(key, reply) : reply.body;
   if (existed === false) {
     throw new CommandError(`There was no key ${showKey(key)}.`, EXIT.no);
   }
@@ -45,12 +45,12 @@ async function remove(key: string, options: DeleteOptions): Promise<void> {
 }
 
 /**
- * A node of an earlier version would take a DELETE with a condition for a plain one; batches it
- * does not know.
+ * An older node would ignore the conditions of a DELETE. It rejects a batch, so that is sent
+ * instead.
  */
 function requestFor(key: string, options: DeleteOptions): NodeRequest {
   const path = pathOfKey(key);
-  if (!hasTerms(options)) return { method: "DELETE", path };
+  if (!hasWriteOptions(options)) return { method: "DELETE", path };
   const { ifVersion: version, idempotencyKey } = options;
   const conditions = version === undefined ? [] : [{ key, version }];
   return {
@@ -61,7 +61,7 @@ function requestFor(key: string, options: DeleteOptions): NodeRequest {
   };
 }
 
-/** What `DELETE /kv/{key}` would have answered. */
+/** Converts a batch response to the format of `DELETE /kv/{key}`. */
 function answerOfBatch(key: string, { body }: Reply) {
   const { version, results, acks, required, node } = body;
   const [result] = results as readonly { readonly existed?: boolean }[];

@@ -15,7 +15,10 @@ export class DraftFile {
   readonly #path: string;
   readonly #signals = stopSignals();
 
-  /** `target` is not a symbolic link. If it exists, its mode and owner are kept; else `mode`. */
+  /**
+   * `target` must not be a symbolic link. An existing file keeps its mode and owner; a new one gets
+   * `mode`.
+   */
   constructor(target: string, mode: number) {
     const before = fs.statSync(target, { throwIfNoEntry: false });
     const name = basename(target).slice(0, NAME_UNITS_MAX).toWellFormed();
@@ -88,11 +91,11 @@ function syncDirectory(path: string): void {
   }
 }
 
-/** As far as this user and this file system allow; where they don't, the file is less open. */
+/** Copies as much as the user and file system allow. On failure, the file is more restricted. */
 function copyPermissions(fd: number, { uid, gid, mode }: fs.Stats): void {
   const hasGroup =
     succeeds(() => fs.fchownSync(fd, uid, gid)) || succeeds(() => fs.fchownSync(fd, -1, gid));
-  // Another group gets no more than everybody had.
+  // If the group differs, it gets no more access than all other users had.
   const kept = hasGroup ? mode & 0o777 : mode & (0o707 | ((mode & 0o007) << 3));
   succeeds(() => fs.fchmodSync(fd, kept));
 }

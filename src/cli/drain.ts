@@ -1,4 +1,4 @@
-/** `kvnode drain`: empties a worker of a partitioned cluster, so that it can be taken away. */
+/** `kvnode drain`: moves all partitions off a worker so that it can be removed. */
 
 import type { Command } from "commander";
 import type { ControllerStatus } from "../api/status.ts";
@@ -15,24 +15,24 @@ interface DrainOptions extends ClientOptions {
 
 const DEFAULT_CONTROLLER = "http://127.0.0.1:8000";
 const POLL_MS = 250;
-const TELL_MS = 1_000;
-/** A drain that gets no further says so again after this time. */
+const PROGRESS_MS = 1_000;
+/** How often the progress is repeated while it does not change. */
 const REMIND_MS = 10_000;
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addDrain(program: Command): void {
   const command = program
     .command("drain")
-    .argument("<worker>", "its name, as kvnode status shows it")
-    .summary("empty a worker of a partitioned cluster")
+    .argument("<worker>", "the worker's name, as shown by kvnode status")
+    .summary("move all partitions off a worker")
     .description(
-      "Other workers take over all that the worker keeps, one partition after the other, while " +
-        "reads and writes go on; it waits until the worker is empty and can be stopped for good. " +
-        "The controller remembers it: Ctrl-C ends the waiting, not the drain. --undo gives the " +
-        "worker its share again.",
+      "Moves the worker's replicas to other workers, one partition at a time, while reads " +
+        "and writes continue. Waits until the worker is empty and can be removed. The " +
+        "controller stores the request, so Ctrl-C only stops waiting and the drain continues. " +
+        "Use --undo to assign partitions to the worker again.",
     )
-    .option("--undo", "the worker takes its share again")
-    .option("--detach", "do not wait until it is empty")
+    .option("--undo", "cancel the drain and give the worker partitions again")
+    .option("--detach", "do not wait until the worker is empty")
     .action(drain);
   const examples = ["kvnode drain worker2", "kvnode drain worker2 --undo"];
   addClientOptions(command, examples, 10_000, DEFAULT_CONTROLLER);
@@ -41,11 +41,11 @@ export function addDrain(program: Command): void {
 async function drain(worker: string, options: DrainOptions): Promise<void> {
   const asked = new NodeClient(options.node, options.timeout);
   const cluster = await findPartitioned(asked);
-  // The first port of `kvnode cluster --auto-failover` answers for its group as a controller does.
+  // The first port of `kvnode cluster --auto-failover` emulates a controller for its group.
   if (cluster === undefined && !("workers" in (await asked.get("/status?data=false")))) {
     throw new CommandError(
-      `${options.node} belongs to a leader/follower group, where nothing can be drained: name ` +
-        "the controller of a partitioned cluster by --node URL.",
+      `${options.node} belongs to a leader/follower group, which cannot be drained: set ` +
+        "--node to the controller of a partitioned cluster.",
       EXIT.usage,
     );
   }
@@ -58,15 +58,17 @@ async function drain(worker: string, options: DrainOptions): Promise<void> {
   if (!reply.ok) throw refusal(reply);
   if (options.undo) {
     if (options.json) return printJson({ worker, draining: false });
-    return printLine(`${worker} takes its share again; see kvnode status.`);
+    return printLine(`${worker} will receive partitions again; see kvnode status.`);
   }
   if (cluster === undefined) {
     if (options.json) return printJson({ worker, draining: true });
-    return printLine(`${worker} does not lead and can be stopped; the others keep all its keys.`);
+    return printLine(
+      `${worker} is not the leader and can be stopped; the other nodes have all its keys.`,
+    );
   }
   if (options.detach) {
     if (options.json) return printJson({ worker, draining: true });
-    return printLine(`${worker} is being emptied; see kvnode status.`);
+    return printLine(`${worker} is draining; see kvnode status.`);
   }
   await waitUntilEmpty(controller, worker, options.json ?? false);
 }
@@ -76,47 +78,47 @@ async function waitUntilEmpty(
   worker: string,
   json: boolean,
 ): Promise<void> {
-  printNote(`${worker} is being emptied. Ctrl-C ends the waiting, not the drain.`);
-  let told = { copies: Number.NaN, atMs: Number.NEGATIVE_INFINITY };
+  printNote(`${worker} is draining. Ctrl-C stops waiting, but the drain continues.`);
+  let reported = { copies: Number.NaN, atMs: Number.NEGATIVE_INFINITY };
   for (;;) {
     const { status } = await readCluster(controller);
-    const copies = copiesLeft(status, worker);
+    const copies = replicasLeft(status, worker);
     if (copies === 0) {
       if (json) return printJson({ worker, draining: true, copies });
       return printLine(`${worker} is empty and can be stopped.`);
     }
     if (status.workers.find(({ id }) => id === worker)?.status === "up") {
-      throw new CommandError(`The drain of ${worker} was undone.`, EXIT.no);
+      throw new CommandError(`The drain of ${worker} was canceled.`, EXIT.no);
     }
-    const silentMs = performance.now() - told.atMs;
-    if (silentMs > (copies === told.copies ? REMIND_MS : TELL_MS)) {
-      const stuck = whyStuck(status, worker) ?? (copies === told.copies ? ", as before" : "");
-      printNote(`${worker} still keeps ${count(copies, "copy", "copies")}${stuck}.`);
-      told = { copies, atMs: performance.now() };
+    const silentMs = performance.now() - reported.atMs;
+    if (silentMs > (copies === reported.copies ? REMIND_MS : PROGRESS_MS)) {
+      const stuck = whyStuck(status, worker) ?? (copies === reported.copies ? " (no change)" : "");
+      printNote(`${worker} still has ${count(copies, "replica")}${stuck}.`);
+      reported = { copies, atMs: performance.now() };
     }
     await Bun.sleep(POLL_MS);
   }
 }
 
 /**
- * Why a drain gets no further: replicas go to workers that have none of the partition, and there
- * may be too few.
+ * Explains a stalled drain: a replica can only move to a worker that does not have that partition
+ * yet, and there may be too few workers.
  */
 function whyStuck({ cluster, workers }: ControllerStatus, worker: string): string | undefined {
   const able = workers.filter(({ id, status }) => id !== worker && status === "up").length;
   const replicas = cluster?.replicas ?? 0;
   if (able >= replicas) return undefined;
   return (
-    ": it waits for another worker, since each key is kept in " +
-    `${count(replicas, "copy", "copies")} and ${able} of the others can take one`
+    ": the drain needs another worker, because each partition has " +
+    `${count(replicas, "replica")} and only ${able} of the other workers can hold one`
   );
 }
 
 /**
- * How many of its replicas may still be needed: also those of partitions that it has left, until
- * their next members have taken over. A worker that is down gives nothing any more.
+ * Counts the worker's replicas that may still be needed. That includes partitions it is leaving,
+ * until their new members are active. A worker that is down cannot hand over any data.
  */
-function copiesLeft({ workers, partitions }: ControllerStatus, worker: string): number {
+function replicasLeft({ workers, partitions }: ControllerStatus, worker: string): number {
   const known = workers.find(({ id }) => id === worker);
   if (known === undefined || known.status === "down") return known?.partitions ?? 0;
   return partitions.filter(({ members }) => members.some(({ id }) => id === worker)).length;

@@ -1,37 +1,37 @@
-/** Keys as a table: with their versions, what they hold, and the times to live that are left. */
+/** Prints keys as a table with their versions, remaining TTLs and values. */
 import { count, printable, printTable, showKey, showTtl } from "./output.ts";
 
-/** One line, as nodes answer it. */
+/** One entry, as returned by a node. */
 export interface ShownEntry {
   readonly key: string;
   readonly value?: unknown;
-  /** Raw bytes, instead of a value. */
+  /** Set instead of `value` for raw bytes. */
   readonly base64?: string;
-  /** Null: there is nothing. */
+  /** Null if the key does not exist. */
   readonly version: string | null;
-  /** Absent: it has no end. */
+  /** Absent if the key does not expire. */
   readonly ttl?: string;
 }
 
 const VALUE_CHARACTERS_SHOWN = 80;
 
-/** Prints them; the column of times is there where some key has one. */
+/** The TTL column appears only if at least one key has a TTL. */
 export function printEntries(entries: readonly ShownEntry[]): void {
   if (entries.length === 0) return;
-  const mortal = entries.some(({ ttl }) => ttl !== undefined);
+  const hasTtls = entries.some(({ ttl }) => ttl !== undefined);
   const rows = entries.map((entry) => [
     showKey(entry.key),
     entry.version ?? "none",
-    ...(mortal ? [entry.ttl === undefined ? "" : showTtl(entry.ttl)] : []),
+    ...(hasTtls ? [entry.ttl === undefined ? "" : showTtl(entry.ttl)] : []),
     showValue(entry),
   ]);
-  printTable(["KEY", "VERSION", ...(mortal ? ["TTL"] : []), "VALUE"], rows);
+  printTable(["KEY", "VERSION", ...(hasTtls ? ["TTL"] : []), "VALUE"], rows);
 }
 
 function showValue({ value, base64, version }: ShownEntry): string {
   if (version === null) return "";
   if (base64 !== undefined) return `(${count(Buffer.from(base64, "base64").length, "raw byte")})`;
-  // A batch does not repeat what it has put.
+  // A batch response omits the values that were written.
   if (value === undefined) return "";
   const text = JSON.stringify(value);
   const long = text.length > VALUE_CHARACTERS_SHOWN;

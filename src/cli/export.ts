@@ -1,4 +1,4 @@
-/** `kvnode export`: every key and value in a file for people and other programs. */
+/** `kvnode export`: writes keys and values in formats that other programs can read. */
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { ForbiddenError } from "./call-errors.ts";
@@ -7,7 +7,7 @@ import type { NodeClient } from "./node-client.ts";
 import { count, printJson, printNote } from "./output.ts";
 import { BackupCheck } from "./transfer/backup-check.ts";
 import { type BackupEntry, RESET, readBackupEntry, ttlAt } from "./transfer/backup-entry.ts";
-import { type Form, formOfName, formOption } from "./transfer/forms.ts";
+import { type FileFormat, formatOfName, formatOption } from "./transfer/formats.ts";
 import { linesOf } from "./transfer/lines.ts";
 import { listedEntries } from "./transfer/listed-entries.ts";
 import { downloadBackup } from "./transfer/open-backup.ts";
@@ -18,23 +18,23 @@ import { type StaleOptions, staleOption } from "./transfer/stale.ts";
 import { writeEntries } from "./transfer/write-entries.ts";
 
 interface ExportOptions extends ClientOptions, StaleOptions {
-  readonly format?: Form;
+  readonly format?: FileFormat;
   readonly prefix: string;
 }
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addExport(program: Command): void {
   const command = program
     .command("export")
-    .summary("every key and value as CSV, TSV, JSON or JSON Lines")
+    .summary("export keys and values as CSV, TSV, JSON or JSON Lines")
     .description(
-      "Writes all keys as they stood at one moment, in the order of the keys, to a file that " +
-        "kvnode import reads back. In a table, an apostrophe stands before each text that a " +
-        "spreadsheet would take for a formula.",
+      "Writes all keys at one point in time, sorted by key, to a file that kvnode import " +
+        "can read. In CSV and TSV, strings that a spreadsheet would treat as formulas are " +
+        "prefixed with an apostrophe.",
     )
-    .argument("[file]", "the file, or - for the standard output", "-")
-    .addOption(formOption())
-    .option("--prefix <text>", "only keys that begin so", "")
+    .argument("[file]", "the file, or - for standard output", "-")
+    .addOption(formatOption())
+    .option("--prefix <text>", "only keys with this prefix", "")
     .addOption(staleOption())
     .action(exportAll);
   addClientOptions(command, [
@@ -45,7 +45,7 @@ export function addExport(program: Command): void {
 }
 
 async function exportAll(file: string, options: ExportOptions): Promise<void> {
-  const form = options.format ?? (isStandardOutput(file) ? "jsonl" : formOfName(file));
+  const form = options.format ?? (isStandardOutput(file) ? "jsonl" : formatOfName(file));
   if (form === undefined) {
     throw new CommandError(
       `The format of ${file} is unknown: use .csv, .tsv, .json or .jsonl, or add --format.`,
@@ -55,7 +55,7 @@ async function exportAll(file: string, options: ExportOptions): Promise<void> {
   const client = clientOf(options);
   let entries: readonly StoredEntry[] = [];
   // Runs once the target is open, so that a bad path fails before the store is read.
-  async function* content(format: Form): AsyncGenerator<Uint8Array> {
+  async function* content(format: FileFormat): AsyncGenerator<Uint8Array> {
     entries = await readAll(client, options).catch((error: unknown) => {
       if (!(error instanceof ForbiddenError)) throw error;
       return listedEntries(client, options);
@@ -73,21 +73,21 @@ async function readAll(
   options: ExportOptions,
 ): Promise<readonly StoredEntry[]> {
   const check = new BackupCheck(`The response of ${client.url}`);
-  const stands = new Map<string, BackupEntry>();
+  const entries = new Map<string, BackupEntry>();
   for await (const line of linesOf(downloadBackup(client, check, options))) {
-    if (line === RESET) stands.clear();
+    if (line === RESET) entries.clear();
     else if (line.startsWith('{"key":')) {
       const entry = readBackupEntry(line);
-      if (entry.value === undefined) stands.delete(entry.key);
-      else if (entry.key.startsWith(options.prefix)) stands.set(entry.key, entry);
+      if (entry.value === undefined) entries.delete(entry.key);
+      else if (entry.key.startsWith(options.prefix)) entries.set(entry.key, entry);
     }
   }
   const { moment } = check.end();
-  return [...stands.values()]
+  return [...entries.values()]
     .flatMap((entry) => {
-      const ends = ttlAt(moment, entry);
+      const expiry = ttlAt(moment, entry);
       const { key, value = "null", raw } = entry;
-      return ends === null ? [] : [{ key, value, ...(raw && { raw }), ...ends }];
+      return expiry === null ? [] : [{ key, value, ...(raw && { raw }), ...expiry }];
     })
     .sort((one, other) => (one.key < other.key ? -1 : 1));
 }

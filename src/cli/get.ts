@@ -20,23 +20,24 @@ interface GetOptions extends ClientOptions {
   readonly raw?: boolean;
 }
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addGet(program: Command): void {
   const command = program
     .command("get")
     .summary("read a key")
     .description(
-      "Reads a key and prints its value as JSON, exactly as it was written; of raw bytes their " +
-        "base64. A terminal also shows the version, and the time to live that is left.",
+      "Reads a key and prints its value as JSON, exactly as it was written. Raw bytes are " +
+        "printed as base64. In a terminal, it also shows the version and the remaining TTL.",
     )
-    .argument("<key>", "any text of 1 to 1,024 bytes; a key that begins with - comes behind --")
+    .argument("<key>", "the key, 1 to 1,024 bytes (put -- before a key that starts with -)")
     .addOption(
       new Option(
         "--level <level>",
-        "local: what this node holds; linearizable: committed, latest",
+        "local: this node's replica, which may be stale; linearizable: the latest committed " +
+          "value",
       ).choices(["local", "linearizable"]),
     )
-    .option("--raw", "print a text value without its quotes, and raw bytes as they are")
+    .option("--raw", "print a string without quotes, and raw bytes unencoded")
     .action(get);
   addClientOptions(command, [
     "kvnode get greeting",
@@ -68,7 +69,7 @@ async function get(key: string, options: GetOptions): Promise<void> {
   const text =
     base64 ??
     (options.raw && typeof value === "string" ? value : memberTexts(reply.text).get("value"));
-  // What goes into a file or a pipe stays as it is; a terminal must not obey what a value says.
+  // Escape control characters for a terminal, but leave output to a file or pipe unchanged.
   printLine(terminal ? printable(String(text ?? "null")) : String(text ?? "null"));
   if (!terminal) return;
   const expiry = typeof ttl === "string" ? `, ${showTtl(ttl)} left` : "";

@@ -1,4 +1,4 @@
-/** Finds all nodes of a group by asking one of them, whether or not anybody leads. */
+/** Discovers all nodes of a group from any one of them, with or without a leader. */
 
 import type { FollowerStatus, StatusAnswer } from "../api/status.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
@@ -7,45 +7,47 @@ import { UnknownHostError } from "./call-errors.ts";
 import { NodeClient } from "./node-client.ts";
 import { reachNode } from "./reach.ts";
 
-/** One node of the group: what it says itself, and what its leader says of it. */
+/** A node of the group, with its own status and the leader's view of it. */
 export interface Member {
-  /** What others call it. */
+  /** The address that the other nodes use. */
   readonly address: string;
-  /** Where it was asked, which may be another way to the same node. */
+  /** The URL at which it was reached, which may differ from `address`. */
   readonly url: string;
-  /** Undefined where it did not answer. */
+  /** Undefined if the node did not respond. */
   readonly status: StatusAnswer | undefined;
-  /** Why it did not answer, in one sentence. */
+  /** Why the node did not respond, in one sentence. */
   readonly problem: string | undefined;
-  /** Its host is unknown here, so that it could not even be asked. */
-  readonly unknownHere: boolean;
-  /** Undefined for the leader, and where no leader answered. */
+  /** Its host name does not resolve here, so no request was sent. */
+  readonly isHostUnknown: boolean;
+  /** Undefined for the leader itself, and if no leader responded. */
   readonly follower: FollowerStatus | undefined;
 }
 
-/** Its own name, else what its leader calls it; `?` where nobody knows more than its address. */
+/** Returns the name that the node or its leader reports, or `?` if only the address is known. */
 export function nameOf({ address, status, follower }: Member): string {
-  const heard = follower?.node === address ? undefined : follower?.node;
-  return status?.node ?? heard ?? "?";
+  const listed = follower?.node === address ? undefined : follower?.node;
+  return status?.node ?? listed ?? "?";
 }
 
 export interface Group {
-  /** The leader first, where one answers; then the others as the nodes list them. */
+  /**
+   * The leader first, if it responded, then the others in the order in which the nodes list them.
+   */
   readonly members: readonly Member[];
-  /** The leader; of several nodes that say they lead, the one of the highest epoch. */
+  /** If several nodes claim to be the leader, this is the one with the highest epoch. */
   readonly leader: Member | undefined;
-  /** Where the node that was asked believes the leader to be; null where it knows none. */
-  readonly believed: string | null;
+  /** The leader's address according to the first node; null if that node knows no leader. */
+  readonly reportedLeader: string | null;
 }
 
-/** Most nodes that are asked: no group has more, and a stranger may name ever new ones. */
+/** The most nodes to query. No group is larger, and a foreign server could list nodes endlessly. */
 const MEMBERS_MAX = 64;
 
-/** Throws CommandError only when the node that is asked first does not answer. */
+/** Throws CommandError only if the first node does not respond. */
 export async function findGroup(node: string, timeoutMs: number): Promise<Group> {
   const client = new NodeClient(node, timeoutMs);
   const asked = toMember(node, client, await client.get("/status?data=false"));
-  const members = await askAll(asked, client);
+  const members = await queryAll(asked, client);
   const leader = leaderOf(members);
   const views = new Map(leader?.status?.followers.map((view) => [view.address, view]));
   const others = members
@@ -54,13 +56,13 @@ export async function findGroup(node: string, timeoutMs: number): Promise<Group>
   return {
     members: leader === undefined ? others : [leader, ...others],
     leader,
-    believed: asked.status?.leader ?? null,
+    reportedLeader: asked.status?.leader ?? null,
   };
 }
 
 /**
- * Whether the leader lists this node by name already: in a container without ADDRESS it says itself
- * that it is at 127.0.0.1.
+ * Whether the leader already lists this node under a host name. In a container without ADDRESS, a
+ * node reports its own address as 127.0.0.1.
  */
 function isListedByName(
   { address, status }: Member,
@@ -72,20 +74,20 @@ function isListedByName(
   return named && isLoopback(address) && !views.has(address);
 }
 
-/** All nodes that any answering node has heard of, in the order in which they are listed. */
-async function askAll(asked: Member, client: NodeClient): Promise<readonly Member[]> {
+/** Queries every node that a responding node lists, and returns them in the listed order. */
+async function queryAll(asked: Member, client: NodeClient): Promise<readonly Member[]> {
   const found = new Map([[asked.address, asked]]);
   for (;;) {
-    const heard = new Set([...found.values()].flatMap(addressesOf));
-    const next = [...heard].filter((address) => !found.has(address)).slice(0, MEMBERS_MAX);
+    const listed = new Set([...found.values()].flatMap(addressesOf));
+    const next = [...listed].filter((address) => !found.has(address)).slice(0, MEMBERS_MAX);
     if (next.length === 0 || found.size > MEMBERS_MAX) {
-      const order = [...heard];
+      const order = [...listed];
       return [...found.values()].sort(
         (a, b) => order.indexOf(a.address) - order.indexOf(b.address),
       );
     }
-    const answers = await Promise.all(next.map((address) => askMember(client, address)));
-    // Under the address by which it was heard of: two nodes that say the same are still two.
+    const answers = await Promise.all(next.map((address) => queryMember(client, address)));
+    // Keep the listed address: two nodes that report the same address are still two nodes.
     answers.forEach((member, index) => {
       const address = next[index] ?? member.address;
       found.set(address, { ...member, address });
@@ -105,7 +107,7 @@ function leaderOf(members: readonly Member[]): Member | undefined {
     .sort((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0))[0];
 }
 
-async function askMember(asked: NodeClient, address: string): Promise<Member> {
+async function queryMember(asked: NodeClient, address: string): Promise<Member> {
   try {
     const { client, status } = await reachNode(asked, address);
     return toMember(address, client, status);
@@ -116,13 +118,13 @@ async function askMember(asked: NodeClient, address: string): Promise<Member> {
       url: address,
       status: undefined,
       problem: error.message,
-      unknownHere: error instanceof UnknownHostError,
+      isHostUnknown: error instanceof UnknownHostError,
       follower: undefined,
     };
   }
 }
 
-/** A node is known by the address that it tells others, whatever name it was asked under. */
+/** A node is identified by its advertised address, whichever URL it was reached at. */
 function toMember(
   address: string,
   { url }: NodeClient,
@@ -130,7 +132,7 @@ function toMember(
 ): Member {
   if (typeof body.role !== "string" || !Array.isArray(body.members)) {
     throw new CommandError(
-      `${address} is no kvnode, or of another version: its /status says no role or members.`,
+      `${address} is not a compatible kvnode: its /status has no role or members.`,
       EXIT.unreachable,
     );
   }
@@ -140,7 +142,7 @@ function toMember(
     url,
     status,
     problem: undefined,
-    unknownHere: false,
+    isHostUnknown: false,
     follower: undefined,
   };
 }

@@ -1,4 +1,4 @@
-/** `kvnode health`: one bit, for container health checks (an image needs no curl). */
+/** `kvnode health`: a health check for containers, so that the image does not need curl. */
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { withHttps } from "../base/loopback.ts";
@@ -14,7 +14,7 @@ import {
 import { ClientTransport, useTransport } from "./access/transport.ts";
 import { exampleHelp, nodeOption, timeoutOption } from "./client-options.ts";
 import { NodeClient } from "./node-client.ts";
-import { refuseCallAsNode } from "./node-url.ts";
+import { refuseEndpointUrl } from "./node-url.ts";
 import { printJson, printLine } from "./output.ts";
 
 interface HealthOptions extends TlsFlags {
@@ -24,26 +24,26 @@ interface HealthOptions extends TlsFlags {
   readonly json?: boolean;
 }
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addHealth(program: Command): void {
   const command = program
     .command("health")
-    .summary("is a node alive, and is it ready?")
+    .summary("check whether a node is alive or ready")
     .description(
-      "Asks a node whether it is alive, or with --ready whether it is fit to serve. Without " +
-        "--node it asks the node on this machine whose PORT (and HOST) the environment names, as " +
-        "in a container, and over TLS where it has TLS_CERT.",
+      "Checks whether a node is alive or, with --ready, whether it can serve requests. " +
+        "Without --node, it checks the local node given by the PORT and HOST environment " +
+        "variables, as in a container, and uses TLS if TLS_CERT is set.",
     )
     .addOption(nodeOption())
-    .option("--ready", "fit to serve: a leader with enough followers, a follower that is synced")
+    .option("--ready", "check readiness: a leader has enough followers, or a follower is synced")
     .addOption(timeoutOption(2_000))
-    .option("--json", "print JSON for programs")
+    .option("--json", "print the result as JSON")
     .addHelpText(
       "after",
       `${exampleHelp([
         "kvnode health",
         "kvnode health --ready --node http://127.0.0.1:5003",
-      ])}\nExit codes: 0 yes, 1 no or no answer, 2 wrong usage.\n`,
+      ])}\nExit codes: 0 healthy, 1 unhealthy or unreachable, 2 invalid usage.\n`,
     )
     .action(health);
   addTlsOptions(command);
@@ -52,17 +52,17 @@ export function addHealth(program: Command): void {
 async function health(options: HealthOptions): Promise<void> {
   const node = options.node ?? ownNode(process.env);
   const tls = (options.node === undefined ? ownTls : readTls)(options, process.env);
-  // Nodes want no token for this, but a proxy before a named one may.
+  // Nodes need no token for this, but a proxy in front of a remote node might.
   const token = options.node === undefined ? undefined : readToken(process.env);
   useTransport(new ClientTransport({ node, token, tls }));
   const client = new NodeClient(node, options.timeout);
   const path = options.ready ? "/ready" : "/health";
   try {
-    await refuseCallAsNode(node, options.timeout);
+    await refuseEndpointUrl(node, options.timeout);
     const { ok, body, text } = await client.request({ path });
     if (options.json) printLine(text.trim());
     if (!ok) {
-      const reason = body.reason ?? body.message ?? "it does not say why";
+      const reason = body.reason ?? body.message ?? "no reason given";
       throw new CommandError(
         `${node} is not ${options.ready ? "ready" : "healthy"}: ${reason}`,
         EXIT.no,
@@ -70,14 +70,14 @@ async function health(options: HealthOptions): Promise<void> {
     }
     if (!options.json) printLine(`${node} is ${options.ready ? "ready" : "healthy"}`);
   } catch (error) {
-    // For a health check no answer is an answer: docker takes 1 for unhealthy and reserves 2.
+    // An unreachable node is unhealthy too. Docker expects exit code 1 for that and reserves 2.
     if (!(error instanceof CommandError)) throw error;
     if (options.json && error.exitCode !== EXIT.no) printJson({ error: "unreachable" });
     throw new CommandError(error.message, EXIT.no);
   }
 }
 
-/** Understands what the node itself was started with; an empty text is as good as none here. */
+/** Derives the local node's URL from its own settings. Empty variables count as unset. */
 function ownNode({ HOST, PORT, TLS_CERT }: NodeJS.ProcessEnv): string {
   const env = { ...(HOST?.trim() ? { HOST } : {}), ...(PORT?.trim() ? { PORT } : {}) };
   const { address } = readSettings({ env }).settings;
@@ -85,8 +85,8 @@ function ownNode({ HOST, PORT, TLS_CERT }: NodeJS.ProcessEnv): string {
 }
 
 /**
- * A node's certificate need not name 127.0.0.1, and a node alone has no authority to check it by.
- * Nothing secret goes this way. Where clients need a certificate, the node's own is shown.
+ * Verification is relaxed: the certificate need not list 127.0.0.1, and a single node may have no
+ * CA configured. No secret is sent. If a client certificate is required, the node's own is used.
  */
 function ownTls(flags: TlsFlags, env: NodeJS.ProcessEnv): BunFetchRequestInitTLS {
   const { TLS_CERT, TLS_KEY, TLS_CLIENT_CA } = env;

@@ -4,14 +4,14 @@ import { CommandError, EXIT } from "../base/exit-code.ts";
 import { addClientOptions, parseCount } from "./client-options.ts";
 import { type FileImportOptions, importFile } from "./import/import-file.ts";
 import { importRedis, type RedisImportOptions } from "./import/redis/import-redis.ts";
-import { formOption } from "./transfer/forms.ts";
+import { formatOption } from "./transfer/formats.ts";
 import { durationOption } from "./write-options.ts";
 
 interface ImportOptions extends FileImportOptions, RedisImportOptions {
   readonly from?: string;
 }
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addImport(program: Command): void {
   const command = program
     .command("import")
@@ -22,7 +22,7 @@ export function addImport(program: Command): void {
         "written. With --from, copies the strings of a running Redis and their TTLs. An " +
         "interrupted import is safe to rerun.",
     )
-    .argument("[file]", "the file, compressed or not, or - for the standard input")
+    .argument("[file]", "the file, compressed or not, or - for standard input")
     .option("--dry-run", "show the first entries as they would be stored, and write nothing")
     .option("--skip-unsupported", "accept that some Redis, etcd or Consul keys are left out");
   for (const option of fileOptions()) command.addOption(option.conflicts("from"));
@@ -43,7 +43,7 @@ export function addImport(program: Command): void {
 
 function fileOptions(): Option[] {
   return [
-    formOption(),
+    formatOption(),
     new Option("--encoding <name>", "the encoding of a non-Unicode file, such as windows-1252"),
     new Option("--key-column <name>", "the column or JSON field with the keys (default: key)"),
     new Option(
@@ -72,7 +72,7 @@ async function runImport(file: string | undefined, options: ImportOptions): Prom
   if (from !== undefined && file === undefined) return importRedis(from, options);
   if (from === undefined && file !== undefined) return importFile(file, options);
   throw new CommandError(
-    "Name one source: a file, - for the standard input, or --from redis://HOST:PORT.",
+    "Specify one source: a file, - for standard input, or --from redis://HOST:PORT.",
     EXIT.usage,
   );
 }

@@ -15,24 +15,24 @@ interface ListOptions extends ClientOptions {
 
 interface Page {
   readonly items: readonly ShownEntry[];
-  /** The items' own JSON text without the brackets around them: values as they were written. */
+  /** The JSON text of the items without the enclosing brackets. It preserves values as written. */
   readonly itemsText: string;
   readonly next: string | null;
 }
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addList(program: Command): void {
   const command = program
     .command("list")
     .summary("list keys and values")
     .description(
-      "Lists keys and values in key order, a page at a time: what the node holds, or at a worker " +
-        "what its whole cluster holds.",
+      "Lists keys and values in key order, one page at a time. A node of a group lists its " +
+        "own replica; a worker lists the whole cluster.",
     )
-    .option("--prefix <text>", "only keys that begin so", "")
-    .option("--after <key>", "only keys behind this one (the next page)")
-    .option("--limit <count>", "keys on a page", parseCount(1, 1000), 100)
-    .option("--all", "every page")
+    .option("--prefix <text>", "only keys with this prefix", "")
+    .option("--after <key>", "start after this key (for the next page)")
+    .option("--limit <count>", "the number of keys per page", parseCount(1, 1000), 100)
+    .option("--all", "list all pages")
     .action(list);
   addClientOptions(command, [
     "kvnode list",

@@ -1,4 +1,4 @@
-/** `kvnode lock`: runs a command while nobody else runs one under the same lock. */
+/** `kvnode lock`: runs a command while holding a distributed lock. */
 import { hostname } from "node:os";
 import type { Command } from "commander";
 import { CommandEnd } from "../base/exit-code.ts";
@@ -13,18 +13,18 @@ import { codeOfSignal, listenFor, raise, SignalRelay } from "./guard/signal-rela
 import type { HeldLock } from "./lock/held-lock.ts";
 import { runHeld } from "./lock/run-held.ts";
 import { takeLock } from "./lock/take-lock.ts";
-import { goOnUnheard, printNote, showKey } from "./output.ts";
+import { ignoreClosedOutput, printNote, showKey } from "./output.ts";
 import { durationOption } from "./write-options.ts";
 
 interface LockOptions extends ClientOptions {
   /** In ms. */
   readonly ttl: number;
-  /** In ms; false: not at all; absent: for as long as it takes. */
+  /** In ms. False means no waiting, and undefined means no limit. */
   readonly wait?: number | false;
 }
 
 const TTL_MS = 30_000;
-/** With less a slow moment of the nodes would lose it. */
+/** With a shorter TTL, a brief stall of the nodes would lose the lock. */
 const TTL_MS_LEAST = 1_000;
 
 /** Passed on to the command, like the signals that ask a process to stop. */
@@ -33,40 +33,41 @@ const OTHER_SIGNALS: readonly NodeJS.Signals[] =
 
 const EXIT_CODES = `
 Exit codes:
-  the command's own, or 128 plus the number of the signal that ended it. Otherwise
+  the command's exit code, or 128 plus the number of the signal that ended it. Otherwise:
   1   the lock did not become free in time, so the command did not run
-  2   wrong usage, or the command was not found or cannot be executed
+  2   invalid usage, or the command was not found or cannot be executed
   3   the node can't be reached, so the command did not run
-  4   the lock was lost while the command ran, or nobody knows whether it was taken
-  70  a fault in kvnode itself
+  4   the lock was lost while the command ran, or it is unknown whether it was acquired
+  70  internal error (a bug in kvnode)
 `;
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addLock(program: Command): void {
   const command = program
     .command("lock")
-    .summary("run a command while nobody else runs one under the same lock")
+    .summary("run a command while holding a lock")
     .description(
-      "Waits for the lock, runs the command and releases the lock. The lock is the key NAME; it " +
-        "is renewed while the command runs, and expires --ttl after its holder has died. If the " +
-        "lock is lost or kvnode is killed, the command and everything it started get SIGTERM, " +
-        "and SIGKILL before the lock expires. Processes that the command leaves in the " +
-        "background are ended too. KVNODE_LOCK_TOKEN holds the lock's version, such as 1.42, as " +
-        "a fencing token: later holders get a higher one, compared number by number.",
+      "Waits for the lock, runs the command and releases the lock. The lock is the key " +
+        "NAME; it is renewed while the command runs, and expires after --ttl if its holder " +
+        "dies. If the lock is lost or kvnode is killed, the command and everything it started " +
+        "get SIGTERM, and SIGKILL before the lock expires. Processes that the command leaves " +
+        "in the background are terminated too. KVNODE_LOCK_TOKEN holds the lock's version, " +
+        "such as 1.42, as a fencing token: later holders get a higher one, compared number by " +
+        "number.",
     )
-    .argument("<name>", "the lock: a key of its own")
-    .argument("<command...>", "the command and its arguments, behind --")
+    .argument("<name>", "the lock's key; do not use it for anything else")
+    .argument("<command...>", "the command and its arguments, after --")
     .addOption(
       durationOption(
         "--ttl <duration>",
-        "how long the lock outlives its holder",
+        "how long the lock lasts if its holder dies",
         TTL_MS_LEAST,
       ).default(TTL_MS, "30s"),
     )
     .addOption(
-      durationOption("--wait <duration>", "how long to wait for it; without it, until it is free"),
+      durationOption("--wait <duration>", "how long to wait for the lock (default: no limit)"),
     )
-    .option("--no-wait", "give up at once where somebody else has it")
+    .option("--no-wait", "fail immediately if the lock is held")
     .action(lock);
   addNodeOptions(command).addHelpText(
     "after",
@@ -90,8 +91,8 @@ async function lockAndRun(
   words: readonly string[],
   options: LockOptions,
 ): Promise<number> {
-  // Without a reader of its remarks it still has a lock to give back.
-  goOnUnheard();
+  // The lock must still be released if the output is closed.
+  ignoreClosedOutput();
   const inherited = readInherited();
   const guard = new Guard(inherited);
   const relay = new SignalRelay(guard, inherited);
@@ -104,7 +105,7 @@ async function lockAndRun(
   });
   let code: number;
   try {
-    // The guard's start must not use up the lock's time.
+    // Start the guard first, so that its startup does not use up the lock's TTL.
     await guard.ready();
     const held = await waitFor(name, options, stopped.signal);
     if (held === undefined || stopped.signal.aborted) {
@@ -131,7 +132,7 @@ async function waitFor(
   const nodes = new NodeOrder([client.url]);
   const holder = `${hostname()} (process ${process.pid})`;
   const waitMs = wait === false ? 0 : wait;
-  // The node that was named may end before the command.
+  // The specified node may go down while the command runs.
   await discoverNodes(nodes, client);
   const onTaken = (other: string) => {
     if (waitMs > 0) printNote(`Waiting for the lock ${showKey(name)}, held by ${other}.`);

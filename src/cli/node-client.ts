@@ -1,20 +1,20 @@
-/** Talks to one node by the canonical HTTP surface and turns what can go wrong into sentences. */
+/** Sends HTTP requests to one node, and converts failures to messages and exit codes. */
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { parseObject } from "../client/exchange.ts";
 import { transport } from "./access/transport.ts";
 import {
   DeniedError,
   ForbiddenError,
-  isShutOut,
+  isAccessError,
   NeverSentError,
   UnknownHostError,
 } from "./call-errors.ts";
 
-/** A node's answer, whatever its status. */
+/** A node's response, successful or not. */
 export interface Reply {
   readonly status: number;
   readonly ok: boolean;
-  /** The JSON text as it came. */
+  /** The unparsed JSON body. */
   readonly text: string;
   readonly body: Readonly<Record<string, unknown>>;
 }
@@ -22,18 +22,18 @@ export interface Reply {
 export interface NodeRequest {
   readonly method?: "GET" | "PUT" | "PATCH" | "DELETE" | "POST";
   readonly path: string;
-  /** JSON text, or bytes as they are. */
+  /** JSON text or raw bytes. */
   readonly body?: string | Uint8Array<ArrayBuffer>;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Ends the wait for the answer. */
+  /** Aborts the request. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Codes of a connect that failed, so that nothing was sent. */
+/** Error codes of a failed connection attempt, which mean that nothing was sent. */
 const NEVER_SENT = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH"]);
 const NO_SUCH_HOST = new Set(["ENOTFOUND", "EAI_AGAIN"]);
 
-const LOOK_EVERY_MS = 100;
+const POLL_MS = 100;
 
 /** A client of the node at `url`; every request ends within `timeoutMs`. */
 export class NodeClient {
@@ -45,17 +45,17 @@ export class NodeClient {
     this.timeoutMs = timeoutMs;
   }
 
-  /** The same for another node. */
+  /** Returns a client for another node, with the same timeout. */
   at(url: string): NodeClient {
     return new NodeClient(url, this.timeoutMs);
   }
 
-  /** The same with another time-out, in ms. */
+  /** Returns a client for the same node, with another timeout. */
   within(timeoutMs: number): NodeClient {
     return new NodeClient(this.url, timeoutMs);
   }
 
-  /** The node's answer; throws CommandError where there is none that makes sense. */
+  /** Throws CommandError if there is no response, or if it is not a JSON object. */
   async request(request: NodeRequest): Promise<Reply> {
     const { signal } = request;
     const timeout = AbortSignal.timeout(this.timeoutMs);
@@ -68,18 +68,18 @@ export class NodeClient {
   }
 
   /**
-   * The bytes of an answer that goes on; only its beginning has to come in time. Where the node
-   * refuses, its reply.
+   * Opens a streaming response; the timeout applies only to its headers. Returns the reply instead
+   * if the node refuses the request.
    */
   async open(path: string): Promise<ReadableStream<Uint8Array> | Reply> {
     const late = new AbortController();
     const timer = setTimeout(() => {
-      late.abort(new DOMException("The answer did not begin.", "TimeoutError"));
+      late.abort(new DOMException("The response did not start in time.", "TimeoutError"));
     }, this.timeoutMs);
     try {
       const response = await this.#send({ path }, late.signal);
-      const goesOn = /^(text\/event-stream|application\/x-ndjson)/;
-      const isStream = goesOn.test(response.headers.get("content-type") ?? "");
+      const streamTypes = /^(text\/event-stream|application\/x-ndjson)/;
+      const isStream = streamTypes.test(response.headers.get("content-type") ?? "");
       if (response.ok && isStream && response.body !== null) return response.body;
       return await this.#replyOf(response);
     } catch (error) {
@@ -102,16 +102,16 @@ export class NodeClient {
   async #replyOf(response: Response): Promise<Reply> {
     const { status, ok } = response;
     const text = await response.text();
-    // "Not modified" has no body.
+    // A 304 Not Modified response has no body.
     const body = status === 304 ? {} : parseObject(text);
     if (body !== undefined) return { status, ok, text, body };
     throw new CommandError(
-      `${this.url} answers, but not as a kvnode does (HTTP ${status}): check the address.`,
+      `The server at ${this.url} is not a kvnode (HTTP ${status}): check the address.`,
       EXIT.unreachable,
     );
   }
 
-  /** The body of a GET that has to succeed. */
+  /** Returns the body of a GET response. Throws if the request fails. */
   async get(path: string, signal?: AbortSignal): Promise<Readonly<Record<string, unknown>>> {
     const reply = await this.request({ path, signal });
     if (!reply.ok) throw refusal(reply);
@@ -123,63 +123,65 @@ export class NodeClient {
     const { code, name } = error as { code?: unknown; name?: unknown };
     if (NO_SUCH_HOST.has(String(code))) {
       return new UnknownHostError(
-        `No node answers at ${this.url} (no such host): name another by --node URL.`,
+        `Can't connect to ${this.url} (no such host): use --node URL to select another node.`,
       );
     }
     if (NEVER_SENT.has(String(code))) {
-      const portless = new URL(this.url).port === "" ? " (no port is named; nodes take 5000)" : "";
+      const portless =
+        new URL(this.url).port === "" ? " (the URL has no port; nodes use 5000 by default)" : "";
       return new NeverSentError(
-        `No node answers at ${this.url}${portless}: start it, or name another by --node URL.`,
+        `Can't connect to ${this.url}${portless}: start the node, or use --node URL to ` +
+          "select another.",
       );
     }
     const late = name === "TimeoutError";
     const what = late
-      ? `${this.url} did not answer within ${this.timeoutMs} ms`
-      : `${this.url} closed the connection without an answer`;
+      ? `${this.url} did not respond within ${this.timeoutMs} ms`
+      : `${this.url} closed the connection without responding`;
     if (!write) return new CommandError(`${what}.`, EXIT.unreachable);
     return new CommandError(
-      `${what}; the write may or may not have been applied: read the key to see.`,
+      `${what}; the write may or may not have been applied: read the key to check.`,
       EXIT.indeterminate,
     );
   }
 }
 
 /**
- * Looks again and again until `isDone` or the time is up, and gives the last look. A node that does
- * not answer yet may do so later; one whose host is unknown here stays unknown.
+ * Polls until `isDone` or until the time is up, and returns the last result. An unreachable node is
+ * polled again, unless its host name does not resolve or it rejects the credentials.
  */
-export async function lookUntil<T>(
+export async function pollUntil<T>(
   waitMs: number,
-  look: () => Promise<T>,
+  poll: () => Promise<T>,
   isDone: (seen: T) => boolean,
 ): Promise<T> {
   const deadlineMs = performance.now() + waitMs;
   for (;;) {
     try {
-      const seen = await look();
+      const seen = await poll();
       if (isDone(seen) || performance.now() >= deadlineMs) return seen;
     } catch (error) {
-      if (!mayAnswerLater(error) || performance.now() >= deadlineMs) throw error;
+      if (!mayRespondLater(error) || performance.now() >= deadlineMs) throw error;
     }
-    await Bun.sleep(LOOK_EVERY_MS);
+    await Bun.sleep(POLL_MS);
   }
 }
 
-function mayAnswerLater(error: unknown): boolean {
+function mayRespondLater(error: unknown): boolean {
   const isSilent = error instanceof CommandError && error.exitCode === EXIT.unreachable;
-  return isSilent && !(error instanceof UnknownHostError) && !isShutOut(error);
+  return isSilent && !(error instanceof UnknownHostError) && !isAccessError(error);
 }
 
-/** Sends a call about keys; throws CommandError where the node is a controller, which has none. */
+/** Sends a request for keys. Throws CommandError if the node is a controller, which has none. */
 export async function requestKeys(client: NodeClient, request: NodeRequest): Promise<Reply> {
   const reply = await client.request(request);
   await refuseController(client, reply);
   return reply;
 }
 
-/** Throws CommandError where the node knows no such call since it is a controller. */
+/** Throws CommandError if the reply is a 404 because the node is a controller. */
 export async function refuseController(client: NodeClient, reply: Reply): Promise<void> {
-  // A node that has keys names the one that is not there.
+  // A 404 for a missing key includes that key.
   if (reply.body.error !== "not_found" || reply.body.key !== undefined) return;
   const { role, workers } = await client.get("/status").catch((error: unknown) => {
     if (error instanceof ForbiddenError) return client.get("/health");
@@ -189,34 +191,38 @@ export async function refuseController(client: NodeClient, reply: Reply): Promis
   const [first] = (Array.isArray(workers) ? workers : []) as { address?: unknown }[];
   const example = typeof first?.address === "string" ? `, such as --node ${first.address}` : "";
   throw new CommandError(
-    `${client.url} is a controller and keeps no keys: name one of its workers${example}.`,
+    `${client.url} is a controller and stores no keys: use one of its workers${example}.`,
     EXIT.usage,
   );
 }
 
-/** A node's refusal as the end of the command. */
+/** Converts a node's error response to a CommandError with the matching exit code. */
 export function refusal(reply: Reply): CommandError {
   const { error, message, outcome } = reply.body;
   const sentence =
-    typeof message === "string" ? message : `The node answered ${reply.status} ${error ?? ""}.`;
+    typeof message === "string" ? message : `The node returned ${reply.status} ${error ?? ""}.`;
   if (error === "forbidden") return new ForbiddenError(sentence);
   if (error === "unauthenticated") {
     return new DeniedError(
       transport().hasToken
-        ? "The token is unknown at this node or was revoked: set KVNODE_TOKEN to a valid one."
-        : "This node wants a token: set KVNODE_TOKEN, or KVNODE_TOKEN_FILE to a file with it.",
+        ? "The token is unknown to this node or was revoked: set KVNODE_TOKEN to a valid one."
+        : "This node requires a token: set KVNODE_TOKEN, or KVNODE_TOKEN_FILE to a file that " +
+            "contains it.",
     );
   }
   if (outcome === "indeterminate") return new CommandError(sentence, EXIT.indeterminate);
   return new CommandError(sentence, error === "invalid_request" ? EXIT.usage : EXIT.no);
 }
 
-/** Whether the node has refused the token, or missed one. */
+/** Whether the token was missing, invalid or not permitted. */
 export function isDenial({ body }: Reply): boolean {
   return body.error === "unauthenticated" || body.error === "forbidden";
 }
 
-/** The path that names a key; a key that is a dot segment can't stand in a path at all. */
+/**
+ * Returns the URL path of a key. The keys `.` and `..` cannot appear in a path, so they use a
+ * query.
+ */
 export function pathOfKey(key: string): string {
   if (key === "") throw new CommandError("The key is empty.", EXIT.usage);
   if (key === "." || key === "..") return `/kv/?key=${key}`;
@@ -224,7 +230,7 @@ export function pathOfKey(key: string): string {
   return `/kv/${encodeURIComponent(key)}`;
 }
 
-/** The path with more parameters; one with an empty text has no value. */
+/** Appends query parameters. An empty string produces a parameter without a value. */
 export function withQuery(path: string, parameters: Readonly<Record<string, string>>): string {
   const texts = Object.entries(parameters).map(([name, text]) =>
     text === "" ? name : `${name}=${encodeURIComponent(text)}`,

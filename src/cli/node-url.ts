@@ -1,4 +1,4 @@
-/** A node's URL as people type and copy it. */
+/** Parses and checks the URL given by --node. */
 
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { whyNoAddress } from "../config/address.ts";
@@ -7,7 +7,7 @@ import { isDenial, NodeClient } from "./node-client.ts";
 
 export const DEFAULT_NODE = "http://127.0.0.1:5000";
 
-/** `host:port`, `http://host:port/`, `https://proxy/path`, or the port of a node on this host. */
+/** Accepts `host:port`, `http://host:port/`, `https://proxy/path`, or the port of a local node. */
 export function parseNode(typed: string): string {
   const text = typed.replace(/^:?(\d{1,5})$/, "127.0.0.1:$1");
   const [, scheme = "http", authority = "", path = "", rest = ""] =
@@ -16,21 +16,24 @@ export function parseNode(typed: string): string {
   const reason = whyNoAddress(protocol, authority, rest);
   const url = /\s/.test(text) ? null : URL.parse(`${scheme}://${authority}${path}`);
   if (reason !== "" || url === null) {
-    throw new NotAllowed(`allowed is a node's URL, such as ${DEFAULT_NODE}${reason}`);
+    throw new NotAllowed(`expected a node's URL, such as ${DEFAULT_NODE}${reason}`);
   }
   return (url.origin + url.pathname).replace(/\/+$/, "");
 }
 
 /**
- * Before a command runs: a path may lead to a node behind a proxy, but mostly it was copied from a
- * call (`/kv`), and then the command would read and write other keys than those it is told.
+ * Checks a URL with a path before the command runs. The path may belong to a proxy, but more often
+ * it was copied from an endpoint (`/kv`), and the command would then use the wrong keys.
  */
-export async function refuseCallAsNode(node: string, timeoutMs: number): Promise<void> {
+export async function refuseEndpointUrl(node: string, timeoutMs: number): Promise<void> {
   const path = new URL(node).pathname;
   if (path === "/") return;
   const client = new NodeClient(node, timeoutMs);
   const status = await client.request({ path: "/status?data=false" });
   const { body } = isDenial(status) ? await client.request({ path: "/health" }) : status;
   if (typeof body.role === "string") return;
-  throw new CommandError(`${node} is no node's URL: leave out ${quoteGiven(path)}.`, EXIT.usage);
+  throw new CommandError(
+    `${node} is not a node's base URL: remove ${quoteGiven(path)}.`,
+    EXIT.usage,
+  );
 }

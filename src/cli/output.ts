@@ -1,4 +1,4 @@
-/** What the commands print: answers on stdout, everything else on stderr. */
+/** Command output. Results go to stdout, and everything else to stderr. */
 
 import picocolors from "picocolors";
 import { maxOf } from "../base/arrays.ts";
@@ -9,22 +9,22 @@ import { writeError } from "./write-error.ts";
 
 const { env, stdout } = process;
 
-/** Colours only for a person who looks at a terminal and has not asked for none (NO_COLOR). */
+/** Colors are used only in a terminal, and not if NO_COLOR is set. */
 export const colors = picocolors.createColors(
   Boolean(stdout.isTTY) && !env.NO_COLOR && env.TERM !== "dumb",
 );
 
-/** One or more lines of the answer. */
+/** Prints one or more lines of the result. */
 export function printLine(text: string): void {
   stdout.write(`${text}\n`);
 }
 
-/** A remark that is not part of the answer. It repeats no token that was typed in a wrong place. */
+/** Prints a message to stderr. Tokens are redacted, in case one was passed as an argument. */
 export function printNote(text: string): void {
   process.stderr.write(`${printable(text).replace(/kvn_[\w-]{20,}/g, "kvn_…")}\n`);
 }
 
-/** An answer for programs: one JSON text on one line. */
+/** Prints a result as one line of JSON. */
 export function printJson(value: unknown): void {
   printLine(JSON.stringify(value));
 }
@@ -44,7 +44,7 @@ export function printTable(headings: readonly string[], rows: readonly string[][
   printLine(table.map((row) => row.map(pad).join("").trimEnd()).join("\n"));
 }
 
-/** Control characters could move a terminal's cursor or colour it; here they are shown instead. */
+/** Escapes control characters, which could move a terminal's cursor or change its colors. */
 export function printable(text: string): string {
   return text.replace(/[\p{Cc}\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu, (sign) =>
     sign === "\n" || sign === "\t"
@@ -53,29 +53,29 @@ export function printable(text: string): string {
   );
 }
 
-/** A key as it is, or in JSON quotes where it would not be seen for what it is. */
+/** Returns the key unchanged, or as a JSON string if it would otherwise be ambiguous. */
 export function showKey(key: string): string {
   const plain = printable(key) === key && !/[\n\t]|^\s|\s$|^$|^"/.test(key);
   return plain ? key : printable(JSON.stringify(key));
 }
 
-/** A text as one word of a command line, in quotes where a shell would change it. */
+/** Quotes a string for a shell, if necessary. */
 export function shellWord(text: string): string {
   return isPlainWord(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** Whether a shell takes it as it is. */
+/** Whether the string needs no quoting in a shell. */
 export function isPlainWord(text: string): boolean {
   return /^[\w%+,./:@-]+$/.test(text);
 }
 
-/** A time to live as an answer has it (`25752ms`) as people say it: `25.8 s`. */
+/** Formats a TTL from a response (`25752ms`) for display (`25.8 s`). */
 export function showTtl(ttl: string): string {
   const { amount, unit = "ms" } = readDuration(ttl) ?? { amount: 0 };
   return duration(durationMs(amount, unit));
 }
 
-/** `1 key`, `2 keys`; `1 copy`, `2 copies` where the plural is named. */
+/** Returns `1 key` or `2 keys`. Pass `plural` for irregular nouns. */
 export function count(amount: number, noun: string, plural = `${noun}s`): string {
   return `${amount} ${amount === 1 ? noun : plural}`;
 }
@@ -83,7 +83,7 @@ export function count(amount: number, noun: string, plural = `${noun}s`): string
 /**
  * What a command does when the reader of its standard output exits, as `head` does:
  * - `finish`: discard the rest, and exit with the command's own code;
- * - `stop`: exit with 0, for a command that would otherwise run for ever;
+ * - `stop`: exit with 0, for a command that would otherwise run forever;
  * - `fail`: exit with 1, for data that is useless unless it is complete;
  * - `ignore`: keep running, even if the output fails for another reason.
  */
@@ -96,8 +96,8 @@ export function onClosedOutput(action: ClosedOutput): void {
   closedOutput = action;
 }
 
-/** For commands that run rather than answer: they keep running when nobody reads their output. */
-export function goOnUnheard(): void {
+/** Keeps a long-running command, such as a node, alive when its output is closed. */
+export function ignoreClosedOutput(): void {
   onClosedOutput("ignore");
 }
 
@@ -109,7 +109,7 @@ export function handleOutputErrors(): void {
     const isClosed = error.code === "EPIPE" || (error.code === "EIO" && stdout.isTTY);
     if (closedOutput === "ignore" || (isClosed && closedOutput === "finish")) return;
     if (isClosed && closedOutput === "stop") process.exit(EXIT.ok);
-    printNote(`kvnode: ${writeError("the standard output", error).message}`);
+    printNote(`kvnode: ${writeError("standard output", error).message}`);
     process.exit(EXIT.no);
   });
 }

@@ -1,41 +1,41 @@
 /**
- * What a node of a local cluster hears from the command that started it. The parent holds the other
- * end of the child's standard input: a line there says which of its links have faults, and its end
- * says that the parent has ended, however that came: the system closes it also after a SIGKILL.
+ * The channel from `kvnode cluster` to a node that it started, which is the node's standard input.
+ * Each line sets the node's link faults. End of input means that the parent has exited; the
+ * operating system closes the pipe even after SIGKILL.
  */
 import type { LinkRule, OnLinkRules } from "../api/link-rules.ts";
 import { writeLine } from "../base/log-output.ts";
 
-/** Set for a child, which ends when its parent does. */
+/** If this variable is 1, the node stops when its parent exits. */
 export const STOP_WITH_STDIN = "KVNODE_STOP_WITH_STDIN";
 
-/** Set for a child whose links may get faults: the rules that hold from its start. */
+/** This variable enables link faults and holds the initial rules. */
 export const LINK_RULES = "KVNODE_LINK_RULES";
 
-/** What a child prints as soon as the rules that it was told hold. */
+/** The node prints this line once it has applied new rules. */
 export const RULES_HOLD = "kvnode: these link rules hold";
 
 export interface Parent {
-  /** Undefined where links are left alone. */
+  /** Undefined if link faults are not enabled. */
   readonly onLinkRules: OnLinkRules | undefined;
-  /** Lets go of the input, which would keep the process alive. */
+  /** Closes standard input, which would otherwise keep the process alive. */
   release(): void;
 }
 
-/** Calls `stop` once when the parent has ended; undefined in a process that has none. */
-export function hearParent(stop: () => void): Parent | undefined {
+/** Calls `stop` once when the parent exits. Returns undefined unless STOP_WITH_STDIN is set. */
+export function listenToParent(stop: () => void): Parent | undefined {
   if (process.env[STOP_WITH_STDIN] !== "1") return undefined;
   let done = false;
   const first = process.env[LINK_RULES];
   let rules = toRules(first ?? "[]");
-  let take: (rules: readonly LinkRule[]) => void = () => {};
+  let apply: (rules: readonly LinkRule[]) => void = () => {};
   let rest = "";
-  const hear = (text: string): void => {
+  const receive = (text: string): void => {
     const lines = (rest + text).split("\n");
     rest = lines.pop() ?? "";
     for (const line of lines) {
       rules = toRules(line);
-      take(rules);
+      apply(rules);
       writeLine(RULES_HOLD);
     }
   };
@@ -45,11 +45,11 @@ export function hearParent(stop: () => void): Parent | undefined {
     stop();
   };
   const { stdin } = process;
-  stdin.setEncoding("utf8").on("data", hear);
+  stdin.setEncoding("utf8").on("data", receive);
   stdin.on("end", stopOnce).on("close", stopOnce).on("error", stopOnce).resume();
   const onLinkRules: OnLinkRules = (next) => {
-    take = next;
-    take(rules);
+    apply = next;
+    apply(rules);
   };
   return {
     onLinkRules: first === undefined ? undefined : onLinkRules,

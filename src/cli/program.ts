@@ -1,4 +1,7 @@
-/** The command line: all commands, one way to fail. `src/main.ts` puts the real node in. */
+/**
+ * The command line: registers all commands and reports their errors. `src/main.ts` supplies the
+ * node and the lab.
+ */
 import { Command, CommanderError } from "commander";
 import packageJson from "../../package.json" with { type: "json" };
 import { KvError } from "../base/errors.ts";
@@ -32,7 +35,7 @@ import { addStatus } from "./status.ts";
 import { addToken } from "./token.ts";
 import { addWatch } from "./watch.ts";
 
-/** What the commands need of the rest of the program. */
+/** The commands' dependencies on the rest of the program. */
 export interface ProgramParts {
   readonly serve: Serve;
   readonly lab: LabCommands;
@@ -46,14 +49,14 @@ export interface LabCommands {
 
 const FIRST_STEPS = `
 First steps:
-  kvnode cluster              a leader and five followers on this machine
-  kvnode put greeting hello
-  kvnode status
-  kvnode cluster --partitioned    a controller and four workers, and a page to watch them
-  kvnode serve --help         every setting of a node
+  kvnode cluster                start a leader and five followers on this machine
+  kvnode put greeting hello     write a key
+  kvnode status                 show all nodes
+  kvnode cluster --partitioned  start a controller and four workers, with a web page
+  kvnode serve --help           list every node setting
 `;
 
-/** The commander program with every command. */
+/** Builds the commander program with every command. */
 export function createProgram(parts: ProgramParts): Command {
   const program = new Command("kvnode")
     .description("A replicated key-value store in one executable, and a lab for replication.")
@@ -90,8 +93,8 @@ export function createProgram(parts: ProgramParts): Command {
 }
 
 /**
- * Runs the arguments (without executable and script) and gives the exit code. Whatever goes wrong
- * is one sentence on stderr.
+ * Runs the arguments (without executable and script) and returns the exit code. Any error is
+ * reported as one message on stderr.
  */
 export async function runProgram(parts: ProgramParts, args: readonly string[]): Promise<number> {
   if (args[0] === GUARD_ARGUMENT && process.send !== undefined) await runGuard();
@@ -108,12 +111,12 @@ export async function runProgram(parts: ProgramParts, args: readonly string[]): 
   }
 }
 
-/** Prints why a command failed and gives its exit code. */
+/** Prints why a command failed and returns its exit code. */
 function explain(error: unknown, program: Command, args: readonly string[]): number {
   if (error instanceof CommandEnd) return error.exitCode;
   if (error instanceof CommanderError) {
     if (error.exitCode === 0) return EXIT.ok;
-    // Its help has been printed in place of a sentence.
+    // Commander has already printed the help instead of an error.
     if (error.code === "commander.help") return EXIT.usage;
     const sentence = withoutSecretArguments(error.message)
       .replace(/^error: /, "")
@@ -133,12 +136,14 @@ function explain(error: unknown, program: Command, args: readonly string[]): num
     printNote(`kvnode: ${message}`);
     return error.exitCode;
   }
-  const unexpected = error instanceof KvError ? "" : "unexpected fault: ";
+  const unexpected = error instanceof KvError ? "" : "internal error: ";
   printNote(`kvnode: ${unexpected}${message.split("\n")[0]}`);
   return error instanceof KvError ? EXIT.no : EXIT.fault;
 }
 
-/** Without this the default command would call a misspelt command an argument too many. */
+/**
+ * Without this check, the default command would report a misspelled command as an extra argument.
+ */
 function refuseUnknownCommand(program: Command, word: string | undefined): void {
   if (word === undefined || /^(-|help$)/.test(word) || isAssignment(word)) return;
   const names = program.commands.map((command) => command.name());

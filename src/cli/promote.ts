@@ -5,39 +5,43 @@ import type { StatusAnswer } from "../api/status.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { configCommand } from "./advised-commands.ts";
 import { addClientOptions, type ClientOptions } from "./client-options.ts";
-import { lookUntil, NodeClient, type Reply, refusal } from "./node-client.ts";
+import { NodeClient, pollUntil, type Reply, refusal } from "./node-client.ts";
 import { colors, printJson, printLine, printNote } from "./output.ts";
 
 interface PromoteOptions extends ClientOptions {
   readonly forceUnclean?: boolean;
 }
 
-/** What the answer says of the new leader. */
-type Leading = Pick<StatusAnswer, "node" | "role" | "epoch" | "leader">;
+/** The new leader, as described by the response. */
+type NewLeader = Pick<StatusAnswer, "node" | "role" | "epoch" | "leader">;
 
-/** A takeover takes a moment; where state is copied from another node first, some more. */
+/** An election is quick, but takes longer if state must first be copied from another node. */
 const PROMOTE_TIMEOUT_MS = 30_000;
-const ASK_TIMEOUT_MS = 2_000;
-const ASK_EVERY_MS = 100;
-/** How long the followers of a new leader may take to come to it. */
+const STATUS_TIMEOUT_MS = 2_000;
+const POLL_MS = 100;
+/** How long to wait for the followers to connect to the new leader. */
 const FOLLOWERS_MS_MAX = 3_000;
 
 const WARNING =
-  "warning: with --force-unclean the node takes over without those that do not answer, and what " +
-  "only they hold of the acknowledged writes is lost for good.";
+  "warning: with --force-unclean the node becomes leader without the unreachable nodes. " +
+  "Acknowledged writes that are stored only on those nodes are permanently lost.";
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addPromote(program: Command): void {
   const command = program
     .command("promote")
     .summary("make a node the leader")
     .description(
-      "The node takes over its group: it asks the others for their promises, takes the newest " +
-        "state from them, and leads in a new epoch. Where too few answer for that to be safe " +
-        "nothing is changed, and the command says who is missing. It also says what the new " +
-        "leader still lacks to take writes. A leader that comes back becomes a follower by itself.",
+      "Starts an election at the node: it collects votes from the other nodes, merges their " +
+        "newest state, and becomes leader in a new epoch. If too few nodes respond for that " +
+        "to be safe, nothing changes and the command lists the missing nodes. It also reports " +
+        "if the new leader cannot accept writes yet. A former leader that comes back becomes " +
+        "a follower automatically.",
     )
-    .option("--force-unclean", "take over without those who are missing: may lose writes")
+    .option(
+      "--force-unclean",
+      "become leader without the missing nodes; may lose acknowledged writes",
+    )
     .action(promote);
   addClientOptions(
     command,
@@ -52,54 +56,59 @@ export function addPromote(program: Command): void {
 async function promote(options: PromoteOptions): Promise<void> {
   const force = options.forceUnclean ?? false;
   if (force) printNote(colors.yellow(WARNING));
-  const leading = await takeOver(options, force);
+  const newLeader = await runElection(options, force);
   const { ready, reason, advice } = await waitUntilReady(options);
-  if (options.json) return printJson({ ...leading, ready, reason });
-  printLine(`${leading.node} (${leading.leader ?? options.node}) leads in epoch ${leading.epoch}.`);
-  if (!ready) printNote(colors.yellow(`It can't take writes yet: ${reason}${advice}`));
+  if (options.json) return printJson({ ...newLeader, ready, reason });
+  const { node, leader, epoch } = newLeader;
+  printLine(`${node} (${leader ?? options.node}) is the leader in epoch ${epoch}.`);
+  if (!ready) printNote(colors.yellow(`It can't accept writes yet: ${reason}${advice}`));
 }
 
 interface Readiness {
   readonly ready: boolean;
-  /** As the node says it. */
+  /** The reason that the node reports. */
   readonly reason: string | null;
-  /** What else can be done; may be empty. */
+  /** A suggested remedy; may be empty. */
   readonly advice: string;
 }
 
 /**
- * Waits for the followers, which come to their new leader one by one; who is missing then, a person
- * has to look after.
+ * Waits for the followers to connect to the new leader. Any that are still missing afterwards need
+ * the operator's attention.
  */
 async function waitUntilReady(options: PromoteOptions): Promise<Readiness> {
-  const client = new NodeClient(options.node, ASK_TIMEOUT_MS);
-  const look = async (): Promise<Readiness> => {
+  const client = new NodeClient(options.node, STATUS_TIMEOUT_MS);
+  const poll = async (): Promise<Readiness> => {
     try {
       const status = (await client.get("/status?data=false")) as unknown as StatusAnswer;
-      // A node of an earlier version does not say it.
+      // Older nodes do not report `ready`.
       if (status.ready !== false) return { ready: true, reason: null, advice: "" };
       return { ready: false, reason: status.reason ?? null, advice: lowerQuorum(options, status) };
     } catch (error) {
-      // It has taken over, whatever became of it since.
+      // The election succeeded, whatever has happened to the node since.
       if (!(error instanceof CommandError)) throw error;
       return { ready: false, reason: error.message, advice: "" };
     }
   };
-  return lookUntil(FOLLOWERS_MS_MAX, look, ({ ready }) => ready);
+  return pollUntil(FOLLOWERS_MS_MAX, poll, ({ ready }) => ready);
 }
 
 /**
- * Advice for followers that are gone for good. It says `force`, as a lower quorum would be refused
- * too.
+ * Advice for permanently lost followers. It includes `force`, because lowering the quorum would
+ * otherwise be refused too.
  */
 function lowerQuorum(options: PromoteOptions, { followers, writeQuorum }: StatusAnswer): string {
-  const there = followers.filter(({ connected }) => connected).length;
-  if (writeQuorum === null || there >= writeQuorum) return "";
-  const command = configCommand(options.node, { writeQuorum: there, force: true }, options);
-  return ` If they are permanently lost, lower the write quorum to ${there}: ${command}`;
+  const connectedCount = followers.filter(({ connected }) => connected).length;
+  if (writeQuorum === null || connectedCount >= writeQuorum) return "";
+  const command = configCommand(
+    options.node,
+    { writeQuorum: connectedCount, force: true },
+    options,
+  );
+  return ` If they are permanently lost, lower the write quorum to ${connectedCount}: ${command}`;
 }
 
-async function takeOver(options: PromoteOptions, force: boolean): Promise<Leading> {
+async function runElection(options: PromoteOptions, force: boolean): Promise<NewLeader> {
   const deadlineMs = performance.now() + options.timeout;
   let reply: Reply;
   try {
@@ -109,31 +118,31 @@ async function takeOver(options: PromoteOptions, force: boolean): Promise<Leadin
       body: JSON.stringify({ force }),
     });
   } catch (error) {
-    // The answer was lost, not the takeover: the node itself knows what became of it.
+    // Only the response was lost. The node's status shows whether the election succeeded.
     if (!(error instanceof CommandError) || error.exitCode !== EXIT.indeterminate) throw error;
     return waitUntilItLeads(options.node, deadlineMs);
   }
-  if (reply.ok) return reply.body as unknown as Leading;
+  if (reply.ok) return reply.body as unknown as NewLeader;
   if (options.json) printLine(reply.text.trim());
   throw refusal(reply);
 }
 
-async function waitUntilItLeads(node: string, deadlineMs: number): Promise<Leading> {
+async function waitUntilItLeads(node: string, deadlineMs: number): Promise<NewLeader> {
   do {
-    const leftMs = Math.max(ASK_EVERY_MS, deadlineMs - performance.now());
-    const client = new NodeClient(node, Math.min(ASK_TIMEOUT_MS, leftMs));
+    const leftMs = Math.max(POLL_MS, deadlineMs - performance.now());
+    const client = new NodeClient(node, Math.min(STATUS_TIMEOUT_MS, leftMs));
     try {
-      const now = (await client.get("/status?data=false")) as unknown as Leading;
+      const now = (await client.get("/status?data=false")) as unknown as NewLeader;
       if (now.role === "leader") {
         return { node: now.node, role: now.role, epoch: now.epoch, leader: now.leader };
       }
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
     }
-    await Bun.sleep(ASK_EVERY_MS);
+    await Bun.sleep(POLL_MS);
   } while (performance.now() < deadlineMs);
   throw new CommandError(
-    `${node} did not say in time that it leads; it may go on trying: see kvnode status.`,
+    `${node} did not become leader in time, but may still be trying: see kvnode status.`,
     EXIT.indeterminate,
   );
 }

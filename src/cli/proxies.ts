@@ -1,10 +1,10 @@
 /**
- * Nodes are neighbours: a proxy for the web could not reach them, least of all 127.0.0.1. The
- * runtime's clients read these variables at each call, and child processes inherit them.
+ * Disables HTTP proxies for requests to nodes: a web proxy usually cannot reach them, and never
+ * 127.0.0.1. The runtime reads these variables on each request, and child processes inherit them.
  */
 const forgotten = new Map<string, string>();
 
-/** Takes the variables away that name proxies. */
+/** Removes the proxy variables from the environment and remembers them. */
 export function forgetProxies(env: NodeJS.ProcessEnv): void {
   for (const [name, value] of Object.entries(env)) {
     if (!/^(all|https?|wss?)_proxy$/i.test(name)) continue;
@@ -13,7 +13,7 @@ export function forgetProxies(env: NodeJS.ProcessEnv): void {
   }
 }
 
-/** The environment for a program that is no node: with the proxies that were there. */
+/** Returns the environment with the proxy variables restored, for programs other than nodes. */
 export function environmentWithProxies(): NodeJS.ProcessEnv {
   return { ...process.env, ...Object.fromEntries(forgotten) };
 }

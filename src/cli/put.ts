@@ -8,41 +8,41 @@ import { readStdin, textOf } from "./input.ts";
 import { type NodeRequest, pathOfKey, withQuery } from "./node-client.ts";
 import { count, printable, printLine, showKey } from "./output.ts";
 import {
-  hasTerms,
+  hasWriteOptions,
   headersOf,
   idempotencyKeyOption,
   ifVersionOption,
-  type TermOptions,
   ttlOption,
   ttlText,
+  type WriteOptions,
 } from "./write-options.ts";
 
-interface PutOptions extends ClientOptions, TermOptions {
+interface PutOptions extends ClientOptions, WriteOptions {
   readonly string?: boolean;
   readonly jsonValue?: boolean;
   readonly raw?: boolean;
 }
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addPut(program: Command): void {
   const command = program
     .command("put")
     .summary("write a key")
     .description(
-      "Writes a key and says when the write quorum has confirmed it. VALUE is taken as JSON " +
-        'where it is JSON (7, true, null, [1,2], "text"), else as a text; what begins like an ' +
-        "object, an array or a quoted text but is no JSON is refused. It is sent as it was " +
-        "typed, digit by digit. Where a condition does not hold nothing is written, and the " +
-        "exit code is 1.",
+      "Writes a key and waits until the write quorum has confirmed it. VALUE is stored as " +
+        'JSON if it is valid JSON (7, true, null, [1,2], "text"), and as a string otherwise. ' +
+        "Invalid JSON that starts like an object, an array or a quoted string is rejected. " +
+        "Numbers keep all their digits. If a condition fails, nothing is written and the exit " +
+        "code is 1.",
     )
-    .argument("<key>", "any text of 1 to 1,024 bytes; a key that begins with - comes behind --")
-    .argument("<value>", "the value, or - to read it from the standard input")
-    .option("--string", "VALUE is a text, whatever it looks like")
-    .option("--json-value", "VALUE must be JSON")
-    .option("--raw", "VALUE is kept byte for byte")
+    .argument("<key>", "the key, 1 to 1,024 bytes (put -- before a key that starts with -)")
+    .argument("<value>", "the value, or - to read it from standard input")
+    .option("--string", "store VALUE as a string, even if it looks like JSON")
+    .option("--json-value", "fail unless VALUE is valid JSON")
+    .option("--raw", "store VALUE as raw bytes")
     .addOption(ttlOption())
     .addOption(ifVersionOption())
-    .option("--if-absent", "only if there is no such key")
+    .option("--if-absent", "only if the key does not exist")
     .addOption(idempotencyKeyOption())
     .action(put);
   addClientOptions(command, [
@@ -72,42 +72,45 @@ async function put(key: string, value: string, options: PutOptions): Promise<voi
   );
 }
 
-/** What to send for VALUE, and how it is shown. */
+/** Returns the request body for VALUE, and a short form for display. */
 async function bodyOf(value: string, options: PutOptions) {
   const input = value === "-" ? await readStdin() : undefined;
   if (options.raw) {
     if (options.string || options.jsonValue) {
-      throw new CommandError("--raw takes no other kind of value beside it.", EXIT.usage);
+      throw new CommandError("--raw cannot be combined with --string or --json-value.", EXIT.usage);
     }
     const body = input ?? new TextEncoder().encode(value);
     return { body, shown: count(body.length, "byte") };
   }
   const typed = input === undefined ? value : textOf(input, "The standard input");
   const text = toJsonText(typed, options);
-  // An end that says "none" is refused by nodes that know no conditions.
+  // `"ttl":null` makes an older node reject the write instead of ignoring its conditions.
   const { ttl } = options;
-  const ends = ttl === undefined ? "null" : `"${ttlText(ttl)}"`;
-  const body = `{"value":${text}${hasTerms(options) ? `,"ttl":${ends}` : ""}}`;
+  const expiry = ttl === undefined ? "null" : `"${ttlText(ttl)}"`;
+  const body = `{"value":${text}${hasWriteOptions(options) ? `,"ttl":${expiry}` : ""}}`;
   return { body, shown: printable(text.length > 60 ? `${text.slice(0, 60)}…` : text) };
 }
 
-/** Shells of Windows keep the single quotes that others take away, and take the double ones. */
+/** Windows shells keep single quotes and strip double quotes, unlike Unix shells. */
 const IN_KEPT_QUOTES = /^'\s*(\{.*\}|\[.*\])\s*'$/s;
-const QUOTES_LOST = "; its double quotes are missing: give it as a file (put KEY - < FILE)";
+const QUOTES_LOST = "; its double quotes are missing: pass it as a file (put KEY - < FILE)";
 
-/** The JSON text to store for what was typed. */
+/** Converts the VALUE argument to the JSON text to store. */
 export function toJsonText(
   typed: string,
   options: { readonly string?: boolean; readonly jsonValue?: boolean },
 ): string {
   if (options.string && options.jsonValue) {
-    throw new CommandError("--string and --json-value exclude each other: give one.", EXIT.usage);
+    throw new CommandError(
+      "--string and --json-value cannot be combined: use only one.",
+      EXIT.usage,
+    );
   }
   if (options.string) return JSON.stringify(typed);
   const problem = whyNotJson(typed);
   if (problem === undefined) return typed.trim();
   if (options.jsonValue || /^\s*[[{"]/.test(typed) || IN_KEPT_QUOTES.test(typed)) {
-    const advice = options.jsonValue ? "" : " (to store it as a text, add --string)";
+    const advice = options.jsonValue ? "" : " (to store it as a string, add --string)";
     const lost = /^\s*'?\{[^"']+'?\s*$/.test(typed) ? QUOTES_LOST : "";
     throw new CommandError(`The value is not JSON: ${problem}${advice}${lost}.`, EXIT.usage);
   }

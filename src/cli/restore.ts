@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import type { BackupEnd } from "../api/backup.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
-import { refusalOfWrite, requestAtLeader } from "./at-leader.ts";
+import { errorOfReply, requestAtLeader } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import type { NodeClient } from "./node-client.ts";
 import { count, printable, printJson, printLine, printNote } from "./output.ts";
@@ -17,7 +17,7 @@ interface RestoreOptions extends ClientOptions {
   readonly verify?: boolean;
 }
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addRestore(program: Command): void {
   const command = program
     .command("restore")
@@ -27,7 +27,7 @@ export function addRestore(program: Command): void {
         "checked before anything is written. Keys get the TTL that they had left at the time of " +
         "the backup, and new versions.",
     )
-    .argument("<file>", "the backup (plain, gzip or zstd), or - for the standard input")
+    .argument("<file>", "the backup (plain, gzip or zstd), or - for standard input")
     .option("--verify", "only check the backup; needs no node and no token")
     .action(restore);
   addClientOptions(command, [
@@ -63,11 +63,11 @@ async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
     // The request is a POST, but it writes nothing.
     if (!(error instanceof CommandError) || error.exitCode !== EXIT.indeterminate) throw error;
     throw new CommandError(
-      `${client.url} did not answer, and nothing was restored: check kvnode status.`,
+      `${client.url} did not respond, and nothing was restored: check kvnode status.`,
       EXIT.unreachable,
     );
   });
-  if (!reply.ok) throw refusalOfWrite(reply);
+  if (!reply.ok) throw errorOfReply(reply);
 }
 
 /** Resolves with the number of entries written. */
@@ -116,14 +116,17 @@ async function* unchanged(source: BackupSource, end: BackupEnd): AsyncGenerator<
   }
 }
 
-/** A key whose time was over at that moment is removed, since an earlier line may have put it. */
+/**
+ * A key that had expired by the time of the backup is deleted, because an earlier line may have put
+ * it.
+ */
 function operationOf(line: string, momentMs: number): BulkOperation {
   const entry = readBackupEntry(line);
   const { key, value } = entry;
-  const ends = ttlAt(momentMs, entry);
-  const isGone = value === undefined || ends === null;
+  const expiry = ttlAt(momentMs, entry);
+  const isGone = value === undefined || expiry === null;
   const text = isGone
     ? `{"delete":${JSON.stringify(key)}}`
-    : putText({ key, value, ...(entry.raw && { raw: true }), ...ends });
+    : putText({ key, value, ...(entry.raw && { raw: true }), ...expiry });
   return { key, text };
 }

@@ -1,24 +1,27 @@
-/** How this program starts itself again, and how a person would. */
+/** The command lines that start this program: for child processes, and for messages. */
 import { relative } from "node:path";
 
-/** A compiled executable's modules live in a file system of their own inside it. */
+/** A compiled executable keeps its modules in an embedded file system. */
 const EMBEDDED = /^(\/\$bunfs\/|[A-Z]:[\\/]~BUN[\\/])/i;
 
-/** Flags of Bun that are not for children: a debugger has one port, and nodes end in order. */
-const OF_ONE_PROCESS = /^--(inspect|no-orphans)/;
+/**
+ * Bun flags that children must not inherit: a debugger port can't be shared, and nodes must shut
+ * down cleanly.
+ */
+const NOT_INHERITED = /^--(inspect|no-orphans)/;
 
-/** Set by the launcher of the npm package to what a person types; not for people. */
+/** Internal variable. The npm launcher sets it to the command that the user typed. */
 export const CALLED = "KVNODE_CALLED";
 
-/** The words in front of the arguments: the executable itself, or Bun, its flags and the script. */
+/** The command without its arguments: the executable, or Bun with its flags and the script. */
 export function selfCommand(): readonly string[] {
   if (EMBEDDED.test(Bun.main)) return [process.execPath];
-  const flags = process.execArgv.filter((flag) => !OF_ONE_PROCESS.test(flag));
+  const flags = process.execArgv.filter((flag) => !NOT_INHERITED.test(flag));
   return [process.execPath, ...flags, Bun.main];
 }
 
-/** The program as a person types it from this directory. */
-export function nameForPeople(): string {
+/** The command that a user would type to run this program from the current directory. */
+export function commandForUser(): string {
   const called = process.env[CALLED];
   if (called !== undefined) return called;
   if (!EMBEDDED.test(Bun.main)) return `bun ${relative(process.cwd(), Bun.main)}`;

@@ -1,4 +1,4 @@
-/** `kvnode serve`, also plain `kvnode`: runs one node by its settings. */
+/** `kvnode serve`, the default command: runs one node. */
 
 import { type Command, Option } from "commander";
 import type { OnLinkRules } from "../api/link-rules.ts";
@@ -6,30 +6,31 @@ import { type ReadSettings, readSettings } from "../config/read-settings.ts";
 import { SettingError } from "../config/setting.ts";
 import { flagOf, SETTINGS, type SettingName, settingNames, variablesOf } from "../config/table.ts";
 import { exampleHelp } from "./client-options.ts";
-import { goOnUnheard } from "./output.ts";
-import { hearParent } from "./parent.ts";
+import { ignoreClosedOutput } from "./output.ts";
+import { listenToParent } from "./parent.ts";
 
 /**
- * Runs a node until it is stopped; errors that a person can cause are thrown as CommandError. What
- * a local cluster's command says of its links comes by `hearLinkRules`.
+ * Runs a node until it is stopped, and throws user errors as CommandError. `onLinkRules` delivers
+ * the link faults that `kvnode cluster` injects.
  */
 export type Serve = (read: ReadSettings, onLinkRules?: OnLinkRules) => Promise<void>;
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addServe(program: Command, serve: Serve): void {
   const command = program
     .command("serve", { isDefault: true })
-    .summary("run one node by the environment and flags (what `kvnode` alone does)")
+    .summary("run one node (the default command)")
     .description(
-      "Runs one node. Every setting is an environment variable or the flag of the same name; the " +
-        "flag wins. SIGTERM or Ctrl-C finishes what is under way and stops.",
+      "Runs one node. Each setting can be given as an environment variable or as the flag " +
+        "of the same name; the flag takes precedence. On SIGTERM or Ctrl-C, the node finishes " +
+        "the requests in progress and stops.",
     )
     .action(async () => {
-      goOnUnheard();
+      ignoreClosedOutput();
       const flags = variablesOf(command.opts());
       const terminal = Boolean(process.stdout.isTTY);
       const read = readSettings({ env: process.env, flags, terminal });
-      const parent = hearParent(() => process.kill(process.pid, "SIGTERM"));
+      const parent = listenToParent(() => process.kill(process.pid, "SIGTERM"));
       try {
         await serve(read, parent?.onLinkRules);
       } finally {
@@ -46,9 +47,9 @@ export function addServe(program: Command, serve: Serve): void {
     "after",
     `${examples}
 Exit codes:
-  0   stopped as asked
-  2   wrong usage or setting, the port is taken, or the data directory is in use or damaged
-  70  a fault in kvnode itself
+  0   stopped on request
+  2   invalid usage or setting, the port is in use, or the data directory is in use or damaged
+  70  internal error (a bug in kvnode)
   75  a temporary failure such as a full disk: start it again later
 `,
   );
@@ -63,7 +64,9 @@ function addSetting(command: Command, name: SettingName): void {
     // The parser's own error would repeat the secret.
     command.addOption(new Option(`${flagOf(name)} [${placeholder}]`).hideHelp());
     command.on(`option:${flagOf(name).slice(2)}`, () => {
-      throw new SettingError(`A flag shows in the list of processes: set ${name} or ${name}_FILE.`);
+      throw new SettingError(
+        `A flag would expose this secret in the process list: set ${name} or ${name}_FILE.`,
+      );
     });
     return;
   }

@@ -1,7 +1,7 @@
-/** `kvnode settle`: finds out what became of a write whose answer was lost. */
+/** `kvnode settle`: finds out whether a write was applied after its response was lost. */
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
-import { refusalOfWrite, requestAtLeader } from "./at-leader.ts";
+import { errorOfReply, requestAtLeader } from "./at-leader.ts";
 import { addClientOptions, asOption, type ClientOptions, clientOf } from "./client-options.ts";
 import { printLine } from "./output.ts";
 import { durationOption, parseIdempotencyKey, ttlText } from "./write-options.ts";
@@ -11,20 +11,24 @@ interface SettleOptions extends ClientOptions {
   readonly age?: number;
 }
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addSettle(program: Command): void {
   const command = program
     .command("settle")
-    .summary("find out what became of a write whose answer was lost")
+    .summary("find out whether an indeterminate write was applied")
     .description(
-      "Says for good what became of a write that had an idempotency key. Applied: exit code 0. " +
-        "Void, which means that it was not done and never will be, even if it arrives later: " +
-        "exit code 1. Unknown, since the key may have been forgotten: exit code 4.",
+      "Determines the final outcome of a write that had an idempotency key. Exit code 0 " +
+        "means applied. Exit code 1 means void: the write was not applied and never will be, " +
+        "even if it arrives later. Exit code 4 means unknown, because the idempotency key may " +
+        "have expired.",
     )
-    .argument("<key>", "a key that the write named")
-    .argument("<idempotency-key>", "the write's own", asOption(parseIdempotencyKey))
+    .argument("<key>", "any key of the write")
+    .argument("<idempotency-key>", "the write's idempotency key", asOption(parseIdempotencyKey))
     .addOption(
-      durationOption("--age <duration>", "how long ago it was sent; makes an unknown end rarer"),
+      durationOption(
+        "--age <duration>",
+        "how long ago the write was sent; makes an unknown result less likely",
+      ),
     )
     .action(settle);
   addClientOptions(command, [
@@ -39,18 +43,19 @@ async function settle(key: string, idempotencyKey: string, options: SettleOption
   const request = { method: "POST", path: "/settle", body: JSON.stringify(asked) } as const;
   const reply = await requestAtLeader(clientOf(options), request);
   if (options.json) printLine(reply.text.trim());
-  if (!reply.ok) throw refusalOfWrite(reply);
+  if (!reply.ok) throw errorOfReply(reply);
   const { outcome, version } = reply.body;
   if (outcome === "void") {
-    throw new CommandError("Void: the write was not done, and never will be.", EXIT.no);
+    throw new CommandError("Void: the write was not applied, and never will be.", EXIT.no);
   }
   if (outcome !== "applied") {
-    const advice = age === undefined ? "; --age may help: how long ago it was sent" : "";
+    const advice =
+      age === undefined ? "; try again with --age, the time since the write was sent" : "";
     throw new CommandError(
-      `Unknown: the group may have forgotten that idempotency key${advice}.`,
+      `Unknown: that idempotency key may have expired${advice}.`,
       EXIT.indeterminate,
     );
   }
   if (options.json) return;
-  printLine(version === null ? "applied  it wrote nothing" : `applied  version ${version}`);
+  printLine(version === null ? "applied  nothing was written" : `applied  version ${version}`);
 }

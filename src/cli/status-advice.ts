@@ -1,4 +1,4 @@
-/** What `kvnode status` advises. It counts nodes as a takeover does, so the advice is accepted. */
+/** The advice of `kvnode status`. It counts nodes as an election does, so its commands succeed. */
 import {
   nodesToElect,
   nodesToPromote,
@@ -27,8 +27,8 @@ export function quorumWarning({ leader }: Group, flags: TlsFlags): string | unde
 }
 
 /**
- * How to get a leader. Undefined if no member with data answers: each node's own reason for not
- * being ready then says all that is known.
+ * Explains how to get a leader. Returns undefined if no member with data responds; the nodes' own
+ * reasons for not being ready are then all that is known.
  */
 export function leaderAdvice({ members }: Group, flags: TlsFlags): string | undefined {
   const answering = members.filter((member): member is Answering => member.status !== undefined);
@@ -40,13 +40,13 @@ export function leaderAdvice({ members }: Group, flags: TlsFlags): string | unde
   const silent = addresses.filter((one) => !answering.some(({ address }) => address === one));
   const promote = promoteCommand(best.url, flags);
   const lacking = nodesToPromote(setup) - holders.length;
-  // Without disks no node can come back with more data, so a takeover only waits for answers.
+  // Without disks, no node can come back with more data, so an election only needs responses.
   if (lacking > 0 && (durable || silent.length > 0)) {
     const force = `${promote} --force-unclean`;
     return silent.length < lacking && durable
-      ? "There is no leader, and too few nodes still have their data for a safe takeover. " +
+      ? "There is no leader, and too few nodes still have their data for a safe election. " +
           `Restore their disks, or accept that acknowledged writes may be lost: ${force}`
-      : `There is no leader, and a safe takeover needs more nodes: start ${
+      : `There is no leader, and a safe election needs more nodes: start ${
           durable ? anyOf(silent, lacking) : list(silent)
         }. If that is impossible, accept that acknowledged writes may be lost: ${force}`;
   }
@@ -58,15 +58,15 @@ export function leaderAdvice({ members }: Group, flags: TlsFlags): string | unde
   return absent > 0
     ? `There is no leader, and an election needs more nodes: start ${anyOf(silent, absent)}, or ` +
         `promote a node and then lower the write quorum: ${promote}`
-    : "There is no leader yet, but enough nodes are running to elect one. If none leads after " +
-        `FAILOVER_TIMEOUT, check the network between them, or promote one: ${promote}`;
+    : "There is no leader yet, but enough nodes are running to elect one. If there is none " +
+        `after FAILOVER_TIMEOUT, check the network between them, or promote one: ${promote}`;
 }
 
 function setupOf({ members, writeQuorum, automaticFailover = false }: StatusAnswer): QuorumSetup {
   return { nodes: members.length, writeQuorum: writeQuorum ?? 0, automaticFailover };
 }
 
-/** A node that has moved answers here, but not at the address at which the others ask it. */
+/** A node that has moved is reachable from here, but not at the address that the others use. */
 function canVote({ address, status }: Answering): boolean {
   return !status.blank && !status.storageFailed && status.members.includes(address);
 }

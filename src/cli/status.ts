@@ -1,4 +1,4 @@
-/** `kvnode status`: one table of all nodes. */
+/** `kvnode status`: shows all nodes in a table. */
 
 import type { Command } from "commander";
 import type { FollowerStatus, StatusAnswer } from "../api/status.ts";
@@ -14,22 +14,23 @@ interface StatusOptions extends ClientOptions {
   readonly partitions?: boolean;
 }
 
-/** A node that hangs must not hold up the table of the others. */
-const ASK_TIMEOUT_MS = 2_000;
+/** A hung node must not delay the table. */
+const STATUS_TIMEOUT_MS = 2_000;
 
 const HEADINGS = ["NODE", "ADDRESS", "ROLE", "EPOCH", "KEYS", "WATERMARK", "LAG", "STATE"];
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addStatus(program: Command): void {
   const command = program
     .command("status")
-    .summary("a table of all nodes, who leads, in which epoch, and who lags")
+    .summary("show all nodes with their role, epoch and lag")
     .description(
-      "Asks a node who belongs to its group, and then all of them, also where nobody leads. A " +
-        "node that does not answer stands in the table as such. In a partitioned cluster, " +
-        "whether the controller or a worker is asked: the workers, and how the partitions are.",
+      "Gets the member list from one node and shows the status of every member, even " +
+        "without a leader. Unreachable nodes are marked in the table. In a partitioned " +
+        "cluster, it shows the workers and the state of the partitions; --node may be the " +
+        "controller or any worker.",
     )
-    .option("--partitions", "every partition, not only those that are not as they should be")
+    .option("--partitions", "list all partitions, not only the unhealthy ones")
     .action(status);
   const examples = [
     "kvnode status",
@@ -37,7 +38,7 @@ export function addStatus(program: Command): void {
     "kvnode status --node 127.0.0.1:8000 --partitions",
     "kvnode status --json",
   ];
-  addClientOptions(command, examples, ASK_TIMEOUT_MS);
+  addClientOptions(command, examples, STATUS_TIMEOUT_MS);
 }
 
 async function status(options: StatusOptions): Promise<void> {
@@ -50,7 +51,7 @@ async function status(options: StatusOptions): Promise<void> {
 async function showGroup(options: ClientOptions): Promise<void> {
   const group = await findGroup(options.node, options.timeout);
   if (options.json) {
-    const leader = group.leader?.address ?? group.believed;
+    const leader = group.leader?.address ?? group.reportedLeader;
     return printJson({ leader, nodes: group.members.map(toJson) });
   }
   const leader = group.leader?.status;
@@ -65,17 +66,17 @@ async function showGroup(options: ClientOptions): Promise<void> {
     HEADINGS,
     group.members.map((member) => rowOf(member, group)),
   );
-  for (const reason of said(group, notReady)) printNote(colors.yellow(`not ready: ${reason}`));
-  const advice = leader ? undefined : (whyNotAsked(group) ?? leaderAdvice(group, options));
+  for (const reason of reportsOf(group, notReady)) printNote(colors.yellow(`not ready: ${reason}`));
+  const advice = leader ? undefined : (whyLeaderUnreachable(group) ?? leaderAdvice(group, options));
   if (advice !== undefined) printNote(advice);
   const risk = quorumWarning(group, options);
   if (risk !== undefined) printNote(colors.yellow(`warning: ${risk}`));
-  for (const loss of said(group, ({ possibleLoss }) => possibleLoss)) {
+  for (const loss of reportsOf(group, ({ possibleLoss }) => possibleLoss)) {
     printNote(colors.yellow(`warning: ${loss}`));
   }
 }
 
-/** A node of an earlier version does not say whether it is ready. */
+/** Older nodes do not report `ready`. */
 function notReady({ ready, reason }: StatusAnswer): readonly string[] {
   return ready === false && typeof reason === "string" ? [reason] : [];
 }
@@ -90,61 +91,62 @@ function rowOf(member: Member, group: Group): string[] {
   return [nameOf(member), address, ...texts, lag, state];
 }
 
-/** How far a follower is behind; of one that is away nobody knows. */
+/** Formats a follower's lag, which is unknown while it is disconnected. */
 function lagOf({ connected, lagEntries, lagMs }: FollowerStatus): string {
   if (!connected) return "unknown";
   return lagEntries === 0 ? "none" : `${count(lagEntries, "entry", "entries")}, ${duration(lagMs)}`;
 }
 
-/** The state of a node that does not answer here: its leader may know it. */
-function stateByLeader({ follower, unknownHere }: Member): string {
-  const answer = unknownHere ? "its host is unknown here" : "no answer";
+/** The state of a node that is unreachable from here, as far as its leader knows it. */
+function stateByLeader({ follower, isHostUnknown }: Member): string {
+  const answer = isHostUnknown ? "host not found" : "unreachable";
   if (!follower?.connected) return colors.red(answer);
   const state = follower.synced ? "synced" : "catching up";
-  return colors.yellow(`${state}, says its leader; ${unknownHere ? answer : "no answer here"}`);
+  return colors.yellow(`${state} according to its leader; ${answer} from here`);
 }
 
 function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
   const { follower } = member;
   if (member === leader) {
-    return own.ready === false ? colors.red("leads, refuses writes") : colors.green("leading");
+    return own.ready === false ? colors.red("leading, rejects writes") : colors.green("leading");
   }
-  if (own.role === "leader") return colors.yellow("leads an older epoch");
-  if (own.role === "candidate") return colors.yellow("asks for promises to lead");
-  if (own.blank) return colors.yellow("blank: it holds nothing yet");
+  if (own.role === "leader") return colors.yellow("leader of an older epoch");
+  if (own.role === "candidate") return colors.yellow("requesting votes");
+  if (own.blank) return colors.yellow("empty: no data yet");
   if (leader === undefined) {
-    return own.ready ? colors.green(`follows ${own.leader}`) : colors.yellow("waits for a leader");
+    return own.ready
+      ? colors.green(`following ${own.leader}`)
+      : colors.yellow("waiting for a leader");
   }
-  if (!follower) return colors.yellow("its leader does not know it");
+  if (!follower) return colors.yellow("unknown to its leader");
   if (!follower.connected) return colors.yellow("not connected to its leader");
   return follower.synced ? colors.green("synced") : colors.yellow("catching up");
 }
 
-/**
- * Why the leader does not answer here, where its followers hear it: only the way from here is
- * broken.
- */
-function whyNotAsked({ members, believed }: Group): string | undefined {
-  const isHeard = members.some(({ status: own }) => own?.role === "follower" && own.ready);
-  return isHeard ? members.find(({ address }) => address === believed)?.problem : undefined;
+/** If the followers are in contact with the leader, returns why it is unreachable from here. */
+function whyLeaderUnreachable({ members, reportedLeader }: Group): string | undefined {
+  const hasLiveLeader = members.some(({ status: own }) => own?.role === "follower" && own.ready);
+  return hasLiveLeader
+    ? members.find(({ address }) => address === reportedLeader)?.problem
+    : undefined;
 }
 
-/** Each sentence once, with the nodes that say it. */
-function said(
+/** Returns each distinct message once, with the nodes that report it. */
+function reportsOf(
   { members }: Group,
   sentencesOf: (own: StatusAnswer) => readonly string[],
 ): readonly string[] {
-  const sayers = new Map<string, string[]>();
+  const reporters = new Map<string, string[]>();
   for (const { status: own } of members) {
     for (const sentence of own === undefined ? [] : sentencesOf(own)) {
-      sayers.set(sentence, [...(sayers.get(sentence) ?? []), own?.node ?? "?"]);
+      reporters.set(sentence, [...(reporters.get(sentence) ?? []), own?.node ?? "?"]);
     }
   }
-  return [...sayers].map(([sentence, nodes]) => `${sentence} (says ${nodes.join(", ")})`);
+  return [...reporters].map(([sentence, nodes]) => `${sentence} (reported by ${nodes.join(", ")})`);
 }
 
-/** What a node says of itself, as far as `--json` passes it on; null where it does not answer. */
-const TOLD = [
+/** The status fields that `--json` includes. They are null for an unreachable node. */
+const JSON_FIELDS = [
   ...(["leader", "epoch", "synced", "ready", "reason", "blank"] as const),
   ...(["keys", "watermark", "commitWatermark"] as const),
 ];
@@ -156,7 +158,7 @@ function toJson({ address, status: own, problem, follower }: Member): unknown {
     address,
     reachable: own !== undefined,
     role: own?.role ?? (follower ? "follower" : null),
-    ...Object.fromEntries(TOLD.map((field) => [field, own?.[field] ?? null])),
+    ...Object.fromEntries(JSON_FIELDS.map((field) => [field, own?.[field] ?? null])),
     possibleLoss: own?.possibleLoss ?? [],
     ...(follower ? { asSeenByLeader } : {}),
     ...(problem === undefined ? {} : { problem }),

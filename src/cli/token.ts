@@ -1,4 +1,4 @@
-/** `kvnode token`: makes, lists and revokes the tokens of a tokens file. */
+/** `kvnode token`: creates, lists and revokes the tokens in a tokens file. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import {
@@ -22,32 +22,39 @@ interface CreateOptions extends FileOptions {
   readonly prefix?: string;
 }
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addToken(program: Command): void {
   const token = program
     .command("token")
-    .summary("make, list and revoke tokens")
-    .description("Changes a tokens file on this machine; nodes that read it follow in a second.");
+    .summary("create, list and revoke tokens")
+    .description("Edits a local tokens file. Nodes that use the file reload it within a second.");
   token
     .command("create")
-    .description("print a new token, once, and add its hash to the file")
-    .argument("<name>", "whose it is, for logs and for revoking it", parseName)
+    .description("create a token, print it once, and add its hash to the file")
+    .argument("<name>", "a name that identifies the token in logs and for revocation", parseName)
     .addOption(
-      new Option("--role <role>", "what it may do").choices(TOKEN_ROLES).makeOptionMandatory(),
+      new Option("--role <role>", "the token's permissions")
+        .choices(TOKEN_ROLES)
+        .makeOptionMandatory(),
     )
-    .option("--prefix <text>", "only for keys that begin so (default: all keys)", parsePrefix)
+    .option(
+      "--prefix <text>",
+      "restrict it to keys with this prefix (default: all keys)",
+      parsePrefix,
+    )
     .action(create);
   token
     .command("list")
     .description("show names, roles and prefixes")
-    .option("--json", "print JSON for programs")
+    .option("--json", "print the result as JSON")
     .action(list);
   token
     .command("revoke")
-    .description("take a token out of the file")
-    .argument("<name>", "as kvnode token list shows it", parseName)
+    .description("remove a token from the file")
+    .argument("<name>", "the name shown by kvnode token list", parseName)
     .action(revoke);
-  for (const each of token.commands) each.option("--file <file>", "the file (env: TOKENS_FILE)");
+  for (const each of token.commands)
+    each.option("--file <file>", "the tokens file (env: TOKENS_FILE)");
   addExamples(token, [
     "kvnode token create shop --role write --prefix shop/ --file tokens",
     "kvnode token list --file tokens",
@@ -61,14 +68,17 @@ async function create(name: string, options: CreateOptions): Promise<void> {
   const token = createToken();
   await editTokens(path, (text, tokens) => {
     if (tokens.some((each) => each.name === name)) {
-      throw new CommandError(`There is a token ${name}: revoke it, or take another name.`, EXIT.no);
+      throw new CommandError(
+        `A token named ${name} already exists: revoke it, or choose another name.`,
+        EXIT.no,
+      );
     }
     const end = text.includes("\r\n") ? "\r\n" : "\n";
     const line = formatTokenLine({ name, role, prefix, hash: hashOfToken(token) });
     return `${text}${text.endsWith("\n") ? "" : end}${line}${end}`;
   });
   printLine(token);
-  printNote(`The token ${name} is shown only this once; ${path} has its hash.`);
+  printNote(`The token ${name} will not be shown again; ${path} stores only its hash.`);
 }
 
 function list(options: FileOptions & { readonly json?: boolean }): void {
@@ -87,23 +97,26 @@ async function revoke(name: string, options: FileOptions): Promise<void> {
     const lines = text.split(/(?<=\n|\r(?!\n))/);
     return lines.filter((line) => line.trim().split(/\s/)[0] !== name).join("");
   });
-  printNote(`The token ${name} is revoked in ${path}; give every node that file.`);
+  printNote(`The token ${name} was removed from ${path}; copy that file to every node.`);
 }
 
 function fileOf({ file }: FileOptions): string {
   const given = firstGiven({ "--file": file, TOKENS_FILE: process.env.TOKENS_FILE });
   if (given !== undefined) return pathOf(given);
-  throw new CommandError("Name the tokens file by --file or TOKENS_FILE.", EXIT.usage);
+  throw new CommandError("Specify the tokens file with --file or TOKENS_FILE.", EXIT.usage);
 }
 
 function parseName(text: string): string {
-  if (/^kvn_.{43}$/.test(text)) throw new InvalidArgumentError("Give its name, not the token.");
+  if (/^kvn_.{43}$/.test(text))
+    throw new InvalidArgumentError("Pass the token's name, not the token.");
   if (/^[\w.-]{1,64}$/.test(text)) return text;
-  throw new InvalidArgumentError("Allowed are 1 to 64 letters, digits, dots, - and _.");
+  throw new InvalidArgumentError("Expected 1 to 64 letters, digits, dots, - and _.");
 }
 
-/** An empty one is mostly a variable that nobody has set, and would open all keys. */
+/** An empty prefix usually comes from an unset variable, and would grant access to all keys. */
 function parsePrefix(text: string): string {
   if (text !== "" && !text.endsWith("*")) return text;
-  throw new InvalidArgumentError("Write it as app/, without a star; for all keys leave it out.");
+  throw new InvalidArgumentError(
+    "Expected a prefix such as app/, without a *. Omit --prefix to allow all keys.",
+  );
 }

@@ -1,4 +1,4 @@
-/** `kvnode watch`: shows changes as they come, or runs a command for each. */
+/** `kvnode watch`: prints changes as they commit, or runs a command for each. */
 import { once } from "node:events";
 import type { Command } from "commander";
 import { addExamples, addNodeOptions, type ClientOptions, clientOf } from "./client-options.ts";
@@ -12,23 +12,24 @@ interface WatchOptions extends ClientOptions {
   readonly exec?: string;
 }
 
-/** Adds the command to the program. */
+/** Registers the command. */
 export function addWatch(program: Command): void {
   const command = program
     .command("watch")
-    .summary("see changes as they come")
+    .summary("print changes as they happen")
     .description(
       "Prints each change as one line of JSON until Ctrl-C. After a lost connection it resumes, " +
         'at another node if necessary. "more":true marks each line of a batch but the last. ' +
         'Between {"event":"catching-up"} and {"event":"caught-up"} the state may be incomplete, ' +
         'and --exec waits. After {"event":"reset"}, discard your state: every key follows.',
     )
-    .argument("[prefix]", "only keys that begin so")
-    .option("--state", "first everything that stands already")
+    .argument("[prefix]", "only keys with this prefix")
+    .option("--state", "print the existing keys first")
     .option(
       "--exec <command>",
-      "run this in a shell for each change, one after the other, instead of printing it: the " +
-        "line is its standard input, and KVNODE_EVENT, KVNODE_KEY and KVNODE_VERSION are set",
+      "run this shell command for each change, one at a time, instead of printing it; the " +
+        "JSON line is its standard input, and KVNODE_EVENT, KVNODE_KEY and KVNODE_VERSION are " +
+        "set",
     )
     .action(watch);
   addExamples(addNodeOptions(command), [
@@ -47,11 +48,11 @@ async function watch(prefix = "", options: WatchOptions): Promise<void> {
   for await (const change of command ? holdBackGaps(changes) : withPlainStart(changes)) {
     if (command === undefined) await print(change);
     else if (change.event !== "reset") await command.run(change);
-    else printNote("What was removed meanwhile is not known; every key that stands follows.");
+    else printNote("The watch was reset and may have missed deletions; all existing keys follow.");
   }
 }
 
-/** Waits for a slow reader: the node remembers better than this process what is still to come. */
+/** Applies backpressure: for a slow reader, the node keeps the backlog better than we could. */
 async function print({ text }: Change): Promise<void> {
   if (!process.stdout.write(`${text}\n`)) await once(process.stdout, "drain");
 }

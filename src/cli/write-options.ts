@@ -1,8 +1,8 @@
 /**
- * What a write may ask for beside itself: a condition, a time to live, to be done only once.
+ * The options of a write: preconditions, TTL and idempotency key.
  *
- * Nodes of earlier versions ignore the headers for this and would write without them. So whatever
- * has such a header also has something that those nodes refuse.
+ * Older nodes ignore the headers for these options and would write anyway. Every request with such
+ * a header therefore also contains something that those nodes reject.
  */
 import { Option } from "commander";
 import { parseRequestId } from "../api/idempotency-key.ts";
@@ -10,10 +10,10 @@ import { CommandError, EXIT } from "../base/exit-code.ts";
 import { NotAllowed, parseTimeout } from "../config/setting.ts";
 import { asOption } from "./client-options.ts";
 
-/** Ten years, as the nodes bound it. */
+/** Ten years, the same limit as on the nodes. */
 const TTL_MS_MAX = 87_600 * 3_600_000;
 
-export interface TermOptions {
+export interface WriteOptions {
   /** In ms. */
   readonly ttl?: number;
   readonly ifVersion?: string;
@@ -22,29 +22,29 @@ export interface TermOptions {
 }
 
 /** `--ttl 30s`; a bare number is seconds. */
-export function ttlOption(meaning = "how long the key lives; without it, for good"): Option {
+export function ttlOption(meaning = "expire the key after this time (default: never)"): Option {
   return durationOption("--ttl <duration>", meaning);
 }
 
-/** A duration of up to ten years, in ms. */
+/** An option for a duration of up to ten years, parsed to milliseconds. */
 export function durationOption(flags: string, meaning: string, leastMs = 1): Option {
   return new Option(flags, meaning).argParser(asOption(parseTimeout(leastMs, TTL_MS_MAX)));
 }
 
 /** `--if-version 1.42`. */
 export function ifVersionOption(): Option {
-  return new Option("--if-version <version>", "only if this version stands there").argParser(
+  return new Option("--if-version <version>", "only if the key has this version").argParser(
     asOption((text) => {
       const version = /^"?(\d+\.\d+)"?$/.exec(text)?.[1];
       if (version !== undefined) return version;
-      throw new NotAllowed("allowed is a version as kvnode shows it, such as 1.42");
+      throw new NotAllowed("expected a version, such as 1.42");
     }),
   );
 }
 
 /** `--idempotency-key TEXT`. */
 export function idempotencyKeyOption(
-  meaning = "a new text for each request: the same request with the same one is done once",
+  meaning = "a unique ID for this request, so that repeating it applies it only once",
 ): Option {
   const parse = asOption(parseIdempotencyKey);
   return new Option("--idempotency-key <text>", meaning).argParser(parse);
@@ -53,20 +53,27 @@ export function idempotencyKeyOption(
 /** 1 to 64 visible ASCII characters, bare or in double quotes. */
 export function parseIdempotencyKey(text: string): string {
   if (parseRequestId(text) !== undefined) return text;
-  throw new NotAllowed("allowed are 1 to 64 visible characters of ASCII, such as a UUID");
+  throw new NotAllowed("expected 1 to 64 visible ASCII characters, such as a UUID");
 }
 
-/** Whether a write is more than a plain one. */
-export function hasTerms({ ttl, ifVersion, ifAbsent, idempotencyKey }: TermOptions): boolean {
-  return ifAbsent === true || [ttl, ifVersion, idempotencyKey].some((term) => term !== undefined);
+/** Whether any of these options is set. */
+export function hasWriteOptions({
+  ttl,
+  ifVersion,
+  ifAbsent,
+  idempotencyKey,
+}: WriteOptions): boolean {
+  return (
+    ifAbsent === true || [ttl, ifVersion, idempotencyKey].some((option) => option !== undefined)
+  );
 }
 
-/** The headers for the options; throws CommandError where they exclude each other. */
-export function headersOf(options: TermOptions): Record<string, string> {
+/** Returns the headers for the options. Throws CommandError if they conflict. */
+export function headersOf(options: WriteOptions): Record<string, string> {
   const { ifVersion, ifAbsent, idempotencyKey } = options;
   if (ifAbsent && ifVersion !== undefined) {
     throw new CommandError(
-      "--if-absent and --if-version exclude each other: give one.",
+      "--if-absent and --if-version cannot be combined: use only one.",
       EXIT.usage,
     );
   }
@@ -77,7 +84,7 @@ export function headersOf(options: TermOptions): Record<string, string> {
   };
 }
 
-/** A time to live as nodes read it. */
+/** Formats a TTL for the API. */
 export function ttlText(ttlMs: number): string {
   return `${ttlMs}ms`;
 }

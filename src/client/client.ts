@@ -1,4 +1,4 @@
-/** The calls of a client, each a method; what HTTP makes of them stays in here. */
+/** The client's public methods. HTTP details are not visible to callers. */
 import { invalid, KvnodeError } from "./errors.ts";
 import { SILENCE_MS } from "./event-stream.ts";
 import type { Answer, Call } from "./exchange.ts";
@@ -30,11 +30,11 @@ import { isBytes, sentOperation, withBytes } from "./values.ts";
 import { watchKeys } from "./watch.ts";
 
 export interface ConnectOptions extends Credentials {
-  /** Each call ends within this time; default: 10s. */
+  /** The time limit for each call, including retries. Default: 10s. */
   readonly timeout?: Duration;
 }
 
-/** A store on the nodes of a group or cluster. */
+/** A client of a kvnode group or cluster. */
 export class Client {
   readonly #nodes: Nodes;
   readonly #requests: Requests;
@@ -49,7 +49,7 @@ export class Client {
     this.#requests = new Requests(this.#nodes, this.#timeoutMs);
   }
 
-  /** What stands at the key; undefined where there is nothing. */
+  /** Reads a key. Returns undefined if it does not exist. */
   async get<Value = unknown>(
     key: string,
     { level = "linearizable" }: GetOptions = {},
@@ -60,14 +60,14 @@ export class Client {
       const answer = await this.#requests.send({ method: "GET", path: call, repeatable: true });
       return entryOf<Value>(answer);
     } catch (error) {
-      // Without the key it is the call that was not found.
+      // A 404 without `key` means that the endpoint does not exist.
       const isAbsent = error instanceof KvnodeError && error.code === "not_found";
       if (isAbsent && error.details.key !== undefined) return undefined;
       throw error;
     }
   }
 
-  /** Writes a JSON value, or bytes. */
+  /** Writes a JSON value, or raw bytes given as a Uint8Array. */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<Written> {
     const operation = { put: key, value, ttl: options.ttl };
     const change = async () => {
@@ -79,7 +79,7 @@ export class Client {
     return await this.#changeOrWrite(call, options, change);
   }
 
-  /** Removes the key. */
+  /** Deletes a key. */
   async delete(key: string, options: KeyOptions = {}): Promise<Deleted> {
     const change = async () => {
       const { results, version, ...confirmed } = await this.#change({ delete: key }, options);
@@ -88,23 +88,27 @@ export class Client {
     return await this.#changeOrWrite({ method: "DELETE", path: pathOf(key) }, options, change);
   }
 
-  /** Adds a whole number to the one that stands there; an absent key counts as 0. */
+  /** Atomically adds an integer to the stored number. A missing key counts as 0. */
   async add(key: string, by = 1, options: AddOptions = {}): Promise<Entry<number>> {
     const { results } = await this.#change({ add: key, by, ttl: options.ttl }, options);
     return results[0] as Entry<number>;
   }
 
-  /** Gives a key that stands a new time to live, or none; value and version stay. */
+  /**
+   * Sets a new TTL on an existing key, or removes it with null. The value and version do not
+   * change.
+   */
   async renew(key: string, ttl: Duration | null, options: KeyOptions = {}): Promise<Entry> {
     const { results } = await this.#change({ renew: key, ttl }, options);
     return results[0] as Entry;
   }
 
-  /** Carries out all of it or nothing. */
+  /** Applies a batch atomically. */
   async batch(batch: Batch, options: ChangeOptions = {}): Promise<BatchAnswer> {
     const idempotencyKey = idempotencyKeyOf(options);
     const [first] = batch.do;
-    if (first === undefined) throw invalid('The batch is empty; name what to do in "do".');
+    if (first === undefined)
+      throw invalid('The batch is empty; add at least one operation to "do".');
     const body = bodyOf({ ...batch, do: batch.do.map(sentOperation) });
     const call = { method: "POST", path: "/batch", body } as const;
     const answer =
@@ -114,7 +118,7 @@ export class Client {
     return batchAnswerOf(answer);
   }
 
-  /** Every key in order, as the node that answers has them; the next page comes when it is due. */
+  /** Yields all keys in order, from the responding node's replica. Pages are fetched on demand. */
   async *list<Value = unknown>(options: ListOptions = {}): AsyncGenerator<Entry<Value>, void> {
     const { prefix = "", pageSize = 100 } = options;
     let after = options.after ?? null;
@@ -129,19 +133,20 @@ export class Client {
   }
 
   /**
-   * The current state, then `caught-up`, then each change as it commits, without an end. If a node
-   * is lost or cut off, it reports `catching-up` and resumes at another, however long that takes.
+   * Yields the current state, then `caught-up`, then each change as it commits, indefinitely. If a
+   * node is lost or cut off, it reports `catching-up` and resumes at another, however long that
+   * takes.
    */
   watch<Value = unknown>(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Value>, void> {
     const limits = { timeoutMs: this.#timeoutMs, silenceMs: SILENCE_MS };
     return watchKeys(this.#nodes, options, limits);
   }
 
-  /** Waits until nobody has the lock of this name, and holds it until it is released. */
+  /** Waits until the named lock is free, acquires it, and renews it until it is released. */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     const calls = {
       once: (batch: Batch) => this.batch(batch),
-      // No key is remembered for each renewal.
+      // No idempotency key, so that the group does not have to store one for each renewal.
       repeatedly: (batch: Batch) =>
         this.#requests.send({
           method: "POST",
@@ -154,8 +159,8 @@ export class Client {
   }
 
   /**
-   * Finds out for good what became of a request with this idempotency key, which named `key`; `age`
-   * is how long ago it was sent at most.
+   * Determines the final outcome of the request with this idempotency key. `key` is any key of that
+   * request, and `age` is an upper bound on how long ago it was sent.
    */
   async settle(
     idempotencyKey: string,
@@ -168,14 +173,15 @@ export class Client {
   }
 
   #change(operation: Operation, options: KeyOptions): Promise<BatchAnswer> {
-    const terms = options.if;
-    const conditions = terms === undefined ? [] : [{ key: keyOf(operation), ...terms }];
+    const preconditions = options.if;
+    const conditions =
+      preconditions === undefined ? [] : [{ key: keyOf(operation), ...preconditions }];
     return this.batch({ if: conditions, do: [operation] }, options);
   }
 
   /**
-   * Without terms a plain write does the same. It works in a group that is being upgraded, too; but
-   * nobody there can tell a second copy from the first, so it is sent once.
+   * Without preconditions, falls back to a plain write, which also works during a rolling upgrade.
+   * Such a write cannot be deduplicated, so it is sent only once.
    */
   async #changeOrWrite<Done>(
     call: Omit<Call, "repeatable">,
@@ -198,12 +204,13 @@ export class Client {
 
 /**
  * A browser resends a request by itself when a reused connection closes, and no option turns that
- * off. So there a change always gets an idempotency key, even if the caller wants none.
+ * off. In a browser, a write therefore always gets an idempotency key, even if the caller wants
+ * none.
  */
 function idempotencyKeyOf({ idempotencyKey }: ChangeOptions): string | null | undefined {
   if (typeof idempotencyKey === "string" && /[^\t -~]/.test(idempotencyKey)) {
     // `fetch` would throw, which looks like a request that was sent and lost.
-    throw invalid("An idempotency key has 1 to 64 visible ASCII characters, such as a UUID.");
+    throw invalid("An idempotency key must be 1 to 64 visible ASCII characters, such as a UUID.");
   }
   const { navigator } = globalThis as { navigator?: { readonly userAgent?: string } };
   const isBrowser = navigator?.userAgent?.startsWith("Mozilla/") === true;

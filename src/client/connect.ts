@@ -1,17 +1,18 @@
-/** The package's door to programs: `import { connect } from "kvnode"`. */
+/** The package's entry point: `import { connect } from "kvnode"`. */
 import { Client, type ConnectOptions } from "./client.ts";
 
 /**
- * A client of the group or cluster that these nodes belong to: one address or several, as a list or
- * with commas between. By default the page's own node in a browser, else http://127.0.0.1:5000.
- * Nothing is sent before the first call, and there is nothing to close.
+ * Returns a client for the group or cluster that these nodes belong to. Pass one address or
+ * several, as an array or a comma-separated string. The default is the page's origin in a browser,
+ * and http://127.0.0.1:5000 elsewhere. Nothing is sent before the first call, and there is nothing
+ * to close.
  */
 export function connect(addresses?: string | readonly string[], options?: ConnectOptions): Client {
   return new Client(addresses, options);
 }
 
 export type { Client, ConnectOptions } from "./client.ts";
-// biome-ignore lint/performance/noBarrelFile: a package's door names all that the package offers.
+// biome-ignore lint/performance/noBarrelFile: the entry point re-exports the public API.
 export { type ClientErrorCode, KvnodeError } from "./errors.ts";
 export type { Lock, LockOptions } from "./lock.ts";
 export type { Duration } from "./time.ts";

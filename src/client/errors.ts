@@ -1,19 +1,21 @@
-/** What a call fails with: one class. Its code says why, and its outcome what that means. */
+/**
+ * The client's one error class. `code` gives the cause, and `outcome` whether a write was applied.
+ */
 import type { ErrorCode, Outcome } from "../base/errors.ts";
 
-/** The codes of nodes, and those of the client itself. */
+/** The nodes' error codes, plus the client's own. */
 export type ClientErrorCode =
   | ErrorCode
-  /** No node has answered. */
+  /** No node responded. */
   | "unreachable"
-  /** A certificate or the scheme does not fit. */
+  /** A certificate was rejected, or the URL has the wrong scheme. */
   | "tls_failed"
-  /** The lock belongs to its holder no more. */
+  /** The lock is no longer held. */
   | "lock_lost";
 
 export interface KvnodeErrorOptions {
   readonly code: ClientErrorCode;
-  /** One clear sentence that says what to do. */
+  /** One sentence on what is wrong and what to do. */
   readonly message: string;
   readonly outcome?: Outcome | undefined;
   readonly details?: Readonly<Record<string, unknown>>;
@@ -21,15 +23,18 @@ export interface KvnodeErrorOptions {
 
 const BRAND = Symbol.for("kvnode.KvnodeError");
 
-/** A call that failed. */
+/** The error that every failed call throws. */
 export class KvnodeError extends Error {
   readonly code: ClientErrorCode;
   /**
-   * Of a change: `refused` was certainly not carried out and never will be, `indeterminate` may
-   * have been. Undefined where a read failed on its way.
+   * For a write: `refused` means that it was not applied and never will be, and `indeterminate`
+   * that it may have been. Undefined if a read failed in transit.
    */
   readonly outcome: Outcome | undefined;
-  /** What else the node said: the `version` and `value` that stand there, the `leader`, … */
+  /**
+   * The other fields of the node's response, such as the current `version` and `value`, or
+   * `leader`.
+   */
   readonly details: Readonly<Record<string, unknown>>;
 
   constructor({ code, message, outcome, details = {} }: KvnodeErrorOptions) {
@@ -50,25 +55,25 @@ Object.defineProperty(KvnodeError, Symbol.hasInstance, {
   },
 });
 
-/** The error for a call that no node could understand; nothing was sent. */
+/** The error for invalid arguments. Nothing was sent. */
 export function invalid(message: string): KvnodeError {
   return new KvnodeError({ code: "invalid_request", message, outcome: "refused" });
 }
 
-/** Codes of what passes. */
-const PASSING: ReadonlySet<ClientErrorCode> = new Set([
+/** Error codes for which a retry may succeed. */
+const TRANSIENT: ReadonlySet<ClientErrorCode> = new Set([
   ...(["not_leader", "not_enough_replicas", "recovering", "overloaded", "storage_failed"] as const),
   ...(["stopping", "quorum_timeout", "quorum_unreachable", "leader_changed"] as const),
   ...(["leader_unreachable", "forward_lost", "worker_unreachable", "unreachable"] as const),
   "tls_failed",
 ]);
 
-/** Whether another node, or the same one in a moment, may do what was asked for. */
-export function passes({ code }: KvnodeError): boolean {
-  return PASSING.has(code);
+/** Whether a retry may succeed, at another node or a moment later. */
+export function isTransient({ code }: KvnodeError): boolean {
+  return TRANSIENT.has(code);
 }
 
-/** The error with what it says is behind it. */
+/** Returns the error and all its nested causes. */
 export function causesOf(
   error: unknown,
 ): { readonly code?: unknown; readonly message?: unknown }[] {

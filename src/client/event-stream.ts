@@ -1,4 +1,6 @@
-/** Reads server-sent events as nodes write them: fields on lines, and an empty line behind each. */
+/**
+ * Reads server-sent events in the format that nodes write: one field per line, then an empty line.
+ */
 
 export interface StreamEvent {
   readonly event: string;
@@ -32,7 +34,7 @@ export async function* readEvents(
   }
 }
 
-/** What the promise gives. Closes the connection if that takes longer; throws if it is closed. */
+/** Awaits the promise. Aborts the connection after `limitMs`, and rejects if it is aborted. */
 export function within<T>(
   limitMs: number,
   promise: Promise<T>,
@@ -52,13 +54,13 @@ export function within<T>(
   });
 }
 
-/** Takes pieces of a stream, and gives the events that are whole. */
+/** Parses chunks of a stream into complete events. */
 class EventReader {
   readonly #decoder = new TextDecoder();
   #rest = "";
 
   read(piece: Uint8Array): StreamEvent[] {
-    // Only the new text is searched: a large value comes in many pieces.
+    // Search only the new text, because a large value arrives in many chunks.
     const from = Math.max(0, this.#rest.length - 1);
     this.#rest += this.#decoder.decode(piece, { stream: true });
     if (!this.#rest.includes(END, from)) return [];
@@ -68,7 +70,7 @@ class EventReader {
   }
 }
 
-/** None for a comment, by which a node says that it is there. */
+/** Returns no event for a comment, which nodes send as a keep-alive. */
 function eventOf(block: string): StreamEvent[] {
   const fields = new Map<string, string>();
   for (const line of block.split("\n")) {

@@ -1,45 +1,45 @@
-/** One request to one node: what it answers, or an error that says what became of the request. */
+/** Sends one request to one node. A failure becomes an error that states the request's outcome. */
 import type { ErrorCode, Outcome } from "../base/errors.ts";
 import { causesOf, KvnodeError } from "./errors.ts";
 import { TIMER_MS_MAX } from "./time.ts";
 import { tlsErrorOf, withTlsHint } from "./tls-errors.ts";
 import type { Transport } from "./transport.ts";
 
-/** A node, and the way to it. */
+/** A node's URL and the transport that reaches it. */
 export interface Route {
   readonly node: string;
   readonly transport: Transport;
 }
 
-/** A request to whichever node takes it. */
+/** A request that can be sent to any node. */
 export interface Call {
   readonly method: "GET" | "PUT" | "DELETE" | "POST";
   readonly path: string;
   /** JSON text. */
   readonly body?: string;
   readonly idempotencyKey?: string | undefined;
-  /** A second copy does no harm. */
+  /** Whether it is safe to send the request twice. */
   readonly repeatable: boolean;
 }
 
-/** A node's answer. */
+/** A node's JSON response. */
 export type Answer = Readonly<Record<string, unknown>>;
 
-/** What runtimes call a connection that never came to be, so that nothing was sent. */
+/** Each runtime's error codes for a failed connection attempt, which mean that nothing was sent. */
 const NEVER_SENT = new Set([
   ...["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "EAI_AGAIN"],
   ...["ConnectionRefused", "FailedToOpenSocket", "UND_ERR_CONNECT_TIMEOUT"],
 ]);
-/** Deno has no codes. */
+/** Deno's errors have no codes. */
 const NEVER_SENT_WORDS = /tcp connect error|dns error/;
 
-/** Renewing a key keeps its ETag, so a browser's cache would return the old time to live. */
+/** Renewing a key keeps its ETag, so a browser's cache would return the old TTL. */
 const UNCACHED = { cache: "no-store" } as const;
 
-/** Asks a node; throws KvnodeError for everything but success. */
+/** Returns the response of a successful request, and throws KvnodeError otherwise. */
 export async function exchange(route: Route, call: Call, limitMs: number): Promise<Answer> {
   const { node } = route;
-  // Node takes only whole numbers.
+  // Node.js accepts only an integer timeout.
   const signal = AbortSignal.timeout(Math.min(Math.max(1, Math.ceil(limitMs)), TIMER_MS_MAX));
   const response = await reach(route, call, signal);
   const answer = await answerOf(response, node, call);
@@ -47,7 +47,7 @@ export async function exchange(route: Route, call: Call, limitMs: number): Promi
   throw failureOf(response, node, call, answer);
 }
 
-/** The events of `GET /watch` as they come; throws KvnodeError where there are none. */
+/** Opens the event stream of `GET /watch`. Throws KvnodeError for any other response. */
 export async function openStream(
   route: Route,
   path: string,
@@ -77,7 +77,7 @@ async function reach(
         ...(idempotencyKey === undefined ? {} : { "idempotency-key": idempotencyKey }),
       },
       ...(body === undefined ? {} : { body }),
-      // Bun would send it again by itself when a used connection closes under it.
+      // With keep-alive, Bun would resend the request if a reused connection closed.
       ...(repeatable ? {} : { keepalive: false }),
     });
   } catch (error) {
@@ -88,7 +88,7 @@ async function reach(
   }
 }
 
-/** The JSON object that came; undefined where it is none. */
+/** Returns the body, or undefined if it is not a JSON object. */
 async function answerOf(
   response: Response,
   node: string,
@@ -119,21 +119,23 @@ function errorOf({ error, message, outcome, ...details }: Answer): KvnodeError {
   });
 }
 
-/** The error for a node that did not answer, or stopped in the middle. */
+/** The error for a node that did not respond, or whose response was cut off. */
 export function unreachable(node: string, method: string, error: unknown): KvnodeError {
   if (wasNeverSent(error)) {
     return new KvnodeError({
       code: "unreachable",
-      message: `No node answers at ${node}; start it, or name another one.`,
+      message: `Can't connect to ${node}; start the node, or use another address.`,
       ...(method === "GET" ? {} : { outcome: "refused" }),
     });
   }
   return new KvnodeError({
     code: "unreachable",
     ...(method === "GET"
-      ? { message: `${node} did not answer; try again.` }
+      ? { message: `${node} did not respond; try again.` }
       : {
-          message: `${node} was sent the change and did not answer; read the key to see.`,
+          message:
+            `${node} did not respond to the write, which may have been applied; read the key ` +
+            "to check.",
           outcome: "indeterminate",
         }),
   });
@@ -145,12 +147,12 @@ function wasNeverSent(error: unknown): boolean {
   );
 }
 
-/** A proxy on the way, or another server. */
+/** The response came from a proxy or from some other server. */
 function notKvnode(node: string, method: string, status: number): KvnodeError {
   const isAway = status >= 500;
   return new KvnodeError({
     code: isAway ? "unreachable" : "invalid_request",
-    message: `${node} answers, but not as a kvnode does (HTTP ${status}); check the address.`,
+    message: `The response from ${node} is not from a kvnode (HTTP ${status}); check the address.`,
     ...(method === "GET" ? {} : { outcome: isAway ? "indeterminate" : "refused" }),
   });
 }

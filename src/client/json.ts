@@ -4,7 +4,7 @@
  */
 import { invalid, KvnodeError } from "./errors.ts";
 
-/** An object or array that is being serialised, and its name in its parent. */
+/** An object or array that is being serialized, and its name in its parent. */
 interface Step {
   readonly holder: object;
   readonly name: string;
@@ -82,7 +82,7 @@ function lossOfObject(value: object): string | undefined {
   return lost(`of type ${type === "Object" ? value.constructor?.name : type}`, TO_PLAIN);
 }
 
-/** Unlike `instanceof`, this also knows the objects of other realms (frames, test runners). */
+/** Unlike `instanceof`, this also recognizes objects of other realms (frames, test runners). */
 function typeOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice("[object ".length, -1);
 }
@@ -108,7 +108,9 @@ function lost(what: string, advice: string): string {
   return `is ${what}, which JSON can't represent; ${advice}`;
 }
 
-/** Such as `do[2].value.price`. A call on one key is sent as a batch of one, which is left out. */
+/**
+ * Returns a path such as `do[2].value.price`. For a single-key call, the batch prefix is omitted.
+ */
 function placeOf(path: readonly Step[], last: string): string {
   const names = [...path.slice(1).map(({ name }) => name), last];
   const isOnlyOperation = names[0] === "do" && (path[1]?.holder as unknown[])?.length === 1;

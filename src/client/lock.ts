@@ -1,6 +1,6 @@
 /**
- * A lock is a key that only its holder has made, with a time to live that the holder renews. Who
- * dies loses it when that is over; its version is higher than that of any holder before.
+ * A lock is a key with a TTL, which its holder creates and keeps renewing. If the holder dies, the
+ * key expires. Each holder's version is higher than that of all earlier holders.
  */
 import { KvnodeError } from "./errors.ts";
 import { Lease } from "./lease.ts";
@@ -8,11 +8,11 @@ import { type Duration, jittered, msOf, pause, TIMER_MS_MAX } from "./time.ts";
 import type { Batch, BatchAnswer } from "./types.ts";
 
 export interface LockOptions {
-  /** How long the lock stays when its holder has died; default: 30s. */
+  /** How long the lock lasts if its holder dies. Default: 30s. */
   readonly ttl?: Duration;
-  /** How long to wait for it, then `condition_failed`; default: without end. */
+  /** How long to wait for the lock before failing with `condition_failed`. Default: no limit. */
   readonly wait?: Duration;
-  /** What others read at the key meanwhile, such as the holder's address; default: true. */
+  /** The value stored at the lock's key, such as the holder's address. Default: true. */
   readonly value?: unknown;
 }
 
@@ -20,26 +20,27 @@ export interface LockOptions {
 export interface Lock {
   readonly name: string;
   /**
-   * The fencing token: higher than that of every holder before, number by number. Who writes
-   * elsewhere sends it along, so that a late write of an earlier holder is refused there.
+   * The fencing token. It is higher than that of every earlier holder, compared number by number.
+   * Send it with writes to other systems, so that they can reject late writes from an earlier
+   * holder.
    */
   readonly version: string;
-  /** Aborted when the lock is lost: somebody else may have it from now on. */
+  /** Aborted when the lock is lost. Another client may hold it from then on. */
   readonly signal: AbortSignal;
-  /** Gives it back. */
+  /** Releases the lock. */
   release(): Promise<void>;
 }
 
-/** How a lock is asked for. */
+/** The requests that a lock needs. */
 export interface LockCalls {
-  /** Carries the batch out once. */
+  /** Applies the batch exactly once. */
   once(batch: Batch): Promise<BatchAnswer>;
-  /** May carry it out more than once. */
+  /** May apply the batch more than once. */
   repeatedly(batch: Batch): Promise<unknown>;
 }
 
-const LOOK_EVERY_MS = 250;
-/** A lost renewal leaves time for two more. */
+const POLL_MS = 250;
+/** Renewals per TTL. If one is lost, there is time for two more. */
 const RENEWALS = 3;
 
 /** Resolves when the lock is held. */
@@ -51,30 +52,30 @@ export async function takeLock(
   const heldMs = Math.min(msOf(ttl), TIMER_MS_MAX);
   const endMs = wait === undefined ? Number.POSITIVE_INFINITY : performance.now() + msOf(wait);
   for (;;) {
-    // The time to live begins later, when the leader has the request.
-    const askedMs = performance.now();
+    // The real TTL starts later, when the leader receives the request.
+    const sentMs = performance.now();
     try {
       const { version } = await calls.once({
         if: [{ key: name, exists: false }],
         do: [{ put: name, value, ttl }],
       });
-      const lock = new HeldLock(calls, { name, version: version as string, ttl, heldMs }, askedMs);
+      const lock = new HeldLock(calls, { name, version: version as string, ttl, heldMs }, sentMs);
       if (!lock.signal.aborted) return lock;
-      // It expired before the answer came.
+      // The lock expired before the response arrived.
       if (performance.now() >= endMs) throw lock.signal.reason;
     } catch (error) {
       const isTaken = error instanceof KvnodeError && error.code === "condition_failed";
       if (!isTaken || performance.now() >= endMs) throw error;
     }
-    await pause(Math.min(jittered(LOOK_EVERY_MS), Math.max(0, endMs - performance.now())));
+    await pause(Math.min(jittered(POLL_MS), Math.max(0, endMs - performance.now())));
   }
 }
 
-interface Terms {
+interface LockState {
   readonly name: string;
   readonly version: string;
   readonly ttl: Duration;
-  /** How long a renewal counts: the time to live, or the longest timer if that is shorter. */
+  /** How long a renewal is valid: the TTL, capped at the longest timer delay. */
   readonly heldMs: number;
 }
 
@@ -84,11 +85,11 @@ class HeldLock implements Lock {
   readonly #calls: LockCalls;
   readonly #lease: Lease<KvnodeError>;
 
-  constructor(calls: LockCalls, { name, version, ttl, heldMs }: Terms, askedMs: number) {
+  constructor(calls: LockCalls, { name, version, ttl, heldMs }: LockState, sentMs: number) {
     this.name = name;
     this.version = version;
     this.#calls = calls;
-    const message = `The lock ${JSON.stringify(name)} is lost; stop what it protects.`;
+    const message = `The lock ${JSON.stringify(name)} was lost; stop the work that it protects.`;
     const expired = () => new KvnodeError({ code: "lock_lost", message });
     const renew = async () => {
       const sentMs = performance.now();
@@ -102,7 +103,7 @@ class HeldLock implements Lock {
     };
     const everyMs = heldMs / RENEWALS;
     const timing = { heldMs, renewInMs: () => everyMs, retryMs: everyMs / RENEWALS };
-    this.#lease = new Lease({ ...timing, renew, expired }, askedMs);
+    this.#lease = new Lease({ ...timing, renew, expired }, sentMs);
   }
 
   get signal(): AbortSignal {
@@ -115,7 +116,7 @@ class HeldLock implements Lock {
     try {
       await this.#calls.repeatedly({ if: [{ key: name, version }], do: [{ delete: name }] });
     } catch (error) {
-      // It was gone already, or an earlier copy of this has removed it.
+      // The lock had already expired, or an earlier attempt has released it.
       if (!isGone(error)) throw error;
     }
   }

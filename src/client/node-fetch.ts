@@ -1,9 +1,10 @@
 /**
- * As much of `fetch` as the client needs, over `node:https`: Node's own takes certificates only
- * through a package. Nothing is imported, so that the same file can be bundled for browsers.
+ * The subset of `fetch` that the client needs, built on `node:https`, because Node's `fetch`
+ * accepts certificates only through a separate package. It has no imports, so it can be bundled for
+ * browsers.
  */
 
-/** `process.getBuiltinModule`, as far as it is used. */
+/** The parts of `process.getBuiltinModule` that the client uses. */
 export interface NodeModules {
   (
     name: "node:crypto",
@@ -33,10 +34,12 @@ interface Incoming extends AsyncIterable<Uint8Array> {
   readonly headers: Readonly<Record<string, string | undefined>>;
 }
 
-/** How long an unused connection is kept: less than servers keep it, as in Node's `fetch`. */
+/**
+ * How long an idle connection stays open. As in Node's `fetch`, it is less than the servers' limit.
+ */
 const IDLE_MS = 4_000;
 
-/** Keeps its connections; they keep no program alive. */
+/** Connections are reused, but do not keep the process alive. */
 export function createNodeFetch(load: NodeModules, tls: object) {
   const https = load("node:https");
   const agent = new https.Agent({ ...tls, keepAlive: true, timeout: IDLE_MS });

@@ -1,4 +1,4 @@
-/** The nodes that a client knows, and which of them it asks next. */
+/** Parses a client's node addresses, and decides which leader redirects it may follow. */
 import { invalid, type KvnodeError } from "./errors.ts";
 import type { Route } from "./exchange.ts";
 import { NodeOrder } from "./node-order.ts";
@@ -8,9 +8,11 @@ import type { Credentials } from "./types.ts";
 const DEFAULT_NODE = "127.0.0.1:5000";
 
 export class Nodes extends NodeOrder {
-  /** A browser lets a page speak to no others. */
+  /** In a browser, a page may only connect to the configured nodes. */
   readonly #onlyGiven: boolean;
-  /** The credentials are for https: plain HTTP is spoken only where the caller wrote `http://`. */
+  /**
+   * The credentials are meant for HTTPS. Plain HTTP is used only for an explicit `http://` address.
+   */
   readonly #wantsTls: boolean;
   readonly #transport: Transport;
 
@@ -27,12 +29,14 @@ export class Nodes extends NodeOrder {
     this.#transport = new Transport({ token, tls });
   }
 
-  /** How a request gets to this node. */
   routeTo(node: string): Route {
     return { node, transport: this.#transport };
   }
 
-  /** This node did not do what it was asked for. Gives whether one that may be asked might. */
+  /**
+   * Records a failure, and prefers the leader if the error names one. Returns false if that leader
+   * may not be contacted, so that a retry is pointless.
+   */
   refused(node: string, { code, details }: KvnodeError): boolean {
     const leader = code === "not_leader" ? details.leader : undefined;
     const mayAsk = !this.#onlyGiven || this.known.has(leader as string);
@@ -46,7 +50,7 @@ export class Nodes extends NodeOrder {
   }
 }
 
-/** `host:port` or a URL, which may have a path behind a proxy. */
+/** Parses `host:port` or a URL, which may include a proxy's path. */
 function urlOf(text: string, scheme: string): string {
   const typed = text.trim();
   try {
@@ -55,12 +59,12 @@ function urlOf(text: string, scheme: string): string {
     );
     if (/^https?:$/.test(protocol)) return (origin + pathname).replace(/\/+$/, "");
   } catch {}
-  // A token may have been written as its password.
+  // The URL may contain a token as its password.
   const shown = JSON.stringify(typed.replace(/[^/]*@/g, ""));
-  throw invalid(`${shown} is no node's address; write it as ${scheme}://${DEFAULT_NODE}.`);
+  throw invalid(`${shown} is not a valid node address; use the form ${scheme}://${DEFAULT_NODE}.`);
 }
 
-/** The origin of the page that this runs in; undefined outside of browsers. */
+/** The origin of the current page, or undefined outside a browser. */
 function originOfPage(): string | undefined {
   const { location } = globalThis as { location?: { readonly origin: string } };
   return location?.origin.startsWith("http") ? location.origin : undefined;

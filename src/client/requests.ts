@@ -1,25 +1,26 @@
 /**
- * Brings a request to the node that takes it, and finds out what became of it.
+ * Sends a request to a node that accepts it, and determines its outcome.
  *
- * It is sent again only where that can do no harm: the last copy was certainly refused, or a second
- * one changes nothing (reads, and what has an idempotency key). Where a copy may still be under way
- * when the client gives up, `POST /settle` ends the doubt: it was applied, or it never will be.
+ * A request is retried only if that is safe: the last attempt was definitely refused, or a
+ * duplicate has no effect (reads, and writes with an idempotency key). If an attempt may still be
+ * in flight when the client gives up, `POST /settle` decides the outcome: it was applied, or it
+ * never will be.
  */
-import { KvnodeError, passes } from "./errors.ts";
+import { isTransient, KvnodeError } from "./errors.ts";
 import { type Answer, type Call, exchange } from "./exchange.ts";
 import type { Nodes } from "./nodes.ts";
 import { Rounds } from "./rounds.ts";
 import type { Settled } from "./types.ts";
 
-/** A group remembers each idempotency key for a minute at least: no copy is sent after this. */
+/** A group keeps each idempotency key for at least a minute, so retries stop before that. */
 const REPEATED_MS_MAX = 45_000;
 
-/** Nodes refuse an age of years; any age beyond ten minutes means the same to them. */
+/** Nodes reject an age of years, and treat all ages above ten minutes alike. */
 const AGE_MS_MAX = 3_600_000;
 
-/** The part of the time that is kept for settling doubts, and that one copy may take. */
+/** Fractions of the timeout: the time reserved for settling, and the limit for one attempt. */
 const SETTLING_PART = 0.25;
-const COPY_PART = 0.5;
+const ATTEMPT_PART = 0.5;
 
 export class Requests {
   readonly #nodes: Nodes;
@@ -30,14 +31,14 @@ export class Requests {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Resolves with the answer to a read, or to a change that needs no settling. */
+  /** Sends a read, or a write that does not need to be settled. */
   send(call: Call): Promise<Answer> {
     return this.#repeat(() => call, performance.now() + this.#timeoutMs);
   }
 
   /**
-   * Carries a change out once; `key` is one that it names. An error's outcome is `indeterminate`
-   * only where nobody could be asked what became of it.
+   * Applies a write at most once. `key` is any key of the write. An error's outcome is
+   * `indeterminate` only if no node could settle it.
    */
   async sendOnce(call: Omit<Call, "repeatable">, key: string): Promise<Answer> {
     const { idempotencyKey = randomKey() } = call;
@@ -58,12 +59,14 @@ export class Requests {
       if (!doubt || !(error instanceof KvnodeError)) throw error;
       const settled = await this.#settle({ idempotencyKey, key, startedMs }, endMs).catch(() => {});
       if (settled?.outcome === "void") throw asRefused(error);
-      // The answer that was lost comes again.
+      // Repeat the request to get the response that was lost.
       if (settled?.outcome === "applied") {
         return await this.#repeat(() => once, endMs).catch((last: KvnodeError) => {
-          // That this copy did not get in, as with a token revoked meanwhile, undoes nothing.
-          const wasKeptOut = passes(last) || ["unauthenticated", "forbidden"].includes(last.code);
-          throw wasKeptOut ? asIndeterminate(last) : last;
+          // The write stays applied even if this attempt is rejected, for example by a revoked
+          // token.
+          const wasRejected =
+            isTransient(last) || ["unauthenticated", "forbidden"].includes(last.code);
+          throw wasRejected ? asIndeterminate(last) : last;
         });
       }
       throw asIndeterminate(error);
@@ -76,7 +79,7 @@ export class Requests {
   ): Promise<Settled> {
     const { idempotencyKey, key, startedMs } = doubt;
     const answer = await this.#repeat(() => {
-      // As old as it may be when this arrives.
+      // The highest age that the write can have when this request arrives.
       const age = `${Math.ceil(Math.min(endMs - startedMs, AGE_MS_MAX))}ms`;
       const body = JSON.stringify({ idempotencyKey, key, age });
       return { method: "POST", path: "/settle", body, repeatable: true };
@@ -84,7 +87,7 @@ export class Requests {
     return answer as unknown as Settled;
   }
 
-  /** Sends copies until one is answered or refused for good, or the time is over. */
+  /** Retries until the request succeeds, fails permanently, or runs out of time. */
   async #repeat(callOf: () => Call, endMs: number, onDoubt?: () => void): Promise<Answer> {
     const rounds = new Rounds(this.#nodes);
     for (;;) {
@@ -92,15 +95,15 @@ export class Requests {
       const node = rounds.next();
       const leftMs = endMs - performance.now();
       try {
-        const limitMs = call.repeatable ? Math.min(leftMs, this.#timeoutMs * COPY_PART) : leftMs;
+        const limitMs = call.repeatable ? Math.min(leftMs, this.#timeoutMs * ATTEMPT_PART) : leftMs;
         const answer = await exchange(this.#nodes.routeTo(node), call, limitMs);
         if (call.method !== "GET") this.#nodes.prefer(node);
         return answer;
       } catch (thrown) {
-        const error = await this.#understand(thrown, node, call);
+        const error = await this.#explain(thrown, node, call);
         const isDoubt = error.outcome === "indeterminate";
         if (isDoubt) onDoubt?.();
-        const isOpen = this.#nodes.refused(node, error) && passes(error);
+        const isOpen = this.#nodes.refused(node, error) && isTransient(error);
         const mayRepeat = isOpen && (!isDoubt || call.repeatable);
         if (!mayRepeat || !(await rounds.waitToRetry(endMs, error.code === "tls_failed")))
           throw error;
@@ -108,20 +111,20 @@ export class Requests {
     }
   }
 
-  /** Nodes of the first release know no batches and say that there is no such call. */
-  async #understand(thrown: unknown, node: string, { path }: Call): Promise<KvnodeError> {
+  /** Explains a 404 from a node of the first release, which has no batch endpoint. */
+  async #explain(thrown: unknown, node: string, { path }: Call): Promise<KvnodeError> {
     if (!(thrown instanceof KvnodeError)) throw thrown;
     const isUnknownCall = thrown.code === "not_found" && thrown.details.key === undefined;
     if (!isUnknownCall || path.startsWith("/kv")) return thrown;
     const call = { method: "GET", path: "/status", repeatable: true } as const;
-    const asked = exchange(this.#nodes.routeTo(node), call, this.#timeoutMs * COPY_PART);
+    const asked = exchange(this.#nodes.routeTo(node), call, this.#timeoutMs * ATTEMPT_PART);
     const { role, leader } = await asked.catch((error: KvnodeError) => {
-      // A token with a prefix may not ask; but who knows tokens is not of the first release.
+      // A token with a prefix may not read /status, but the first release had no tokens.
       throw error.code === "forbidden" ? thrown : error;
     });
     if (role === "controller") return thrown;
     if (typeof leader === "string" && role === "follower") {
-      const message = `${node} is a follower; ask the leader at ${leader}.`;
+      const message = `${node} is a follower; send the request to the leader at ${leader}.`;
       return new KvnodeError({
         code: "not_leader",
         message,
@@ -131,7 +134,7 @@ export class Requests {
     }
     return new KvnodeError({
       code: "upgrade_first",
-      message: `${node} runs a kvnode that knows no conditions and batches; upgrade it.`,
+      message: `${node} runs an older kvnode without conditions and batches; upgrade it.`,
       outcome: "refused",
       details: { nodes: [node] },
     });
@@ -147,7 +150,7 @@ function randomKey(): string {
 function asRefused(error: KvnodeError): KvnodeError {
   if (error.outcome === "refused") return error;
   const { code, details } = error;
-  const message = `The change was not carried out (${code}) and never will be; send it again.`;
+  const message = `The write was not applied (${code}) and never will be; send it again.`;
   return new KvnodeError({ code, message, outcome: "refused", details });
 }
 
@@ -155,7 +158,7 @@ function asIndeterminate(error: KvnodeError): KvnodeError {
   if (error.outcome === "indeterminate") return error;
   const { code, details } = error;
   const message =
-    `An earlier copy of the change may have been carried out (${code} came last); read the key ` +
-    "before you write it again.";
+    `An earlier attempt of this write may have been applied (last error: ${code}); read the ` +
+    "key before you write it again.";
   return new KvnodeError({ code, message, outcome: "indeterminate", details });
 }

@@ -1,4 +1,4 @@
-/** Times as they are written in calls, and waiting. */
+/** Durations and timers. */
 import { invalid } from "./errors.ts";
 
 const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const;
@@ -9,11 +9,13 @@ export const TIMER_MS_MAX = 2 ** 31 - 1;
 /** A number with its unit: `500ms`, `30s`, `5m`, `1.5h`. */
 export type Duration = `${number}${keyof typeof UNIT_MS}`;
 
-/** Milliseconds of a duration; throws `invalid_request` for anything else. */
+/** Converts a duration to milliseconds. Throws `invalid_request` if it is malformed. */
 export function msOf(duration: Duration): number {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(duration) ?? [];
   if (amount !== undefined) return Number(amount) * UNIT_MS[unit as keyof typeof UNIT_MS];
-  throw invalid(`"${String(duration)}" is not a duration; write it with its unit, such as "30s".`);
+  throw invalid(
+    `"${String(duration)}" is not a duration; use a number with a unit, such as "30s".`,
+  );
 }
 
 /** Resolves after `ms` milliseconds, or as soon as the signal is aborted. */

@@ -1,13 +1,14 @@
-/** Finds out whether a request failed for TLS, in which case no node has read it. */
+/** Detects TLS failures. After one, it is certain that no node has read the request. */
 import { causesOf, KvnodeError } from "./errors.ts";
 import type { Transport } from "./transport.ts";
 
 const PLAIN = /WRONG_VERSION_NUMBER|wrong version number|InvalidContentType/;
-const NO_TLS = "does not speak TLS; write http://, or give the node TLS_CERT and TLS_KEY";
+const NO_TLS = "does not use TLS; use http://, or set TLS_CERT and TLS_KEY on the node";
 const WANTS_CERTIFICATE =
-  "wants a client certificate; give a valid one of its TLS_CLIENT_CA as tls.cert and tls.key";
+  "requires a client certificate; set tls.cert and tls.key to a valid one signed by its " +
+  "TLS_CLIENT_CA";
 
-/** The codes of Node and Bun, and the words of Deno; the first that fits counts. */
+/** Patterns for the error codes of Node and Bun, and for Deno's messages. The first match wins. */
 const CERTIFICATE_FAULTS = [
   [
     /ALERT_(CERTIFICATE|BAD_CERTIFICATE|UNKNOWN_CA)|alert: (Certificate|BadCertificate|UnknownCA)/,
@@ -23,7 +24,7 @@ const CERTIFICATE_FAULTS = [
   ],
   [
     /ALTNAME|HOSTNAME_MISMATCH|NotValidForName|certificate not valid for name/,
-    "has a certificate for another name; use a name that is in it, or make a new one",
+    "has a certificate for another name; connect with a name that it lists, or issue a new one",
   ],
   [
     /INVALID_PURPOSE/,
@@ -35,8 +36,8 @@ const CERTIFICATE_FAULTS = [
   ],
   [
     /SELF_SIGNED|_ISSUER|_SIGNATURE|CERT_UNTRUSTED|INVALID_CA|UnknownIssuer|BadSignature/,
-    "has a certificate of an unknown authority; give that authority's certificate as tls.ca, " +
-      "followed by the other CA certificates of the chain",
+    "has a certificate from an unknown CA; set tls.ca to that CA's certificate, followed by " +
+      "the other CA certificates of the chain",
   ],
 ] as const;
 
@@ -46,7 +47,9 @@ interface Attempt {
   readonly signal: AbortSignal;
 }
 
-/** The error `tls_failed` for what `fetch` threw; undefined where it is not known to be one. */
+/**
+ * Converts an error from `fetch` to `tls_failed`. Returns undefined unless TLS is the known cause.
+ */
 export async function tlsErrorOf(thrown: unknown, attempt: Attempt) {
   const fault = certificateFault(thrown) ?? (await probedFault(thrown, attempt));
   if (fault === undefined) return undefined;
@@ -54,7 +57,7 @@ export async function tlsErrorOf(thrown: unknown, attempt: Attempt) {
   return new KvnodeError({ code: "tls_failed", message, outcome: "refused" });
 }
 
-/** A node closes on a bad client certificate without an alert, just as one that crashes does. */
+/** A node rejects a client certificate by closing without a TLS alert, which looks like a crash. */
 export function withTlsHint(error: KvnodeError, { transport, node }: Attempt): KvnodeError {
   if (!transport.showsCertificate || transport.hasAnswered(node)) return error;
   const message = `${error.message} Check that tls.cert is valid and signed by its TLS_CLIENT_CA.`;
@@ -68,34 +71,39 @@ function certificateFault(thrown: unknown): string | undefined {
 
 async function probedFault(thrown: unknown, attempt: Attempt) {
   const { transport, node, signal } = attempt;
-  // Where all has fitted before, the request may have arrived.
+  // If TLS has worked with this node before, the request may have arrived.
   if (transport.hasAnswered(node) || signal.aborted) return undefined;
   if (!node.startsWith("https:")) return await faultOfHttp(attempt);
   return PLAIN.test(wordsOf(thrown)) ? NO_TLS : await faultOfHttps(attempt);
 }
 
 async function faultOfHttps({ transport, node, signal }: Attempt) {
-  // The alert of a node that closes while a body is sent may be lost.
+  // Probe without a body: the alert can be lost if the node closes while a body is being sent.
   const again = await transport.probe(node, signal);
   const fault = certificateFault(again);
   if (fault !== undefined || !/EPROTO/.test(wordsOf(again))) return fault;
-  // Bun has this one code for a plain port and for a refused client certificate.
+  // Bun reports the same code for a plain HTTP port and for a rejected client certificate.
   const { hostname, port } = new URL(node);
   const plain = await transport.probe(`http://${hostname}:${port || 443}`, signal);
-  return plain === undefined ? NO_TLS : `ends the TLS handshake, and probably ${WANTS_CERTIFICATE}`;
+  return plain === undefined
+    ? NO_TLS
+    : `aborts the TLS handshake, and probably ${WANTS_CERTIFICATE}`;
 }
 
 async function faultOfHttp({ transport, node, signal }: Attempt) {
-  // Without a port the other scheme would lead to another server.
+  // Without an explicit port, the other scheme would reach a different server.
   if (new URL(node).port === "") return undefined;
-  // A TLS port closes on plain HTTP without a word, so only trying both tells.
+  // A TLS port closes silently on plain HTTP, so the only test is to try both schemes.
   const secure = await transport.probe(node.replace("http", "https"), signal);
   if (secure !== undefined && certificateFault(secure) === undefined) return undefined;
   const plain = await transport.probe(node, signal);
-  return plain === undefined ? undefined : "speaks only TLS; write https://";
+  return plain === undefined ? undefined : "accepts only TLS; use https://";
 }
 
-/** Without URLs: a key in one could look like a code. */
+/**
+ * Joins the error codes and messages. URLs are removed, because a key in one could look like a
+ * code.
+ */
 function wordsOf(thrown: unknown): string {
   const words = causesOf(thrown).map(({ code, message }) => `${code} ${message}`);
   return words.join(" ").replace(/https?:\/\/\S+/g, "");

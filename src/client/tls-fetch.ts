@@ -1,4 +1,4 @@
-/** `fetch` with a private authority or a client certificate: each runtime has its own way. */
+/** `fetch` with a private CA or a client certificate. Each runtime configures these differently. */
 import { invalid } from "./errors.ts";
 import { createNodeFetch, type NodeModules } from "./node-fetch.ts";
 import type { TlsOptions } from "./types.ts";
@@ -11,7 +11,7 @@ interface Runtime {
 
 type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
-/** For https addresses; throws KvnodeError where the options can't be used. */
+/** Returns a `fetch` for HTTPS URLs. Throws KvnodeError if the options are invalid. */
 export function createTlsFetch(options: TlsOptions): Fetch {
   const tls = pemsOf(options);
   const { Bun: bun, Deno: deno, process: node } = globalThis as unknown as Runtime;
@@ -25,24 +25,28 @@ export function createTlsFetch(options: TlsOptions): Fetch {
       if (load && own.cert && own.key) checkPair(load, own.cert, own.key);
       return fetchWith({ client: deno.createHttpClient({ ...own, caCerts: ca ? [ca] : [] }) });
     }
-    // Throws now what each connection would fail with.
+    // Fail now rather than on every connection.
     load?.("node:tls").createSecureContext(tls);
   } catch {
-    throw invalid("The option tls can't be used; give whole PEM files, and the key of tls.cert.");
+    throw invalid(
+      "The tls option is invalid; pass complete PEM files, and the key that matches tls.cert.",
+    );
   }
-  // As at the nodes, tls.ca may be an intermediate CA.
+  // As on the nodes, tls.ca may be an intermediate CA.
   const trusting = { ...tls, allowPartialTrustChain: true };
   if (bun !== undefined) return fetchWith({ tls: trusting });
   if (load !== undefined) return createNodeFetch(load, trusting);
   throw invalid(
-    "The option tls needs Node 20.16, Bun or Deno 2; in a browser, install the certificates there.",
+    "The tls option needs Node 20.16, Bun or Deno 2; in a browser, install the certificates " +
+      "there.",
   );
 }
 
-/** Deno would end the whole process for a key that is not the certificate's. */
+/** Deno would crash the process if the key does not match the certificate. */
 function checkPair(load: NodeModules, cert: string, key: string): void {
   const { X509Certificate, createPublicKey } = load("node:crypto");
-  if (!new X509Certificate(cert).publicKey.equals(createPublicKey(key))) throw new Error("no pair");
+  if (!new X509Certificate(cert).publicKey.equals(createPublicKey(key)))
+    throw new Error("the key does not match");
 }
 
 function pemsOf(options: TlsOptions) {
@@ -52,10 +56,10 @@ function pemsOf(options: TlsOptions) {
     if (given === undefined) continue;
     const text = given instanceof Uint8Array ? new TextDecoder().decode(given) : given;
     if (typeof text !== "string" || !text.includes("-----BEGIN ")) {
-      throw invalid(`tls.${name} is not PEM; give the content of the file, not its path.`);
+      throw invalid(`tls.${name} is not in PEM format; pass the file's content, not its path.`);
     }
     pems[name] = text;
   }
-  if ("cert" in pems !== "key" in pems) throw invalid("Give tls.cert and tls.key together.");
+  if ("cert" in pems !== "key" in pems) throw invalid("Set tls.cert and tls.key together.");
   return pems;
 }

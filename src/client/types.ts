@@ -1,6 +1,6 @@
 /**
- * What goes into calls and comes back. The names are those of the HTTP API: what `/swagger` says of
- * a field holds here too.
+ * The client's argument and result types. Field names match the HTTP API, so the descriptions at
+ * `/swagger` apply here too.
  */
 import type { Duration } from "./time.ts";
 
@@ -16,34 +16,34 @@ export type {
 
 /** The contents of PEM files. */
 export interface TlsOptions {
-  /** The authority that has signed the nodes' certificates. */
+  /** The CA that signed the nodes' certificates. */
   readonly ca?: string | Uint8Array | undefined;
   /** The client's own certificate and key, for nodes with TLS_CLIENT_CA. */
   readonly cert?: string | Uint8Array | undefined;
   readonly key?: string | Uint8Array | undefined;
 }
 
-/** What a client shows to nodes, and whom it trusts. */
+/** The client's token and TLS settings. */
 export interface Credentials {
-  /** As `kvnode token create` has printed it. */
+  /** A token, as printed by `kvnode token create`. */
   readonly token?: string | undefined;
-  /** Not in browsers, which use the certificates that are installed in them. */
+  /** Not supported in browsers, which use their installed certificates. */
   readonly tls?: TlsOptions | undefined;
 }
 
-/** What must stand at a key; all that is named must hold. */
+/** Preconditions on a key. Every field that is set must match. */
 export interface Terms {
   readonly version?: string;
   readonly exists?: boolean;
   readonly value?: unknown;
 }
 
-/** What must hold for a batch to be done. */
+/** A precondition of a batch. */
 export interface Condition extends Terms {
   readonly key: string;
 }
 
-/** One step of a batch; a `ttl` of null removes an earlier one. */
+/** One operation of a batch. A `ttl` of null removes the key's TTL. */
 export type Operation =
   | { readonly put: string; readonly value: unknown; readonly ttl?: Duration | null | undefined }
   | { readonly delete: string }
@@ -55,83 +55,84 @@ export type Operation =
     }
   | { readonly renew: string; readonly ttl: Duration | null };
 
-/** Several changes, done whole or not at all. */
+/** Preconditions and operations that apply atomically. */
 export interface Batch {
   readonly if?: readonly Condition[];
   readonly do: readonly Operation[];
 }
 
-/** For every change. */
+/** Options for every write. */
 export interface ChangeOptions {
   /**
-   * 1 to 64 visible characters, new for each request. Without one the client makes its own. With
-   * null there is none: the group has nothing to remember, and the change is sent only once, so
-   * that a lost answer leaves it `indeterminate`. Browsers resend requests, so they ignore null.
+   * 1 to 64 visible characters, unique to this request. By default the client generates one. With
+   * null, the group stores no key and the write is sent only once, so a lost response leaves it
+   * `indeterminate`. Browsers resend requests, so null is ignored there.
    */
   readonly idempotencyKey?: string | null;
 }
 
-/** For a change of one key. */
+/** Options for a write to one key. */
 export interface KeyOptions extends ChangeOptions {
-  /** Only if this stands there; else `condition_failed`. */
+  /** Write only if these preconditions hold; otherwise fail with `condition_failed`. */
   readonly if?: Terms;
 }
 
 export interface PutOptions extends KeyOptions {
-  /** After this time the key goes by itself. */
+  /** The key expires after this time. */
   readonly ttl?: Duration;
 }
 
 export interface AddOptions extends KeyOptions {
-  /** Without one the key keeps the time that it has; null removes it. */
+  /** By default the key keeps its current TTL. Null removes the TTL. */
   readonly ttl?: Duration | null;
 }
 
 export interface GetOptions {
   /**
-   * `linearizable` (the default) is never old. `local` is what the node that answers has now: it
-   * works without a leader too.
+   * `linearizable` (the default) is never stale. `local` reads the responding node's replica, and
+   * also works without a leader.
    */
   readonly level?: "linearizable" | "local";
 }
 
 export interface ListOptions {
   readonly prefix?: string;
-  /** Only keys behind this one. */
+  /** Start after this key. */
   readonly after?: string;
-  /** Most keys in one answer, 1 to 1,000; the list goes on with the next one by itself. */
+  /** The most keys per request, from 1 to 1,000. Further pages are fetched automatically. */
   readonly pageSize?: number;
 }
 
 export interface WatchOptions {
   readonly prefix?: string;
   /**
-   * The token of the last event that was taken in, or `now` for what changes from now on. Without
-   * it the whole state comes first.
+   * The token of the last event that was processed, or `now` for future changes only. By default
+   * the watch starts with the whole state.
    */
   readonly after?: string;
-  /** Ends the loop, also while it waits. */
+  /** Ends the watch, even while it is waiting for an event. */
   readonly signal?: AbortSignal;
 }
 
-/** A key that was written or removed. */
+/** A key that was written or deleted. */
 export interface Change<Value = unknown> {
   readonly key: string;
-  /** Absent where the key was removed. */
+  /** Absent if the key was deleted. */
   readonly value?: Value;
   readonly version: string;
   readonly ttl?: string;
 }
 
-/** What a watch tells. */
+/** One event of a watch. */
 export interface WatchEvent<Value = unknown> {
   /**
    * From `caught-up` until the next `catching-up`, the state after each event is one that the store
-   * had. `catching-up` also comes when the connection is lost. `reset`: the whole state follows.
+   * really had. `catching-up` is also sent when the connection is lost. After `reset`, the whole
+   * state follows.
    */
   readonly type: "changes" | "catching-up" | "caught-up" | "reset";
   /** Changes to apply together, in this order; empty for the other types. */
   readonly changes: readonly Change<Value>[];
-  /** To go on behind this event later, at any node. */
+  /** Pass this as `after` to resume after this event, at any node. */
   readonly token: string;
 }

@@ -1,13 +1,13 @@
-/** Values on their way: bytes travel as base64 beside JSON. */
+/** Encodes and decodes raw bytes, which the API carries in a `base64` field instead of `value`. */
 import type { Operation } from "./types.ts";
 
-/** The fields of an answer that say what stands at a key. */
-interface Standing {
+/** The fields of a response that hold a key's value. */
+interface ValueFields {
   readonly value?: unknown;
   readonly base64?: unknown;
 }
 
-/** More arguments than this are too many for one call. */
+/** Keeps each `String.fromCharCode` call within the runtime's limit on arguments. */
 const CHUNK = 8_192;
 
 /** Whether it is a Uint8Array or Buffer, even of another realm (a frame, a test runner). */
@@ -15,15 +15,15 @@ export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && Reflect.get(value, Symbol.toStringTag) === "Uint8Array";
 }
 
-/** The operation as nodes read it. */
+/** Converts an operation to the API's format. */
 export function sentOperation(operation: Operation): object {
   if (!("put" in operation) || !isBytes(operation.value)) return operation;
   const { value, ...others } = operation;
   return { ...others, base64: toBase64(value) };
 }
 
-/** The answer with its bytes, where it has some. */
-export function withBytes<Answer extends Standing>(answer: Answer): Omit<Answer, "base64"> {
+/** Replaces a `base64` field with its decoded bytes in `value`. */
+export function withBytes<Answer extends ValueFields>(answer: Answer): Omit<Answer, "base64"> {
   const { base64, ...others } = answer;
   return typeof base64 === "string" ? { ...others, value: fromBase64(base64) } : others;
 }

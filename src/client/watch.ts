@@ -1,8 +1,5 @@
-/**
- * Watches keys at one node after another, as if they were one: each event has a token, and the next
- * node goes on behind the last one that was taken in.
- */
-import { KvnodeError, passes } from "./errors.ts";
+/** `Client.watch`: converts the resumable event stream to typed events. */
+import { isTransient, KvnodeError } from "./errors.ts";
 import { readEvents, type StreamEvent, within } from "./event-stream.ts";
 import { openStream, type Route, unreachable } from "./exchange.ts";
 import { followWatch, type WatchSource } from "./follow-watch.ts";
@@ -11,15 +8,15 @@ import type { Change, WatchEvent, WatchOptions } from "./types.ts";
 import { withBytes } from "./values.ts";
 
 export interface WatchLimits {
-  /** How long it may take until the first node answers. */
+  /** How long to wait for the first node to respond. */
   readonly timeoutMs: number;
-  /** A node that says nothing for so long is gone; each says every 10 s that it is there. */
+  /** A node that is silent for this long counts as lost. Nodes send a keep-alive every 10 s. */
   readonly silenceMs: number;
 }
 
 /**
- * The events, without an end. Throws where a node refuses the call, and where none answers at the
- * beginning; from then on it looks for one as long as it takes.
+ * Yields events indefinitely. Throws if a node refuses the request, or if no node responds at the
+ * start. After that, it retries without a time limit.
  */
 export async function* watchKeys<Value>(
   nodes: Nodes,
@@ -33,7 +30,7 @@ export async function* watchKeys<Value>(
       return eventsAt(nodes.routeTo(node), `/watch?${query}`, { ...limits, signal });
     },
     classify(node, error) {
-      if (!(error instanceof KvnodeError) || !passes(error)) return "fatal";
+      if (!(error instanceof KvnodeError) || !isTransient(error)) return "fatal";
       nodes.refused(node, error);
       return error.code === "tls_failed" ? "tls" : "transient";
     },
@@ -50,7 +47,7 @@ export async function* watchKeys<Value>(
   }
 }
 
-/** The events of one node; throws KvnodeError when it has no more. */
+/** Yields one node's events, and throws KvnodeError when its stream ends. */
 async function* eventsAt(
   route: Route,
   path: string,

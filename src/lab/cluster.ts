@@ -7,7 +7,7 @@ import { type Command, Option } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { addExamples, parseCount } from "../cli/client-options.ts";
 import { NodeClient } from "../cli/node-client.ts";
-import { goOnUnheard } from "../cli/output.ts";
+import { ignoreClosedOutput } from "../cli/output.ts";
 import { readCluster } from "../cli/partitioned/cluster-status.ts";
 import { FOLLOWERS_MAX } from "../config/address.ts";
 import { PARTITIONS_MAX, REPLICAS_MAX, variablesOf } from "../config/table.ts";
@@ -170,7 +170,7 @@ function addSettings(command: Command): void {
 }
 
 async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> {
-  goOnUnheard();
+  ignoreClosedOutput();
   if (flags.autoFailover && !hasController(variablesOf(flags), process.env)) {
     return autoFailoverCluster(flags, parts);
   }

@@ -15,7 +15,7 @@ import {
 import { codeOfSignal } from "../cli/guard/signal-relay.ts";
 import { isDenial, refusal } from "../cli/node-client.ts";
 import { parseNode } from "../cli/node-url.ts";
-import { goOnUnheard, printLine, printNote, printTable } from "../cli/output.ts";
+import { ignoreClosedOutput, printLine, printNote, printTable } from "../cli/output.ts";
 import { refuseUnwritable, saveAs } from "../cli/transfer/save-as.ts";
 import { parseTimeout } from "../config/setting.ts";
 import { commandInjectorOf, type FaultCommands } from "./prove/fault-commands.ts";
@@ -108,7 +108,7 @@ async function prove(options: ProveOptions): Promise<void> {
   }
   if (options.report !== undefined) refuseUnwritable(options.report);
   // Restore the nodes and delete the keys even if the output pipe is closed.
-  goOnUnheard();
+  ignoreClosedOutput();
   const stopped = new AbortController();
   for (const signal of stopSignals()) {
     process.on(signal, () => {

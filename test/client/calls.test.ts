@@ -1,4 +1,4 @@
-/** The client's calls, each at a real group. */
+/** Tests each client method against a real group. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { connect } from "../../src/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
@@ -15,7 +15,7 @@ beforeAll(async () => {
 afterAll(() => group.stop());
 
 describe("a client", () => {
-  test.each(["plain", "a/b", "..", "ключ %2F?#", "a\\b"])("keeps a value at %p", async (key) => {
+  test.each(["plain", "a/b", "..", "ключ %2F?#", "a\\b"])("stores a value at %p", async (key) => {
     const { version, acks } = await kv.put(key, { deep: [1, null, "ü"] });
     expect(acks).toBeGreaterThan(0);
     expect(await kv.get(key)).toEqual({ key, value: { deep: [1, null, "ü"] }, version });
@@ -24,7 +24,7 @@ describe("a client", () => {
     expect(await kv.delete(key)).toMatchObject({ key, existed: false });
   });
 
-  test("keeps bytes", async () => {
+  test("stores raw bytes", async () => {
     const value = Uint8Array.from({ length: 20_000 }, (_, at) => at % 256);
     await kv.put("bytes", value);
     expect((await kv.get("bytes"))?.value).toEqual(value);
@@ -33,7 +33,7 @@ describe("a client", () => {
     expect((await Array.fromAsync(kv.list({ prefix: "bytes" })))[0]?.value).toEqual(value);
   });
 
-  test("writes on conditions, and is told what stands there", async () => {
+  test("checks preconditions, and reports the current value on failure", async () => {
     const { version } = await kv.put("flag", 1, { if: { exists: false } });
     const error = await errorOf(kv.put("flag", 2, { if: { exists: false } }));
     const { code, outcome, details } = error;
@@ -44,7 +44,7 @@ describe("a client", () => {
     expect(await kv.delete("flag", { if: { value: 2 } })).toMatchObject({ existed: true });
   });
 
-  test("adds, and does batches whole or not at all", async () => {
+  test("adds to numbers, and applies batches atomically", async () => {
     expect((await kv.add("sold")).value).toBe(1);
     expect((await kv.add("sold", 4)).value).toBe(5);
     const order = {
@@ -61,16 +61,18 @@ describe("a client", () => {
     expect((await kv.get("sold"))?.value).toBe(4);
   });
 
-  test("lets a key end, unless it is renewed", async () => {
+  test("expires a key unless it is renewed", async () => {
     await kv.put("long", 1, { ttl: "1s" });
     expect((await kv.renew("long", "1h")).ttl).toMatch(/^\d/);
     await kv.put("short", 1, { ttl: "1s" });
-    await waitUntil(async () => (await kv.get("short")) === undefined, { what: "its end" });
+    await waitUntil(async () => (await kv.get("short")) === undefined, {
+      what: "the key to expire",
+    });
     expect((await kv.get("long"))?.ttl).toBeDefined();
     expect((await errorOf(kv.renew("short", "1h"))).code).toBe("not_found");
   });
 
-  test("lists all keys in order, over pages", async () => {
+  test("lists all keys in order, across pages", async () => {
     const keys = Array.from({ length: 25 }, (_, at) => `page/${String(at).padStart(2, "0")}`);
     await kv.batch({ do: keys.map((key) => ({ put: key, value: key })) });
     const read = await Array.fromAsync(kv.list<string>({ prefix: "page/", pageSize: 10 }));
@@ -79,7 +81,7 @@ describe("a client", () => {
     expect(rest.map(({ key }) => key)).toEqual(keys.slice(22));
   });
 
-  test("settles what it is asked for, and a void request stays undone", async () => {
+  test("settles a request, and a void request is never applied", async () => {
     await kv.put("doubt", 1, { idempotencyKey: "one" });
     expect(await kv.settle("one", "doubt", { age: "5s" })).toMatchObject({ outcome: "applied" });
     expect(await kv.settle("two", "doubt", { age: "5s" })).toEqual({ outcome: "void" });
@@ -87,7 +89,7 @@ describe("a client", () => {
     expect(error).toMatchObject({ code: "settled_void", outcome: "refused" });
   });
 
-  test("says in one sentence what is wrong with a call", async () => {
+  test("reports an invalid call in one sentence", async () => {
     const calls = [
       () => kv.put("", 1),
       () => kv.put("k", 1n),

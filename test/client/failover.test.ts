@@ -1,4 +1,4 @@
-/** How the client finds its leader, also when that one is killed and another node is promoted. */
+/** The client finds the leader, also after the leader is killed and another node is promoted. */
 import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { connect } from "../../src/client/connect.ts";
 import { call } from "../support/call.ts";
@@ -7,7 +7,7 @@ import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-// Another node takes over when it can, which takes longer where many tests run at once.
+// A failover takes longer when many tests run at once.
 setDefaultTimeout(60_000);
 
 let running: HttpGroup | HttpCluster;
@@ -24,7 +24,7 @@ describe("a client", () => {
     }
   });
 
-  test("goes on when its leader is killed and another node is promoted", async () => {
+  test("continues after the leader is killed and another node is promoted", async () => {
     const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
     running = group;
     const [next, other] = group.followers;
@@ -34,7 +34,7 @@ describe("a client", () => {
     expect((await watch.next()).value).toMatchObject({ changes: [{ key: "sold", value: 1 }] });
 
     await group.leader.stop();
-    // They wait for a leader.
+    // These writes wait for a new leader.
     const added = Promise.all(Array.from({ length: 10 }, () => kv.add("sold")));
     const promoted = call("POST", `${next!.url}/admin/promote`);
     expect((await promoted).body).toMatchObject({ role: "leader" });
@@ -42,7 +42,7 @@ describe("a client", () => {
     expect(values.toSorted((a, b) => a - b)).toEqual(Array.from({ length: 10 }, (_, at) => at + 2));
     expect((await kv.get("sold"))?.value).toBe(11);
 
-    // The watch goes on at the node that is left to it.
+    // The watch resumes at the remaining node.
     let last: unknown;
     await waitUntil(
       async () => {
@@ -55,7 +55,7 @@ describe("a client", () => {
     await watch.return();
   });
 
-  test("says that no node answers", async () => {
+  test("reports that no node is reachable", async () => {
     const group = await startHttpGroup({ followers: 1, writeQuorum: 0 });
     running = group;
     await group.stop();
@@ -68,7 +68,7 @@ describe("a client", () => {
 });
 
 describe("a client of a partitioned cluster", () => {
-  test("may ask any worker, and goes on when one is killed", async () => {
+  test("works with any worker, and continues after one is killed", async () => {
     const cluster = await startHttpWorkers({ workers: 4 });
     running = cluster;
     const urls = cluster.workers.map(({ url }) => url);
@@ -82,7 +82,7 @@ describe("a client of a partitioned cluster", () => {
     expect((await kv.add("sold")).value).toBe(urls.length + 1);
   });
 
-  test("is told what can't be done there", async () => {
+  test("gets an error for unsupported requests", async () => {
     const cluster = await startHttpWorkers({ workers: 3 });
     running = cluster;
     const kv = connect(cluster.workers[0]!.url);

@@ -1,4 +1,4 @@
-/** Locks at a real group. */
+/** Tests locks against a real group. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { connect } from "../../src/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
@@ -14,7 +14,7 @@ beforeAll(async () => {
 });
 afterAll(() => group.stop());
 
-/** `1.42` as a number that rises with it. */
+/** Converts a version such as `1.42` to a number with the same ordering. */
 function orderOf(version: string): bigint {
   const [epoch = "", sequence = ""] = version.split(".");
   return (BigInt(epoch) << 64n) + BigInt(sequence);
@@ -38,7 +38,7 @@ describe("a lock", () => {
     expect(await kv.get("one")).toBeUndefined();
   });
 
-  test("is not waited for longer than asked", async () => {
+  test("stops waiting at the given limit", async () => {
     const lock = await kv.lock("taken", { value: "me" });
     const { code, details } = await errorOf(kv.lock("taken", { wait: "1ms" }));
     expect({ code, value: details.value }).toEqual({ code: "condition_failed", value: "me" });
@@ -46,10 +46,10 @@ describe("a lock", () => {
     await lock.release();
   });
 
-  test("stays with its holder while that one lives", async () => {
+  test("stays held while its holder is alive", async () => {
     const lock = await kv.lock("kept", { ttl: "1s" });
     const left = async () => Number.parseFloat((await kv.get("kept"))?.ttl ?? "0");
-    // In milliseconds or seconds: only that it rises again is of interest.
+    // The unit may be milliseconds or seconds. It only matters that the TTL rises again.
     let least = await left();
     await waitUntil(
       async () => {
@@ -65,7 +65,7 @@ describe("a lock", () => {
     await lock.release();
   });
 
-  test("tells its holder when it is lost", async () => {
+  test("notifies its holder when it is lost", async () => {
     const lock = await kv.lock("lost", { ttl: "600ms" });
     await kv.delete("lost");
     await waitUntil(() => lock.signal.aborted, { what: "the signal" });

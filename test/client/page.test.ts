@@ -1,6 +1,6 @@
 /**
- * The examples of docs/client.md, each as it stands there: as processes of their own, at a real
- * group, with the client as it is installed.
+ * Runs the examples in docs/client.md unchanged, as separate processes, against a real group and
+ * with the client installed as a package.
  */
 import {
   afterAll,
@@ -26,7 +26,7 @@ const ROOT = resolve(import.meta.dir, "../..");
 const PAGE = readFileSync(join(ROOT, "docs/client.md"), "utf8");
 const LINES_MAX = 15;
 
-// Processes start slowly where many tests run at once, and the types take the compiler.
+// Processes start slowly when many tests run at once, and building the types runs the compiler.
 setDefaultTimeout(60_000);
 
 const newDirectory = temporaryDirectories();
@@ -43,13 +43,16 @@ afterEach(async () => {
 });
 afterAll(() => group.stop());
 
-/** The first block of code under a headline. */
+/** Returns the first code block under a heading. */
 function exampleOf(headline: string): string {
   const [, section = ""] = PAGE.split(`\n## ${headline}\n`);
   return /^```js\n([\s\S]*?)^```/m.exec(section)?.[1] ?? "";
 }
 
-/** A folder in which `import "kvnode"` finds the sources, as an install from git has them. */
+/**
+ * Creates a folder in which `import "kvnode"` resolves to the sources, as after an install from
+ * git.
+ */
 async function installSources(): Promise<string> {
   const folder = newDirectory();
   mkdirSync(join(folder, "node_modules"));
@@ -59,7 +62,7 @@ async function installSources(): Promise<string> {
 
 let built: Promise<string> | undefined;
 
-/** A folder in which it finds what `npm pack` makes. */
+/** Creates a folder in which it resolves to the output of `npm pack`. */
 function installBuilt(): Promise<string> {
   built ??= build();
   return built;
@@ -75,7 +78,7 @@ async function build(): Promise<string> {
   return folder;
 }
 
-/** Each runtime that is here, with its command and how the client is installed for it. */
+/** The installed runtimes, each with its command and its way to install the client. */
 const RUNTIMES = [
   { name: "Bun, from the sources", command: [process.execPath], install: installSources },
   { name: "Node, built", command: ["node"], install: installBuilt },
@@ -102,7 +105,7 @@ describe.each(RUNTIMES)("on $name", ({ command, install }) => {
     folder = await install();
   });
 
-  /** Runs the example; each address in it becomes one of the group. */
+  /** Runs the example with its addresses replaced by those of the group. */
   function start(headline: string, nodes = group.followers.map(({ url }) => url)) {
     const code = exampleOf(headline).replace(/http:\/\/127\.0\.0\.1:500(\d)/g, (_, index) => {
       return nodes[Number(index)] as string;
@@ -124,7 +127,7 @@ describe.each(RUNTIMES)("on $name", ({ command, install }) => {
     return { pid: child.pid, kill: () => child.kill("SIGKILL"), printed: () => printed, ended };
   }
 
-  test("a feature flag is known at once", async () => {
+  test("a feature flag change is seen immediately", async () => {
     const kv = connect(group.leader.url);
     await kv.delete("flag/dark-mode");
     const process = start("A feature flag");
@@ -137,7 +140,7 @@ describe.each(RUNTIMES)("on $name", ({ command, install }) => {
     await says("dark mode: false\n");
   });
 
-  test("a lock lets one process in at a time", async () => {
+  test("a lock admits one process at a time", async () => {
     const kv = connect(group.leader.url);
     await kv.delete("stock");
     const all = Array.from({ length: 4 }, () => start("A lock").ended);
@@ -145,7 +148,7 @@ describe.each(RUNTIMES)("on $name", ({ command, install }) => {
     expect((await kv.get("stock"))?.value).toBe(4);
   });
 
-  test("a leader that is killed has a successor", async () => {
+  test("a new leader is elected after the old one is killed", async () => {
     const both = [start("A leader election"), start("A leader election")];
     const leads = (process: (typeof both)[0]) => process.printed().includes(" leads\n");
     const leader = await waitUntil(() => both.find(leads), { what: "a leader" });
@@ -159,11 +162,11 @@ describe.each(RUNTIMES)("on $name", ({ command, install }) => {
     await connect(group.leader.url).delete("leader");
   });
 
-  test("a session is there", async () => {
+  test("a session can be read back", async () => {
     expect(await start("A session").ended).toEqual({ code: 0, printed: "hello Ada\n" });
   });
 
-  test("a counter counts once, though an answer is lost", async () => {
+  test("a counter is incremented once even if a response is lost", async () => {
     await connect(group.leader.url).delete("visitors");
     const proxy = await startLosingProxy(group.leader.url, (_, before) =>
       before === 0 ? "lose-answer" : undefined,
@@ -178,7 +181,7 @@ describe.each(RUNTIMES)("on $name", ({ command, install }) => {
   });
 });
 
-/** What the types allow, and what they don't. */
+/** A program with valid calls, and with calls that the types must reject. */
 const TYPED = `import { connect, KvnodeError, type WatchEvent } from "kvnode";
 const kv = connect(["a", "b"], { timeout: "2s" });
 export const sum: number = (await kv.add("a")).value;
@@ -190,7 +193,7 @@ export const isOdd = (error: KvnodeError) => error.code === "odd"; // wrong: the
 `;
 
 test.if(FULL_SUITE)(
-  "the built client has types, by which a strict program is told what is wrong",
+  "the built client's types catch mistakes in a strict program",
   async () => {
     const folder = await installBuilt();
     writeFileSync(join(folder, "program.mts"), TYPED);
@@ -238,7 +241,7 @@ describe.if(FULL_SUITE && Bun.which("node") !== null)("a CommonJS program on Nod
     return (await Promise.all([child.stdout.text(), child.stderr.text()])).join("");
   }
 
-  test("requires the client, and recognises the errors of an imported one", async () => {
+  test("requires the client, and recognizes the errors of an imported one", async () => {
     const output = await outputOf(`const imported = await import("kvnode");
       await connect(url).put("required", "yes");
       const error = await imported.connect(url).add("required").catch((error) => error);
@@ -247,7 +250,7 @@ describe.if(FULL_SUITE && Bun.which("node") !== null)("a CommonJS program on Nod
     expect(output).toBe("true true false yes\n");
   });
 
-  test("may have a timeout beyond the longest timer", async () => {
+  test("accepts a timeout beyond the longest timer delay", async () => {
     const output = await outputOf(`for (const timeout of ["1200h", "999999h"]) {
       console.log((await connect(url, { timeout }).add(timeout)).value);
     }`);

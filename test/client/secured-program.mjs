@@ -21,7 +21,7 @@ const said = {};
 const printed = [];
 for (const [name, [nodes, options]] of Object.entries(JSON.parse(process.env.CASES))) {
   try {
-    // What is wrongly tried again outlasts the test.
+    // With this timeout, a wrongly retried call makes the test time out.
     const kv = connect(nodes, { timeout: "1h", ...options });
     printed.push(kv);
     said[name] = await use(kv);

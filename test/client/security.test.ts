@@ -1,4 +1,4 @@
-/** The client at real nodes with TLS and tokens, on each runtime that is installed. */
+/** Tests the client against real nodes with TLS and tokens, on each installed runtime. */
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -25,7 +25,7 @@ beforeAll(async () => {
   const plain = nodes.start({ WRITE_QUORUM: "0" });
   const mutual = nodes.start({ ...env, WRITE_QUORUM: "0", TLS_CLIENT_CA: credentials.tls.TLS_CA });
   const controller = nodes.start({ ...env, ROLE: "controller", DATA_DIR: join(directory, "data") });
-  // Without a failover timeout a follower names its leader and sends nothing on.
+  // Without FAILOVER_TIMEOUT, a follower redirects to its leader instead of forwarding.
   const follower = nodes.start({ ...env, ROLE: "follower" });
   const leader = nodes.start({ ...env, FOLLOWERS: follower.url, WRITE_QUORUM: "1" });
   await nodes.ready(leader, follower, plain);
@@ -43,7 +43,7 @@ beforeAll(async () => {
 });
 afterAll(() => stack.disposeAsync());
 
-/** A server for what no node would show or say. */
+/** Starts a server with a certificate or response that no real node would have. */
 function serve(pair: Bun.TLSOptions | undefined, fetch = (_: Request) => new Response()): string {
   const server = Bun.serve({ hostname: "127.0.0.1", port: 0, ...(pair && { tls: pair }), fetch });
   return stack.use(server).url.origin;
@@ -65,7 +65,7 @@ function cases(): Record<string, [nodes: string, options: object, says: RegExp]>
     "another's key": [
       at.mutual,
       { tls: { ...own, key: credentials.issue().key } },
-      /key of tls.cert/,
+      /key that matches tls.cert/,
     ],
     "old client certificate": [
       at.mutual,
@@ -75,15 +75,15 @@ function cases(): Record<string, [nodes: string, options: object, says: RegExp]>
     "a path": [at.leader, { tls: { ca: "ca.pem" } }, /not its path/],
     "no token": [at.leader, { tls }, /^unauthenticated refused/],
     "wrong token": [at.leader, { tls, token: `${token}x` }, /^unauthenticated refused/],
-    "broken token": [at.leader, { tls, token: `${token}\nx` }, /not one word/],
-    "token in a bad address": [`https://me:${token}@127.0.0.1:x`, good, /no node's address/],
+    "broken token": [at.leader, { tls, token: `${token}\nx` }, /invalid characters/],
+    "token in a bad address": [`https://me:${token}@127.0.0.1:x`, good, /not a valid node address/],
     "read token": [at.leader, { tls, token: credentials.tokens.read }, /^forbidden refused/],
     controller: [at.controller, good, /^not_found .*worker/],
     expired: [expired, good, failed("has expired")],
     misnamed: [misnamed, good, failed("another name")],
-    "unknown authority": [at.leader, { token }, failed("unknown CA")],
-    "http at TLS": [at.leader.replace("https", "http"), {}, failed("write https://")],
-    "https at plain": [at.plain.replace("http", "https"), good, failed("write http://")],
+    "unknown CA": [at.leader, { token }, failed("unknown CA")],
+    "http at TLS": [at.leader.replace("https", "http"), {}, failed("use https://")],
+    "https at plain": [at.plain.replace("http", "https"), good, failed("use http://")],
   };
 }
 
@@ -92,7 +92,7 @@ for (const [name, program, ...flags] of [
   ["Node", "node"],
   ["Deno", "deno", "run", "--allow-all", "--no-config"],
 ] as const) {
-  test.skipIf(Bun.which(program) === null)(`on ${name} it gets in, or says why not`, async () => {
+  test.skipIf(Bun.which(program) === null)(`on ${name} it connects, or says why not`, async () => {
     const all = cases();
     await using child = Bun.spawn(
       [program, ...flags, join(import.meta.dir, "secured-program.mjs")],
@@ -114,7 +114,7 @@ for (const [name, program, ...flags] of [
   });
 }
 
-test("a token for https follows neither a named leader nor a redirect to plain HTTP", async () => {
+test("an HTTPS token is not sent to a plain HTTP leader or redirect", async () => {
   const heard: unknown[] = [];
   const leader = serve(undefined, ({ headers }) => {
     heard.push(headers.get("authorization"));

@@ -1,4 +1,7 @@
-/** What JSON would lose is refused before it is sent, and long durations don't overflow timers. */
+/**
+ * Values that JSON would lose are rejected before sending, and long durations don't overflow
+ * timers.
+ */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { runInNewContext } from "node:vm";
 import { connect } from "../../src/client/connect.ts";
@@ -81,14 +84,14 @@ test.each(LOST)("$name is refused at any depth and in any call", async ({ value 
   expect(await kv.get("k")).toBeUndefined();
 });
 
-test("the refusal says where the value is", async () => {
+test("the error gives the path to the value", async () => {
   const value = { name: {}, items: [{}, { price: Number.NaN }] };
   expect((await errorOf(kv.put("k", value))).message).toStartWith("value.items[1].price is NaN");
   const { message } = await errorOf(kv.batch({ do: [{ get: "k" }, { put: "k", value }] }));
   expect(message).toStartWith("do[1].value.items[1].price is NaN");
 });
 
-test("a ttl of NaN is not taken for none, and a header is not sent broken", async () => {
+test("a ttl of NaN and an invalid header value are rejected", async () => {
   const calls = [
     kv.put("k", 1, { ttl: Number.NaN as never }),
     kv.put("k", 1, { idempotencyKey: "заказ-7" }),

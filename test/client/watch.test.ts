@@ -1,4 +1,4 @@
-/** `watch` at real groups. */
+/** Tests `watch` against real groups. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { connect, type WatchEvent } from "../../src/client/connect.ts";
 import { Nodes } from "../../src/client/nodes.ts";
@@ -22,7 +22,7 @@ async function nextOf(watch: AsyncGenerator<WatchEvent, void>): Promise<WatchEve
   return value as WatchEvent;
 }
 
-/** A follower may have told all that it knows before it hears of the last write. */
+/** A follower may report `caught-up` before it has received the last write. */
 async function nextChangesOf(watch: AsyncGenerator<WatchEvent, void>) {
   for (;;) {
     const { changes } = await nextOf(watch);
@@ -31,7 +31,7 @@ async function nextChangesOf(watch: AsyncGenerator<WatchEvent, void>) {
 }
 
 describe("watch", () => {
-  test("tells what stands, then each change: values, bytes, removals and batches", async () => {
+  test("yields the current state, then values, bytes, deletes and batches", async () => {
     await kv.put("a/1", null);
     const watch = kv.watch({ prefix: "a/" });
     expect((await nextOf(watch)).changes).toMatchObject([{ key: "a/1", value: null }]);
@@ -52,7 +52,7 @@ describe("watch", () => {
     await watch.return();
   });
 
-  test("goes on behind a token at another node, and nothing comes twice", async () => {
+  test("resumes from a token at another node, without duplicates", async () => {
     await kv.put("b", 1);
     const first = kv.watch({ prefix: "b" });
     await nextOf(first);
@@ -65,7 +65,7 @@ describe("watch", () => {
     await second.return();
   });
 
-  test("begins with the next change after `now`", async () => {
+  test("starts with the next change after `now`", async () => {
     await kv.put("c", 1);
     const watch = kv.watch({ prefix: "c", after: "now" });
     expect(await nextOf(watch)).toMatchObject({ type: "caught-up" });
@@ -74,7 +74,7 @@ describe("watch", () => {
     await watch.return();
   });
 
-  test("reads a large state whole", async () => {
+  test("reads a large state completely", async () => {
     const value = "ß".repeat(30_000);
     for (let at = 0; at < 20; at++) await kv.put(`large/${at}`, value);
     const keys = new Set<string>();
@@ -88,7 +88,7 @@ describe("watch", () => {
     expect(keys.size).toBe(20);
   });
 
-  test("ends by a signal while it waits", async () => {
+  test("ends on an abort signal while it is waiting", async () => {
     const end = new AbortController();
     const told: string[] = [];
     for await (const { type } of kv.watch({ prefix: "none", signal: end.signal })) {
@@ -98,7 +98,7 @@ describe("watch", () => {
     expect(told).toEqual(["caught-up"]);
   });
 
-  test("leaves a node that has fallen silent", async () => {
+  test("switches away from a silent node", async () => {
     await kv.put("d", 1);
     const left = Promise.withResolvers<void>();
     const start = (stream: ReadableStreamDefaultController) => stream.enqueue(": kvnode\n\n");
@@ -119,7 +119,7 @@ describe("watch", () => {
     await silent.stop(true);
   });
 
-  test("reports catching-up when its node is lost and no other answers", async () => {
+  test("reports catching-up when its node is lost and no other responds", async () => {
     const own = await startHttpGroup({ followers: 0, writeQuorum: 0 });
     const watch = connect(own.leader.url).watch();
     const { token } = await nextOf(watch);
@@ -128,13 +128,13 @@ describe("watch", () => {
     await watch.return();
   });
 
-  test("refuses what is no token", async () => {
+  test("rejects an invalid token", async () => {
     const error = await errorOf(kv.watch({ after: "yesterday" }).next());
     expect(error.code).toBe("invalid_request");
   });
 });
 
-describe("watch at a partitioned cluster", () => {
+describe("watch in a partitioned cluster", () => {
   let cluster: HttpCluster;
 
   beforeAll(async () => {
@@ -142,7 +142,7 @@ describe("watch at a partitioned cluster", () => {
   });
   afterAll(() => cluster.stop());
 
-  test("goes on at another worker when its own ends", async () => {
+  test("resumes at another worker when its own stops", async () => {
     const [first, second] = cluster.workers;
     const store = connect(second!.url);
     const keys = Array.from({ length: 20 }, (_, index) => `k${index}`);

@@ -145,7 +145,7 @@ describe("a controller and four workers as containers", () => {
     async () => {
       const { code, stdout, stderr } = await runKvnode(["check", "--node", CONTROLLER]);
       expect({ code, stderr, stdout }).toMatchObject({ code: 0, stderr: "" });
-      expect(stdout).toContain("All 64 partitions are equal in all 192 copies: 101 keys.");
+      expect(stdout).toContain("All 64 partitions are equal in all 192 replicas: 101 keys.");
       // The controller's name inside the network is no address out here; its port leads there.
       const shown = await runKvnode(["status", "--node", urlOf("worker1")]);
       expect(shown.stdout).toContain("64 partitions: 64 ok");

@@ -185,7 +185,7 @@ export class Arena {
   checkLogs(): void {
     for (const [name, node] of this.#nodes) {
       const text = node.stdout() + node.stderr();
-      const fault = /^.*(http\.failed|a fault in kvnode|unexpected fault).*$/m.exec(text)?.[0];
+      const fault = /^.*(http\.failed|kvnode: internal error).*$/m.exec(text)?.[0];
       if (fault !== undefined) throw new Finding(`${name} logged: ${fault.slice(0, 2_000)}`);
     }
   }

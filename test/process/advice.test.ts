@@ -62,7 +62,7 @@ test("at quorum 0 without the leader, the advice is true and works", async () =>
     what: "a refusal that names the missing node",
   });
   const notes = await notesOf(follower);
-  expect(notes).toContain(`a safe takeover needs more nodes: start ${leader.url}.`);
+  expect(notes).toContain(`a safe election needs more nodes: start ${leader.url}.`);
   expect(await follow(notes)).toMatchObject({ code: 0 });
 });
 

@@ -82,7 +82,7 @@ describe("a backup", () => {
     const whole = await Bun.file(file).text();
     const to = await newGroup();
     const cases = [
-      [whole.slice(0, -20), "is cut short"],
+      [whole.slice(0, -20), "is truncated"],
       [whole.replace('"x"', '"y"'), "was changed or damaged"],
       [whole.replace('"format":1', '"format":2'), "was made by a newer kvnode"],
       ["key,value\na,1\n", "is not a kvnode backup"],

@@ -63,12 +63,12 @@ describe("the command line", () => {
     [["cluster", "--nodes", "3"], "(see kvnode cluster --help)"],
     [["get", "a", "--level", "some"], "Allowed choices are local, linearizable"],
     [["get", ""], "The key is empty."],
-    [["get", "a", "--node", "ftp://a:1"], "Allowed is a node's URL"],
-    [["get", "-a"], "a key or value that begins with - comes behind --"],
-    [["put", "a", "two", "words"], "what has blanks in it stands in quotes"],
-    [["serve", "--followers", "a:1,", "b:1"], "what has blanks in it stands in quotes"],
-    [["WRITE_QUORUM=1"], "WRITE_QUORUM=1 stands before kvnode"],
-    [["get", "a", "\u2014node", "b:1"], "begins with a long dash: write --node"],
+    [["get", "a", "--node", "ftp://a:1"], "Expected a node's URL"],
+    [["get", "-a"], "put -- before a key or value that starts with -"],
+    [["put", "a", "two", "words"], "quote arguments that contain spaces"],
+    [["serve", "--followers", "a:1,", "b:1"], "quote arguments that contain spaces"],
+    [["WRITE_QUORUM=1"], "put WRITE_QUORUM=1 before kvnode"],
+    [["get", "a", "\u2014node", "b:1"], "starts with a typographic dash: use --node"],
     [["get", "a", "--timeout", "soon"], "Expected a duration"],
     [["put", "a", "{broken"], "The value is not JSON"],
     [["list", "--limit", "0"], "Expected a whole number from 1 to 1000"],
@@ -96,7 +96,7 @@ describe("the command line", () => {
       "get",
     ]);
     expect(exitCode).toBe(2);
-    expect(stderr.toString()).toContain('The argument "caf\ufffd" is not UTF-8 text');
+    expect(stderr.toString()).toContain('The argument "caf\ufffd" is not valid UTF-8');
     // What npm's launcher makes of the same bytes.
     const env = { KVNODE_CALLED: "npx kvnode" };
     expect(await runKvnode(["get", "caf\ufffd"], { env })).toMatchObject({ code: 2 });
@@ -107,7 +107,7 @@ describe("the command line", () => {
     await waitUntilReady(node);
     const put = await runKvnode(["put", "k", "1", "--node", `${node.url}/kv`]);
     expect(put).toMatchObject({ code: 2, stdout: "" });
-    expect(put.stderr).toContain('leave out "/kv"');
+    expect(put.stderr).toContain('remove "/kv"');
     node.kill("SIGTERM");
     await node.finished;
   });
@@ -131,7 +131,7 @@ describe("the command line", () => {
       const { code, stdout, stderr } = await runKvnode(args);
       expect({ code, stdout }).toEqual({ code: 3, stdout: "" });
       expect(stderr).toMatch(REFUSED);
-      expect(stderr).toContain(`No node answers at ${node}`);
+      expect(stderr).toContain(`Can't connect to ${node}`);
     },
   );
 
@@ -162,7 +162,7 @@ describe("the command line", () => {
     const { code, stderr } = await runKvnode(["get", "a", "--node", server.url.href]);
     await server.stop(true);
     expect(code).toBe(3);
-    expect(stderr).toContain("answers, but not as a kvnode does (HTTP 200)");
+    expect(stderr).toContain("is not a kvnode (HTTP 200)");
   });
 
   test("never advises to replace a leader that only can't be asked from here", async () => {
@@ -172,8 +172,8 @@ describe("the command line", () => {
     const { code, stdout, stderr } = await runKvnode(["status", "--node", follower.url]);
     await follower.stop();
     expect(code).toBe(0);
-    expect(stdout).toContain(`follows ${leader}`);
-    expect(stderr).toContain("a host unknown here");
+    expect(stdout).toContain(`following ${leader}`);
+    expect(stderr).toContain("does not resolve here");
     expect(stderr).not.toContain("promote");
   });
 
@@ -201,7 +201,7 @@ describe("the command line", () => {
     const { code, stderr } = await runKvnode(["get", "a", "--node", node, "--timeout", "200ms"]);
     server.stop(true);
     expect(code).toBe(3);
-    expect(stderr).toContain("did not answer within 200 ms");
+    expect(stderr).toContain("did not respond within 200 ms");
   });
 });
 
@@ -362,7 +362,7 @@ describe("the commands with a group of three", () => {
     expect(put.stderr).toMatch(REFUSED);
     const table = await run(["status"]);
     expect(table.code).toBe(0);
-    expect(table.stdout).toMatch(/follower1 .*no answer/);
+    expect(table.stdout).toMatch(/follower1 .*unreachable/);
     const check = await run(["check", "--wait", "0s"]);
     expect(check.code).toBe(3);
     expect(check.stderr).toContain("follower1");

@@ -70,7 +70,7 @@ describe.skipIf(notLinux)("no process of a command outlives its lock", () => {
     expect(family.running()).toEqual([]);
     expect(await kvnode.finished).toMatchObject({
       code: 1,
-      stderr: "kvnode: Ending the processes that the command left in the background.\n",
+      stderr: "kvnode: Terminating the processes that the command left in the background.\n",
     });
   });
 });

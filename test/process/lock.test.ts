@@ -107,8 +107,8 @@ describe("kvnode lock", () => {
     expect(await runKvnode(["delete", "lost"], command)).toMatchObject({ code: 0 });
     const { code, stderr } = await holder.finished;
     expect(code).toBe(4);
-    const reason = "its key was removed, or has run out";
-    expect(stderr).toBe(`kvnode: The lock lost is lost (${reason}), so the command is ended.
+    const reason = "its key was deleted or has expired";
+    expect(stderr).toBe(`kvnode: The lock lost was lost (${reason}); terminating the command.
 `);
     await waitUntil(() => existsSync(join(cwd, "told")), { what: "the inner command to end" });
   });
@@ -121,7 +121,7 @@ describe("kvnode lock", () => {
     writeFileSync(join(cwd, "go"), "");
     const { code, stderr } = await holder.finished;
     expect(code).toBe(4);
-    expect(stderr).toContain("The lock late was lost before the command ended");
+    expect(stderr).toContain("The lock late was lost before the command exited");
   });
 
   test("passes signals on to the command, and waits for its end", async () => {
@@ -153,7 +153,7 @@ describe("kvnode lock", () => {
   test.each([
     [["a"], "missing required argument 'command'"],
     [["", "--", "true"], "The key is empty."],
-    [["a", "ls", "-l"], "the command stands behind --"],
+    [["a", "ls", "-l"], "put -- before the command"],
     [["a", "--ttl", "10ms", "--", "true"], "Expected a duration from 1s"],
     [["a", "--wait", "soon", "--", "true"], "Expected a duration"],
   ])("refuses %j with one sentence and exit code 2", async (args, sentence) => {
@@ -197,7 +197,7 @@ test("kvnode lock does not run the command where no node answers", async () => {
     "x",
   ]);
   expect({ code, stdout }).toEqual({ code: 3, stdout: "" });
-  expect(stderr).toContain(`No node answers at ${node}`);
+  expect(stderr).toContain(`Can't connect to ${node}`);
 });
 
 test("kvnode lock ends the command when no node can renew the lock in time", async () => {
@@ -212,7 +212,7 @@ test("kvnode lock ends the command when no node can renew the lock in time", asy
   node.kill("SIGKILL");
   const { code, stderr } = await holder.finished;
   expect(code).toBe(4);
-  expect(stderr).toContain("The lock a is lost (no node has renewed it in time)");
+  expect(stderr).toContain("The lock a was lost (it could not be renewed in time)");
 });
 
 test("kvnode lock outlives the leader that it was taken from", async () => {

@@ -123,7 +123,7 @@ describe("the commands with a partitioned cluster of four", () => {
     for (const url of [cluster.controller, cluster.worker(3)]) {
       const { code, stdout } = await runKvnode(["status", "--node", url]);
       expect(code).toBe(0);
-      expect(stdout).toContain("16 partitions of 3 copies, 2 behind an acknowledged write");
+      expect(stdout).toContain("16 partitions with 3 replicas each, writes need 2");
       expect(stdout).toContain("16 partitions: 16 ok");
       expect(stdout.match(/^worker\d .* up$/gm)).toHaveLength(4);
     }
@@ -137,14 +137,14 @@ describe("the commands with a partitioned cluster of four", () => {
       const { code, stderr } = await runKvnode([...args, "--node", cluster.controller]);
       expect({ code, stderr }).toEqual({
         code: 2,
-        stderr: expect.stringMatching(/is a controller and keeps no keys: name .* --node http:/),
+        stderr: expect.stringMatching(/is a controller and stores no keys: use .* --node http:/),
       });
     },
   );
 
   test("check says that all copies are equal", async () => {
     const { code, stdout } = await runKvnode(["check", "--node", cluster.worker(1)]);
-    const sentence = "All 16 partitions are equal in all 48 copies: 19 keys.";
+    const sentence = "All 16 partitions are equal in all 48 replicas: 19 keys.";
     expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(sentence) });
   });
 
@@ -156,7 +156,7 @@ describe("the commands with a partitioned cluster of four", () => {
       const shown = await runKvnode(["status", "--node", cluster.controller]);
       expect(shown.stdout).toMatch(/^worker4 +\S+ +0 +0 .* draining$/m);
       const checked = await runKvnode(["check", "--node", cluster.controller]);
-      expect(checked).toMatchObject({ code: 0, stdout: expect.stringContaining("48 copies") });
+      expect(checked).toMatchObject({ code: 0, stdout: expect.stringContaining("48 replicas") });
 
       const undone = await runKvnode(["drain", "worker4", "--undo", "--node", cluster.worker(2)]);
       expect(undone).toMatchObject({ code: 0 });
@@ -193,7 +193,7 @@ describe("the commands with a partitioned cluster of four", () => {
       const put = await runKvnode(["put", "after", "1", "--node", cluster.worker(1)]);
       expect(put.code).toBe(0);
       const { code, stdout } = await runKvnode(["check", "--node", cluster.controller]);
-      const sentence = "All 16 partitions are equal in all 48 copies: 20 keys.";
+      const sentence = "All 16 partitions are equal in all 48 replicas: 20 keys.";
       expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(sentence) });
       expect(stdout).toMatch(/^worker2 +\S+ +0 +0 .* down$/m);
       expect(cluster.process.stderr()).toContain("NODE_ID=worker2");
@@ -203,10 +203,10 @@ describe("the commands with a partitioned cluster of four", () => {
 
   test("a drain that has nowhere to go says so, and goes on without who waits for it", async () => {
     const waiting = startKvnode(["drain", "worker3", "--node", cluster.worker(4)]);
-    await waitUntil(() => waiting.stderr().includes("it waits for another worker"), {
+    await waitUntil(() => waiting.stderr().includes("the drain needs another worker"), {
       what: "the reason",
     });
-    expect(waiting.stderr()).toContain("each key is kept in 3 copies and 2 of the others can");
+    expect(waiting.stderr()).toContain("each partition has 3 replicas and only 2 of the other");
     waiting.kill("SIGINT");
     expect((await waiting.finished).code).not.toBe(0);
     const stateOf = async () =>

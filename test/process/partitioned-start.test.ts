@@ -121,7 +121,7 @@ describe("a running cluster", () => {
     expect(advice).toContain("Keep the data on w2");
     expect(advice).not.toMatch(/empty|delete|remove/);
     const status = await runKvnode(["status", "--node", blank.url]);
-    expect(status.stdout).toContain(`w2 is refused: ${advice}`);
+    expect(status.stdout).toContain(`w2 was rejected: ${advice}`);
     const local = () => call("GET", `${back.url}/kv/a?level=local`);
     await waitUntil(async () => (await local()).body.value === 1, { what: "the data to be there" });
     for (const node of [first, back, blank]) {

@@ -26,7 +26,7 @@ describe("kvnode promote", () => {
     const { epoch } = (await status.json()) as { epoch: number };
     expect(await promote(url)).toEqual({
       code: 0,
-      stdout: `leader (${url}) leads in epoch ${epoch}.\n`,
+      stdout: `leader (${url}) is the leader in epoch ${epoch}.\n`,
       stderr: "",
     });
     const { stdout } = await promote(url, "--json");
@@ -77,7 +77,10 @@ describe("kvnode promote", () => {
     });
     const { code, stdout } = await promote(`127.0.0.1:${listener.port}`);
     listener.stop(true);
-    expect({ code, stdout }).toEqual({ code: 0, stdout: "n (http://n:1) leads in epoch 2.\n" });
+    expect({ code, stdout }).toEqual({
+      code: 0,
+      stdout: "n (http://n:1) is the leader in epoch 2.\n",
+    });
     // Once more: does it take writes?
     expect(asked).toBe(4);
   });
@@ -87,13 +90,13 @@ describe("kvnode promote", () => {
     const { code, stderr } = await promote(`127.0.0.1:${listener.port}`, "--timeout", "300ms");
     listener.stop(true);
     expect(code).toBe(4);
-    expect(stderr).toContain("it may go on trying: see kvnode status");
+    expect(stderr).toContain("may still be trying: see kvnode status");
   });
 
   test("says in one sentence that no node answers", async () => {
     const { code, stderr } = await promote(`http://127.0.0.1:${freePort()}`);
     expect(code).toBe(3);
-    expect(stderr).toMatch(/^kvnode: No node answers at [^\n]+\n$/);
+    expect(stderr).toMatch(/^kvnode: Can't connect to [^\n]+\n$/);
   });
 });
 

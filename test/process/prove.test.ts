@@ -140,6 +140,6 @@ describe("kvnode prove", () => {
   test("ends with 3 where no node answers", async () => {
     const node = `http://127.0.0.1:${freePort()}`;
     const { code, stderr } = await runKvnode(["prove", "--node", node]);
-    expect({ code, stderr }).toEqual({ code: 3, stderr: expect.stringContaining("No node") });
+    expect({ code, stderr }).toEqual({ code: 3, stderr: expect.stringContaining("connect to") });
   });
 });

@@ -51,9 +51,9 @@ test.each([
 
 test.each([
   ["nothing", () => "", "is empty"],
-  ["a truncated backup", () => plain.slice(0, -1), "is cut short"],
-  ["gzip without its last byte", () => gzipSync(plain).subarray(0, -1), "is cut short"],
-  ["zstd without its end", () => unfinishedZstd(plain), "is cut short"],
+  ["a truncated backup", () => plain.slice(0, -1), "is truncated"],
+  ["gzip without its last byte", () => gzipSync(plain).subarray(0, -1), "is truncated"],
+  ["zstd without its end", () => unfinishedZstd(plain), "is truncated"],
   ["a wrong number of entries", () => plain.replace('"entries":3', '"entries":1'), "damaged"],
   ["a wrong number of resets", () => plain.replace('"resets":0', '"resets":1'), "damaged"],
 ])("a stream with %s writes nothing", async (_, stdin, reason) => {

@@ -56,17 +56,17 @@ describe("a leader that was killed", () => {
     expect(lost.code).toBe(0);
     // All six as any of them knows them, the lost one too.
     expect(lost.stdout.match(/http:\/\/127/g)).toHaveLength(6);
-    expect(lost.stdout).toContain("no answer");
+    expect(lost.stdout).toContain("unreachable");
     expect(lost.stderr).toContain("kvnode promote --node");
     const { reason } = (await call("GET", `${second.url}/ready`)).body;
-    expect(lost.stderr).toContain(`not ready: ${reason} (says follower1, `);
+    expect(lost.stderr).toContain(`not ready: ${reason} (reported by follower1, `);
     const unheard = await on(second, "put", "before", "1");
     expect(unheard.code).toBe(3);
-    expect(unheard.stderr).toContain(`The leader at ${group.leader.url} does not answer: start it`);
+    expect(unheard.stderr).toContain(`The leader at ${group.leader.url} is not responding: start`);
 
     const promoted = await on(first, "promote");
     expect(promoted.stderr).toBe("");
-    expect(promoted.stdout).toMatch(/^follower1 \(http:\S+\) leads in epoch (\d+)\.\n$/);
+    expect(promoted.stdout).toMatch(/^follower1 \(http:\S+\) is the leader in epoch (\d+)\.\n$/);
     const epoch = Number(/epoch (\d+)/.exec(promoted.stdout)?.[1]);
     expect(epoch).toBeGreaterThan(1);
     expect(promoted.stdout).toContain(first.url);

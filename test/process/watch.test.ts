@@ -126,7 +126,7 @@ describe("kvnode watch", () => {
       ]),
     );
     await end(watching);
-    expect(watching.stderr()).toContain("The command has ended with 1 for put e/2.\n");
+    expect(watching.stderr()).toContain("The command exited with code 1 for put e/2.\n");
   });
 
   test("--exec does not run before the initial state is complete", async () => {
@@ -189,7 +189,7 @@ test("kvnode watch shows a partitioned cluster, and goes on when its worker ends
   });
   const refused = await runKvnode(["watch", "--node", String(port)]);
   expect(refused).toMatchObject({ code: 2, stdout: "" });
-  expect(refused.stderr).toContain("is a controller and keeps no keys: name one of its workers");
+  expect(refused.stderr).toContain("is a controller and stores no keys: use one of its workers");
 
   const url = (worker: number) => `http://127.0.0.1:${port + worker}`;
   const watching = startKvnode(["watch", "--node", url(1)]);
@@ -211,6 +211,6 @@ test("kvnode watch says that no node answers", async () => {
   const { code, stderr } = await runKvnode(["watch", "--node", node]);
   expect(code).toBe(3);
   expect(stderr).toBe(
-    `kvnode: No node answers at ${node}: start it, or name another by --node URL.\n`,
+    `kvnode: Can't connect to ${node}: start the node, or use --node URL to select another.\n`,
   );
 });

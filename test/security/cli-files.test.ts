@@ -67,6 +67,6 @@ test.concurrent("a renewal keeps the CA and the hosts", async () => {
   }
   expect(await run("certificates --client ca")).toMatchObject({ code: 2 });
   fs.rmSync(path("certs/ca.key"));
-  expect((await run("certificates")).stderr).toContain("ca.key of this authority is missing");
+  expect((await run("certificates")).stderr).toContain("ca.key is missing");
   expect(read("certs/ca.pem")).toBe(ca);
 });

@@ -83,7 +83,7 @@ for (const { needs, withPrefix, commands } of COMMAND_RULES) {
     ]);
     expect(enough).toBe("done");
     expect(less).toMatch(
-      needs === "read" ? /^1 .*wants a token: set KVNODE_TOKEN/ : /^1 .*the role/,
+      needs === "read" ? /^1 .*requires a token: set KVNODE_TOKEN/ : /^1 .*the role/,
     );
     expect(prefixed ?? enough).toMatch(withPrefix ? /^done$/ : /^1 .*limited to keys/);
   });
@@ -110,5 +110,5 @@ test("a watch and a lock end when their token is revoked", async () => {
   await waitUntil(() => watch.stdout().includes("app/held"), { what: "the lock to be taken" });
   credentials.admit(HOLDER_NAMES.filter((name) => name !== "app"));
   expect(await watch.finished).toMatchObject({ code: 1, stderr: expect.stringMatching(/revoked/) });
-  expect((await lock.finished).stderr).toContain("no longer take KVNODE_TOKEN");
+  expect((await lock.finished).stderr).toContain("no longer accept KVNODE_TOKEN");
 });

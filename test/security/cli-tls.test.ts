@@ -60,12 +60,12 @@ test.each([
     3,
     { KVNODE_CERT: theirs.tls.TLS_CERT, KVNODE_CERT_KEY: theirs.tls.TLS_KEY },
   ],
-  ["write https://", 3, { KVNODE_URL: mutual.url.replace("https", "http") }],
-  ["write http://", 3, { KVNODE_URL: plain.url.replace("http", "https") }],
-  ["unknown at this node", 1, { KVNODE_TOKEN: `${token}x` }],
-  ["one token and nothing else", 2, { KVNODE_TOKEN: `${token}\nx` }],
+  ["use https://", 3, { KVNODE_URL: mutual.url.replace("https", "http") }],
+  ["use http://", 3, { KVNODE_URL: plain.url.replace("http", "https") }],
+  ["unknown to this node", 1, { KVNODE_TOKEN: `${token}x` }],
+  ["exactly one token", 2, { KVNODE_TOKEN: `${token}\nx` }],
   ["not its contents", 2, { KVNODE_TOKEN: "", KVNODE_TOKEN_FILE: token }],
-  ["the private key of KVNODE_CERT", 2, { KVNODE_CERT_KEY: theirs.tls.TLS_KEY }],
+  ["the private key for KVNODE_CERT", 2, { KVNODE_CERT_KEY: theirs.tls.TLS_KEY }],
 ])("a write fails with: %s", async (words, code, env) => {
   const end = await run("put a 1", env);
   expect(end.stderr).not.toContain(token);
@@ -82,7 +82,7 @@ test("--wait does not keep retrying an expired certificate", async () => {
 test("a token for https does not follow a leader's address to plain HTTP", async () => {
   const fetch = () => Response.json({ error: "not_leader", leader: plain.url }, { status: 403 });
   using proxy = Bun.serve({ hostname: "127.0.0.1", port: 0, tls: ours.issue(), fetch });
-  expect((await run(`put moved 1 --node ${proxy.url}`)).stderr).toContain("was given for https");
+  expect((await run(`put moved 1 --node ${proxy.url}`)).stderr).toContain("is meant for HTTPS");
   expect((await nodes.ask(plain, "GET /kv/moved")).status).toBe(404);
 });
 

@@ -1,4 +1,4 @@
-/** What a command shows to nodes, and whom it trusts: from its flags and its environment. */
+/** Reads a command's token, client certificate and trusted CA from its flags and environment. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
@@ -7,68 +7,70 @@ import { trimAll, withoutQuotes } from "../../config/clean-value.ts";
 import { parseFile } from "../../config/secret.ts";
 import { type Environment, NotAllowed } from "../../config/setting.ts";
 
-/** Paths. */
+/** The values are file paths. */
 export interface TlsFlags {
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
 }
 
-/** A text, and the flag or variable that it came by. */
+/** A value, and the name of the flag or variable that it came from. */
 export interface Given {
   readonly label: string;
   readonly text: string;
 }
 
-/** Adds --ca, --cert and --key. A token has no flag: the list of processes would show it. */
+/** Adds --ca, --cert and --key. The token has no flag because the process list would show it. */
 export function addTlsOptions(command: Command): Command {
   return command
-    .option("--ca <file>", "the authority of the nodes' certificates (env: KVNODE_CA, else TLS_CA)")
-    .option("--cert <file>", "a client certificate, where nodes want one (env: KVNODE_CERT)")
-    .option("--key <file>", "the private key of --cert (env: KVNODE_CERT_KEY)");
+    .option(
+      "--ca <file>",
+      "CA certificate that signed the nodes' certificates (env: KVNODE_CA, then TLS_CA)",
+    )
+    .option("--cert <file>", "client certificate, if the nodes require one (env: KVNODE_CERT)")
+    .option("--key <file>", "private key for --cert (env: KVNODE_CERT_KEY)");
 }
 
-/** The first that is not empty: scripts hand on what nobody has set. */
+/** Returns the first non-empty value. Scripts often pass unset variables on as empty strings. */
 export function firstGiven(texts: Environment): Given | undefined {
   const [label = "", text] = Object.entries(texts).find(([, each]) => each?.trim()) ?? [];
   return text === undefined ? undefined : { label, text };
 }
 
-/** Undefined where none is set. */
+/** Returns undefined if no token is set. */
 export function readToken({ KVNODE_TOKEN, KVNODE_TOKEN_FILE }: Environment): string | undefined {
   const [direct, file] = [firstGiven({ KVNODE_TOKEN }), firstGiven({ KVNODE_TOKEN_FILE })];
-  if (direct && file) throw wrong(direct, "and KVNODE_TOKEN_FILE mean the same: give one");
+  if (direct && file) throw wrong(direct, "and KVNODE_TOKEN_FILE are both set: use only one");
   const given = direct ?? file;
   if (given === undefined) return undefined;
   const token = withoutQuotes(trimAll(file ? contentOf(file) : given.text));
   if (/^[!-~]+$/.test(token)) return token;
-  throw wrong(given, "must hold one token and nothing else, as kvnode token create prints it");
+  throw wrong(given, "must contain exactly one token, as printed by kvnode token create");
 }
 
-/** Texts in PEM, as far as files are named. */
+/** Reads the PEM files that are configured. */
 export function readTls(flags: TlsFlags, env: Environment): BunFetchRequestInitTLS {
   const { KVNODE_CA, TLS_CA, KVNODE_CERT, KVNODE_CERT_KEY } = env;
   const ca = firstGiven({ "--ca": flags.ca, KVNODE_CA, TLS_CA });
   const cert = firstGiven({ "--cert": flags.cert, KVNODE_CERT });
   const key = firstGiven({ "--key": flags.key, KVNODE_CERT_KEY });
-  if (key?.label === "--key" && !cert) throw wrong(key, "needs its certificate: add --cert FILE");
+  if (key?.label === "--key" && !cert) throw wrong(key, "needs a certificate: add --cert FILE");
   return { ...(ca && { ca: certificateIn(ca) }), ...(cert && readPair(cert, key)) };
 }
 
-/** A certificate and its key, in PEM. */
+/** Reads a certificate and its private key, both in PEM format. */
 export function readPair(cert: Given, key: Given | undefined): { cert: string; key: string } {
-  if (key === undefined)
-    throw wrong(cert, "needs its private key: name it by --key or KVNODE_CERT_KEY");
+  if (key === undefined) throw wrong(cert, "needs a private key: set --key or KVNODE_CERT_KEY");
   const pair = { cert: certificateIn(cert), key: contentOf(key) };
   if (isPair(pair)) return pair;
   throw wrong(
     key,
-    `must name the private key of ${cert.label} (of its first certificate, if it holds a chain), ` +
-      "in PEM and without a passphrase",
+    `must be the private key for ${cert.label} (for its first certificate, if it is a ` +
+      "chain), in PEM format and without a passphrase",
   );
 }
 
-/** Whether both can be read, and belong together. */
+/** Whether the certificate and the key are valid and match. */
 export function isPair({ cert, key }: { readonly cert: string; readonly key: string }): boolean {
   try {
     return new X509Certificate(cert).checkPrivateKey(createPrivateKey(key));
@@ -77,12 +79,12 @@ export function isPair({ cert, key }: { readonly cert: string; readonly key: str
   }
 }
 
-/** An absolute path, read as a node reads those of its settings. */
+/** Resolves a path by the same rules as the paths in a node's settings. */
 export function pathOf(given: Given): string {
   try {
     return parseFile(trimAll(given.text), process.env);
   } catch (error) {
-    throw error instanceof NotAllowed ? wrong(given, `is not allowed: ${error.message}`) : error;
+    throw error instanceof NotAllowed ? wrong(given, `is invalid: ${error.message}`) : error;
   }
 }
 
@@ -92,7 +94,7 @@ function certificateIn(file: Given): string {
     new X509Certificate(text);
     return text;
   } catch {
-    throw wrong(file, "must name a certificate in PEM (-----BEGIN CERTIFICATE-----)");
+    throw wrong(file, "must be a certificate file in PEM format (-----BEGIN CERTIFICATE-----)");
   }
 }
 
@@ -102,11 +104,11 @@ function contentOf(file: Given): string {
     return readFileSync(path, "utf8").trimStart();
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    throw wrong(file, `can't be read (${code}): check its path and who may read it`);
+    throw wrong(file, `can't be read (${code}): check the path and its permissions`);
   }
 }
 
-/** Does not repeat the text: a secret may stand in place of a path. */
+/** The message omits the value, because the user may have passed a secret instead of a path. */
 function wrong({ label }: Given, what: string): CommandError {
   return new CommandError(`${label} ${what}.`, EXIT.usage);
 }

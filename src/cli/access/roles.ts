@@ -1,15 +1,15 @@
-/** The role that each command needs: the one table for `--help` and docs/roles.md. */
+/** The role that each command requires. Both `--help` and docs/roles.md use this table. */
 import type { Command } from "commander";
 import type { TokenRole } from "../../security/tokens-file.ts";
 
 export interface CommandRule {
   readonly needs: "nothing" | TokenRole;
-  /** A token with a prefix may run it, on its own keys. */
+  /** Whether a token restricted to a prefix may run the command on its own keys. */
   readonly withPrefix: boolean;
   readonly commands: readonly string[];
 }
 
-/** Every command stands in one row. */
+/** Every command appears in exactly one row. */
 export const COMMAND_RULES: readonly CommandRule[] = [
   {
     needs: "nothing",
@@ -27,7 +27,7 @@ export const COMMAND_RULES: readonly CommandRule[] = [
   { needs: "admin", withPrefix: false, commands: ["restore", "promote", "drain"] },
 ];
 
-/** Ends the help of each command with what it needs. */
+/** Appends the required role to each command's help. */
 export function addRolesToHelp(program: Command): void {
   for (const command of program.commands) {
     const rule = COMMAND_RULES.find(({ commands }) => commands.includes(command.name()));
@@ -38,8 +38,9 @@ export function addRolesToHelp(program: Command): void {
 function helpOf({ needs, withPrefix }: CommandRule): string {
   if (needs === "nothing") return "This command needs no token.";
   return (
-    `Where nodes have tokens, this needs the role ${needs}, ${withPrefix ? "with or " : ""}` +
-    "without a prefix.\nSet KVNODE_TOKEN to the token, or KVNODE_TOKEN_FILE to a file with it."
+    `If the nodes use tokens, this command needs the role ${needs}, ` +
+    `${withPrefix ? "with or " : ""}without a prefix.\nSet KVNODE_TOKEN to the token, or ` +
+    "KVNODE_TOKEN_FILE to a file that contains it."
   );
 }
 

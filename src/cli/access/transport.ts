@@ -1,4 +1,4 @@
-/** How the calls of this process travel: with which token, and over which TLS. */
+/** Sends this process's HTTP requests with its token and TLS settings. */
 import { speaksTls } from "../../base/dial.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../../base/tls-failure.ts";
 import { NeverSentError, UntrustedError } from "../call-errors.ts";
@@ -12,21 +12,21 @@ export interface Call {
 
 export interface Transport {
   readonly hasToken: boolean;
-  /** Sends it at most once; rejects with UntrustedError, or as `fetch` does. */
+  /** Sends the request at most once. Rejects with UntrustedError or with an error from `fetch`. */
   send(url: string, call: Call): Promise<Response>;
 }
 
 export interface ClientIdentity {
-  /** URL of the node that the person has named. */
+  /** The URL of the node that the user specified. */
   readonly node?: string;
   readonly token?: string | undefined;
   readonly tls?: BunFetchRequestInitTLS;
 }
 
-/** Calls as any client makes them. */
+/** The transport of an ordinary client. */
 export class ClientTransport implements Transport {
   readonly #identity: ClientIdentity;
-  /** Origins that have taken the client certificate. */
+  /** Origins that have accepted the client certificate. */
   readonly #admitting = new Set<string>();
 
   constructor(identity: ClientIdentity) {
@@ -42,8 +42,8 @@ export class ClientTransport implements Transport {
     const { origin } = new URL(url);
     if (token !== undefined && isHttps(node) && !isHttps(url)) {
       throw new UntrustedError(
-        `${origin} is plain HTTP and the token was given for https: turn TLS on there, or name ` +
-          "that node by --node URL",
+        `${origin} uses plain HTTP, but the token is meant for HTTPS: enable TLS on that ` +
+          "node, or select it explicitly with --node URL",
       );
     }
     if (isHttps(url) && tls?.cert !== undefined) await this.#showCertificate(origin, call.signal);
@@ -51,7 +51,10 @@ export class ClientTransport implements Transport {
     return this.#fetch(url, { ...call, headers });
   }
 
-  /** A node refuses a certificate by hanging up, which under a write would leave that in doubt. */
+  /**
+   * Tests the certificate first: a node rejects it by disconnecting, which would leave a write in
+   * doubt.
+   */
   async #showCertificate(origin: string, signal: AbortSignal): Promise<void> {
     if (this.#admitting.has(origin)) return;
     try {
@@ -60,14 +63,14 @@ export class ClientTransport implements Transport {
     } catch (error) {
       if (!isReset(error)) throw error;
       if (await answersTls(origin)) throw wantsCertificate(origin);
-      throw new NeverSentError(`${origin} closed the connection without an answer.`);
+      throw new NeverSentError(`${origin} closed the connection without responding.`);
     }
   }
 
   async #fetch(url: string, call: Call): Promise<Response> {
     const tls = { ...TRUST_INTERMEDIATES, ...this.#identity.tls };
     try {
-      // The runtime would send a write again by itself when a used connection closes under it.
+      // With keep-alive, the runtime would resend a write if a reused connection closed.
       const once = { redirect: "manual", keepalive: false } as const;
       return await fetch(url, { ...call, ...once, ...(isHttps(url) && { tls }) });
     } catch (error) {
@@ -76,15 +79,15 @@ export class ClientTransport implements Transport {
   }
 }
 
-/** Of the whole process, since it runs one command. */
+/** A process runs only one command, so it has one transport. */
 let current: Transport = new ClientTransport({});
 
-/** From here on every call to a node goes this way. */
+/** Sets the transport for all later requests to nodes. */
 export function useTransport(next: Transport): void {
   current = next;
 }
 
-/** The way that calls go now. */
+/** Returns the current transport. */
 export function transport(): Transport {
   return current;
 }
@@ -93,20 +96,20 @@ async function explainTls(error: unknown, origin: string): Promise<UntrustedErro
   const { host } = new URL(origin);
   if (!isHttps(origin)) {
     if (!isReset(error) || !(await answersTls(origin))) return undefined;
-    return new UntrustedError(`${host} speaks TLS, not plain HTTP: write https://${host}`);
+    return new UntrustedError(`${host} uses TLS, not plain HTTP: use https://${host}`);
   }
   const failure = tlsFailureOf(error);
   if (failure === undefined) return undefined;
   if (failure !== "plain" && failure !== "client") {
     return new UntrustedError(whyUntrusted(failure, origin, "--ca or KVNODE_CA"));
   }
-  // `fetch` has one code for a port without TLS and for one that misses a client certificate.
+  // `fetch` reports the same code for a port without TLS and for a missing client certificate.
   if (failure === "client" || (await answersTls(origin))) return wantsCertificate(origin);
-  return new UntrustedError(`${host} speaks plain HTTP, not TLS: write http://${host}`);
+  return new UntrustedError(`${host} uses plain HTTP, not TLS: use http://${host}`);
 }
 
 function wantsCertificate(origin: string): UntrustedError {
-  return new UntrustedError(`${whyUntrusted("client", origin, "")}, by --cert and --key`);
+  return new UntrustedError(`${whyUntrusted("client", origin, "")} (use --cert and --key)`);
 }
 
 function answersTls(origin: string): Promise<boolean> {

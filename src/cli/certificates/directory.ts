@@ -1,4 +1,4 @@
-/** The directory of `kvnode certificates`: its authority stays, and all else can be made anew. */
+/** Writes the files of `kvnode certificates`. The CA is kept; everything else can be reissued. */
 import { randomBytes, X509Certificate } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { isIPv6 } from "node:net";
@@ -11,7 +11,7 @@ import { issueCertificate, type KeyPair } from "./issue.ts";
 
 const DAY_MS = 86_400_000;
 const AUTHORITY_DAYS = 3650;
-/** Certificates begin so much earlier, for machines whose clocks are behind. */
+/** Certificates are backdated by this much, for machines whose clocks are behind. */
 const SKEW_MS = 3_600_000;
 const THIS_MACHINE = ["localhost", "127.0.0.1", "::1"];
 
@@ -22,14 +22,14 @@ export interface DirectoryOrder {
   readonly client?: string;
 }
 
-/** Gives a line for people about each pair of files, when it is written. */
+/** Yields one line of output after writing each certificate and its key. */
 export function* writeCertificates(order: DirectoryOrder): Generator<string> {
   const { directory, days, client } = order;
   mkdirSync(directory, { recursive: true });
   const [ca, node] = [join(directory, "ca"), join(directory, "node.pem")];
   const isKept = existsSync(`${ca}.pem`) || existsSync(`${ca}.key`);
   const authority = isKept ? readAuthority(ca) : createAuthority(ca);
-  yield `${ca}.pem and ca.key: ${isKept ? "the authority, as it was" : "a new authority"}`;
+  yield `${ca}.pem and ca.key: ${isKept ? "the existing CA" : "a new CA"}`;
   const lastMs = new X509Certificate(authority.cert).validToDate.getTime();
   const valid = validUntil(Math.min(lastMs, Date.now() + days * DAY_MS));
   function write(name: string, hosts: readonly string[]): string {
@@ -48,7 +48,7 @@ export function* writeCertificates(order: DirectoryOrder): Generator<string> {
 }
 
 function createAuthority(stem: string): KeyPair {
-  // Two authorities stand in one file while one replaces the other: their names have to differ.
+  // During a CA rotation, one file holds both CAs, so their names must differ.
   const name = `kvnode authority ${randomBytes(4).toString("hex")}`;
   const pair = issueCertificate({ name, ...validUntil(Date.now() + AUTHORITY_DAYS * DAY_MS) });
   writeFileSync(`${stem}.key`, pair.key, { flag: "wx", mode: 0o600 });
@@ -58,28 +58,32 @@ function createAuthority(stem: string): KeyPair {
 
 function readAuthority(stem: string): KeyPair {
   const unusable = (what: string) =>
-    new CommandError(`${what}, or name another directory by --out.`, EXIT.usage);
+    new CommandError(`${what}, or choose another directory with --out.`, EXIT.usage);
   const [cert = "", key = ""] = [`${stem}.pem`, `${stem}.key`].map((path) => {
-    if (!existsSync(path)) throw unusable(`${path} of this authority is missing: put it back`);
+    if (!existsSync(path)) throw unusable(`The CA file ${path} is missing: restore it`);
     return readFileSync(path, "utf8");
   });
-  if (!isPair({ cert, key })) throw unusable(`${stem}.key does not fit ca.pem: put both back`);
+  if (!isPair({ cert, key })) throw unusable(`${stem}.key does not match ca.pem: restore both`);
   const { ca, publicKey, validToDate } = new X509Certificate(cert);
   if (!ca || publicKey.asymmetricKeyType !== "ec") {
-    throw unusable(`${stem}.pem is no authority with an ECDSA key: use the tool that made it`);
+    throw unusable(`${stem}.pem is not a CA with an ECDSA key: use the tool that created it`);
   }
-  if (validToDate < new Date()) throw unusable(`${stem}.pem has expired: move it and ca.key away`);
+  if (validToDate < new Date())
+    throw unusable(`${stem}.pem has expired: move it and ca.key elsewhere`);
   return { cert, key };
 }
 
-/** A renewal that dropped them would cut the nodes off from one another. */
+/** Returns the current certificate's hosts. Without them, the nodes would reject each other. */
 function hostsIn(path: string): string[] {
   if (!existsSync(path)) return [];
   try {
     const { subjectAltName = "" } = new X509Certificate(readFileSync(path));
     return subjectAltName.match(/(?<=DNS:|IP Address:)[^,]+/g) ?? [];
   } catch {
-    throw new CommandError(`The hosts of ${path} can't be read: name them.`, EXIT.usage);
+    throw new CommandError(
+      `Can't read the hosts from ${path}: list them as arguments.`,
+      EXIT.usage,
+    );
   }
 }
 

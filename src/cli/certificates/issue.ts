@@ -1,4 +1,4 @@
-/** Makes certificates (RFC 5280) with keys of ECDSA P-256: an authority's, and those it signs. */
+/** Issues X.509 certificates (RFC 5280) with ECDSA P-256 keys, for CAs, nodes and clients. */
 import { generateKeyPairSync, hash, randomBytes, sign, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
@@ -7,24 +7,24 @@ import * as x509 from "@peculiar/asn1-x509";
 const COMMON_NAME = "2.5.4.3";
 const ECDSA_WITH_SHA256 = new x509.AlgorithmIdentifier({ algorithm: "1.2.840.10045.4.3.2" });
 
-/** A certificate and its private key, in PEM. */
+/** A certificate and its private key, in PEM format. */
 export interface KeyPair {
   readonly cert: string;
   readonly key: string;
 }
 
 export interface CertificateOrder {
-  /** Its common name. */
+  /** The common name. */
   readonly name: string;
   readonly notBefore: Date;
   readonly notAfter: Date;
-  /** Who signs it; without one it is an authority, and signs itself. */
+  /** The signing CA. Without one, the result is a self-signed CA certificate. */
   readonly authority?: KeyPair;
-  /** Names and IP addresses of a node; without any it is for a client alone. */
+  /** A node's host names and IP addresses. Without any, the certificate is for a client only. */
   readonly hosts?: readonly string[];
 }
 
-/** A new key and its certificate. */
+/** Generates a key and a certificate for it. */
 export function issueCertificate(order: CertificateOrder): KeyPair {
   const { name, notBefore, notAfter, authority } = order;
   const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
@@ -61,7 +61,7 @@ export function issueCertificate(order: CertificateOrder): KeyPair {
   };
 }
 
-/** A node is a client of the others too. */
+/** A node also needs client authentication, because it connects to the other nodes. */
 function usesOf({ authority, hosts = [] }: CertificateOrder): x509.Extension[] {
   const cA = authority === undefined;
   const { keyCertSign, digitalSignature } = x509.KeyUsageFlags;
@@ -93,7 +93,7 @@ function contentOf(cert: string): x509.TBSCertificate {
   return AsnConvert.parse(new X509Certificate(cert).raw, x509.Certificate).tbsCertificate;
 }
 
-/** A key's identifier, by the first method of RFC 5280, section 4.2.1.2. */
+/** Computes a key identifier by method 1 of RFC 5280, section 4.2.1.2. */
 function idOf({ subjectPublicKeyInfo }: Pick<x509.TBSCertificate, "subjectPublicKeyInfo">): Buffer {
   return hash("sha1", Buffer.from(subjectPublicKeyInfo.subjectPublicKey), "buffer");
 }

@@ -64,7 +64,7 @@ export class Guard {
       stdio: ["inherit", "inherit", "inherit", ...extraStdio(inherited.descriptors)],
       detached: !inherited.hasTerminal,
       serialization: "json",
-      ipc: (report: Report) => this.#hear(report),
+      ipc: (report: Report) => this.#receive(report),
     });
     this.#gone = this.#process.exited.then(async () => {
       if (!this.#isEmpty) await this.#killOrphans(new Set(others.map(({ pid }) => pid)));
@@ -102,7 +102,7 @@ export class Guard {
     this.#send({ type: "signal", signal });
   }
 
-  /** Has everything ended at this time unless a later call moves it, whatever happens to us. */
+  /** Makes the guard end all processes at this time, even if we die. A later call moves it. */
   setDeadline(deadline: Deadline): void {
     this.#send({ type: "deadline", deadline: this.#onGuardClock(deadline) });
   }
@@ -124,7 +124,7 @@ export class Guard {
     await this.#gone;
   }
 
-  #hear(report: Report): void {
+  #receive(report: Report): void {
     const command = this.#command;
     switch (report.type) {
       case "ready":

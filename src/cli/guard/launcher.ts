@@ -18,7 +18,7 @@ export interface Launcher {
   start(launch: Launch): Started;
   /** The processes that the commands have started and that still run, parents first. */
   processes(): readonly ProcessEntry[];
-  /** Whether none of them is left. */
+  /** Whether all of those processes have exited. */
   isEmpty(): boolean;
 }
 
@@ -34,8 +34,8 @@ export function extraStdio(descriptors: readonly number[]): (number | "ignore")[
 const REMEMBER_MS = 2_000;
 
 /**
- * Uses the runtime alone. Orphans go to init, so it finds only the command's descendants, the
- * members of its own process group, and the processes that it has just seen.
+ * Uses only the runtime's API. Orphans are adopted by init, so it finds only the command's
+ * descendants, the members of its own process group, and recently seen processes.
  */
 export class PortableLauncher implements Launcher {
   readonly #list: () => ProcessEntry[];
@@ -91,7 +91,7 @@ export class PortableLauncher implements Launcher {
 
 function toVariable(entry: string): [string, string] {
   const text = Buffer.from(entry, "latin1").toString();
-  // Windows has names that begin with "=".
+  // On Windows, a name may start with "=".
   const at = text.indexOf("=", 1);
   return [text.slice(0, at), text.slice(at + 1)];
 }

@@ -33,7 +33,7 @@ export type Libc = ReturnType<typeof dlopen<typeof CALLS>>["symbols"];
 export function becomeSubreaper(): Libc | undefined {
   if (process.platform !== "linux") return undefined;
   try {
-    // musl answers to this name too.
+    // This name also works with musl.
     const libc = dlopen("libc.so.6", CALLS).symbols;
     return libc.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) === 0 ? libc : undefined;
   } catch {

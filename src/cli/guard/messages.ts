@@ -50,7 +50,7 @@ export type Report =
   // No process is left, and no other will be started.
   | { readonly type: "stopped" };
 
-/** The time between SIGTERM and SIGKILL where no deadline decides it. */
+/** The default time between SIGTERM and SIGKILL. */
 export const GRACE_MS = 5_000;
 
 /** The wall-clock time at which `performance.now()` was 0; it relates two processes' clocks. */

@@ -30,7 +30,7 @@ function listFromProc(): ProcessEntry[] {
   });
 }
 
-/** The same from ps(1), for systems without /proc. */
+/** Lists processes with ps(1), for systems without /proc. */
 export function listFromPs(): ProcessEntry[] {
   const columns = ["pid=", "ppid=", "pgid=", "stat="].flatMap((column) => ["-o", column]);
   const ps = Bun.spawnSync(["/bin/ps", "-A", ...columns], { detached: true });
@@ -45,7 +45,7 @@ export function listFromPs(): ProcessEntry[] {
 }
 
 /**
- * The matching processes and their descendants. Parents come first: a shell that is signalled after
+ * The matching processes and their descendants. Parents come first: a shell that is signaled after
  * its child would start its next command in between.
  */
 export function treesOf(

@@ -8,7 +8,7 @@ export function codeOfSignal(signal: NodeJS.Signals): number {
   return 128 + constants.signals[signal];
 }
 
-/** Ends this process by the signal, as if nobody had listened for it. */
+/** Ends this process with the signal's default action. */
 export function raise(signal: NodeJS.Signals): void {
   if (process.platform === "win32") return;
   process.removeAllListeners(signal);

@@ -7,7 +7,7 @@ import { sendSignal } from "./process-tree.ts";
 
 const POLL_MS = 20;
 
-/** Runs one command at a time, and ends all their processes when it is told to or time is up. */
+/** Runs one command at a time, and ends all their processes on request or at the deadline. */
 export class Supervisor {
   readonly #launcher: Launcher;
   readonly #report: (report: Report) => void;

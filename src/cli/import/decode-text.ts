@@ -1,4 +1,4 @@
-/** Decodes a file: by its byte-order mark, as UTF-8, or as --encoding says, but never by guess. */
+/** Decodes a file by its byte-order mark, as UTF-8, or with --encoding. It never guesses. */
 import { isAscii, isUtf8 } from "node:buffer";
 import iconv from "iconv-lite";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
@@ -6,7 +6,7 @@ import { wrongFile } from "../transfer/entry-rows.ts";
 
 const LINE_FEED = 0x0a;
 const REPLACEMENT = "\ufffd";
-/** Enough to recognise UTF-16, in which at least every fourth byte of such a file is zero. */
+/** Enough to recognize UTF-16, in which at least every fourth byte of such a file is zero. */
 const SAMPLE_BYTES = 1_024;
 
 /** The text without its byte-order mark. Throws CommandError for bytes that do not decode. */

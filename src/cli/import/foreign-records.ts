@@ -9,7 +9,7 @@ import { showKeyBytes } from "./skipped-keys.ts";
 /** The names of a store's fields. */
 interface ForeignStore {
   readonly name: "etcd" | "Consul";
-  /** The fields by which its records are recognised, besides the key. */
+  /** The fields that identify its records, besides the key. */
   readonly marks: readonly string[];
   /** If the marks are common words: all the fields that its records can have. */
   readonly only?: readonly string[];
@@ -96,7 +96,7 @@ export function foreignEntry(
   return { key: key.toString(), ...fromBytes(value), ...expiry, line };
 }
 
-/** etcd writes an empty value and an omitted one alike, so importing could blank every key. */
+/** etcd exports empty and omitted values identically, so an import could erase every value. */
 export function refuseKeysOnly(file: InputFile): never {
   throw wrongFile(
     file.name,

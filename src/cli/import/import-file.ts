@@ -34,7 +34,7 @@ export async function importFile(path: string, options: FileImportOptions): Prom
     }
     await writer.end();
   } catch (error) {
-    await writer.settle();
+    await writer.drain();
     progress.end(writer.written);
     printIncomplete(writer.written, entries.length);
     if (!(error instanceof TooLargeError) || largest === undefined) throw error;

@@ -1,9 +1,9 @@
 /** What the readers of all formats share: the file's name, the options, and what to report. */
-import type { Form } from "../transfer/forms.ts";
+import type { FileFormat } from "../transfer/formats.ts";
 import type { SkippedKeys } from "./skipped-keys.ts";
 
 export interface ReadOptions {
-  readonly format?: Form;
+  readonly format?: FileFormat;
   readonly encoding?: string;
   /** Lines at the top that are not read. */
   readonly skipLines?: number;
@@ -19,7 +19,7 @@ export interface ReadOptions {
 }
 
 export interface InputFile {
-  /** As messages call it. */
+  /** The name to use in messages. */
   readonly name: string;
   readonly options: ReadOptions;
   /** Sentences about the parts of the file that are not imported, or not as one might expect. */

@@ -1,5 +1,5 @@
 /**
- * Recognises JSON objects that wrap entries or report something. Read as plain objects, their field
+ * Recognizes JSON objects that wrap entries or report something. Read as plain objects, their field
  * names ("items", "header") would become keys.
  */
 
@@ -20,7 +20,7 @@ const USE_EXPORT = "import the output of kvnode export instead.";
 const OR_PLAIN = "or use --plain-object to store each member of the object as a key.";
 
 /** Undefined for a plain object of keys and values. */
-export function recogniseDocument(object: JsonObject): JsonDocument | undefined {
+export function recognizeDocument(object: JsonObject): JsonDocument | undefined {
   return kvnodeDocument(object) ?? etcdDocument(object) ?? ambiguousDocument(object);
 }
 

@@ -1,11 +1,11 @@
-/** Pieces of the input as messages show them. */
+/** Formats parts of the input for messages. */
 
-/** In quotes, and shortened. */
+/** Quotes a string and truncates it. */
 export function quote(text: string): string {
   return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
 }
 
-/** The first few of them, each in quotes. */
+/** Quotes the first few strings. */
 export function quoteAll(texts: readonly string[]): string {
   return texts.slice(0, 12).map(quote).join(", ") + (texts.length > 12 ? ", …" : "");
 }

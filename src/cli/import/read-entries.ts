@@ -1,7 +1,7 @@
 /** Reads a file of any supported format, encoding and compression as checked entries. */
 import { readStdin } from "../input.ts";
 import type { FileEntry } from "../transfer/entry-rows.ts";
-import { type Form, formOfName } from "../transfer/forms.ts";
+import { type FileFormat, formatOfName } from "../transfer/formats.ts";
 import { readBytes } from "../transfer/read-bytes.ts";
 import { checkEntries } from "./check-entries.ts";
 import { decodeText } from "./decode-text.ts";
@@ -12,7 +12,7 @@ import { SkippedKeys } from "./skipped-keys.ts";
 import { unpack } from "./unpack.ts";
 import { refuseWrongFile } from "./wrong-files.ts";
 
-const READERS: Readonly<Record<Form, (file: InputFile, text: string) => FileEntry[]>> = {
+const READERS: Readonly<Record<FileFormat, (file: InputFile, text: string) => FileEntry[]>> = {
   jsonl: readJsonLines,
   json: readJson,
   csv: readTable,
@@ -31,9 +31,9 @@ export async function readEntries(path: string, options: ReadOptions): Promise<R
   const content = unpack(name, Buffer.from(buffer, byteOffset, length));
   refuseWrongFile(name, content.bytes);
   const text = blankLines(decodeText(name, content.bytes, options.encoding), options.skipLines);
-  const form = options.format ?? formOfName(content.name) ?? formOfText(text, options);
+  const format = options.format ?? formatOfName(content.name) ?? formatOfText(text, options);
   const file: InputFile = { name, options, notes: new Set(), skipped: new SkippedKeys() };
-  const entries = READERS[form](file, text);
+  const entries = READERS[format](file, text);
   checkEntries(name, entries);
   return { ...file, entries };
 }
@@ -45,7 +45,7 @@ function blankLines(text: string, count = 0): string {
   return "\n".repeat(count) + text.slice(line.lastIndex);
 }
 
-function formOfText(text: string, { plainObject, keyColumn }: ReadOptions): Form {
+function formatOfText(text: string, { plainObject, keyColumn }: ReadOptions): FileFormat {
   if (!/^\s*[[{]/.test(text)) return "csv";
   return !plainObject && isJsonLines(text, keyColumn) ? "jsonl" : "json";
 }

@@ -2,7 +2,7 @@
 import { eachElement, eachMember } from "../../base/json-text.ts";
 import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
 import { type InputFile, selectsColumns } from "./input-file.ts";
-import { isObject, type JsonDocument, recogniseDocument } from "./json-documents.ts";
+import { isObject, type JsonDocument, recognizeDocument } from "./json-documents.ts";
 import { readRecord } from "./json-record.ts";
 import { findSyntaxProblem, tryParse } from "./json-syntax.ts";
 import { RecordEntries } from "./record-entries.ts";
@@ -32,7 +32,7 @@ export function readJson(file: InputFile, text: string): FileEntry[] {
   if (!isObject(value)) {
     throw wrongFile(file.name, "expected an object, or an array of objects with key and value.");
   }
-  const document = file.options.plainObject ? undefined : recogniseDocument(value);
+  const document = file.options.plainObject ? undefined : recognizeDocument(value);
   if (document !== undefined) {
     addDocument(file, records, { document, text, lineAt });
     return records.end();
@@ -65,7 +65,7 @@ export function readJsonLines(file: InputFile, text: string): FileEntry[] {
     }
     const keyField = file.options.keyColumn ?? "key";
     const isWrapper = isObject(value) && !(keyField in value);
-    const document = isWrapper ? recogniseDocument(value) : undefined;
+    const document = isWrapper ? recognizeDocument(value) : undefined;
     if (document === undefined) records.add(readRecord(file, content, line));
     else addDocument(file, records, { document, text: content, lineAt: () => line });
   }

@@ -65,7 +65,7 @@ function readRows(file: InputFile, text: string, header: Header): Row[] {
       const rows = read(`${delimiter} `);
       if (!header.text.includes(` ${delimiter}`) && rows.every(fits)) return rows;
     } catch {
-      // The reading below reports the quote if it is wrong there too.
+      // The second attempt below reports the quote error if it occurs there too.
     }
   }
   try {

@@ -9,7 +9,7 @@ import { quote, quoteAll } from "./quote.ts";
 /** `version`, `epoch`, `node` and `warning` are what kvnode's own responses add to an entry. */
 const OWN_FIELDS = ["key", "value", "base64", "ttl", "version", "epoch", "node", "warning"];
 
-/** Collects the entries of one file. Records are recognised one by one, so `jq` may unwrap them. */
+/** Collects the entries of one file. Records are recognized one by one, so `jq` may unwrap them. */
 export class RecordEntries {
   readonly #file: InputFile;
   readonly #entries: FileEntry[] = [];
@@ -88,7 +88,7 @@ export class RecordEntries {
     const ttlField = ttlColumn ?? (keyColumn !== "ttl" && valueColumn !== "ttl" && "ttl");
     const expiry = ttlField === false ? undefined : expiryOf(record, ttlField);
     if (expiry !== undefined && ttlColumn === undefined) {
-      notes.add('Keys expire as the field "ttl" says; use --no-ttl-column to ignore it.');
+      notes.add('The field "ttl" sets the TTLs; use --no-ttl-column to ignore it.');
     }
     if (ttlField !== false && fields.has(ttlField)) this.#hasTtlField = true;
     for (const field of fields.keys()) {

@@ -31,7 +31,7 @@ export function printImported(source: object, rate: string, outcome: Outcome): v
   print(outcome, sentence, { ...source, entries: outcome.entries });
 }
 
-/** Says that a failed import has left some keys behind. */
+/** Reports that a failed import has already written some keys. */
 export function printIncomplete(written: number, total: number): void {
   if (written === 0) return;
   printNote(`The import stopped after writing ${written} of ${total} keys; it is safe to rerun.`);

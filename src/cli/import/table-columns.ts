@@ -1,4 +1,4 @@
-/** Decides which column of a table holds what. */
+/** Maps the columns of a table to key, value, type and TTL. */
 import { wrongFile } from "../transfer/entry-rows.ts";
 import type { Row } from "./csv-rows.ts";
 import { type InputFile, selectsColumns } from "./input-file.ts";
@@ -49,7 +49,7 @@ export function findColumns(file: InputFile, header: Header, rows: readonly Row[
   }
   if (unused.length > 0) file.notes.add(`Ignored the columns ${quoteAll(unused)}.`);
   if (isSelected && ttl !== -1 && ttlColumn === undefined) {
-    file.notes.add('Keys expire as the column "ttl" says; use --no-ttl-column to ignore it.');
+    file.notes.add('The column "ttl" sets the TTLs; use --no-ttl-column to ignore it.');
   }
   return { key, value, type, ttl };
 }

@@ -7,7 +7,7 @@ import { quote, quoteAll } from "./quote.ts";
 const DELIMITERS = [",", ";", "\t", "|"];
 /** A title and some empty rows may precede the header. */
 const HEADER_WITHIN_LINES = 30;
-/** Excel's way to name the delimiter. */
+/** Excel declares the delimiter with this line. */
 const SEP_LINE = /^"?sep=(.)"?[\r\n]*$/i;
 
 export interface Header {

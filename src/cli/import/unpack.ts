@@ -1,4 +1,4 @@
-/** Decompresses a file. The format is recognised by content, because names are often wrong. */
+/** Decompresses a file. The format is recognized by content, because names are often wrong. */
 import { brotliDecompressSync, gunzipSync, type Zlib } from "node:zlib";
 import { CommandError } from "../../base/exit-code.ts";
 import { wrongFile } from "../transfer/entry-rows.ts";
@@ -38,7 +38,8 @@ function compressionOf({ name, bytes }: NamedBytes): Compression | undefined {
   if (/^(28b52ffd|5.2a4d18)/.test(magic)) return "zstd";
   if (/^504b(0304|0506|0708)/.test(magic)) return "zip";
   if (/\.br$/i.test(name)) return "brotli";
-  // Too short for its magic number, and otherwise taken for an export without entries.
+  // A file too short for a magic number is judged by its name; it would otherwise pass as an empty
+  // export.
   if (bytes.length >= 4) return undefined;
   if (/\.(gz|gzip)$/i.test(name)) return "gzip";
   if (/\.zstd?$/i.test(name)) return "zstd";

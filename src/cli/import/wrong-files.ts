@@ -1,4 +1,4 @@
-/** Files that people try to import but that are not tables or JSON: what they are, what to do. */
+/** Recognizes common file types that cannot be imported, and explains what to do with each. */
 import { wrongFile } from "../transfer/entry-rows.ts";
 
 export const WORKBOOK = "this is a spreadsheet workbook; save the sheet as CSV UTF-8 first.";

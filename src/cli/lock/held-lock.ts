@@ -24,9 +24,9 @@ export interface Loss {
   readonly isGone: boolean;
 }
 
-export const LATE: Loss = { reason: "no node has renewed it in time", isGone: false };
-const DENIED: Loss = { reason: "the nodes no longer take KVNODE_TOKEN for it", isGone: false };
-const GONE: Loss = { reason: "its key was removed, or has run out", isGone: true };
+export const LATE: Loss = { reason: "it could not be renewed in time", isGone: false };
+const DENIED: Loss = { reason: "the nodes no longer accept KVNODE_TOKEN", isGone: false };
+const GONE: Loss = { reason: "its key was deleted or has expired", isGone: true };
 
 export class HeldLock {
   /** The fencing token. */

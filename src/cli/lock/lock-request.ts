@@ -1,6 +1,6 @@
 /** Sends the requests of one lock, with failover. */
 import type { NodeOrder } from "../../client/node-order.ts";
-import { refusalOfWrite, requestAtLeader } from "../at-leader.ts";
+import { errorOfReply, requestAtLeader } from "../at-leader.ts";
 import { type RetryOptions, retry } from "../failover.ts";
 import type { NodeClient, NodeRequest, Reply } from "../node-client.ts";
 
@@ -35,7 +35,7 @@ export function sendLockRequest(
     const sentMs = performance.now();
     const reply = await requestAtLeader(client.at(node).within(attemptMs), { ...request, signal });
     if (reply.ok || FINAL.has(reply.body.error)) return { ...reply, sentMs };
-    throw refusalOfWrite(reply);
+    throw errorOfReply(reply);
   };
   return retry(nodes, attempt, options);
 }

@@ -5,7 +5,7 @@ import { GRACE_MS } from "../guard/messages.ts";
 import { printNote, showKey } from "../output.ts";
 import { type HeldLock, LATE, type Loss } from "./held-lock.ts";
 
-/** How long background processes may go on after the command; `tee` may still be writing. */
+/** How long background processes may outlive the command; `tee` may still be writing. */
 const LEFTOVER_MS = 1_000;
 
 /** The command's exit code, or that of a lost lock. Throws if the command does not start. */
@@ -19,10 +19,11 @@ export async function runHeld(
     if (isLost) return;
     isLost = true;
     void guard.stop({ graceMs: isGone ? GRACE_MS : held.leftMs });
-    printNote(`kvnode: ${lock} is lost (${reason}), so the command is ended.`);
+    printNote(`kvnode: ${lock} was lost (${reason}); terminating the command.`);
   };
   const onTerminate = () => {
-    if (!isLost) printNote("kvnode: Ending the processes that the command left in the background.");
+    if (!isLost)
+      printNote("kvnode: Terminating the processes that the command left in the background.");
   };
   guard.onExpired = () => lose(LATE);
   const setDeadline = () => guard.setDeadline(held.deadline);
@@ -44,9 +45,11 @@ export async function runHeld(
   }
   if (isLost) return EXIT.indeterminate;
   if (released === undefined) {
-    printNote(`${lock} stays taken until its time is over: no node answers, or takes the token.`);
+    printNote(`${lock} stays held until it expires: no node is reachable or accepts the token.`);
   }
   if (released !== false) return code;
-  printNote(`kvnode: ${lock} was lost before the command ended: somebody else may have had it.`);
+  printNote(
+    `kvnode: ${lock} was lost before the command exited; another process may have held it.`,
+  );
   return EXIT.indeterminate;
 }

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { pause } from "../../client/time.ts";
-import { refusalOfWrite } from "../at-leader.ts";
+import { errorOfReply } from "../at-leader.ts";
 import { pathOfKey, withQuery } from "../node-client.ts";
 import { showKey } from "../output.ts";
 import { headersOf, ttlText } from "../write-options.ts";
@@ -39,8 +39,8 @@ export async function takeLock(
       continue;
     }
     const { error, value } = reply.body;
-    if (error !== "condition_failed") throw refusalOfWrite(reply);
-    const holder = typeof value === "string" ? value : "somebody else";
+    if (error !== "condition_failed") throw errorOfReply(reply);
+    const holder = typeof value === "string" ? value : "another client";
     if (!isWaiting) onTaken(holder);
     isWaiting = true;
     const leftMs = deadlineMs - performance.now();

@@ -1,4 +1,4 @@
-/** `kvnode check` of a partitioned cluster: do the members of each partition hold the same? */
+/** `kvnode check` for a partitioned cluster: compares the replicas of each partition. */
 import type { WorkerView } from "../../api/status.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { countDifferences, type Differences } from "../compare-dumps.ts";
@@ -13,21 +13,21 @@ import {
   type PartitionReplica,
 } from "./compare-partitions.ts";
 
-/** What a replica holds otherwise than the one that it is compared with. */
+/** How each replica differs from its partition's reference replica. */
 type AllDifferences = ReadonlyMap<PartitionReplica, Differences>;
 
-/** Partitions whose dumps are compared at once. */
+/** How many partitions are compared key by key at the same time. */
 const DUMPS_MAX = 4;
 const PARTITIONS_NAMED = 10;
 
-/** Throws CommandError where replicas differ, are out of reach, or too many are lost. */
+/** Throws CommandError if replicas differ or are unreachable, or if a partition is lost. */
 export async function checkCluster(
   cluster: PartitionedCluster,
   { waitMs, json }: { readonly waitMs: number; readonly json: boolean },
 ): Promise<void> {
   if (cluster.status.partitions.length === 0) {
     throw new CommandError(
-      "The partitions have not been placed yet: the controller waits for its workers.",
+      "The partitions have not been placed yet: the controller is waiting for its workers.",
       EXIT.no,
     );
   }
@@ -49,14 +49,15 @@ function conclude(
   const lost = partitions.filter(({ state }) => state === "lost");
   if (lost.length > 0) {
     throw new CommandError(
-      `${count(lost.length, "partition")} (${listOf(lost)}) can't go on: more copies are missing ` +
-        `than the promise covers. ${status.advice ?? "Start its workers, with what they held."}`,
+      `${count(lost.length, "partition")} (${listOf(lost)}) can't serve requests: more ` +
+        "replicas are missing than the write quorum tolerates. " +
+        `${status.advice ?? "Start the missing workers with their data directories."}`,
       EXIT.no,
     );
   }
   if (differing.length > 0) {
     throw new CommandError(
-      `The copies of ${count(differing.length, "partition")} differ (${listOf(differing)}).`,
+      `The replicas of ${count(differing.length, "partition")} differ (${listOf(differing)}).`,
       EXIT.no,
     );
   }
@@ -64,7 +65,7 @@ function conclude(
   if (silent.length > 0) {
     const names = [...new Set(silent.map(({ worker }) => worker))].sort().join(", ");
     throw new CommandError(
-      `The copies that answer are equal, but ${names} can't be reached.`,
+      `The reachable replicas are equal, but ${names} can't be reached.`,
       EXIT.unreachable,
     );
   }
@@ -72,15 +73,15 @@ function conclude(
   const copies = partitions.reduce((sum, each) => sum + each.copies.length, 0);
   const keys = partitions.reduce((sum, each) => sum + (each.copies[0]?.keys ?? 0), 0);
   const all =
-    partitions.length === 1 ? "The one partition is" : `All ${partitions.length} partitions are`;
-  printLine(`${all} equal in all ${count(copies, "copy", "copies")}: ${count(keys, "key")}.`);
+    partitions.length === 1 ? "The only partition is" : `All ${partitions.length} partitions are`;
+  printLine(`${all} equal in all ${count(copies, "replica")}: ${count(keys, "key")}.`);
   const replicas = status.cluster?.replicas ?? 0;
   const few = partitions.filter((each) => each.copies.length < replicas);
   if (few.length > 0) {
     printNote(
       colors.yellow(
         `${count(few.length, "partition")} of ${partitions.length} have fewer than ` +
-          `${count(replicas, "copy", "copies")}: start another worker.`,
+          `${count(replicas, "replica")}: start another worker.`,
       ),
     );
   }
@@ -91,7 +92,7 @@ function listOf(partitions: readonly ComparedPartition[]): string {
   return shown.join(", ") + (partitions.length > shown.length ? ", …" : "");
 }
 
-/** Compares with the primary where it answers, else with whoever does first. */
+/** The reference is the primary or, if that did not respond, the first replica that did. */
 async function compareDumpsOf({ copies }: ComparedPartition): Promise<AllDifferences> {
   const answered = copies.filter(({ digest }) => digest !== undefined);
   const reference = answered.find(({ primary }) => primary) ?? answered[0];
@@ -107,7 +108,9 @@ function printCluster({ workers, partitions }: ComparedCluster, differences: All
     const where = `${worker}, partition ${partition}`;
     printDifferences(`${where}, `, found);
     if (countDifferences(found) === 0) {
-      printLine(`${where}: it became equal while it was compared, or differs in its epochs.`);
+      printLine(
+        `${where}: the keys converged during the comparison, or differ only in their epochs.`,
+      );
     }
   }
 }
@@ -121,7 +124,7 @@ function rowOf(
   const counts = showCounts(copies.flatMap((copy) => differences.get(copy) ?? []));
   const keys = copies.reduce((sum, copy) => sum + (copy.keys ?? 0), 0);
   const silent = copies.some(({ problem }) => problem !== undefined);
-  const state = silent ? colors.red("no answer") : status;
+  const state = silent ? colors.red("unreachable") : status;
   return [id, address, String(copies.length), String(keys), ...counts, state];
 }
 

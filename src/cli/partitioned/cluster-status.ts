@@ -1,17 +1,17 @@
-/** Finds the nodes of a partitioned cluster by asking any of them. */
+/** Discovers the nodes of a partitioned cluster from any one of them. */
 import type { ControllerStatus, WorkerView } from "../../api/status.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import type { NodeClient } from "../node-client.ts";
 import { reachNode } from "../reach.ts";
 
-/** A partitioned cluster as one of its nodes shows the way to it. */
+/** A partitioned cluster's controller and its status. */
 export interface PartitionedCluster {
-  /** Of the controller, as it is reached from here. */
+  /** A client for the URL at which the controller is reachable from here. */
   readonly controller: NodeClient;
   readonly status: ControllerStatus;
 }
 
-/** The cluster to which the asked node belongs; undefined for a node of a leader/follower group. */
+/** Returns the node's cluster, or undefined if the node belongs to a leader/follower group. */
 export async function findPartitioned(asked: NodeClient): Promise<PartitionedCluster | undefined> {
   const { role, controller, cluster } = await asked.get("/status?data=false");
   if (role === "controller") return readCluster(asked);
@@ -24,8 +24,8 @@ export async function findPartitioned(asked: NodeClient): Promise<PartitionedClu
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     throw new CommandError(
-      `${asked.url} is a worker, and its controller can't be asked: ${error.message} Reads and ` +
-        "writes go on without it.",
+      `${asked.url} is a worker, and the request to its controller failed: ${error.message} ` +
+        "Reads and writes continue without the controller.",
       error.exitCode,
     );
   }
@@ -35,31 +35,31 @@ function idOf(cluster: unknown): unknown {
   return (cluster as ControllerStatus["cluster"])?.id;
 }
 
-/** What the controller says now. */
+/** Fetches the controller's current status. */
 export async function readCluster(controller: NodeClient): Promise<PartitionedCluster> {
   const body = await controller.get("/status");
   const isController =
     body.role === "controller" && Array.isArray(body.workers) && Array.isArray(body.partitions);
   if (!isController) {
     throw new CommandError(
-      `${controller.url} is no controller, or of another version.`,
+      `${controller.url} is not a controller, or runs an incompatible version.`,
       EXIT.unreachable,
     );
   }
   const status = body as unknown as ControllerStatus;
-  // As people count: worker2 before worker10.
+  // Natural order: worker2 comes before worker10.
   const { compare } = new Intl.Collator("en", { numeric: true });
   const workers = [...status.workers].sort((a, b) => compare(a.id, b.id));
   return { controller, status: { ...status, workers } };
 }
 
-/** How long a worker may take to answer before calls go through the controller. */
+/** If a worker does not respond within this time, its requests go through the controller. */
 const DIRECT_TIMEOUT_MS = 1_000;
 
 /**
- * A client for each worker, by its id. The addresses that they give may lead nowhere from here
- * (names inside a container network) or to somebody else (127.0.0.1 of another machine); then the
- * controller passes the calls on.
+ * Returns a client for each worker, by ID. A worker's address may be unreachable from here (a name
+ * in a container network) or lead to a different node (another machine's 127.0.0.1). In that case
+ * the controller proxies the requests.
  */
 export async function reachWorkers(
   controller: NodeClient,

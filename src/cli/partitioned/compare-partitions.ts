@@ -1,12 +1,12 @@
-/** The replicas of every partition, compared by digest until they are equal or time is up. */
+/** Compares the digests of each partition's replicas until they are equal or the time is up. */
 import type { ControllerStatus, PartitionView, WorkerView } from "../../api/status.ts";
-import { areEqual, askDigest, type Replica } from "../compare-replicas.ts";
-import { lookUntil, type NodeClient } from "../node-client.ts";
+import { areEqual, fetchDigest, type Replica } from "../compare-replicas.ts";
+import { type NodeClient, pollUntil } from "../node-client.ts";
 import { type PartitionedCluster, reachWorkers, readCluster } from "./cluster-status.ts";
 
 /** A replica of one partition. */
 export interface PartitionReplica extends Replica {
-  /** The worker's id. */
+  /** The worker's ID. */
   readonly worker: string;
   readonly primary: boolean;
 }
@@ -15,40 +15,40 @@ export interface PartitionReplica extends Replica {
 export interface ComparedPartition {
   readonly partition: number;
   readonly state: string;
-  /** As in PartitionView. */
+  /** See PartitionView. */
   readonly missing: readonly string[];
   readonly copies: readonly PartitionReplica[];
 }
 
-/** How the comparison ended. */
+/** The result of the comparison. */
 export interface ComparedCluster {
   readonly workers: readonly WorkerView[];
   readonly partitions: readonly ComparedPartition[];
 }
 
-/** Requests under way at once: enough for a fast answer, too few to be a load. */
+/** The limit on concurrent requests: high enough to be fast, low enough not to add load. */
 const REQUESTS_MAX = 32;
 
-/** Asks all members of all partitions for their digests, and again where they are not equal. */
+/** Requests the digest of every replica, and repeats that for partitions that differ. */
 export function comparePartitions(
   { controller, status }: PartitionedCluster,
   waitMs: number,
 ): Promise<ComparedCluster> {
   const found = new Map<number, ComparedPartition>();
   let known: ControllerStatus | undefined = status;
-  const look = async (): Promise<ComparedCluster> => {
+  const poll = async (): Promise<ComparedCluster> => {
     const { workers, partitions } = known ?? (await readCluster(controller)).status;
     known = undefined;
-    const ways = await reachWorkers(controller, workers);
+    const clients = await reachWorkers(controller, workers);
     const open = partitions.filter(({ partition }) => !isComplete(found.get(partition)));
-    const compared = await atMost(REQUESTS_MAX, open, (each) => digestsOf(each, ways));
+    const compared = await atMost(REQUESTS_MAX, open, (each) => digestsOf(each, clients));
     for (const each of compared) found.set(each.partition, each);
     return { workers, partitions: [...found.values()] };
   };
-  return lookUntil(waitMs, look, ({ partitions }) => partitions.every(isComplete));
+  return pollUntil(waitMs, poll, ({ partitions }) => partitions.every(isComplete));
 }
 
-/** Whether every member has answered, and the same. */
+/** Whether every member has returned the same digest. */
 function isComplete(compared: ComparedPartition | undefined): boolean {
   const { copies } = compared ?? {};
   return copies?.every(({ digest }) => digest !== undefined) === true && areEqual(copies);
@@ -56,20 +56,20 @@ function isComplete(compared: ComparedPartition | undefined): boolean {
 
 async function digestsOf(
   { partition, primary, members, state, missing }: PartitionView,
-  ways: ReadonlyMap<string, NodeClient>,
+  clients: ReadonlyMap<string, NodeClient>,
 ): Promise<ComparedPartition> {
-  // Learners are not equal yet, and members that are away do not count.
+  // Learners are still catching up, and absent members do not count.
   const counted = members.filter(({ role }) => role === "primary" || role === "replica");
   const copies = await Promise.all(
     counted.map(async ({ id }) => {
-      const replica = await askDigest(id, ways.get(id), partition);
+      const replica = await fetchDigest(id, clients.get(id), partition);
       return { worker: id, primary: id === primary, ...replica };
     }),
   );
   return { partition, state, missing, copies };
 }
 
-/** Maps the items in order, with at most `limit` of them under way at once. */
+/** Maps the items with at most `limit` calls in flight. The results keep the items' order. */
 export async function atMost<T, R>(
   limit: number,
   items: readonly T[],

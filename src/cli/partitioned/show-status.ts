@@ -1,12 +1,15 @@
-/** What `kvnode status` shows of a partitioned cluster. */
+/** The output of `kvnode status` for a partitioned cluster. */
 import type { ControllerStatus, MemberView, PartitionView, WorkerView } from "../../api/status.ts";
 import { colors, count, printable, printJson, printLine, printTable } from "../output.ts";
 import type { PartitionedCluster } from "./cluster-status.ts";
 
-/** Most partitions that are listed without --partitions. */
+/** The most partitions that are listed without --partitions. */
 const PARTITIONS_SHOWN = 10;
 
-/** Prints the workers, and of the partitions how they are; with `all`, every one. */
+/**
+ * Prints the workers, a summary, and the unhealthy partitions. With `all`, it lists every
+ * partition.
+ */
 export function showCluster(
   { controller, status }: PartitionedCluster,
   { all, json }: { readonly all: boolean; readonly json: boolean },
@@ -23,12 +26,12 @@ export function showCluster(
     printLine("");
   }
   for (const { id, message } of status.refused) {
-    printLine(colors.red(printable(`${id} is refused: ${message}`)));
+    printLine(colors.red(printable(`${id} was rejected: ${message}`)));
   }
   printLine(summaryOf(status));
   showPartitions(all ? status.partitions : status.partitions.filter(needsAttention), all);
   if (status.advice) {
-    printLine(colors.red(printable(`Not every partition can be written. ${status.advice}`)));
+    printLine(colors.red(printable(`Some partitions cannot accept writes. ${status.advice}`)));
   }
 }
 
@@ -36,12 +39,12 @@ function describeCluster({ cluster, workers }: ControllerStatus): string {
   if (cluster === null || workers.length === 0) return "no worker has registered yet";
   const { partitions, replicas, writeQuorum } = cluster;
   return (
-    `${count(partitions, "partition")} of ${count(replicas, "copy", "copies")}, ` +
-    `${writeQuorum} behind an acknowledged write`
+    `${count(partitions, "partition")} with ${count(replicas, "replica")} each, writes need ` +
+    `${writeQuorum}`
   );
 }
 
-/** `64 partitions: 60 ok, 4 moving`. */
+/** For example, `64 partitions: 60 ok, 4 moving`. */
 export function summaryOf({ partitions }: Pick<ControllerStatus, "partitions">): string {
   const states = new Map<string, number>();
   for (const { state } of partitions) states.set(state, (states.get(state) ?? 0) + 1);
@@ -62,7 +65,7 @@ function showPartitions(partitions: readonly PartitionView[], all: boolean): voi
   printLine("");
   printTable(["PARTITION", "GENERATION", "PRIMARY", "OTHERS", "STATE"], shown.map(rowOfPartition));
   const more = partitions.length - shown.length;
-  if (more > 0) printLine(`and ${more} more: --partitions shows all`);
+  if (more > 0) printLine(`and ${more} more: use --partitions to list all`);
 }
 
 function rowOfWorker(worker: WorkerView): string[] {
@@ -93,7 +96,7 @@ function rowOfPartition(answer: PartitionView): string[] {
   ];
 }
 
-/** A replica by its name alone where all is well with it. */
+/** A synced replica is shown by its name only. */
 function showMember({ id, role, state, lagEntries }: MemberView): string {
   const lag = state === "catching up" && lagEntries !== null ? `, ${lagEntries} behind` : "";
   if (role === "replica" && state === "synced") return id;

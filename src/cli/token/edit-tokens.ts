@@ -1,4 +1,4 @@
-/** Reads and changes a tokens file, one command at a time. */
+/** Reads and edits a tokens file. A lock file serializes concurrent commands. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import {
@@ -11,7 +11,7 @@ import { explainFileError, replaceFile, targetOf } from "../replace-file.ts";
 
 const LOCK = { everyMs: 20, forMs: 10_000 };
 
-/** Throws CommandError where the file is missing or wrong. */
+/** Throws CommandError if the file is missing or invalid. */
 export function readTokens(path: string): TokenLine[] {
   try {
     return parseTokens(readFileSync(path, "utf8"));
@@ -20,7 +20,7 @@ export function readTokens(path: string): TokenLine[] {
   }
 }
 
-/** Replaces the text by what `edit` makes of it. A file with a wrong line is left as it is. */
+/** Replaces the file's text with the result of `edit`. An invalid file is left unchanged. */
 export async function editTokens(
   path: string,
   edit: (text: string, tokens: readonly TokenLine[]) => string,
@@ -34,7 +34,9 @@ export async function editTokens(
   }
 }
 
-/** Nodes take an empty file for one that is being written, and would keep its last token. */
+/**
+ * Nodes assume that an empty file is still being written, and would keep accepting its last token.
+ */
 function orHeading(text: string): string {
   return text.trim() === "" ? `${TOKENS_HEADING}\n` : text;
 }
@@ -51,7 +53,7 @@ async function takeLock(path: string): Promise<Disposable> {
     await Bun.sleep(LOCK.everyMs);
   }
   throw new CommandError(
-    `Another kvnode token has the file: if none runs, remove ${path}.`,
+    `Another kvnode token command is editing the file. If none is running, remove ${path}.`,
     EXIT.no,
   );
 }

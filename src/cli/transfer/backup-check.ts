@@ -6,25 +6,25 @@ import { RESET } from "./backup-entry.ts";
 
 const LINE_FEED = 0x0a;
 const RESET_LINE = Buffer.from(RESET);
-/** The first line is shorter than that; a file of another kind may have none at all. */
+/** The header line is shorter than this. Other kinds of file may have no line break at all. */
 const HEAD_BYTES_MAX = 1_024;
 
-/** Checks a backup piece by piece, without keeping it. */
+/** Checks a backup as a stream, without buffering it. */
 export class BackupCheck {
   readonly #source: string;
-  readonly #sum = createHash("sha256");
+  readonly #checksum = createHash("sha256");
   #head: BackupHead | undefined;
   /** Lines before the last one, and the resets among them. */
   readonly #seen = { lines: 0, resets: 0 };
-  /** The last line so far, whole or not: the sum is over all lines above it. */
+  /** The last line so far, which may be incomplete. The checksum covers all lines before it. */
   #last: Buffer<ArrayBufferLike> = Buffer.alloc(0);
 
-  /** `source` begins the sentences of errors. */
+  /** `source` names the backup at the start of error messages. */
   constructor(source: string) {
     this.#source = source;
   }
 
-  /** Takes the next bytes; throws CommandError where they can't be of a backup. */
+  /** Adds the next bytes. Throws CommandError if they are not part of a backup. */
   add(bytes: Uint8Array): void {
     const all = this.#last.length === 0 ? Buffer.from(bytes) : Buffer.concat([this.#last, bytes]);
     if (this.#head === undefined && (all.includes(LINE_FEED) || all.length > HEAD_BYTES_MAX)) {
@@ -32,7 +32,7 @@ export class BackupCheck {
     }
     // A line feed at the very end belongs to the last line.
     const end = all.lastIndexOf(LINE_FEED, all.length - 2) + 1;
-    this.#sum.update(all.subarray(0, end));
+    this.#checksum.update(all.subarray(0, end));
     this.#count(all.subarray(0, end));
     this.#last = all.subarray(end);
   }
@@ -52,7 +52,9 @@ export class BackupCheck {
     }
   }
 
-  /** What the last line says; throws CommandError where it is not there, or is wrong. */
+  /**
+   * Returns the trailer line. Throws CommandError if it is missing or does not match the content.
+   */
   end(): BackupEnd {
     this.#ended ??= this.#readEnd();
     return this.#ended;
@@ -64,12 +66,12 @@ export class BackupCheck {
     this.#head ??= this.#readHead(this.#last);
     const end = objectIn(this.#last.toString("utf8")) as Partial<BackupEnd> | undefined;
     if (end?.sha256 === undefined || this.#last.at(-1) !== LINE_FEED) {
-      throw this.#wrong("is cut short: use a complete copy or another backup");
+      throw this.#wrong("is truncated: use a complete copy or another backup");
     }
     // The checksum does not cover the last line, whose counts decide what is restored.
     const { lines, resets } = this.#seen;
     const fits = end.entries === lines - 1 && end.resets === resets && Number.isInteger(end.moment);
-    if (!fits || end.sha256 !== this.#sum.digest("hex")) {
+    if (!fits || end.sha256 !== this.#checksum.digest("hex")) {
       throw this.#wrong("was changed or damaged after it was made: use another copy or backup");
     }
     return end as BackupEnd;
@@ -84,7 +86,7 @@ export class BackupCheck {
       );
     }
     if (Number(head.format) > BACKUP_FORMAT) {
-      throw this.#wrong("was made by a newer kvnode: restore it with that one");
+      throw this.#wrong("was made by a newer kvnode: use that version to restore it");
     }
     return head as BackupHead;
   }

@@ -1,4 +1,6 @@
-/** Decompresses a backup as it is read. Its first bytes tell the format: a pipe has no name. */
+/**
+ * Decompresses a backup as it is read. The first bytes identify the format, as a pipe has no name.
+ */
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 
 const MAGIC_BYTES = 4;
@@ -34,7 +36,7 @@ export async function* decompressed(
   } catch (error) {
     if (error instanceof CommandError) throw error;
     throw new CommandError(
-      `${name} is cut short or damaged: use a complete copy or another backup.`,
+      `${name} is truncated or damaged: use a complete copy or another backup.`,
       EXIT.usage,
     );
   } finally {

@@ -1,16 +1,16 @@
-/** One line of a backup between the first and the last one. */
+/** Parses the lines of a backup between its header and its trailer. */
 import { memberTexts } from "../../base/json-text.ts";
 
 export interface BackupEntry {
   readonly key: string;
-  /** JSON text; of raw bytes their base64 as a JSON string. Undefined: the key was removed. */
+  /** JSON text, or base64 in a JSON string for raw bytes. Undefined if the key was deleted. */
   readonly value: string | undefined;
   readonly raw?: true;
-  /** In ms after the backup began, when its time to live is over. */
+  /** When the key expires, in ms after the start of the backup. */
   readonly endsMs?: number;
 }
 
-/** Says that what stands above counts no more. */
+/** This line invalidates all entries before it. */
 export const RESET = '{"reset":true}';
 
 export function readBackupEntry(line: string): BackupEntry {
@@ -26,8 +26,8 @@ export function readBackupEntry(line: string): BackupEntry {
 }
 
 /**
- * The time to live that was left at that moment, as nodes take it; none where there is no end, and
- * null where it was over.
+ * Returns the TTL that was left at `momentMs`, in the API's format. The result has no `ttl` if the
+ * key never expires, and is null if the key had expired.
  */
 export function ttlAt(momentMs: number, { endsMs }: BackupEntry): { ttl?: string } | null {
   if (endsMs === undefined) return {};

@@ -27,7 +27,7 @@ export interface SourceOptions {
 }
 
 export class BackupSource {
-  /** For the start of a sentence. */
+  /** The name to use at the start of a message. */
   readonly name: string;
   readonly #file: string;
   readonly #options: SourceOptions;

@@ -1,14 +1,14 @@
 /**
- * Writes many entries by batches. A batch that fails for a moment is sent again under the same
- * idempotency key, so that it is done once.
+ * Writes many entries in batches. After a transient failure a batch is retried with the same
+ * idempotency key, so it is applied only once.
  */
 import { randomUUID } from "node:crypto";
 import { partitionIn } from "../../api/placement.ts";
 import type { WorkerStatus } from "../../api/status.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { NodeOrder } from "../../client/node-order.ts";
-import { refusalOfWrite, requestAtLeader } from "../at-leader.ts";
-import { ForbiddenError, isShutOut } from "../call-errors.ts";
+import { errorOfReply, requestAtLeader } from "../at-leader.ts";
+import { ForbiddenError, isAccessError } from "../call-errors.ts";
 import { retry } from "../failover.ts";
 import type { NodeClient, NodeRequest } from "../node-client.ts";
 
@@ -18,27 +18,27 @@ export interface BulkOperation {
   readonly text: string;
 }
 
-/** As nodes take them: up to 1,000 operations, and well below 4 MiB. */
+/** A node accepts up to 1,000 operations and 4 MiB per batch. */
 const BATCH_MAX = { operations: 1_000, bytes: 1024 * 1024 };
-/** Batches of one lane that are under way at once, where no key comes twice. */
-const AT_ONCE = 4;
-/** Of all lanes together: with more, workers are so busy that their links fall silent. */
-export const UNDER_WAY_MAX = 8;
+/** The most batches in flight per lane, if all keys are distinct. */
+const LANE_IN_FLIGHT_MAX = 4;
+/** The most batches in flight overall. With more, workers get so busy that their links time out. */
+export const IN_FLIGHT_MAX = 8;
 const RETRY = { everyMs: 200, forMs: 30_000 };
 
-/** What waits for one partition, or for the one group that there is. */
+/** The buffered operations for one partition, or for the whole group. */
 interface Lane {
   texts: string[];
   bytes: number;
   /** Batches that have not been confirmed. */
-  readonly underWay: Set<Promise<void>>;
+  readonly inFlight: Set<Promise<void>>;
 }
 
 class ManyPartitionsError extends CommandError {}
 
 /** The node rejected a batch because a value exceeds MAX_VALUE_BYTES. */
 export class TooLargeError extends CommandError {
-  /** The limit, if the node named it. */
+  /** The limit, if the node reported it. */
   readonly maxValueBytes: number | undefined;
 
   constructor({ message, exitCode }: CommandError, maxValueBytes: unknown) {
@@ -48,7 +48,7 @@ export class TooLargeError extends CommandError {
 }
 
 export interface BulkOptions {
-  /** No key comes twice, so that batches need no order among each other. */
+  /** All keys are distinct, so batches may be applied in any order. */
   readonly distinct: boolean;
 }
 
@@ -56,10 +56,10 @@ export class BulkWriter {
   readonly #client: NodeClient;
   readonly #laneOf: (key: string) => number;
   readonly #lanes = new Map<number, Lane>();
-  readonly #underWay = new Set<Promise<void>>();
-  readonly #atOnce: number;
+  readonly #inFlight = new Set<Promise<void>>();
+  readonly #laneLimit: number;
   #failure: unknown;
-  /** Operations that have been confirmed. */
+  /** The number of confirmed operations. */
   written = 0;
 
   private constructor(
@@ -69,10 +69,10 @@ export class BulkWriter {
   ) {
     this.#client = client;
     this.#laneOf = laneOf;
-    this.#atOnce = distinct ? AT_ONCE : 1;
+    this.#laneLimit = distinct ? LANE_IN_FLIGHT_MAX : 1;
   }
 
-  /** Asks the node whether its keys are partitioned: a batch has those of one partition. */
+  /** Fetches the node's partitioning, because a batch must stay within one partition. */
   static async at(client: NodeClient, options: BulkOptions): Promise<BulkWriter> {
     const { cluster } = (await client.get("/status?data=false").catch((error: unknown) => {
       if (error instanceof ForbiddenError) return {};
@@ -81,10 +81,10 @@ export class BulkWriter {
     return new BulkWriter(client, (key) => (cluster ? partitionIn(cluster, key) : 0), options);
   }
 
-  /** Resolves when there is room for the next one. */
+  /** Resolves when there is room for the next operation. */
   async add({ key, text }: BulkOperation): Promise<void> {
     const at = this.#laneOf(key);
-    const lane = this.#lanes.get(at) ?? { texts: [], bytes: 0, underWay: new Set() };
+    const lane = this.#lanes.get(at) ?? { texts: [], bytes: 0, inFlight: new Set() };
     this.#lanes.set(at, lane);
     const bytes = Buffer.byteLength(text);
     if (lane.texts.length > 0 && lane.bytes + bytes > BATCH_MAX.bytes) await this.#flush(lane);
@@ -100,8 +100,8 @@ export class BulkWriter {
   }
 
   /** Waits for the batches in flight, whether they succeed or not, and sends no more. */
-  async settle(): Promise<void> {
-    await Promise.all(this.#underWay);
+  async drain(): Promise<void> {
+    await Promise.all(this.#inFlight);
   }
 
   /** Sends what is buffered, and resolves when everything added so far has been confirmed. */
@@ -109,18 +109,18 @@ export class BulkWriter {
     await Promise.all(
       [...this.#lanes.values()].map(async (lane) => {
         if (lane.texts.length > 0) await this.#flush(lane);
-        await Promise.all(lane.underWay);
+        await Promise.all(lane.inFlight);
       }),
     );
     this.#check();
   }
 
-  /** Sends what waits as soon as there is room for it; throws what has failed so far. */
+  /** Sends the lane's buffer as soon as the limits allow. Throws if an earlier batch has failed. */
   async #flush(lane: Lane): Promise<void> {
-    // What no node takes, such as a value too large, is refused before much is written.
-    const most = () => (this.written === 0 ? 1 : this.#atOnce);
-    while (lane.underWay.size >= most() || this.#underWay.size >= UNDER_WAY_MAX) {
-      await Promise.race(this.#underWay);
+    // Start with one batch at a time, so that an error such as an oversized value appears early.
+    const most = () => (this.written === 0 ? 1 : this.#laneLimit);
+    while (lane.inFlight.size >= most() || this.#inFlight.size >= IN_FLIGHT_MAX) {
+      await Promise.race(this.#inFlight);
     }
     this.#check();
     const { texts } = lane;
@@ -131,11 +131,11 @@ export class BulkWriter {
         this.#failure ??= error;
       })
       .finally(() => {
-        lane.underWay.delete(sent);
-        this.#underWay.delete(sent);
+        lane.inFlight.delete(sent);
+        this.#inFlight.delete(sent);
       });
-    this.#underWay.add(sent);
-    lane.underWay.add(sent);
+    this.#inFlight.add(sent);
+    lane.inFlight.add(sent);
   }
 
   #check(): void {
@@ -159,11 +159,11 @@ export class BulkWriter {
     this.written += texts.length;
   }
 
-  /** For a token with a prefix, which is not told how keys are partitioned. */
+  /** The fallback for a token with a prefix, which may not read how keys are partitioned. */
   async #sendSingly(texts: readonly string[]): Promise<void> {
-    for (let at = 0; at < texts.length; at += this.#atOnce) {
+    for (let at = 0; at < texts.length; at += this.#laneLimit) {
       this.#check();
-      await Promise.all(texts.slice(at, at + this.#atOnce).map((text) => this.#send([text])));
+      await Promise.all(texts.slice(at, at + this.#laneLimit).map((text) => this.#send([text])));
     }
   }
 
@@ -171,7 +171,7 @@ export class BulkWriter {
   async #attempt(request: NodeRequest): Promise<void> {
     const reply = await requestAtLeader(this.#client, request);
     if (reply.ok) return;
-    const refusal = refusalOfWrite(reply);
+    const refusal = errorOfReply(reply);
     if (reply.body.error === "many_partitions") {
       throw new ManyPartitionsError(refusal.message, refusal.exitCode);
     }
@@ -183,5 +183,7 @@ export class BulkWriter {
 
 function isTransient(error: CommandError): boolean {
   const { exitCode } = error;
-  return (exitCode === EXIT.indeterminate || exitCode === EXIT.unreachable) && !isShutOut(error);
+  return (
+    (exitCode === EXIT.indeterminate || exitCode === EXIT.unreachable) && !isAccessError(error)
+  );
 }

@@ -1,4 +1,4 @@
-/** The lines of a stream of UTF-8, without their line feeds; nothing else ends a line. */
+/** Splits a UTF-8 stream into lines. Only a line feed ends a line, and it is removed. */
 
 export async function* linesOf(stream: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

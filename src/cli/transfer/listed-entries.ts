@@ -13,14 +13,17 @@ export async function listedEntries(
 ): Promise<readonly StoredEntry[]> {
   const entries = await Array.fromAsync(readPages(client, prefix));
   const [first] = entries;
-  // A follower lists its own copy without saying so; a linearizable read needs a leader.
+  // A follower lists its own replica without a warning, so test for a leader with a linearizable
+  // read.
   if (first !== undefined) {
     const path = withQuery(pathOfKey(first.key), { level: "linearizable" });
     const reply = await requestAtLeader(client, { path });
     if (isLeaderless(reply) && !stale) throw new NoLeaderError(client, reply);
     if (isLeaderless(reply)) warnStale(client);
   }
-  printNote("The token has a prefix: its keys were read page by page, not at one moment.");
+  printNote(
+    "The token has a prefix, so the keys were read page by page and not at one point in time.",
+  );
   return entries;
 }
 

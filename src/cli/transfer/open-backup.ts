@@ -1,15 +1,15 @@
 /** Downloads a backup from any node of a group or any worker of a cluster. */
 import { formatDuration } from "../../base/duration.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
-import { refusalOfWrite } from "../at-leader.ts";
-import { isShutOut, NeverSentError } from "../call-errors.ts";
+import { errorOfReply } from "../at-leader.ts";
+import { isAccessError, NeverSentError } from "../call-errors.ts";
 import { type NodeClient, refusal, refuseController } from "../node-client.ts";
-import { clientOfNamed } from "../reach.ts";
+import { clientForAddress } from "../reach.ts";
 import type { BackupCheck } from "./backup-check.ts";
 import { isLeaderless, NoLeaderError, type StaleOptions, warnStale } from "./stale.ts";
 import { untilSilent } from "./until-silent.ts";
 
-/** Bounds the redirects while leadership keeps changing. */
+/** Limits the redirects while leadership keeps changing. */
 const HOPS_MAX = 5;
 
 /** The lines described in src/api/backup.ts, as bytes; throws unless all of them arrive. */
@@ -49,17 +49,19 @@ function interrupted({ url }: NodeClient): CommandError {
   );
 }
 
-/** A follower names its leader if it can't reach it, or is too old to forward the request. */
+/**
+ * A follower redirects to its leader if it can't reach it, or is too old to forward the request.
+ */
 async function openAtLeader(first: NodeClient): Promise<ReadableStream<Uint8Array>> {
   let answer = await first.open("/backup");
   for (let hops = 0; !(answer instanceof ReadableStream); hops++) {
     await refuseController(first, answer);
-    if (!isLeaderless(answer)) throw refusalOfWrite(answer);
+    if (!isLeaderless(answer)) throw errorOfReply(answer);
     const { error, leader } = answer.body;
     if (error !== "not_leader" || typeof leader !== "string" || hops === HOPS_MAX) {
       throw new NoLeaderError(first, answer);
     }
-    answer = await clientOfNamed(first, leader)
+    answer = await clientForAddress(first, leader)
       .then((client) => client.open("/backup"))
       .catch((failure: unknown) => {
         throw isUnreachable(failure) ? new NoLeaderError(first) : failure;
@@ -81,7 +83,7 @@ async function openStale(client: NodeClient): Promise<ReadableStream<Uint8Array>
   );
 }
 
-/** A node that waits for its leader may take longer than --timeout to say so. */
+/** A node that is waiting for its leader may take longer than --timeout to report that. */
 function mayLackLeader(error: unknown): boolean {
   return (
     error instanceof NoLeaderError || (isUnreachable(error) && !(error instanceof NeverSentError))
@@ -89,5 +91,7 @@ function mayLackLeader(error: unknown): boolean {
 }
 
 function isUnreachable(error: unknown): boolean {
-  return error instanceof CommandError && error.exitCode === EXIT.unreachable && !isShutOut(error);
+  return (
+    error instanceof CommandError && error.exitCode === EXIT.unreachable && !isAccessError(error)
+  );
 }

@@ -1,4 +1,7 @@
-/** Opens the place that a command writes to: a regular file is replaced, all else written to. */
+/**
+ * Opens a command's output. A regular file is replaced atomically; anything else is written to
+ * directly.
+ */
 import * as fs from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { promisify } from "node:util";

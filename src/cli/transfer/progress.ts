@@ -1,4 +1,4 @@
-/** Shows how far a long command is: one updated line on a terminal, occasional lines in a log. */
+/** Shows a long command's progress: one updated line on a terminal, occasional lines in a log. */
 import { colors, printNote } from "../output.ts";
 
 const INTERVAL_MS = { terminal: 200, log: 5_000 };
@@ -24,7 +24,7 @@ export class Progress {
     else printNote(text);
   }
 
-  /** Erases the line, and returns ` in 2.1 s (47,000 a second)`. */
+  /** Erases the line, and returns text such as ` in 2.1 s (47,000 a second)`. */
   end(done: number): string {
     if (this.#isTerminal && this.#shownAtMs > 0) process.stderr.write("\r\x1b[K");
     const seconds = Math.max(0.001, (performance.now() - this.#startedAtMs) / 1_000);

@@ -1,11 +1,11 @@
-/** An entry as the operation of a batch that stores it. */
+/** Formats an entry as the `put` operation of a batch. */
 
 export interface StoredEntry {
   readonly key: string;
-  /** JSON text; of raw bytes their base64 as a JSON string. */
+  /** JSON text, or base64 in a JSON string for raw bytes. */
   readonly value: string;
   readonly raw?: true;
-  /** As nodes take it: `30s`. */
+  /** In the API's format, such as `30s`. */
   readonly ttl?: string;
 }
 
@@ -15,6 +15,6 @@ export function putText(entry: StoredEntry): string {
 
 /** Everything but the key, as members of a JSON object. */
 export function fieldsOf({ value, raw, ttl }: StoredEntry): string {
-  const ends = ttl === undefined ? "" : `,"ttl":${JSON.stringify(ttl)}`;
-  return `"${raw ? "base64" : "value"}":${value}${ends}`;
+  const expiry = ttl === undefined ? "" : `,"ttl":${JSON.stringify(ttl)}`;
+  return `"${raw ? "base64" : "value"}":${value}${expiry}`;
 }

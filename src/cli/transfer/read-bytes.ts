@@ -1,10 +1,10 @@
-/** A file's bytes, or one sentence on why there are none. */
+/** Reads a file, with a clear message if that fails. */
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
   EISDIR: "it is a directory",
-  EACCES: "it may not be read",
+  EACCES: "permission denied",
 };
 
 export async function readBytes(file: string): Promise<Uint8Array> {
@@ -15,7 +15,7 @@ export async function readBytes(file: string): Promise<Uint8Array> {
   }
 }
 
-/** What a command ends with that can't read the file. */
+/** The error for a file that cannot be read. */
 export function unreadable(file: string, error: unknown): CommandError {
   const { code, message } = error as NodeJS.ErrnoException;
   return new CommandError(`${file} can't be read: ${REASONS[code ?? ""] ?? message}.`, EXIT.usage);

@@ -8,7 +8,7 @@ export interface StaleOptions {
   readonly stale?: boolean;
 }
 
-/** Error codes that mean that no leader with a quorum answered. */
+/** Error codes that mean that no leader with a quorum responded. */
 const LEADERLESS = new Set([
   ...["not_leader", "recovering", "leader_unreachable", "leader_changed", "worker_unreachable"],
   ...["not_enough_replicas", "quorum_timeout", "quorum_unreachable", "forward_lost"],
@@ -18,7 +18,7 @@ const LEADERLESS = new Set([
 export function staleOption(): Option {
   return new Option(
     "--stale",
-    "if no leader is available, use a follower's copy, which may lack recent writes",
+    "if no leader is available, read from a follower, which may lack recent writes",
   );
 }
 
@@ -27,21 +27,23 @@ export function isLeaderless({ body }: Reply): boolean {
   return LEADERLESS.has(String(body.error));
 }
 
-/** The node answers, but no leader does. */
+/** The node is reachable, but its leader is not. */
 export class NoLeaderError extends CommandError {
-  /** `reply` is the node's refusal; without one, the leader that it named is unreachable. */
+  /**
+   * `reply` is the node's refusal. Without one, the leader that it redirected to is unreachable.
+   */
   constructor({ url }: NodeClient, reply?: Reply) {
     const { partition } = reply?.body ?? {};
     const what = typeof partition === "number" ? `leader of partition ${partition}` : "leader";
     super(
-      `No ${what} with a quorum is reachable through ${url}: see kvnode status, or add --stale ` +
-        "to use a follower's copy, which may lack recent writes.",
+      `No ${what} with a quorum is reachable through ${url}: see kvnode status, or add ` +
+        "--stale to read from a follower, which may lack recent writes.",
       reply === undefined ? EXIT.unreachable : EXIT.no,
     );
   }
 }
 
-/** Says that the result is not the leader's. */
+/** Warns that the data does not come from the leader. */
 export function warnStale({ url }: NodeClient): void {
-  printNote(`Warning: no leader is available; the copy read at ${url} may lack recent writes.`);
+  printNote(`Warning: no leader is available; the data read at ${url} may lack recent writes.`);
 }

@@ -1,8 +1,8 @@
 /** Reads a stream, and gives up when it stays silent. */
 
 /**
- * The time-out is counted in ticks, so that a process that was suspended (Ctrl-Z) does not blame
- * the sender for the time that has passed.
+ * The timeout is counted in ticks, so that the time a process spends suspended (Ctrl-Z) is not
+ * mistaken for a silent sender.
  */
 const TICKS = 10;
 

@@ -1,14 +1,17 @@
-/** Entries as files that `kvnode import` reads back to the same store. */
+/** Formats entries so that `kvnode import` restores them exactly. */
 import { type Options, stringify } from "csv-stringify/sync";
-import type { Form } from "./forms.ts";
+import type { FileFormat } from "./formats.ts";
 import { guardText } from "./formula.ts";
 import { fieldsOf, type StoredEntry } from "./put-text.ts";
 
 const ROWS_TOGETHER = 1_000;
 
-/** The text of the whole file, piece by piece. */
-export function writeEntries(form: Form, entries: readonly StoredEntry[]): Iterable<string> {
-  switch (form) {
+/** Yields the text of the file in chunks. */
+export function writeEntries(
+  format: FileFormat,
+  entries: readonly StoredEntry[],
+): Iterable<string> {
+  switch (format) {
     case "jsonl":
       return lines(entries);
     case "json":
@@ -32,27 +35,30 @@ function* array(entries: readonly StoredEntry[]): Generator<string> {
   yield "\n]\n";
 }
 
-/** On one line, whatever stands between the values of its JSON. */
+/** Formats an entry on one line, even if its JSON value contains line breaks. */
 function objectText(entry: StoredEntry): string {
   return `{"key":${JSON.stringify(entry.key)},${fieldsOf(entry).replace(/[\r\n]+/g, " ")}}`;
 }
 
-/** A column of times is there where some entry has one. */
+/** The ttl column appears only if at least one entry has a TTL. */
 function* table(entries: readonly StoredEntry[], delimiter: string): Generator<string> {
-  const mortal = entries.some(({ ttl }) => ttl !== undefined);
-  // A carriage return ends a line for who reads the file, too.
+  const hasTtls = entries.some(({ ttl }) => ttl !== undefined);
+  // Readers treat a carriage return as a line break too, so it must be quoted.
   const options: Options = { delimiter, quoted_match: /[\r\n"]|^\s|\s$|^$/ };
-  yield stringify([["key", "value", "type", ...(mortal ? ["ttl"] : [])]], { delimiter });
+  yield stringify([["key", "value", "type", ...(hasTtls ? ["ttl"] : [])]], { delimiter });
   for (let from = 0; from < entries.length; from += ROWS_TOGETHER) {
     const rows = entries.slice(from, from + ROWS_TOGETHER).map((entry) => {
-      const ends = mortal ? [entry.ttl ?? ""] : [];
-      return [guardText(entry.key), ...cellsOf(entry), ...ends];
+      const expiry = hasTtls ? [entry.ttl ?? ""] : [];
+      return [guardText(entry.key), ...cellsOf(entry), ...expiry];
     });
     yield stringify(rows, options);
   }
 }
 
-/** Value and type. A text that was written with escapes of its own stays as it was, as JSON. */
+/**
+ * Returns the value and type cells. A string with unusual escapes is exported as JSON to preserve
+ * them.
+ */
 function cellsOf({ value, raw }: StoredEntry): readonly [string, string] {
   const text: unknown = value.startsWith('"') ? JSON.parse(value) : undefined;
   if (typeof text !== "string") return [value, "json"];

@@ -1,10 +1,10 @@
-/** What changes at the nodes, one change at a time and for as long as anybody listens. */
+/** Converts the client library's watch stream to the lines that `kvnode watch` prints. */
 import { CommandError } from "../../base/exit-code.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
 import { readEvents, type StreamEvent } from "../../client/event-stream.ts";
 import { CATCHING_UP, followWatch, type WatchSource } from "../../client/follow-watch.ts";
 import { NodeOrder } from "../../client/node-order.ts";
-import { refusalOfWrite } from "../at-leader.ts";
+import { errorOfReply } from "../at-leader.ts";
 import { DeniedError, UntrustedError } from "../call-errors.ts";
 import { discoverNodes } from "../failover.ts";
 import { type NodeClient, refuseController, withQuery } from "../node-client.ts";
@@ -12,7 +12,7 @@ import { printNote } from "../output.ts";
 
 export interface KeyChange {
   readonly event: "put" | "delete";
-  /** All about it as one line of JSON, the value as it was written. */
+  /** The change as one line of JSON, with the value exactly as it was written. */
   readonly text: string;
 }
 
@@ -27,17 +27,16 @@ export type Change = KeyChange | Marker;
 export interface Watched {
   readonly client: NodeClient;
   readonly prefix: string;
-  /** First everything that stands; else only what changes from now on. */
+  /** Whether to start with the existing keys, rather than with the next change. */
   readonly state: boolean;
 }
 
 const BACKOFF = { minMs: 250, maxMs: 250 };
 
 /**
- * Goes on for ever, after a broken connection behind the last event and at whichever node answers.
- * The initial state counts as a gap, even if it is empty.
- * Throws CommandError where the first node refuses or does not answer, where the token is revoked,
- * and where no node can be trusted any more.
+ * Yields changes forever. After a lost connection it resumes at any reachable node. The initial
+ * state counts as a gap, even if it is empty. Throws CommandError if the first request fails, if
+ * the token is revoked, or if TLS fails at every node.
  */
 export async function* watchChanges({ client, prefix, state }: Watched): AsyncGenerator<Change> {
   const after = state ? undefined : "now";
@@ -88,7 +87,7 @@ async function* eventsWithNotes(node: string, stream: ReadableStream<Uint8Array>
   } catch {
     // A broken or silent stream is handled like one that has ended.
   }
-  printNote(`The connection to ${node} has ended; continuing at any node that answers.`);
+  printNote(`The connection to ${node} has ended; resuming at any reachable node.`);
   yield CATCHING_UP;
 }
 
@@ -101,7 +100,7 @@ async function open(
   const answer = await client.open(withQuery("/watch", query));
   if (answer instanceof ReadableStream) return answer;
   await refuseController(client, answer);
-  throw refusalOfWrite(answer);
+  throw errorOfReply(answer);
 }
 
 function changesIn({ event: name, data }: StreamEvent): readonly Change[] {
@@ -134,7 +133,7 @@ function marker(event: Marker["event"]): Marker {
 
 const MORE = ',"more":true}';
 
-/** Sets or clears `"more":true`, which says that the next line belongs to the same state. */
+/** Sets or clears `"more":true`, which means that the next line belongs to the same state. */
 export function withMore({ event, text }: KeyChange, more: boolean): KeyChange {
   const members = text.slice(0, text.endsWith(MORE) ? -MORE.length : -1);
   return { event, text: members + (more ? MORE : "}") };

@@ -31,7 +31,7 @@ export class ExecCommand implements AsyncDisposable {
   /** Runs the command for one change, and waits until it exits. */
   async run({ event, text }: Change): Promise<void> {
     const { key = "", version = "" } = JSON.parse(text) as { key?: string; version?: string };
-    // No variable can hold a zero byte; the standard input has such a key too.
+    // An environment variable cannot hold a NUL byte. Such a key is still on standard input.
     const name = key.includes("\0") ? undefined : key;
     const variables = { KVNODE_EVENT: event, KVNODE_KEY: name, KVNODE_VERSION: version };
     await this.#guard.ready();
@@ -41,7 +41,7 @@ export class ExecCommand implements AsyncDisposable {
     this.#running = running.catch(() => {});
     const code = await running;
     if (code === 0 || this.#exiting !== undefined) return;
-    printNote(`The command has ended with ${code} for ${event} ${showKey(key)}.`);
+    printNote(`The command exited with code ${code} for ${event} ${showKey(key)}.`);
   }
 
   /** Ends what the commands have left in the background. */

@@ -9,7 +9,7 @@ import { stopSignals } from "../../base/stop-signals.ts";
 import { transport } from "../../cli/access/transport.ts";
 import { UntrustedError } from "../../cli/call-errors.ts";
 import { colors, printNote } from "../../cli/output.ts";
-import { nameForPeople } from "../../cli/self-command.ts";
+import { commandForUser } from "../../cli/self-command.ts";
 import { type ChildEnd, ChildNode } from "./child-node.ts";
 import { showLogLine } from "./log-lines.ts";
 import { type NodePlan, settingsOf, warmUpMsOf } from "./node-plan.ts";
@@ -230,7 +230,7 @@ export class RunningCluster {
       return;
     }
     const others = this.#ready ? " The other nodes keep running." : "";
-    const again = `${nameForPeople()} serve --node-id ${node.plan.id}`;
+    const again = `${commandForUser()} serve --node-id ${node.plan.id}`;
     printNote(
       `${name} exited ${showEnd(end)}.${others} To start it again: ${settingsOf(node.plan)} ` +
         `${again}`,

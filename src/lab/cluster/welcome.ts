@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import type { ControllerStatus } from "../../api/status.ts";
 import { formatDuration } from "../../base/duration.ts";
 import { colors, count, printLine, printTable, shellWord } from "../../cli/output.ts";
-import { nameForPeople } from "../../cli/self-command.ts";
+import { commandForUser } from "../../cli/self-command.ts";
 import type { CommonSettings, ControllerSettings } from "../../config/settings.ts";
 import type { ChildNode } from "./child-node.ts";
 import { addressOf } from "./node-plan.ts";
@@ -27,7 +27,7 @@ export function welcomeToGroup(
 ): void {
   const { leader, settings } = plan;
   const { writeQuorum, minDelayMs, maxDelayMs, followers, dataDirectory } = settings;
-  const program = nameForPeople();
+  const program = commandForUser();
   const at = /^http:.*:5000$/.test(leader.address) ? "" : ` --node ${leader.address}`;
   const other = nodes[2] ?? nodes[1] ?? nodes[0];
   printLine(
@@ -57,7 +57,7 @@ export function welcomeToPartitioned(
   { cluster: { partitions, replicas, writeQuorum }, faults }: Started,
 ): void {
   const { controller, workers, worker, settings } = plan;
-  const program = nameForPeople();
+  const program = commandForUser();
   const [first, second, last] = [workers[0], workers[1] ?? workers[0], workers.at(-1)];
   printLine(
     `${colors.bold("kvnode cluster")}: ${count(partitions, "partition")} with ` +
@@ -87,7 +87,7 @@ export function welcomeToAutoFailover(
   { leader, lab }: { readonly leader: string; readonly lab: string | undefined },
 ): void {
   const { settings, directory } = plan;
-  const program = nameForPeople();
+  const program = commandForUser();
   const { writeQuorum, minDelayMs, maxDelayMs, failoverMs = 0, followers } = settings;
   printLine(
     `${colors.bold("kvnode cluster")}: one leader and ` +
@@ -118,7 +118,7 @@ export function welcomeToLab(
   { cluster: { replicas, writeQuorum }, faults, leader }: Started & { leader: string | undefined },
 ): void {
   const { controller, workers, worker, settings } = plan;
-  const program = nameForPeople();
+  const program = commandForUser();
   printLine(
     `${colors.bold("kvnode cluster")}: one leader, ${count(replicas - 1, "follower")}, and ` +
       `a controller that replaces a failed leader; ${writeQuorum - 1} followers confirm a ` +

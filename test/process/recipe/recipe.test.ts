@@ -84,7 +84,7 @@ describe("the documented three-machine deployment", () => {
     await put(group, "db2", "after");
     const [lines = []] = commandsUnder("A lost machine");
     const output = await group.run(lines);
-    expect(output).toContain("no answer");
+    expect(output).toContain("unreachable");
     await expectKeys(group, "db1", ["kept", "after"]);
   }, 120_000);
 

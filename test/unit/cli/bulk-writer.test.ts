@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { NodeClient } from "../../../src/cli/node-client.ts";
-import { BulkWriter, UNDER_WAY_MAX } from "../../../src/cli/transfer/bulk-writer.ts";
+import { BulkWriter, IN_FLIGHT_MAX } from "../../../src/cli/transfer/bulk-writer.ts";
 
-/** Writes 1,000 keys at a worker of 64 partitions that answers batches so. */
+/** Writes 1,000 keys to a worker with 64 partitions, which responds to each batch with `answer`. */
 async function writeAll(answer: () => Promise<Response>): Promise<number> {
   const status = () => Response.json({ cluster: { partitions: 64 } });
   using server = Bun.serve({
@@ -15,19 +15,19 @@ async function writeAll(answer: () => Promise<Response>): Promise<number> {
   return writer.written;
 }
 
-test("few batches are under way at once, however many partitions there are", async () => {
-  let [underWay, most] = [0, 0];
+test("the number of batches in flight is limited, however many partitions there are", async () => {
+  let [inFlight, most] = [0, 0];
   const slowly = async () => {
-    most = Math.max(most, ++underWay);
+    most = Math.max(most, ++inFlight);
     await Bun.sleep(20);
-    underWay -= 1;
+    inFlight -= 1;
     return Response.json({});
   };
   expect(await writeAll(slowly)).toBe(1_000);
-  expect(most).toBeLessThanOrEqual(UNDER_WAY_MAX);
+  expect(most).toBeLessThanOrEqual(IN_FLIGHT_MAX);
 });
 
-test("a batch that could not be decided in time is sent again", async () => {
+test("a batch that timed out is retried", async () => {
   const late = [Response.json({ error: "quorum_timeout", outcome: "refused" }, { status: 504 })];
   expect(await writeAll(async () => late.pop() ?? Response.json({}))).toBe(1_000);
 });

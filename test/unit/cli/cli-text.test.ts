@@ -1,4 +1,4 @@
-/** What the commands make of what a person types, and how they show what a node says. */
+/** How commands parse their arguments and display what nodes return. */
 import { describe, expect, test } from "bun:test";
 import { asOption } from "../../../src/cli/client-options.ts";
 import { pathOfKey } from "../../../src/cli/node-client.ts";
@@ -23,7 +23,7 @@ describe("a value on the command line", () => {
     expect(toJsonText(typed, {})).toBe(text);
   });
 
-  test("is a text when the person says so", () => {
+  test("is stored as a string with --string", () => {
     expect(toJsonText("7", { string: true })).toBe('"7"');
     expect(toJsonText('{"a"', { string: true })).toBe('"{\\"a\\""');
   });
@@ -35,16 +35,16 @@ describe("a value on the command line", () => {
     },
   );
 
-  test("that a shell has robbed of its quotes is refused with another way", () => {
+  test("is rejected with advice if the shell has removed its quotes", () => {
     for (const typed of ["{name:Ada}", "'{name:Ada}'"]) {
       expect(() => toJsonText(typed, {})).toThrow("its double quotes are missing");
     }
   });
 
-  test("must be JSON when the person says so", () => {
+  test("must be JSON with --json-value", () => {
     expect(() => toJsonText("hello", { jsonValue: true })).toThrow("The value is not JSON");
     expect(toJsonText("7", { jsonValue: true })).toBe("7");
-    expect(() => toJsonText("7", { jsonValue: true, string: true })).toThrow("exclude each other");
+    expect(() => toJsonText("7", { jsonValue: true, string: true })).toThrow("cannot be combined");
   });
 });
 
@@ -58,7 +58,7 @@ describe("a key on the command line", () => {
     ["...", "/kv/..."],
     ["😀", "/kv/%F0%9F%98%80"],
     ["?key=x#y", "/kv/%3Fkey%3Dx%23y"],
-  ])("%p goes to %p", (key, path) => {
+  ])("%p maps to %p", (key, path) => {
     expect(pathOfKey(key)).toBe(path);
   });
 
@@ -96,18 +96,18 @@ describe("a node's address on the command line", () => {
     ["leader:99999", ""],
   ])("%p is refused: %s", (text, reason) => {
     expect(() => read(text)).toThrow(
-      `Allowed is a node's URL, such as ${DEFAULT_NODE}${reason && `; ${reason}`}.`,
+      `Expected a node's URL, such as ${DEFAULT_NODE}${reason && `; ${reason}`}.`,
     );
   });
 });
 
-describe("what is shown", () => {
-  test("can't command the terminal", () => {
+describe("terminal output", () => {
+  test("escapes control characters", () => {
     expect(printable("a\u001b[31mb\u009bc")).toBe("a\\u001b[31mb\\u009bc");
     expect(printable("line\nnext\ttab")).toBe("line\nnext\ttab");
   });
 
-  test("puts a key into quotes only where it would not be seen for what it is", () => {
+  test("quotes a key only if it would otherwise be ambiguous", () => {
     expect(["a/b", "a b", " a", "", "a\nb", '"q"', "é😀"].map(showKey)).toEqual([
       "a/b",
       "a b",
@@ -123,25 +123,25 @@ describe("what is shown", () => {
 describe("a node's log line in the cluster's output", () => {
   const warning = '{"level":"warn","time":1,"event":"leader.lost","reason":"closed by it"}';
 
-  test("names the node and says the fields", () => {
+  test("shows the node's name and the fields", () => {
     const line = 'follower2 | warn leader.lost reason="closed by it"';
     expect(showLogLine("follower2", warning, "warnings")).toBe(line);
   });
 
-  test("is left out below a warning unless everything is wanted", () => {
+  test("is hidden below the warning level unless all lines are requested", () => {
     const info = warning.replace("warn", "info");
     expect(showLogLine("leader", info, "warnings")).toBeUndefined();
     expect(showLogLine("leader", warning, "errors")).toBeUndefined();
     expect(showLogLine("leader", info, "everything")).toContain("info leader.lost");
   });
 
-  test("knows levels by number", () => {
+  test("accepts numeric levels", () => {
     expect(showLogLine("leader", '{"level":30,"msg":"x"}', "warnings")).toBeUndefined();
     expect(showLogLine("leader", '{"level":50,"msg":"x"}', "warnings")).toBe("leader | error x");
   });
 
-  test("is coloured on a terminal, and what the node says can't colour it", async () => {
-    // Whether there is a terminal is asked once, when the module is loaded: hence a process.
+  test("is colored on a terminal, and escape codes in its content are neutralized", async () => {
+    // Terminal detection runs once, when the module loads, so this needs its own process.
     const program = `
       process.stdout.isTTY = true;
       const { showLogLine } = await import("./src/lab/cluster/log-lines.ts");
@@ -154,12 +154,12 @@ describe("a node's log line in the cluster's output", () => {
     );
   });
 
-  test("can't colour its level either", () => {
+  test("has escape codes in its level neutralized too", () => {
     const line = JSON.stringify({ level: "\u001b[2J", msg: "x" });
     expect(showLogLine("leader", line, "everything")).toBe("leader | \\u001b[2J x");
   });
 
-  test("is shown as it is when it is no JSON", () => {
+  test("is shown unchanged if it is not JSON", () => {
     expect(showLogLine("leader", "kvnode: no", "warnings")).toBe("leader | kvnode: no");
     expect(showLogLine("leader", "{broken", "warnings")).toBe("leader | {broken");
   });

@@ -1,4 +1,4 @@
-/** What `kvnode cluster` is going to start. */
+/** The nodes that `kvnode cluster` plans to start. */
 import { describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { settingsOf } from "../../../src/lab/cluster/node-plan.ts";
@@ -11,7 +11,7 @@ function plan(settings: Texts = {}, environment: Texts = {}, followers = 5) {
 }
 
 describe("the plan of a local cluster", () => {
-  test("has a leader and five followers on the next ports, as the lab wants them", () => {
+  test("has a leader and five followers on consecutive ports by default", () => {
     const { leader, followers, settings } = plan();
     expect(leader.address).toBe("http://127.0.0.1:5000");
     expect(followers.map(({ id, port }) => `${id}:${port}`)).toEqual([
@@ -25,19 +25,19 @@ describe("the plan of a local cluster", () => {
     expect(settings.followers).toEqual(followers.map(({ address }) => address));
   });
 
-  test("prefers flags to the environment, and takes what is set there for every node", () => {
+  test("prefers flags to the environment, and passes environment settings to every node", () => {
     const environment = { WRITE_QUORUM: "1", REPL_TIMEOUT: "5", MAX_VALUE_BYTES: "2MiB" };
     const { settings, followers } = plan({ WRITE_QUORUM: "2" }, environment);
     expect(settings).toMatchObject({ writeQuorum: 2, replicationTimeoutMs: 5_000 });
     expect(followers[4]?.env).toMatchObject({ MAX_VALUE_BYTES: "2MiB", REPL_TIMEOUT: "5" });
   });
 
-  test("lets a flag replace the environment's alias of it", () => {
+  test("lets a flag override an alias in the environment", () => {
     const { settings } = plan({ REPLICATION_TIMEOUT: "1s" }, { REPL_TIMEOUT: "5" });
     expect(settings.replicationTimeoutMs).toBe(1_000);
   });
 
-  test("never gives a node another's role, name or port out of the environment", () => {
+  test("never takes a node's role, name or port from the environment", () => {
     const environment = { NODE_TYPE: "follower", ID: "x", PORT: "1", HOST: "me", ADDRESS: "x:1" };
     const { leader } = plan({}, environment);
     expect(leader.env.NODE_TYPE).toBeUndefined();
@@ -52,7 +52,7 @@ describe("the plan of a local cluster", () => {
     [{ MAX_DELAY: "0ms" }, 0, 0],
     [{ MIN_DELAY: "0ms" }, 0, 1],
     [{ MIN_DELAY: "0ms", MAX_DELAY: "0ms" }, 0, 0],
-  ])("bends the default delays to %p", (settings, minDelayMs, maxDelayMs) => {
+  ])("adjusts the default delays to %p", (settings, minDelayMs, maxDelayMs) => {
     expect(plan(settings).settings).toMatchObject({ minDelayMs, maxDelayMs });
     expect(plan({}, settings).settings).toMatchObject({ minDelayMs, maxDelayMs });
   });
@@ -63,12 +63,12 @@ describe("the plan of a local cluster", () => {
     expect(() => plan({ WRITE_QUORUM: "3" }, {}, 2)).toThrow("from 0 to 2");
   });
 
-  test("refuses ports that there are not", () => {
+  test("rejects ports that are out of range", () => {
     const options = { followers: 5, port: 65_533, host: "127.0.0.1", settings: {} };
     expect(() => planCluster(options, {})).toThrow("port range 1 to 65535");
   });
 
-  test("gives each node a directory of its own in the cluster's", () => {
+  test("gives each node its own subdirectory", () => {
     for (const planned of [plan({ DATA_DIR: "/data/lab" }), plan({}, { DATA_DIR: "/data/lab/" })]) {
       const { leader, followers, settings } = planned;
       expect(leader.env.DATA_DIR).toBe("/data/lab/leader");
@@ -80,12 +80,12 @@ describe("the plan of a local cluster", () => {
     expect(() => plan({ DATA_DIR: "" })).toThrow('DATA_DIR="" is not allowed');
   });
 
-  test("gives settings that a shell takes as they are, also a directory with a space", () => {
+  test("quotes settings for a shell, including a directory with a space", () => {
     const { leader } = plan({ DATA_DIR: "/my data" }, {}, 0);
     expect(settingsOf(leader)).toContain("DATA_DIR='/my data/leader'");
   });
 
-  test("gives the settings that start one node again by hand", () => {
+  test("gives the settings to restart one node manually", () => {
     const { leader, followers } = plan({}, { SECRET: "s" }, 1);
     expect(settingsOf(followers[0]!)).toBe(
       "ROLE=follower NODE_ID=follower1 HOST=127.0.0.1 PORT=5001 MIN_DELAY=0.1ms MAX_DELAY=1ms",

@@ -1,4 +1,4 @@
-/** What `kvnode check` calls missing, extra and stale. */
+/** How `kvnode check` classifies keys as missing, extra and stale. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { compareDumps, countDifferences, type Dump } from "../../../src/cli/compare-dumps.ts";
@@ -15,7 +15,7 @@ describe("comparing two dumps", () => {
     });
   });
 
-  test("sees the same value at another version, and another value at the same version", () => {
+  test("detects a difference in only the version or only the value", () => {
     const { stale } = compareDumps(
       { a: one, b: one },
       { a: { value: 1, version: 2 }, b: { value: "1", version: 1 } },
@@ -23,7 +23,7 @@ describe("comparing two dumps", () => {
     expect(stale.map(({ key }) => key)).toEqual(["a", "b"]);
   });
 
-  test("is not led astray by keys that objects have by nature", () => {
+  test("handles keys that are also properties of Object.prototype", () => {
     const odd = JSON.parse(
       '{"__proto__":{"value":1,"version":1},"constructor":{"value":1,"version":1}}',
     );
@@ -32,7 +32,7 @@ describe("comparing two dumps", () => {
     expect(countDifferences(compareDumps(odd, odd))).toBe(0);
   });
 
-  test("counts as many differences as a look at every key does", () => {
+  test("counts the same differences as a key-by-key comparison", () => {
     const entry = fc.record({
       value: fc.integer({ max: 2 }),
       version: fc.integer({ min: 1, max: 2 }),

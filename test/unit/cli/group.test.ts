@@ -1,9 +1,9 @@
-/** Who belongs to a group, as the commands find it out from any of its nodes. */
+/** How commands discover a group's members from any one node. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { requestAtLeader } from "../../../src/cli/at-leader.ts";
 import { findGroup, type Group } from "../../../src/cli/group.ts";
 import { NodeClient } from "../../../src/cli/node-client.ts";
-import { waysTo } from "../../../src/cli/reach.ts";
+import { candidateUrls } from "../../../src/cli/reach.ts";
 import { type ScriptedNode, startScriptedNode, statusOf } from "../../support/scripted-node.ts";
 
 const running: ScriptedNode[] = [];
@@ -12,7 +12,7 @@ afterEach(async () => {
   await Promise.all(running.splice(0).map((node) => node.stop()));
 });
 
-/** A node with a status whose `members` are filled in when all have started. */
+/** A scripted node. The `members` of its status are filled in once all nodes have started. */
 function node(fields: Record<string, unknown>): ScriptedNode & { status: Record<string, unknown> } {
   const status = statusOf(fields);
   const started = startScriptedNode((call) =>
@@ -30,27 +30,27 @@ function introduce(nodes: readonly { url: string; status: Record<string, unknown
 const urls = ({ members }: Group) => members.map(({ url }) => url);
 
 describe("a group", () => {
-  test("is found from any of its members, also where nobody leads", async () => {
+  test("is discovered from any member, even without a leader", async () => {
     const nodes = ["a", "b", "c"].map((name) => node({ node: name }));
     introduce(nodes);
     for (const { url } of nodes) {
       const group = await findGroup(url, 1_000);
       expect(urls(group)).toEqual(nodes.map((each) => each.url));
-      expect(group).toMatchObject({ leader: undefined, believed: null });
+      expect(group).toMatchObject({ leader: undefined, reportedLeader: null });
     }
   });
 
-  test("is found also by hearsay of those who answer, and shows who does not", async () => {
+  test("is discovered through the nodes that respond, and includes unreachable ones", async () => {
     const gone = "http://127.0.0.1:1";
     const far = node({ node: "far", members: [gone] });
     const near = node({ node: "near", leader: far.url });
     const group = await findGroup(near.url, 1_000);
     expect(urls(group)).toEqual([near.url, far.url, gone]);
     expect(group.members[2]).toMatchObject({ status: undefined });
-    expect(group.members[2]?.problem).toContain("No node answers");
+    expect(group.members[2]?.problem).toContain("Can't connect to");
   });
 
-  test("is led by the highest epoch of those who say that they lead", async () => {
+  test("has the node with the highest epoch as its leader if several claim to be", async () => {
     const old = node({ node: "old", role: "leader", epoch: 1 });
     const now = node({ node: "now", role: "leader", epoch: 8 });
     const third = node({ node: "third", leader: old.url });
@@ -59,12 +59,12 @@ describe("a group", () => {
     introduce([old, now, third]);
     const group = await findGroup(third.url, 1_000);
     expect(group.leader?.url).toBe(now.url);
-    expect(group.believed).toBe(old.url);
+    expect(group.reportedLeader).toBe(old.url);
     expect(urls(group)).toEqual([now.url, old.url, third.url]);
     expect(group.members[2]?.follower).toEqual(view as never);
   });
 
-  test("lists the node that was asked once, by whatever name it was reached", async () => {
+  test("lists the first node once, whichever name it was reached by", async () => {
     const leader = node({ node: "leader", role: "leader" });
     introduce([leader]);
     leader.status.leader = leader.url;
@@ -76,7 +76,7 @@ describe("a group", () => {
     });
   });
 
-  test("is found beside the asked node where its names are unknown", async () => {
+  test("is found on the first node's host if its host names do not resolve", async () => {
     const leader = node({ node: "leader", role: "leader" });
     const follower = node({ node: "follower" });
     const address = leader.url.replace("127.0.0.1", "leader.invalid");
@@ -87,10 +87,10 @@ describe("a group", () => {
     const group = await findGroup(follower.url, 1_000);
     expect(urls(group)).toEqual([leader.url, follower.url, lost]);
     expect(group.leader).toMatchObject({ address });
-    expect(group.members[2]).toMatchObject({ status: undefined, unknownHere: true });
+    expect(group.members[2]).toMatchObject({ status: undefined, isHostUnknown: true });
   });
 
-  test("lists a follower once that knows only 127.0.0.1 of itself", async () => {
+  test("lists a follower once even if it reports its own address as 127.0.0.1", async () => {
     const view = { node: "f1", address: "http://f1.invalid:1", connected: true, synced: true };
     const leader = node({ node: "leader", role: "leader", followers: [view] });
     const follower = node({ node: "f1", leader: leader.url });
@@ -98,7 +98,7 @@ describe("a group", () => {
     expect(group.members.map(({ address }) => address)).toEqual([leader.url, view.address]);
   });
 
-  test("whose nodes name new ones for ever ends somewhere", async () => {
+  test("is limited in size if its nodes keep listing new ones", async () => {
     let next = 2;
     const endless = startScriptedNode(() =>
       Response.json(statusOf({ members: [`http://127.0.0.1:${next++}`] })),
@@ -107,14 +107,14 @@ describe("a group", () => {
     expect((await findGroup(endless.url, 200)).members.length).toBeLessThan(100);
   });
 
-  test("is not asked of a server that is no node", async () => {
+  test("is not read from a server that is not a kvnode", async () => {
     const stranger = startScriptedNode(() => Response.json({ role: "boss" }));
     running.push(stranger);
-    await expect(findGroup(stranger.url, 1_000)).rejects.toThrow("no kvnode");
+    await expect(findGroup(stranger.url, 1_000)).rejects.toThrow("not a compatible kvnode");
   });
 });
 
-test("a write goes on to the leader beside the asked node, not to a stranger there", async () => {
+test("a write goes to the leader on the same host, not to an unrelated node", async () => {
   const statuses: Record<string, unknown> = {};
   const leader = startScriptedNode((call) => {
     return Response.json(call === "GET /status" ? statuses : { acks: 1 });
@@ -130,7 +130,7 @@ test("a write goes on to the leader beside the asked node, not to a stranger the
       { method: "PUT", path: "/kv/a", body: "{}" },
       () => {},
     );
-  await expect(write()).rejects.toThrow(`${named}, which is a host unknown here`);
+  await expect(write()).rejects.toThrow(`${named}, which does not resolve here`);
   statuses.address = named;
   expect(await write()).toMatchObject({ body: { acks: 1 } });
   expect(leader.asked).toEqual(["GET /status", "GET /status", "PUT /kv/a"]);
@@ -143,6 +143,6 @@ test.each([
   ["http://127.0.0.1:5000", "http://10.0.0.7:5001", ["10.0.0.7:5000"]],
   ["http://127.0.0.1:5000", "http://10.0.0.7:5000", []],
   ["http://leader:5000", "https://kv.example.org", ["leader:5000"]],
-])("what %s means to one who has asked %s", (address, asked, ways) => {
-  expect(waysTo(address, asked)).toEqual(ways.map((way) => `http://${way}`));
+])("the candidate URLs for %s when it is reported by %s", (address, asked, ways) => {
+  expect(candidateUrls(address, asked)).toEqual(ways.map((way) => `http://${way}`));
 });

@@ -1,4 +1,4 @@
-/** What `kvnode cluster --auto-failover` is going to start. */
+/** The nodes that `kvnode cluster --auto-failover` plans to start. */
 import { describe, expect, test } from "bun:test";
 import { settingsOf } from "../../../src/lab/cluster/node-plan.ts";
 import { planAutoFailover } from "../../../src/lab/cluster/plan-auto-failover.ts";
@@ -8,8 +8,8 @@ type Texts = Readonly<Record<string, string | undefined>>;
 const plan = (settings: Texts = {}, environment: Texts = {}) =>
   planAutoFailover({ host: "127.0.0.1", port: 8000, settings }, environment);
 
-describe("the plan of a group that finds its next leader by itself", () => {
-  test("has six nodes behind the port that is for all of them", () => {
+describe("the plan of a group with automatic failover", () => {
+  test("has six nodes behind one shared port", () => {
     const { nodes, settings } = plan();
     expect(nodes.map(({ id, port }) => `${id}:${port}`)).toEqual(
       [1, 2, 3, 4, 5, 6].map((number) => `worker${number}:${8000 + number}`),
@@ -18,17 +18,17 @@ describe("the plan of a group that finds its next leader by itself", () => {
     expect(settings.followers).toHaveLength(5);
   });
 
-  test("takes the flags of a controller as they were meant", () => {
+  test("interprets flags as a controller does", () => {
     const failover = (settings: Texts, environment: Texts = {}) =>
       plan(settings, environment).settings.failoverMs;
     expect(failover({ HEARTBEAT_TIMEOUT: "4s" }, { FAILOVER_TIMEOUT: "9s" })).toBe(4_000);
     expect(failover({}, { FAILOVER_TIMEOUT: "9s" })).toBe(9_000);
     expect(failover({ HEARTBEAT_INTERVAL: "50ms", HEARTBEAT_TIMEOUT: "200ms" })).toBe(1_000);
-    // Copies, with the leader's own.
+    // This quorum counts replicas, including the leader's.
     expect(plan({ WRITE_QUORUM: "6" }).settings.writeQuorum).toBe(5);
   });
 
-  test("refuses what a controller refused", () => {
+  test("rejects the settings that a controller rejects", () => {
     expect(() => plan({ WRITE_QUORUM: "7" })).toThrow("from 1 to 6");
     expect(() => plan({ HEARTBEAT_INTERVAL: "2s", HEARTBEAT_TIMEOUT: "1s" })).toThrow(
       "HEARTBEAT_INTERVAL",
@@ -37,7 +37,7 @@ describe("the plan of a group that finds its next leader by itself", () => {
     expect(() => plan({ DATA_DIR: "" })).toThrow('DATA_DIR="" is not allowed');
   });
 
-  test("gives a node nothing that it would warn about, and whoever starts it again all", () => {
+  test("passes no setting that a node would warn about, and lists all that a restart needs", () => {
     const { nodes } = plan({ CHECK_INTERVAL: "1s" }, { REBALANCE_RATE: "1MiB" });
     const text = settingsOf(nodes[1]!);
     expect(text).toContain("FAILOVER_TIMEOUT=2s");

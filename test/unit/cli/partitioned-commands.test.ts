@@ -1,4 +1,4 @@
-/** The commands at a partitioned cluster, against nodes that answer as a real one would. */
+/** Tests the commands for a partitioned cluster against scripted nodes. */
 import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test";
 import type { ControllerStatus } from "../../../src/api/status.ts";
 import { NodeClient } from "../../../src/cli/node-client.ts";
@@ -26,7 +26,7 @@ afterEach(() => {
   for (const stop of stops.splice(0)) stop();
 });
 
-/** A node that gives these answers by path and query, 404 for everything else. */
+/** Starts a node with these responses by path and query. Other requests get a 404. */
 function listen(routes: Routes): string {
   const server = Bun.serve({
     port: 0,
@@ -49,7 +49,9 @@ interface Copy {
   readonly dump?: Json;
 }
 
-/** One partition at three workers, as each of them holds it; undefined for one that is gone. */
+/**
+ * Starts three workers with the given replicas of one partition. Undefined means a worker is down.
+ */
 function startCluster(
   copies: readonly (Copy | undefined)[],
   partition: Partial<ControllerStatus["partitions"][number]> = {},
@@ -109,14 +111,14 @@ async function check(url: string, waitMs = 0): Promise<string> {
 const SAME = { keys: 2, digest: "aa" };
 const version = (value: string, number: number) => ({ value, version: number });
 
-describe("check at a partitioned cluster", () => {
-  test("finds its way from a worker, and says that all copies are equal", async () => {
+describe("check in a partitioned cluster", () => {
+  test("finds the cluster from a worker, and reports that all replicas are equal", async () => {
     const { workers } = startCluster([SAME, SAME, SAME]);
     expect(await check(workers[2]?.address ?? "")).toBe("equal");
-    expect(printed).toContain("The one partition is equal in all 3 copies: 2 keys.");
+    expect(printed).toContain("The only partition is equal in all 3 replicas: 2 keys.");
   });
 
-  test("goes through the controller where the workers' addresses lead nowhere", async () => {
+  test("goes through the controller if the workers' addresses are unreachable", async () => {
     const { controller } = startCluster([SAME, SAME, SAME], {}, true);
     expect(await check(controller)).toBe("equal");
   });
@@ -131,29 +133,29 @@ describe("check at a partitioned cluster", () => {
         dump: { a: version("0", 0), b: version("2", 2), c: version("3", 3) },
       },
     ]);
-    expect(await check(controller)).toBe("1: The copies of 1 partition differ (0).");
+    expect(await check(controller)).toBe("1: The replicas of 1 partition differ (0).");
     expect(printed).toContain("worker2, partition 0, missing: b\n");
     expect(printed).toContain("worker3, partition 0, extra: c\n");
     expect(printed).toContain("worker3, partition 0, stale: a (has version 0, should have 1)\n");
   });
 
-  test("says with another exit code that a copy can't be reached", async () => {
+  test("uses a different exit code if a replica can't be reached", async () => {
     const { controller } = startCluster([SAME, SAME, undefined]);
     expect(await check(controller)).toBe(
-      "3: The copies that answer are equal, but worker3 can't be reached.",
+      "3: The reachable replicas are equal, but worker3 can't be reached.",
     );
   });
 
-  test("names who is missing where more copies are lost than the promise covers", async () => {
+  test("reports a partition that has lost more replicas than the quorum tolerates", async () => {
     const lost = { state: "lost" as const, missing: ["worker2", "worker3"] };
     const { controller } = startCluster([SAME, undefined, undefined], lost);
     expect(await check(controller)).toBe(
-      "1: 1 partition (0) can't go on: more copies are missing than the promise covers. " +
-        "Start its workers, with what they held.",
+      "1: 1 partition (0) can't serve requests: more replicas are missing than the write " +
+        "quorum tolerates. Start the missing workers with their data directories.",
     );
   });
 
-  test("waits while copies are under way", async () => {
+  test("waits for replicas to converge", async () => {
     let asked = 0;
     const late = {
       keys: 2,
@@ -166,7 +168,7 @@ describe("check at a partitioned cluster", () => {
     expect(asked).toBe(3);
   });
 
-  test("says that nothing is placed yet", async () => {
+  test("reports that no partition is placed yet", async () => {
     const { controller } = startCluster([SAME]);
     const cluster = await findPartitioned(new NodeClient(controller, 2_000));
     const empty = { ...cluster!, status: { ...cluster!.status, partitions: [] } };
@@ -175,18 +177,18 @@ describe("check at a partitioned cluster", () => {
   });
 });
 
-describe("status at a partitioned cluster", () => {
-  test("shows workers, and of the partitions those that are not as they should be", async () => {
+describe("status in a partitioned cluster", () => {
+  test("shows the workers and the unhealthy partitions", async () => {
     const { controller } = startCluster([SAME, SAME, undefined], { state: "under-replicated" });
     const cluster = await findPartitioned(new NodeClient(controller, 2_000));
     showCluster(cluster!, { all: false, json: false });
-    expect(printed).toContain("1 partition of 3 copies, 2 behind an acknowledged write");
+    expect(printed).toContain("1 partition with 3 replicas each, writes need 2");
     expect(printed).toMatch(/worker3 +http:\/\/127\.0\.0\.1:1 +1 +0 +0 s ago +down/);
     expect(printed).toContain("1 partition: 1 under-replicated");
     expect(printed).toMatch(/0 +3 +worker1 +worker2, worker3 \(down\) +under-replicated/);
   });
 
-  test("says whom to start, and who is refused, as the controller says it", async () => {
+  test("shows the controller's advice and the rejected workers", async () => {
     const { controller } = startCluster([SAME, undefined, undefined], { state: "lost" });
     const { controller: asked, status } = (await findPartitioned(
       new NodeClient(controller, 2_000),
@@ -195,11 +197,11 @@ describe("status at a partitioned cluster", () => {
     const refused = [{ ...w9, message: "Leave it." }];
     const told = { ...status, refused, advice: "Start worker2." };
     showCluster({ controller: asked, status: told }, { all: false, json: false });
-    expect(printed).toContain("w9 is refused: Leave it.\n");
-    expect(printed).toContain("Not every partition can be written. Start worker2.\n");
+    expect(printed).toContain("w9 was rejected: Leave it.\n");
+    expect(printed).toContain("Some partitions cannot accept writes. Start worker2.\n");
   });
 
-  test("leaves out partitions that are well, unless all are wanted", async () => {
+  test("omits healthy partitions unless all are requested", async () => {
     const { controller } = startCluster([SAME, SAME, SAME]);
     const cluster = await findPartitioned(new NodeClient(controller, 2_000));
     showCluster(cluster!, { all: false, json: false });
@@ -208,7 +210,7 @@ describe("status at a partitioned cluster", () => {
     expect(printed).toContain("PARTITION ");
   });
 
-  test("counts the partitions by state, those that are well first", () => {
+  test("counts the partitions by state, healthy ones first", () => {
     const states = ["moving", "ok", "lost", "ok"];
     const partitions = states.map((state) => ({
       state,
@@ -216,15 +218,15 @@ describe("status at a partitioned cluster", () => {
     expect(summaryOf({ partitions })).toBe("4 partitions: 2 ok, 1 lost, 1 moving");
   });
 
-  test("says where to ask when a worker's controller is out of reach", async () => {
+  test("explains the failure when a worker's controller is unreachable", async () => {
     const controller = "http://127.0.0.1:1";
     const worker = listen({ "/status": () => ({ node: "worker1", role: "worker", controller }) });
     await expect(findPartitioned(new NodeClient(worker, 1_000))).rejects.toThrow(
-      /is a worker, and its controller can't be asked: No node answers at http:\/\/127\.0\.0\.1:1/,
+      /a worker, and .* its controller failed: Can't connect to http:\/\/127\.0\.0\.1:1/,
     );
   });
 
-  test("finds the controller where the worker is, when its name leads nowhere", async () => {
+  test("finds the controller on the worker's host if its name does not resolve", async () => {
     const { controller } = startCluster([SAME, SAME, SAME]);
     const hidden = `http://no-such-host.invalid:${new URL(controller).port}`;
     const worker = (id: string) =>
@@ -234,11 +236,11 @@ describe("status at a partitioned cluster", () => {
     const found = await findPartitioned(new NodeClient(worker("c"), 2_000));
     expect(found?.controller.url).toBe(controller);
     await expect(findPartitioned(new NodeClient(worker("other"), 2_000))).rejects.toThrow(
-      "a host unknown here",
+      "does not resolve here",
     );
   });
 
-  test("is no business of a leader/follower group", async () => {
+  test("does not apply to a leader/follower group", async () => {
     const leader = listen({ "/status": () => ({ node: "leader", role: "leader", members: [] }) });
     expect(await findPartitioned(new NodeClient(leader, 1_000))).toBeUndefined();
   });

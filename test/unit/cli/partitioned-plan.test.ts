@@ -1,4 +1,4 @@
-/** What `kvnode cluster --partitioned` and `--auto-failover` are going to start. */
+/** The nodes that `kvnode cluster --partitioned` and `--auto-failover` plan to start. */
 import { describe, expect, test } from "bun:test";
 import { settingsOf } from "../../../src/lab/cluster/node-plan.ts";
 import {
@@ -26,25 +26,25 @@ describe("the plan of a local partitioned cluster", () => {
     ]);
   });
 
-  test("tells the controller whom to expect, and the workers who their controller is", () => {
+  test("gives the controller the list of workers, and the workers the controller's address", () => {
     const { controller, workers, settings, worker } = plan();
     expect(settings.workers).toEqual(workers.map(({ address }) => address));
     expect(worker.controller).toBe(controller.address);
     expect(workers[3]?.env).toMatchObject({ ROLE: "worker", CONTROLLER: controller.address });
   });
 
-  test("has no network delay, but the lab's where it is the lab", () => {
+  test("has no network delay, except in the lab configuration", () => {
     expect(plan().worker).toMatchObject({ minDelayMs: 0, maxDelayMs: 0 });
     expect(plan({ lab: true }).worker).toMatchObject({ minDelayMs: 0.1, maxDelayMs: 1 });
   });
 
-  test("keeps the controller's decisions on disk, the workers' copies in memory", () => {
+  test("keeps the controller's state on disk and the workers' replicas in memory", () => {
     const { controller, worker } = plan();
     expect(controller.env.DATA_DIR).toBe("/tmp/none/controller");
     expect(worker.dataDirectory).toBeUndefined();
   });
 
-  test("gives each node a directory of its own in the cluster's", () => {
+  test("gives each node its own subdirectory", () => {
     for (const planned of [
       plan({ settings: { DATA_DIR: "/data/lab" } }),
       plan({}, { DATA_DIR: "/data/lab" }),
@@ -55,7 +55,7 @@ describe("the plan of a local partitioned cluster", () => {
     expect(() => plan({ settings: { DATA_DIR: "" } })).toThrow('DATA_DIR="" is not allowed');
   });
 
-  test("gives the cluster's settings to everybody, and nobody what means nothing to it", () => {
+  test("passes cluster settings to every node, and other settings only where they apply", () => {
     const environment = { REPLICAS: "2", MAX_DELAY: "1ms", CHECK_INTERVAL: "1", FOLLOWERS: "x:1" };
     const { controller, workers, worker, settings } = plan({}, environment);
     expect([settings.replicas, worker.replicas]).toEqual([2, 2]);
@@ -65,35 +65,35 @@ describe("the plan of a local partitioned cluster", () => {
     expect(settings.checkIntervalMs).toBe(1_000);
   });
 
-  test("never takes another cluster's controller out of the environment", () => {
+  test("never takes another cluster's controller from the environment", () => {
     const { controller, workers } = plan({}, { CONTROLLER: "http://elsewhere:1", WORKERS: "a:1" });
     expect(controller.env.CONTROLLER).toBeUndefined();
     expect(workers[0]?.env.CONTROLLER).toBe("http://127.0.0.1:8000");
   });
 
-  test("makes a write of one copy where there is one worker and no other quorum is given", () => {
+  test("defaults to a write quorum of 1 with a single worker", () => {
     expect(plan({ workers: 1 }).worker.writeQuorum).toBe(1);
     expect(() => plan({ workers: 1, settings: { WRITE_QUORUM: "2" } })).toThrow("--workers 2");
   });
 
-  test("refuses a quorum that the workers could never be", () => {
+  test("rejects a quorum larger than the number of workers", () => {
     const settings = { WRITE_QUORUM: "3" };
     expect(() => plan({ workers: 2, settings })).toThrow("WRITE_QUORUM is 3, which requires");
     expect(() => plan({ settings: { WRITE_QUORUM: "4" } })).toThrow("from 1 to 3");
   });
 
-  test("refuses ports that there are not, and more workers than a machine shows", () => {
+  test("rejects ports that are out of range, and too many workers", () => {
     expect(() => plan({ port: 65_533 })).toThrow("port range 1 to 65535");
     expect(() => plan({ workers: 31 })).toThrow("--workers must be from 1 to 30.");
   });
 
-  test("gives the settings that start a worker again by hand", () => {
+  test("gives the settings to restart a worker manually", () => {
     expect(settingsOf(plan().workers[1]!)).toBe(
       "ROLE=worker NODE_ID=worker2 HOST=127.0.0.1 PORT=8002 CONTROLLER=http://127.0.0.1:8000",
     );
   });
 
-  test("is the lab's group of six, of which three followers confirm, with one partition", () => {
+  test("is a group of six with one partition, in which three followers confirm each write", () => {
     const settings = {
       REPLICAS: String(LAB.replicas),
       PARTITIONS: String(LAB.partitions),

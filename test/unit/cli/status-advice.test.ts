@@ -14,7 +14,7 @@ function adviceFor(shared: Own, ...nodes: readonly Own[]): string | undefined {
     const status = own && { ...base, watermark: 0, ...shared, ...own };
     return { address: ADDRESSES[at], url: ADDRESSES[at], status } as Member;
   });
-  return leaderAdvice({ members, leader: undefined, believed: "http://a" }, {});
+  return leaderAdvice({ members, leader: undefined, reportedLeader: "http://a" }, {});
 }
 
 const AUTOMATIC = { automaticFailover: true };
@@ -22,7 +22,7 @@ const DOWN = undefined;
 
 test.each<[string, Own, Own[], RegExp]>([
   ["the newest node", {}, [DOWN, {}, { watermark: 5 }], /Start http:..a again.*http:..c$/],
-  ["too few answer", {}, [DOWN, {}, DOWN], /start any one of .*http:..b --force-unclean$/],
+  ["too few respond", {}, [DOWN, {}, DOWN], /start any one of .*http:..b --force-unclean$/],
   ["an empty node", {}, [DOWN, { blank: true }, {}], /start http:..a\..*c --force-unclean$/],
   ["a failed disk", { writeQuorum: 2 }, [DOWN, { storageFailed: true }, {}], /node http:..c$/],
   ["lost disks", { writeQuorum: 0 }, [{ blank: true }, {}, {}], /Restore .*--force-unclean$/],
@@ -37,7 +37,7 @@ test("nothing is advised if no node has data", () => {
   expect(adviceFor({ blank: true }, DOWN, {}, {})).toBeUndefined();
 });
 
-test("only quorums that rule out a safe failover are warned of", () => {
+test("only quorums that rule out a safe failover cause a warning", () => {
   const risky = (nodes: number, automaticFailover: boolean) =>
     [...Array(nodes).keys()].filter((writeQuorum) =>
       quorumRisk({ nodes, writeQuorum, automaticFailover }),

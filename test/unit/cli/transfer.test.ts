@@ -1,7 +1,7 @@
-/** What an export writes, an import reads back unchanged. */
+/** An import reads an export back unchanged. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { FORMS } from "../../../src/cli/transfer/forms.ts";
+import { FILE_FORMATS } from "../../../src/cli/transfer/formats.ts";
 import type { StoredEntry } from "../../../src/cli/transfer/put-text.ts";
 import { writeEntries } from "../../../src/cli/transfer/write-entries.ts";
 import { importFiles } from "../../support/import-files.ts";
@@ -9,7 +9,7 @@ import { byTier } from "../../support/tier.ts";
 
 const { read } = importFiles();
 
-/** Among the letters are those that tables, spreadsheets and JSON treat as something else. */
+/** Includes the characters that are special in CSV, spreadsheets and JSON. */
 const text = fc.string({
   unit: fc.oneof(
     fc.constantFrom(..."=+-@'\"\t\r\n,;| \\".split(""), "\u2028", "\ufeff", "ü", "😀"),
@@ -35,7 +35,7 @@ const entry: fc.Arbitrary<StoredEntry> = fc
   })
   .map(({ key, value, ttl }) => ({ key, ...value, ...(ttl !== undefined && { ttl }) }));
 
-test.each([...FORMS])("an export as %s is imported as the same store", async (form) => {
+test.each([...FILE_FORMATS])("an export as %s is imported as the same store", async (form) => {
   const stores = fc.uniqueArray(entry, { selector: ({ key }) => key, maxLength: 8 });
   await fc.assert(
     fc.asyncProperty(stores, async (store) => {

@@ -1,4 +1,4 @@
-/** How `kvnode watch` prints gaps, and what it hands to `--exec`. */
+/** How `kvnode watch` prints gaps, and what it passes to `--exec`. */
 import { describe, expect, test } from "bun:test";
 import { type Change, withPlainStart } from "../../../src/cli/watch/changes.ts";
 import { holdBackGaps } from "../../../src/cli/watch/hold-back.ts";

@@ -7,7 +7,7 @@ import { type RedisUrl, showAddress } from "./source-url.ts";
 export interface RedisTarget extends RedisUrl {
   /** PEM files' contents, for rediss://. */
   readonly tls: { readonly ca?: Buffer; readonly cert?: Buffer; readonly key?: Buffer };
-  /** The longest silence of the server. */
+  /** The longest time to wait for data from the server. */
   readonly timeoutMs: number;
 }
 

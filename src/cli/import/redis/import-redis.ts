@@ -30,7 +30,10 @@ interface Tally {
   readonly skipped: SkippedKeys;
 }
 
-/** Like `cp`, it copies what it can, names what it cannot, and then fails unless told not to. */
+/**
+ * Like `cp`, it copies what it can, lists the rest, and then fails, unless --skip-unsupported is
+ * set.
+ */
 export async function importRedis(url: string, options: RedisImportOptions): Promise<void> {
   const target = await targetOf(url, options);
   const servers = await openServers(target);
@@ -43,7 +46,7 @@ export async function importRedis(url: string, options: RedisImportOptions): Pro
     await copy(servers, { sink: writer && new EntrySink(writer), tally, progress });
     await writer?.end();
   } catch (error) {
-    await writer?.settle();
+    await writer?.drain();
     progress.end(0);
     printIncomplete(writer?.written ?? 0, servers.keyCount);
     throw error;
@@ -95,7 +98,7 @@ async function copyKey(scanned: ScannedKey, sink: EntrySink | undefined, tally: 
   }
 }
 
-/** With the TTL that is left now; undefined if it has run out. */
+/** Returns the entry with its remaining TTL, or undefined if it has expired. */
 function entryOf({ key, stored, expiresAtMs }: ScannedKey & { kind: "string" }) {
   const entry: StoredEntry = { key: key.toString(), ...stored };
   if (expiresAtMs === undefined) return entry;

@@ -15,7 +15,7 @@ const PTTL = { missing: -2, persistent: -1 };
 
 export const VALUE_TOO_LARGE = "the value is larger than MAX_VALUE_BYTES";
 
-/** What became of a key that SCAN returned. */
+/** The result of reading a key that SCAN returned. */
 export type ScannedKey = { readonly key: Buffer } & (
   | {
       readonly kind: "string";

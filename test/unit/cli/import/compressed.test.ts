@@ -1,4 +1,4 @@
-/** Compressed input is imported whole or not at all, and other kinds of files are named. */
+/** Compressed input is imported completely or not at all, and other file types are identified. */
 import { describe, expect, test } from "bun:test";
 import { brotliCompressSync, constants, gzipSync, zstdCompressSync } from "node:zlib";
 import { zipSync } from "fflate";
@@ -39,7 +39,7 @@ describe.each<[string, Buffer]>([
   // Brotli has no checksum.
   if (name.endsWith(".br")) return;
 
-  test("never gives other entries for a changed byte", async () => {
+  test("never yields different entries if a byte is changed", async () => {
     for (const [at, byte] of packed.entries()) {
       const result = await read(name, packed.with(at, byte ^ 1)).catch((error: Error) => error);
       if (result instanceof Error) expect(result.name).toBe("CommandError");
@@ -87,6 +87,6 @@ test.each<[string, string | Uint8Array]>([
   ["contains 2 files", zipSync({ "a.csv": TABLE, "b.csv": TABLE })],
   ["damaged", Buffer.concat([zip(0), zip(0)])],
   ["binary file", Buffer.from("89504e470d0a1a0a0000000d", "hex")],
-])("a wrong file is named: %s (%#)", async (message, content) => {
+])("an unsupported file type is identified: %s (%#)", async (message, content) => {
   expect(await refusal("file", content)).toContain(message);
 });

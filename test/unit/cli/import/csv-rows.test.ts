@@ -16,7 +16,7 @@ test("it reads what csv-parse reads, and rejects the same misplaced quotes", () 
         const record_delimiter = ["\r\n", "\n", "\r"];
         expected = parse(table, { delimiter, relax_column_count: true, record_delimiter });
       } catch (error) {
-        // A quote inside an unquoted cell is content to us.
+        // Our reader treats a quote inside an unquoted cell as content.
         if ((error as { code?: string }).code === "INVALID_OPENING_QUOTE") return;
         seen.rejected += 1;
         return expect(read).toThrow(QuoteError);

@@ -58,7 +58,7 @@ describe("an etcd export", () => {
     ]);
   });
 
-  test("loses a key only with --skip-unsupported, and names it", async () => {
+  test("skips a key only with --skip-unsupported, and reports it", async () => {
     const content = range([HOST, LEASED, kv("\xff", {})]);
     expect(await refusal("a.json", content, { leaseTtl: 1 })).toContain("the key is not UTF-8");
     expect(await read("a.json", content, { skipUnsupported: true })).toHaveLength(1);
@@ -93,7 +93,7 @@ describe("a Consul export", () => {
   });
 });
 
-test("an object that only resembles an export is keys and values", async () => {
+test("an object that only resembles an export is read as keys and values", async () => {
   const keysOf = async (content: string, options?: ReadOptions) =>
     (await read("output", content, options)).map(({ key }) => key);
   expect(await keysOf('{"items":[1,2],"next":null}')).toEqual(["items", "next"]);

@@ -1,4 +1,4 @@
-/** CSV and TSV: what people save is understood, and what is ambiguous is refused. */
+/** CSV and TSV: common variants are accepted, and ambiguous input is rejected. */
 import { describe, expect, test } from "bun:test";
 import iconv from "iconv-lite";
 import type { ReadOptions } from "../../../../src/cli/import/input-file.ts";
@@ -6,7 +6,7 @@ import { importFiles } from "../../../support/import-files.ts";
 
 const { read, notes, refusal } = importFiles();
 
-describe("a table as people save it", () => {
+describe("a table in a common variant", () => {
   const TABLE = 'key,value\na,Ärger\nb,"x, y"\nc,007\n';
   const ENTRIES = [
     { key: "a", value: '"Ärger"' },
@@ -20,31 +20,31 @@ describe("a table as people save it", () => {
     ["with semicolons and CRLF", semicolons],
     ["with sep=", `sep=;\r\n${semicolons}`],
     ["with tabs", TABLE.replaceAll('"', "").replace(/(?<=^\w+),/gm, "\t")],
-    ["with a space behind each separator", TABLE.replace(/(?<=^\w+),/gm, ", ")],
+    ["with a space after each separator", TABLE.replace(/(?<=^\w+),/gm, ", ")],
     ["with a title and empty rows", `Customers 2026,\n,\n${TABLE.replace("b,", ",\n\nb,")},,\n`],
-    ["with line ends of an old Mac", TABLE.replaceAll("\n", "\r")],
-    ["as UTF-16 with a mark", iconv.encode(TABLE, "utf-16le", { addBOM: true })],
+    ["with classic Mac line endings", TABLE.replaceAll("\n", "\r")],
+    ["as UTF-16 with a byte-order mark", iconv.encode(TABLE, "utf-16le", { addBOM: true })],
     ["as UTF-32", iconv.encode(TABLE, "utf-32le", { addBOM: true })],
     ["with a space in the header only", TABLE.replace(",", ", ")],
     ["with a space in some rows", TABLE.replace(",", ", ").replace("b,", "b, ")],
     ["with aligned columns", 'key , value\na   , Ärger\nb   , "x, y"\nc   , 007\n'],
     ["in Markdown", "| key | value |\n|---|---|\n| a | Ärger |\n| b | x, y |\n| c | 007 |\n"],
     ["with a comment", `# made by hand, in May\n${TABLE}`],
-    ["with a long title, if one says so", `Date,2026\nBy,Ada\n${TABLE}`, { skipLines: 2 }],
-    ["as UTF-16 without one", iconv.encode(TABLE, "utf-16be")],
-    ["as Windows-1252, if one says so", iconv.encode(TABLE, "win1252"), { encoding: "win1252" }],
+    ["with a long title and --skip-lines", `Date,2026\nBy,Ada\n${TABLE}`, { skipLines: 2 }],
+    ["as UTF-16 without a byte-order mark", iconv.encode(TABLE, "utf-16be")],
+    ["as Windows-1252 with --encoding", iconv.encode(TABLE, "win1252"), { encoding: "win1252" }],
   ])("%s", async (_how, content, options = {}) => {
     expect(await read("table.csv", content, options)).toEqual(ENTRIES);
   });
 
-  test("loses one apostrophe where an export has put it, and no other", async () => {
+  test("has only the apostrophes removed that an export adds", async () => {
     const rows = "key,value\na,'=1+1\nb,'tis\nc,''quoted\nd,'-5\n";
     const values = (await read("table.csv", rows)).map(({ value }) => JSON.parse(value));
     expect(values).toEqual(["=1+1", "'tis", "'quoted", "-5"]);
   });
 });
 
-test("a skipped title is named", async () => {
+test("a skipped title is reported", async () => {
   expect(await notes("a.csv", "sep=,\nCustomers,\n\nkey,value\na,1\n")).toEqual([
     'Skipped line 2 above the header: "Customers,"',
   ]);
@@ -66,11 +66,11 @@ describe("selected columns", () => {
   const COLUMNS = { keyColumn: "id", valueColumn: "e-mail" };
   const ADA = { key: "7", value: '"ada@example.com"' };
 
-  test("are read, and the others are named", async () => {
+  test("are read, and the ignored ones are reported", async () => {
     expect(await read("a.csv", USERS, COLUMNS)).toEqual([{ ...ADA, ttl: "60s" }]);
     expect(await notes("a.csv", USERS, COLUMNS)).toEqual([
       'Ignored the columns "type", "age".',
-      'Keys expire as the column "ttl" says; use --no-ttl-column to ignore it.',
+      'The column "ttl" sets the TTLs; use --no-ttl-column to ignore it.',
     ]);
   });
 

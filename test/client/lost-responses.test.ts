@@ -1,4 +1,4 @@
-/** What the client makes of answers that are lost and requests that are late. */
+/** How the client handles lost responses and delayed requests. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { connect } from "../../src/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
@@ -14,21 +14,21 @@ beforeAll(async () => {
 afterEach(() => proxy.stop());
 afterAll(() => group.stop());
 
-/** A client whose only way to the leader is such a proxy. */
+/** Returns a client that can reach the leader only through a lossy proxy. */
 async function connectThrough(fateOf: Parameters<typeof startLosingProxy>[1]) {
   proxy = await startLosingProxy(group.leader.url, fateOf);
   return connect(proxy.url, { timeout: "2s" });
 }
 
-describe("a client whose answers are lost", () => {
-  test("adds once, and gets the first answer", async () => {
+describe("a client whose responses are lost", () => {
+  test("adds once, and gets the original response", async () => {
     const kv = await connectThrough((_, before) => (before < 2 ? "lose-answer" : undefined));
     expect(await kv.add("sold", 5)).toMatchObject({ key: "sold", value: 5 });
     expect(proxy.asked).toEqual(["POST /batch", "POST /batch", "POST /batch"]);
     expect((await connect(group.leader.url).get("sold"))?.value).toBe(5);
   });
 
-  test("does not write over what others have written since", async () => {
+  test("does not overwrite later writes by other clients", async () => {
     const other = connect(group.leader.url);
     const kv = await connectThrough(async (_, before) => {
       if (before === 0) return "lose-answer";
@@ -40,7 +40,7 @@ describe("a client whose answers are lost", () => {
     expect((await other.get("colour"))?.value).toBe("blue");
   });
 
-  test("says that it doesn't know, where it was to leave no trace", async () => {
+  test("reports an indeterminate outcome if it has no idempotency key", async () => {
     const kv = await connectThrough((call) => (call.startsWith("GET") ? undefined : "lose-answer"));
     for (const change of [
       () => kv.put("plain", 1, { idempotencyKey: null }),
@@ -55,8 +55,8 @@ describe("a client whose answers are lost", () => {
   });
 });
 
-describe("a client whose requests are late", () => {
-  test("gives up for good: what it calls refused is not done later either", async () => {
+describe("a client whose requests are delayed", () => {
+  test("reports a write as refused only if it can never be applied later", async () => {
     const kv = await connectThrough((call) => (call === "POST /batch" ? "keep-back" : undefined));
     const { outcome, message } = await errorOf(kv.add("late"));
     expect(outcome).toBe("refused");
@@ -68,7 +68,7 @@ describe("a client whose requests are late", () => {
     expect(await kv.get("late")).toBeUndefined();
   });
 
-  test("gets the answer where a copy has come through after all", async () => {
+  test("gets the response if a delayed attempt was applied after all", async () => {
     const kv = await connectThrough((call, before) => {
       if (call !== "POST /batch" || proxy.asked.includes("POST /settle")) return undefined;
       return before === 0 ? "lose-answer" : "keep-back";
