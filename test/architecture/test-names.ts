@@ -22,6 +22,7 @@ export function testNamesIn(source: string): readonly string[] {
     const path = [...around, called.title];
     if (called.kind === "test") {
       names.push(path.join(" › "));
+      return;
     }
     ts.forEachChild(node, (child) => visit(child, path));
   };
@@ -32,10 +33,12 @@ export function testNamesIn(source: string): readonly string[] {
 
 /** Whether the source has a test with this name, either as written or as a run prints it. */
 export function hasTest(source: string, name: string): boolean {
-  return testNamesIn(source).some((pattern) => {
+  const names = testNamesIn(source);
+  if (names.includes(name)) return true;
+  return names.some((pattern) => {
     const parts = pattern.split(PLACEHOLDER);
     const isPrinted = new RegExp(`^${parts.map(escaped).join(".+")}$`).test(name);
-    return pattern === name || (isPrinted && (hasWords(pattern) || source.includes(rowOf(name))));
+    return isPrinted && (hasWords(pattern) || source.includes(rowOf(name)));
   });
 }
 
