@@ -1,7 +1,7 @@
 /**
- * What one node knows of its group, whatever part it plays there: its record and its entries, what
- * of them is still to be stored, and what waits for that. Everybody who follows, promises, wants to
- * lead or leads works on this one object.
+ * A node's state for one group in any role: the group record, the entries, the changes that are not
+ * stored yet, and the callbacks that wait for them. The follower, acceptor, candidate and leader
+ * all share this object.
  */
 
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
@@ -33,29 +33,32 @@ export interface GroupOptions {
   readonly group: number;
   /** URL of this node. */
   readonly address: string;
-  /** The copy number of this replica, see Copy; 0 where nobody appoints. */
+  /** This replica's number (see Copy); 0 without a controller. */
   readonly copy: number;
-  /** Set where this node is to begin the group; members: all URLs, its own first. */
+  /** Set if this node bootstraps the group. `members` lists all URLs, this node's first. */
   readonly bootstrap:
     | { readonly members: readonly string[]; readonly writeQuorum: number }
     | undefined;
   readonly stored: StoredGroup | undefined;
-  /** What the storage has of this group belongs to an older copy number, and counts for nothing. */
+  /** The stored data of this group belongs to an older replica number and must be discarded. */
   readonly discards?: boolean;
-  /** What this node stores survives its process. */
+  /** Whether stored data survives a restart. */
   readonly durable: boolean;
   readonly lab: LabSettings;
   readonly replicationTimeoutMs: number;
-  /** After how long without a leader a follower stands by itself; undefined: a person promotes. */
+  /**
+   * How long a follower waits without a leader before it campaigns; undefined if automatic failover
+   * is off.
+   */
   readonly failoverMs?: number | undefined;
   readonly linkQueueBytes: number;
-  /** In the place of THRIFT_AFTER_TURNS, for the simulator, whose loads are short. */
+  /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
   readonly thriftAfterTurns?: number;
   readonly pendingBytes: number;
   readonly hello: HelloMessage;
   readonly pool: LinkPool;
   readonly pace: Pace;
-  /** Called when this node begins or ceases to lead, and when a follower is synced or lost. */
+  /** Called when this node becomes or stops being leader, and when a follower syncs or is lost. */
   changed(): void;
   readonly journal: Journal;
   readonly clock: Clock;
@@ -63,18 +66,18 @@ export interface GroupOptions {
   readonly logger: Logger;
 }
 
-/** What the controller has decided for a group, as one of its workers knows it. */
+/** The controller's assignment for a group, as known to one worker. */
 export interface GroupAssignment {
   readonly assignment: Assignment;
   /** How many followers must acknowledge a write. */
   readonly writeQuorum: number;
-  /** The life of the group, see GroupIdentity. */
+  /** See GroupIdentity. */
   readonly groupId: string;
 }
 
 export class GroupState {
   readonly options: GroupOptions;
-  /** Set while this node leads. */
+  /** Set while this node is the leader. */
   leader: GroupLeader | undefined;
   readonly #participant: Participant;
   readonly #keeper: RecordKeeper;
@@ -84,7 +87,7 @@ export class GroupState {
   #afterwards: (() => void)[] = [];
   readonly losses = new PossibleLosses();
 
-  /** `participant`: the group, which the journal calls at the end of each turn. */
+  /** `participant` is the group, which the journal calls at the end of each turn. */
   constructor(options: GroupOptions, participant: Participant) {
     this.options = options;
     this.#participant = participant;
@@ -105,7 +108,7 @@ export class GroupState {
     return this.#keeper.record;
   }
 
-  /** The newest decision of the controller; undefined where nobody appoints. */
+  /** The controller's latest assignment; undefined without a controller. */
   get assigned(): GroupAssignment | undefined {
     return this.#assigned;
   }
@@ -115,7 +118,7 @@ export class GroupState {
     this.#assigned = { assignment, writeQuorum: cluster.writeQuorum - 1, groupId };
   }
 
-  /** What it holds as a follower; unused while it leads. */
+  /** The follower state, which is unused while this node is the leader. */
   get follower(): GroupFollower {
     return this.#follower;
   }
@@ -128,17 +131,17 @@ export class GroupState {
     return this.leader?.replica ?? this.#follower.core.replica;
   }
 
-  /** The same as readers see it, see Follower. */
+  /** The replica as clients see it; see Follower. */
   get shown(): Shown {
     return this.leader?.replica ?? this.#follower.core.shown;
   }
 
-  /** It has never been synced, or has lost what it held. */
+  /** Whether the node is empty: it has never been synced, or has lost its data. */
   get blank(): boolean {
     return this.holding.epoch === 0;
   }
 
-  /** As far as this node has heard. */
+  /** The latest quorum that this node knows. */
   get quorum(): QuorumState {
     const { identity } = this.record;
     if (this.#assigned !== undefined) {
@@ -150,7 +153,7 @@ export class GroupState {
     return this.leader?.quorum ?? quorumOf(this.replica.get(QUORUM_KEY), identity.firstQuorum);
   }
 
-  /** What this node says of itself with a promise. */
+  /** The state that this node reports with a vote. */
   get voteState(): VoteState {
     const { epoch, replica, watermark, commitWatermark } = this.holding;
     const { incarnation, before, led, incarnationRecords, forcedEpoch } = this.record;
@@ -169,46 +172,46 @@ export class GroupState {
     };
   }
 
-  /** Why the disk takes nothing at the moment, if that is so. */
+  /** The current disk error, if any. */
   get storageFailure(): Error | undefined {
     return this.options.journal.failure;
   }
 
-  /** Has the journal end this turn: store what has changed, then say so. */
+  /** Schedules the end of this turn, when the journal stores the changes and replies are sent. */
   schedule(): void {
     this.options.journal.schedule(this.#participant);
   }
 
-  /** As `schedule`, and the turn goes on for a moment if more is gathered. */
+  /** Like `schedule`, but lets the turn continue briefly while more writes arrive. */
   gather(): void {
     this.options.journal.gather(this.#participant);
   }
 
-  /** The record from now on; stored with this turn if something is new in it. */
+  /** Replaces the group record. If it has changed, it is stored with this turn. */
   update(record: GroupRecord): void {
     this.#keeper.update(record);
     this.losses.onIncarnationRecords(this.record.incarnationRecords);
   }
 
-  /** To be stored with this turn. */
+  /** Adds a change to this turn's storage transaction. */
   stage(change: Change | undefined): void {
     this.#keeper.stage(change);
   }
 
-  /** Stores all that was updated and staged by now, then calls back. */
+  /** Calls back once everything updated and staged so far is stored. */
   afterwards(call: () => void): void {
     this.#afterwards.push(call);
     this.schedule();
   }
 
-  /** Resolves when all that this turn has brought is stored. */
+  /** Resolves when this turn's changes are stored. */
   stored(): Promise<void> {
     return new Promise((resolve) => this.afterwards(resolve));
   }
 
   /**
-   * Called now and then: hears the group's clock, which the leader stores. Where nobody has stored
-   * one, `first` is its time; only a leader may say so.
+   * Called periodically to sync the group clock with the time in the metadata entry. If no time is
+   * stored, the clock starts at `first`, which only a leader may pass.
    */
   syncClock(first = 0): void {
     const stored = INJECTED_BUG === "lives-anew" ? undefined : this.replica.get(METADATA_KEY);
@@ -222,7 +225,7 @@ export class GroupState {
     }
   }
 
-  /** The group's time in ms, as far as this node knows. */
+  /** The group clock in ms, as known to this node. */
   clockMs(): number {
     if (!this.#clock.started) {
       this.syncClock();
@@ -234,25 +237,25 @@ export class GroupState {
     return this.record.incarnationRecords;
   }
 
-  /** Keeps a note with the next transaction and calls back when that is done. */
+  /** Adds an incarnation record to the next transaction and calls back when it is stored. */
   recordIncarnation(incarnationRecord: IncarnationRecord, kept: () => void): void {
     this.update(withIncarnationRecords(this.record, [incarnationRecord]));
     this.afterwards(kept);
   }
 
-  /** Keeps the notes of a leader whose state this node has just taken over. */
+  /** Stores the incarnation records of the leader that this node has just synced with. */
   adoptIncarnationRecords(incarnationRecords: readonly IncarnationRecord[]): void {
-    // First, as a blank record takes no notes.
+    // Update the synced epoch first, because an empty node stores no incarnation records.
     this.#keeper.describe(this.holding);
     this.update(withIncarnationRecords(this.record, incarnationRecords));
   }
 
-  /** From now on this node is a follower that holds this, without a leader. */
+  /** Replaces the follower with one that has this state and no leader. */
   resetFollower(holding: Holding): void {
     this.#follower = new GroupFollower(this.options.group, holding);
   }
 
-  /** Called when more may be held or committed than before. */
+  /** Called when more entries may be held or committed. */
   committed: () => void = () => {};
 
   changed(): void {
@@ -269,7 +272,7 @@ export class GroupState {
     this.losses.onForeignData(slot);
   }
 
-  /** The end of a turn: what is to be stored. */
+  /** Returns the changes to store at the end of a turn. */
   takeChanges(): readonly GroupChange[] {
     const led = this.leader?.takeChange();
     if (this.options.durable) {
@@ -281,7 +284,7 @@ export class GroupState {
     return this.#keeper.take(this.options.group, this.options.clock);
   }
 
-  /** All of that is stored: whoever waited for it is called. */
+  /** Runs the callbacks that were waiting for the changes to be stored. */
   persisted(): void {
     const afterwards = this.#afterwards;
     if (afterwards.length === 0) {

@@ -1,6 +1,6 @@
 /**
- * One node's replica of one group, whatever part it plays there: it follows, wants to lead, or
- * leads. This is its outside, and the order of a turn: persist, then say so.
+ * One node's replica of one group, as follower, candidate or leader. This class is the group's
+ * interface to the rest of the node, and it enforces the order of a turn: store first, then reply.
  */
 
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
@@ -40,7 +40,7 @@ export class Group implements Participant {
   readonly #acceptor: Acceptor;
   readonly #waiters: Waiters;
   readonly #contact: Contact;
-  /** Tells those who watch; there is one as soon as somebody has. */
+  /** Notifies watchers. Created for the first watch. */
   #feed: Feed | undefined;
   #stopped = false;
 
@@ -80,7 +80,7 @@ export class Group implements Participant {
     return this.#state.blank;
   }
 
-  /** URL of the leader that this node hears or last heard, its own if it leads; null: none yet. */
+  /** URL of the current or most recent leader, which may be this node; null if none is known. */
   get leaderAddress(): string | null {
     return this.leader === undefined ? this.#acceptor.leaderAddress : this.#state.options.address;
   }
@@ -89,12 +89,12 @@ export class Group implements Participant {
     return this.#roles.links;
   }
 
-  /** Undefined as long as it has heard of no group. */
+  /** Undefined until this node knows its group. */
   get quorum(): QuorumState | undefined {
     return this.record.identity === undefined ? undefined : this.#state.quorum;
   }
 
-  /** Readers might see half of a batch here, until a leader has brought the rest. */
+  /** Whether a read could see a partial batch here until catch-up completes. */
   get showsHalf(): boolean {
     const { leader, follower, replica } = this;
     return (
@@ -102,7 +102,7 @@ export class Group implements Participant {
     );
   }
 
-  /** What stands at the key in this replica, as a reader gets it. */
+  /** Reads a key from this replica. */
   read(key: string): ReadEntry | undefined {
     return readAt(this.#state.shown.get(key), this.#clockMs);
   }
@@ -116,19 +116,19 @@ export class Group implements Participant {
     return this.#state.shown.peek?.(key);
   }
 
-  /** A page of living entries of this replica, see Replica.list. */
+  /** Returns a page of this replica's live entries; see Replica.list. */
   list(options: ListOptions): Entry[] {
     return this.#state.shown.list(options);
   }
 
-  /** These entries of this replica as a reader gets them, without those whose time is over. */
+  /** Converts entries of this replica to the form that clients read, and skips expired ones. */
   readAll(entries: Iterable<Entry>): Iterable<ReadEntry> {
     return readAll(entries, this.#clockMs);
   }
 
   /**
-   * Resolves with true as soon as this replica holds everything up to this version, or with false
-   * after this time. A later epoch includes the earlier ones.
+   * Resolves to true as soon as this replica has everything up to this version, or to false after
+   * the timeout. A later epoch includes all earlier ones.
    */
   holds({ epoch, sequence }: Version, timeoutMs: number): Promise<boolean> {
     return this.#waiters.until(() => {
@@ -140,7 +140,7 @@ export class Group implements Participant {
     }, timeoutMs);
   }
 
-  /** Tells what is committed from now on, at whatever node of the group this is. */
+  /** Starts watching committed changes. This works on any member of the group. */
   watch(options: WatchOptions): GroupWatch {
     this.#feed ??= new Feed(this.#feedSource());
     return this.#feed.watch(options);
@@ -170,7 +170,7 @@ export class Group implements Participant {
     };
   }
 
-  /** More may be held or committed than before. */
+  /** Called when more entries may be held or committed. */
   #notifyWaiters(): void {
     this.#waiters.turn();
     this.#feed?.turn();
@@ -178,32 +178,32 @@ export class Group implements Participant {
 
   readonly #clockMs = (): number => this.#state.clockMs();
 
-  /** Sentences for people. */
+  /** The warnings about possible data loss. */
   get possibleLoss(): readonly string[] {
     return this.#state.losses.warnings;
   }
 
-  /** How many of those may still be withdrawn. */
+  /** How many of those warnings may still be withdrawn. */
   get pendingLosses(): number {
     return this.#state.losses.pending;
   }
 
-  /** How often this node has become the leader. */
+  /** How many times this node has become leader. */
   get elections(): number {
     return this.#roles.elections;
   }
 
-  /** How often it led and a higher epoch ended that. */
+  /** How many times this node was deposed by a higher epoch. */
   get deposed(): number {
     return this.#roles.deposed;
   }
 
-  /** The newest assignment that this node has heard. */
+  /** The latest assignment that this node has received. */
   get assignment(): Assignment | undefined {
     return this.#state.assigned?.assignment;
   }
 
-  /** Why it does not lead yet, where it wants to. */
+  /** Why this node is not leader yet, if it is a candidate. */
   get waitsFor(): KvError | undefined {
     return this.#roles.candidate?.reason;
   }
@@ -212,22 +212,27 @@ export class Group implements Participant {
     this.#roles.start();
   }
 
-  /** Somebody watches it here. */
+  /** Whether this replica has any watchers. */
   get watched(): boolean {
     return this.#feed?.idle === false;
   }
 
-  /** It has been out of touch with the group for longer than a failover takes. */
+  /**
+   * Whether this replica has been out of contact with the group for longer than a failover takes.
+   */
   get cutOff(): boolean {
     return this.#contact.cutOff;
   }
 
-  /** The life of the group as watchers know it: another one where committed writes were lost. */
+  /**
+   * Identifies the group's history for watchers. It changes when committed writes may have been
+   * lost.
+   */
   get historyId(): string {
     return historyIdOf(this.record);
   }
 
-  /** Where the group heals itself: gives the lead up for good. */
+  /** With automatic failover, steps down permanently. */
   retire(): void {
     if (this.#state.options.failoverMs !== undefined) {
       this.#roles.retire();
@@ -240,7 +245,7 @@ export class Group implements Participant {
     this.#feed?.end();
   }
 
-  /** Called now and then. */
+  /** Called periodically. */
   tick(): void {
     this.#state.syncClock();
     this.#roles.tick();
@@ -250,12 +255,14 @@ export class Group implements Participant {
     }
   }
 
-  /** What the controller has decided: it leads, follows, or brings others up to date. */
+  /**
+   * Applies the controller's assignment, which makes this replica a primary, follower or learner.
+   */
   assign(assignment: Assignment, cluster: ClusterIdentity): void {
     this.#roles.assign(assignment, cluster);
   }
 
-  /** What the controller is to know of this replica. */
+  /** Returns this replica's status for the controller. */
   report(): ReplicaReport {
     const { options, record, holding, blank } = this.#state;
     const synced = generationOf(holding.epoch);
@@ -284,12 +291,12 @@ export class Group implements Participant {
     return { generation: generationOf(epoch), epoch, open, founded, possibleLosses, followers };
   }
 
-  /** Takes the group over; see KvService.promote. */
+  /** Starts a manual election; see KvService.promote. */
   promote(manual: { readonly force: boolean }): Promise<void> {
     return this.#roles.promote(manual);
   }
 
-  /** Puts an entry in by hand, below every version of the group; resolves when it is stored. */
+  /** Inserts an entry manually, below all of the group's versions. Resolves when it is stored. */
   putByHand(item: { key: string; value: string; version?: number }): Promise<void> {
     const current = this.replica.get(item.key);
     const next = current?.epoch === 0 ? current.sequence + 1 : 1;
@@ -298,16 +305,16 @@ export class Group implements Participant {
     return this.#state.stored();
   }
 
-  /** From one who leads or wants to, on a link that it opened. */
+  /** Handles a message from a leader or candidate, on a link that the sender opened. */
   message(link: Link, address: string, message: DialerMessage): void {
-    // Another copy number: the sender or this node has not heard the newest assignment.
+    // If the replica numbers differ, the sender or this node has an outdated assignment.
     if ("copy" in message && message.copy !== this.#state.options.copy) {
       return;
     }
     this.#acceptor.message(link, address, message);
   }
 
-  /** `lastHeardMs`: when its other end spoke last; see Vigil.lost. */
+  /** `lastHeardMs` is the time of the peer's last message; see ElectionTimer.lost. */
   linkClosed(link: Link, lastHeardMs: number): void {
     if (this.follower.leadership?.link === link) {
       this.follower.unfollow();
@@ -319,7 +326,7 @@ export class Group implements Participant {
     if (this.#stopped) {
       return [];
     }
-    // Both only now: nobody may read here what a crash could still take away.
+    // Apply both only now, so that no client reads an entry that a crash could still lose.
     this.#acceptor.applyInbox();
     this.#roles.applyVictory();
     return this.#state.takeChanges();
@@ -341,9 +348,9 @@ export class Group implements Participant {
 
   storageFailed(_error: StorageError): void {
     this.leader?.storageFailed();
-    // It would have to take in what it can't keep; its leader tries again until it can.
+    // A follower must not apply entries that it cannot store. The leader keeps reconnecting.
     const { leadership } = this.follower;
     this.follower.unfollow();
-    leadership?.link.close("the disk of this node fails");
+    leadership?.link.close("this node's disk has failed");
   }
 }

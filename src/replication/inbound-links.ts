@@ -1,6 +1,6 @@
 /**
- * The links that other nodes open to this one: they greet, and then what they say goes to the group
- * that it concerns. The other direction is links/peer-connection.ts.
+ * The links that other nodes open to this one. After the handshake, each message is routed to its
+ * group. Outgoing links are in links/peer-connection.ts.
  */
 
 import type { Clock } from "../base/clock.ts";
@@ -12,30 +12,30 @@ import { answerToProbe, isProbe } from "./links/mtu-probe.ts";
 import type { Link, LinkEvents } from "./links/network.ts";
 import { type HelloMessage, isAnswer, type PeerMessage } from "./messages.ts";
 
-/** The messages that come after the greeting. */
+/** The messages that follow the handshake. */
 type FromPeer = Exclude<PeerMessage, { type: "hello" | "refuse" }>;
 
-/** A leader that says that it leads no more need not be waited for. */
+/** The last-message time of a leader that sent `leave`, so that followers need not wait for it. */
 const LEFT = Number.NEGATIVE_INFINITY;
 
 interface InboundLink {
   readonly link: Link;
-  /** Who is at the other end; undefined until it has greeted. */
+  /** The peer's `hello`; undefined until it arrives. */
   hello: HelloMessage | undefined;
   lastHeardMs: number;
 }
 
 export interface InboundLinksOptions {
-  /** The greeting of this node. */
+  /** This node's `hello`. */
   readonly hello: HelloMessage;
   readonly builds: Builds;
-  /** All groups of this node by their number, as they are at any time. */
+  /** A live view of this node's groups, by number. */
   readonly groups: ReadonlyMap<number, Group>;
-  /** How long another node may say nothing before it counts as gone. */
+  /** How long a peer may be silent before its link is closed. */
   readonly silenceMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called when the link of a leader closes that a group of this node followed. */
+  /** Called when the link to the leader of one of this node's groups closes. */
   leaderLost(leader: string, reason: string): void;
 }
 
@@ -57,7 +57,7 @@ export class InboundLinks {
     };
   }
 
-  /** Called now and then: closes the links on which nobody has spoken for too long. */
+  /** Called periodically to close links that have been silent for too long. */
   tick(): void {
     const { clock, silenceMs } = this.#options;
     const latestMs = clock.nowMs() - silenceMs;
@@ -70,7 +70,7 @@ export class InboundLinks {
 
   stop(): void {
     for (const { link } of this.#inbound) {
-      link.close("this node stops");
+      link.close("this node is stopping");
     }
   }
 
@@ -78,7 +78,7 @@ export class InboundLinks {
     inbound.lastHeardMs = this.#options.clock.nowMs();
     const { link, hello } = inbound;
     if (message.type === "hello" && hello !== undefined) {
-      link.close("a second greeting on one link");
+      link.close("received a second hello on the same link");
     } else if (message.type === "hello") {
       this.#onHello(inbound, message);
     } else if (message.type === "refuse") {
@@ -103,7 +103,9 @@ export class InboundLinks {
     logger.info("peer.connected", { peer: hello.node, address: hello.address });
     const { instance, address } = own;
     if (hello.instance !== instance && isSamePlace(hello.address, address)) {
-      const reason = `${hello.node} says it's at ${address}, where this node is: set ADDRESS there`;
+      const reason =
+        `${hello.node} advertises ${address}, which is this node's address; set ADDRESS on ` +
+        `${hello.node}`;
       logger.warn("address.misleading", { reason });
     }
   }

@@ -1,9 +1,10 @@
 /**
- * Stores all that one turn of the event loop brought in one transaction, whichever group it
- * concerns, and keeps the order of a turn: persist, then say so.
+ * Stores the changes of one turn of the event loop, for all groups, in one transaction. It enforces
+ * the order of a turn: store first, then reply.
  *
- * When the disk fails nothing is said, and the same transaction is tried again until it succeeds.
- * What comes meanwhile joins it; that is little, as its participants take in next to nothing then.
+ * If the disk fails, no replies are sent and the same transaction is retried until it succeeds.
+ * Later changes join that transaction. There are few, because the participants accept almost
+ * nothing in the meantime.
  */
 
 import { INJECTED_BUG } from "../api/injected-bug.ts";
@@ -16,26 +17,26 @@ import type { Network } from "./links/network.ts";
 const RETRY_AFTER_MS = 500;
 
 /**
- * How many passes of the event loop a turn may last while each brings more writes of clients. Each
- * turn costs a message to and from each follower and wakes each of them, which is more than all
- * else that a write costs; a pass costs one look at the sockets. More passes gain little: clients
- * that wait for an answer have nothing more to bring.
+ * How many passes of the event loop a turn may last while each pass brings more client writes. Each
+ * turn costs a message to and from every follower and wakes it up, which is the largest cost of a
+ * write, whereas a pass only polls the sockets. More passes gain little, because clients that are
+ * waiting for a reply send nothing new.
  */
 export const GATHERING_PASSES_MAX = 3;
 
-/** Something that has changed in this turn. */
+/** A component that has changes in this turn. */
 export interface Participant {
-  /** Returns what to store, if anything; called once at the end of the turn. */
+  /** Returns the changes to store, if any. Called once at the end of the turn. */
   takeChanges(): readonly GroupChange[];
-  /** All that was taken is on disk: now others may be told. */
+  /** Called when the changes are on disk, so replies may be sent. */
   persisted(): void;
-  /** All that the turn had to say has left: the moment for work that nobody waits for. */
+  /** Called after the turn's messages are sent, for work that no client is waiting for. */
   turnEnded?(): void;
-  /** The disk has failed. What was taken is tried again until it is `persisted`. */
+  /** Called when the disk fails. The changes are retried until `persisted` is called. */
   storageFailed(error: StorageError): void;
 }
 
-/** Told of each transaction, for the metrics. */
+/** Notified of each transaction, for the metrics. */
 export interface JournalObserver {
   committed(elapsedMs: number, entries: number): void;
   failed(): void;
@@ -43,7 +44,7 @@ export interface JournalObserver {
 
 export interface JournalOptions {
   readonly storage: Storage;
-  /** Participants send their messages within its `together`. */
+  /** Participants send their messages inside `network.together`. */
   readonly network: Pick<Network, "together">;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -51,13 +52,15 @@ export interface JournalOptions {
 
 export class Journal {
   readonly #options: JournalOptions;
-  /** Whose turn ends. Each is there once, as in `#waiting`: for a few, a list is the cheapest. */
+  /**
+   * The participants of this turn, each listed once. For so few, an array is cheaper than a set.
+   */
   #scheduled: Participant[] = [];
   /** How many passes of the event loop this turn has lasted. */
   #passes = 0;
-  /** The present pass has brought more of what is gathered. */
+  /** Whether `gather` was called during the current pass. */
   #gathered = false;
-  /** Whose changes wait for the disk. */
+  /** The participants whose changes are waiting for the disk. */
   #waiting: Participant[] = [];
   #backlog: GroupChange[] = [];
   #failure: StorageError | undefined;
@@ -68,7 +71,7 @@ export class Journal {
     this.#options = options;
   }
 
-  /** Why nothing can be stored at the moment, if that is so. */
+  /** The current disk error, if any. */
   get failure(): StorageError | undefined {
     return this.#failure;
   }
@@ -82,7 +85,7 @@ export class Journal {
     addOnce(this.#scheduled, participant);
   }
 
-  /** As `schedule`, and the turn goes on for a moment, since more of this is likely to come. */
+  /** Like `schedule`, but lets the turn continue briefly because more changes are likely. */
   gather(participant: Participant): void {
     this.schedule(participant);
     this.#gathered = true;
@@ -168,7 +171,7 @@ export class Journal {
     }
   }
 
-  /** Called twice a turn: new entries leave before this node's transaction, answers after it. */
+  /** Called twice per turn: new entries are sent before the transaction, and replies after it. */
   #together(send: () => void): void {
     const { network } = this.#options;
     if (network.together === undefined) {

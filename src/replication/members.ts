@@ -1,30 +1,30 @@
 /**
- * The members of a group: who they are, and where. A group keeps the members, their addresses and
- * the write quorum with which it began. A node that is started with others is told what to do.
+ * A group's members and their addresses. A group stores its members, their addresses and its write
+ * quorum when it is created. A node that starts with different settings logs a warning with advice.
  *
- * Where the members have moved, each node has to be told once where they all are now (MEMBERS).
+ * After members have moved, each node must be started once with all new addresses in MEMBERS.
  */
 import type { GroupRecord } from "../api/group-record.ts";
 import { isLoopback, isSamePlace } from "../base/loopback.ts";
 
-/** One member of a group, as the others see it. */
+/** One member of a group, as seen by the others. */
 export interface Member {
-  /** The number that tells it from the other members. */
+  /** The member's fixed number in its group. */
   readonly slot: number;
-  /** URL of its node. */
+  /** The node's URL. */
   readonly address: string;
-  /** The id of its node, where a controller appoints. */
+  /** The node's ID, in a partitioned cluster. */
   readonly worker?: string;
 }
 
-/** The members of a group without a controller: the slot of each is its place in the list. */
+/** Returns the members of a group without a controller, where a slot is a position in the list. */
 export function inPlace(addresses: readonly string[]): readonly Member[] {
   return addresses.map((address, slot) => ({ slot, address }));
 }
 
 /**
- * The slot of this node, which somebody looked for at `slot`. A name may lead to another node for a
- * while, so the slot is that of the address that this node gives as its own.
+ * Returns this node's slot when a peer addresses it as `slot`. A host name may point to the wrong
+ * node for a while, so the slot of this node's own advertised address takes precedence.
  */
 export function ownSlot(
   members: readonly string[],
@@ -33,13 +33,16 @@ export function ownSlot(
 ): number {
   const { address, dialler } = addresses;
   const place = members.indexOf(address);
-  // Where ADDRESS is not set, each node gives the same one: that of its own machine.
+  // Without ADDRESS, every node advertises the same loopback address.
   const isConfigured =
     address !== dialler && (!isLoopback(address) || isLoopback(members[slot] ?? ""));
   return place >= 0 && isConfigured ? place : slot;
 }
 
-/** The record with the members at these URLs, or a sentence about why they can't be there. */
+/**
+ * Returns the record with the members at these URLs, or a message that explains why they are
+ * invalid.
+ */
 export function moveMembers(
   record: GroupRecord,
   { members, address }: { readonly members: readonly string[]; readonly address: string },
@@ -51,14 +54,14 @@ export function moveMembers(
     return { ...record, identity: { ...identity, members } };
   }
   return (
-    `MEMBERS changes nothing: it has to name all ${known.length} members in the order of ` +
+    `MEMBERS is ignored: it must list all ${known.length} members in the order of ` +
     `${known.join(", ")}, with this node's ADDRESS, ${address}, as number ${slot + 1}.`
   );
 }
 
 /**
- * Where the members are according to this node's own ADDRESS and, where it is started as the
- * leader, to FOLLOWERS (`told`: both). Undefined where the group looks for them there already.
+ * Returns the members' addresses according to this node's ADDRESS and, if it was started as leader,
+ * FOLLOWERS (`configured` holds both). Returns undefined if they match the stored ones.
  */
 export function configuredMembers(
   { identity, slot }: GroupRecord,
@@ -75,21 +78,21 @@ export function configuredMembers(
   return members.every((one, at) => isSamePlace(one, known[at] ?? "")) ? undefined : members;
 }
 
-/** What to do where the members have moved, as part of a sentence. */
+/** Returns advice for members that have moved, as part of a sentence. */
 export function howToMove(members: readonly string[]): string {
   return `start each node of the group once with MEMBERS=${members.join(",")}`;
 }
 
-/** The settings with which a node is to begin a group, or those that a group has. */
+/** The settings of a group, either configured on a node or stored in the group. */
 export interface GroupSettings {
-  /** URLs. */
+  /** The members' URLs. */
   readonly members: readonly string[];
   readonly writeQuorum: number;
 }
 
 /**
- * A sentence for each setting of this node that differs from what the group has. `moved`: where the
- * members would be if they have moved; see membersAsTold.
+ * Returns a warning for each setting of this node that differs from the group's. `moved` holds the
+ * members' new addresses if they seem to have moved; see configuredMembers.
  */
 export function settingsThatDiffer(
   configured: GroupSettings,
@@ -101,20 +104,21 @@ export function settingsThatDiffer(
   const leftOut = without(group.members, configured.members);
   if (unknown.length > 0 || leftOut.length > 0) {
     const differences = [
-      ...(unknown.length > 0 ? [`name ${unknown.join(", ")}, not in this group`] : []),
-      ...(leftOut.length > 0 ? [`leave out ${leftOut.join(", ")}, in this group`] : []),
+      ...(unknown.length > 0 ? [`include the non-members ${unknown.join(", ")}`] : []),
+      ...(leftOut.length > 0 ? [`omit the members ${leftOut.join(", ")}`] : []),
     ];
     const orMove = moved === undefined ? "" : `, or, if they have moved, ${howToMove(moved)}`;
     sentences.push(
-      `ADDRESS and FOLLOWERS ${differences.join(", and ")}: that changes nothing, a group keeps ` +
-        `the members with which it began, ${group.members.join(", ")}. Start its nodes at these ` +
-        `addresses${orMove}; for a group of others, start all of them with new, empty directories.`,
+      `ADDRESS and FOLLOWERS ${differences.join(" and ")}. This is ignored, because a group ` +
+        `keeps its original members: ${group.members.join(", ")}. Start its nodes at these ` +
+        `addresses${orMove}; to create a group with other members, start all of them with ` +
+        "new, empty directories.",
     );
   }
   if (configured.writeQuorum !== group.writeQuorum) {
     sentences.push(
-      `WRITE_QUORUM is ${configured.writeQuorum}: that changes nothing, a group keeps the write ` +
-        `quorum that it has, ${group.writeQuorum}. Turn it with PATCH /config.`,
+      `WRITE_QUORUM is ${configured.writeQuorum}, but it is ignored because the group ` +
+        `already has a write quorum of ${group.writeQuorum}. Change it with PATCH /config.`,
     );
   }
   return sentences;

@@ -1,10 +1,9 @@
 /**
- * What nodes say to each other. Each message about a group names the group and an epoch. So one
- * link between two nodes serves any number of groups, and the words of a deposed leader can be told
- * from those of the current one.
+ * The messages between nodes. Each group message carries its group and epoch, so one link serves
+ * any number of groups, and a deposed leader's messages can be told from the current leader's.
  *
- * A node that leads or wants to lead dials the others: `DialerMessage`s go from it to them, and
- * `AnswerMessage`s come back.
+ * A leader or candidate dials the other members. It sends `DialerMessage`s and receives
+ * `AnswerMessage`s.
  */
 
 import type { GroupIdentity, IncarnationRecord } from "../api/group-record.ts";
@@ -14,104 +13,107 @@ import type { VoteState } from "./election/vote-count.ts";
 import type { Building, Compared, Comparison } from "./follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "./leader/progress.ts";
 
-/** The first message on a link, from both ends: it says who is there. */
+/** The first message on a link in each direction, which identifies the sender. */
 export interface HelloMessage {
   readonly type: "hello";
   readonly cluster: string;
   readonly node: string;
-  /** Random, and new with each start: tells two nodes from one node that has two addresses. */
+  /**
+   * A random ID, new at each start. It distinguishes two nodes from one node with two addresses.
+   */
   readonly instance: string;
-  /** The URL under which others reach this node. */
+  /** The URL at which other nodes reach the sender. */
   readonly address: string;
 }
 
-/** "Go away, for this reason"; the link closes after it. */
+/** Rejects the connection with a reason. The link closes after this message. */
 export interface RefuseMessage {
   readonly type: "refuse";
   readonly reason: string;
 }
 
-/** From the dialler, to see whether the other node lives; that one answers with `pong`. */
+/** The dialer's keep-alive, answered by `pong`. */
 export interface PingMessage {
   readonly type: "ping";
 }
 
 export interface PongMessage {
   readonly type: "pong";
-  /** How many bytes have arrived on this link so far, the ping's included. */
+  /** How many bytes have arrived on this link, including the ping. */
   readonly receivedBytes: number;
 }
 
-/** From the dialler: this group uses the link no more; for it, the link is as good as closed. */
+/** Sent by the dialer when a group stops using the link. The group treats the link as closed. */
 export interface LeaveMessage {
   readonly type: "leave";
   readonly group: number;
 }
 
-/** "What do you know?" Binds nobody; answered by `here`. */
+/** Requests the receiver's state without changing it. Answered by `state`. */
 export interface PreVoteMessage {
   readonly type: "preVote";
   readonly group: number;
-  /** As in `lead`. */
+  /** See LeadMessage. */
   readonly copy: number;
   /**
-   * The generation in which the sender is to lead; 0 where nobody appoints. A leader of an older
-   * one takes no more writes, and answers when those that it has are settled, or after a while.
+   * The generation that the sender is assigned to lead; 0 without a controller. A leader of an
+   * older generation stops accepting writes, and replies when its pending writes commit or time
+   * out.
    */
   readonly generation: number;
 }
 
-/** What a leader or candidate says in its epoch, or hears in it. */
+/** The fields of every message that belongs to an epoch. */
 interface OfEpoch {
   readonly group: number;
   readonly epoch: number;
 }
 
-/** "I lead." Answered by `here`. */
+/** Announces the sender as the leader of this epoch. Answered by `state`. */
 export interface LeadMessage extends OfEpoch {
   readonly type: "lead";
   readonly identity: GroupIdentity;
-  /** Which of the members the receiver is. */
+  /** The receiver's slot. */
   readonly slot: number;
-  /** The copy number of the receiver's replica, see Copy; 0 where nobody appoints. */
+  /** The receiver's replica number (see Copy); 0 without a controller. */
   readonly copy: number;
-  /** The leader has everything that was committed up to here in earlier epochs. */
+  /** The leader has everything that earlier epochs committed up to this sequence number. */
   readonly vouched: number;
   /** See GroupRecord. */
   readonly forcedEpoch: number;
 }
 
-/** What this node knows of the group. */
+/** The sender's state in the group, in reply to `preVote` or `lead`. */
 export interface StateMessage {
   readonly type: "state";
   readonly group: number;
-  /** The epoch of the `lead` that this answers; 0 where it answers an `inquire`. */
+  /** The epoch of the `lead` being answered, or 0 for a `preVote`. */
   readonly epoch: number;
-  /** As in `lead`: this message may come late, when the replica has another copy number. */
+  /** The sender's replica number. A late message may describe a replica that has been replaced. */
   readonly copy: number;
   readonly identity: GroupIdentity | undefined;
   readonly promised: number;
   readonly voteState: VoteState;
-  /** The state of a new leader that it builds, if it does. */
+  /** The progress of the new state that the sender is building, if any. */
   readonly building: Building | undefined;
-  /** URL of the leader that it hears at the moment, its own if it leads; "": none. */
+  /** URL of the sender's current leader, which may be the sender itself; "" if it has none. */
   readonly leader: string;
 }
 
-/** "Promise me this epoch." Answered by `promise` or `fenced`. */
+/** Requests a vote in this epoch. Answered by `vote` or `fenced`. */
 export interface RequestVoteMessage extends OfEpoch {
   readonly type: "requestVote";
   readonly identity: GroupIdentity;
-  /** Which of the members the receiver is. */
+  /** The receiver's slot. */
   readonly slot: number;
-  /** As in `lead`. */
+  /** See LeadMessage. */
   readonly copy: number;
-  /** Only the answer to the last ask counts. */
+  /** Numbers the request. Only the reply to the latest one counts. */
   readonly number: number;
-  /** Which of the members the candidate is, and the id of its memory. */
+  /** The candidate's slot; `incarnation` is also the candidate's. */
   readonly candidate: number;
   readonly incarnation: string;
-  /** The candidate has lost its memory: whoever promises notes the new one. */
+  /** Whether the candidate is empty. If so, each voter records its new incarnation. */
   readonly blank: boolean;
 }
 
@@ -121,16 +123,16 @@ export interface VoteMessage extends OfEpoch {
   readonly voteState: VoteState;
 }
 
-/** "That epoch is over for me." */
+/** Rejects a message because the sender has seen a higher epoch. */
 export interface FencedMessage {
   readonly type: "fenced";
   readonly group: number;
-  /** The epoch of the message that was refused. */
+  /** The epoch of the rejected message. */
   readonly epoch: number;
   readonly promised: number;
 }
 
-/** "What do you hold above this sequence?" To a member that has promised; answered by `fetched`. */
+/** Requests a voter's entries above a sequence number. Answered by `fetched`. */
 export interface FetchMessage extends OfEpoch {
   readonly type: "fetch";
   readonly above: number;
@@ -138,11 +140,14 @@ export interface FetchMessage extends OfEpoch {
 
 export interface FetchedMessage extends OfEpoch, FetchedPage {
   readonly type: "fetched";
-  /** The id of the sender's memory: entries of another memory are no part of its promise. */
+  /** The sender's incarnation. The entries are usable only if it matches that of the vote. */
   readonly incarnation: string;
 }
 
-/** "Note that this member has another memory"; answered by `noted` or `fenced`. */
+/**
+ * Asks the receiver to record a member's new incarnation. Answered by `incarnationRecorded` or
+ * `fenced`.
+ */
 export interface RecordIncarnationMessage extends IncarnationRecord {
   readonly type: "recordIncarnation";
   readonly group: number;
@@ -152,26 +157,26 @@ export interface IncarnationRecordedMessage extends OfEpoch {
   readonly type: "incarnationRecorded";
   readonly slot: number;
   readonly incarnation: string;
-  /** The sender is blank itself, and has noted nothing. */
+  /** The sender is empty itself and has recorded nothing. */
   readonly blank: boolean;
 }
 
-/** New entries, as they were written. */
+/** New entries, sent as they are written. */
 export interface EntriesMessage extends OfEpoch {
   readonly type: "entries";
   readonly commitWatermark: number;
   readonly entries: readonly Entry[];
 }
 
-/** A page of catch-up. */
+/** A catch-up page. */
 export interface PageMessage extends OfEpoch {
   readonly type: "page";
   readonly page: CatchUpPage;
-  /** The notes of the leader, which a follower takes over when this page makes it synced. */
+  /** The leader's incarnation records, which the follower adopts when it becomes synced. */
   readonly incarnationRecords: readonly IncarnationRecord[];
 }
 
-/** A follower asks its new leader about keys of which it is not sure; answered by `compared`. */
+/** Asks the new leader about keys that may have diverged. Answered by `compared`. */
 export interface CompareMessage extends OfEpoch, Comparison {
   readonly type: "compare";
 }
@@ -180,7 +185,7 @@ export interface ComparedMessage extends OfEpoch, Compared {
   readonly type: "compared";
 }
 
-/** The leader's watermarks; a beat above 0 wants an acknowledgement. */
+/** The leader's watermarks. A `round` above 0 requests an acknowledgement. */
 export interface HeartbeatMessage extends OfEpoch {
   readonly type: "heartbeat";
   readonly sequence: number;
@@ -189,15 +194,15 @@ export interface HeartbeatMessage extends OfEpoch {
   readonly round: number;
 }
 
-/** What the follower holds now. */
+/** Reports what the follower has stored. */
 export interface AcknowledgeMessage extends OfEpoch {
   readonly type: "acknowledge";
-  /** How many bytes have arrived on this link so far, for the leader's bound. */
+  /** How many bytes have arrived on this link, for the leader's flow control. */
   readonly receivedBytes: number;
   readonly ack: Acknowledgement;
 }
 
-/** From a node that leads or wants to lead. */
+/** A message from a leader or candidate. */
 export type DialerMessage =
   | PreVoteMessage
   | LeadMessage
@@ -209,7 +214,7 @@ export type DialerMessage =
   | ComparedMessage
   | HeartbeatMessage;
 
-/** Back to it. */
+/** A message to a leader or candidate. */
 export type AnswerMessage =
   | StateMessage
   | VoteMessage
@@ -219,15 +224,15 @@ export type AnswerMessage =
   | CompareMessage
   | AcknowledgeMessage;
 
-/** A message that concerns one group. */
+/** A message for one group. */
 export type GroupMessage = DialerMessage | AnswerMessage;
 
-/** What concerns the link itself. */
+/** A message about the link itself. */
 export type LinkMessage = HelloMessage | RefuseMessage | PingMessage | PongMessage | LeaveMessage;
 
 export type PeerMessage = LinkMessage | GroupMessage;
 
-/** Whether this message goes from the node that was dialled to the dialler. */
+/** Whether this message is sent to the dialer rather than by it. */
 export function isAnswer(message: GroupMessage): message is AnswerMessage {
   switch (message.type) {
     case "state":

@@ -1,7 +1,7 @@
 /**
- * One running node: who it is, its links, and its part in one group, or in many if it is a worker.
- * It is built from a clock, a source of randomness, a network and a storage, so that tests build
- * the same node from other ones.
+ * A running node: its identity, its links, and its replica of one group, or of many if it is a
+ * worker. The clock, random source, network and storage are injected, so that tests can run the
+ * same code on simulated ones.
  */
 import { blankRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
@@ -25,39 +25,42 @@ import { moveMembers } from "./members.ts";
 import type { HelloMessage } from "./messages.ts";
 import { Pace } from "./pace.ts";
 
-/** The number of the one group of a leader/follower set-up. */
+/** The group number in a cluster without partitions. */
 const ONLY_GROUP = 0;
-/** How often the node looks after its groups and links. */
+/** The interval of the periodic work on groups and links. */
 const TICK_EVERY_MS = 500;
 
 export interface NodeSettings {
   readonly nodeId: string;
-  /** The URL under which others reach this node. */
+  /** The URL at which other nodes reach this one. */
   readonly address: string;
   readonly cluster: string;
   /**
-   * A `leader` begins the group if there is none yet; afterwards the group knows who leads. A
-   * `worker` has the groups that a controller gives it.
+   * A `leader` bootstraps the group if it does not exist yet; after that, the group's state
+   * determines who leads. A `worker` hosts the groups that a controller assigns to it.
    */
   readonly role: "leader" | "follower" | "worker";
-  /** URLs of the followers; a follower's own list means nothing. */
+  /** The followers' URLs. Ignored on a follower. */
   readonly followers: readonly string[];
-  /** URLs of all members in the order of their slots, if they have moved. */
+  /** The URLs of all members in slot order, if they have moved. */
   readonly members?: readonly string[] | undefined;
-  /** The write quorum with which a new group begins. */
+  /** The initial write quorum of a new group. */
   readonly writeQuorum: number;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
   readonly replicationTimeoutMs: number;
-  /** After how long without a leader a follower stands by itself; undefined: a person promotes. */
+  /**
+   * How long a follower waits without a leader before it campaigns; undefined if automatic failover
+   * is off.
+   */
   readonly failoverMs?: number | undefined;
-  /** Of reads that name none; undefined: local. */
+  /** The level of reads that do not specify one; local by default. */
   readonly readLevel?: ReadLevel | undefined;
   readonly linkQueueBytes: number;
-  /** In the place of THRIFT_AFTER_TURNS, for the simulator, whose loads are short. */
+  /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
   readonly thriftAfterTurns?: number;
   readonly pendingBytes: number;
-  /** Of a worker: for all learners together that it brings up to date; unbounded unless given. */
+  /** A worker's total rate limit for catching up learners; unlimited by default. */
   readonly rebalanceBytesPerSecond?: number;
 }
 
@@ -74,7 +77,7 @@ export class Node {
   readonly settings: NodeSettings;
   readonly lab: LabSettings;
   readonly journal: Journal;
-  /** What this node stores survives the end of its process. */
+  /** Whether stored data survives a restart. */
   readonly durable: boolean;
   readonly #parts: NodeParts;
   readonly #hello: HelloMessage;
@@ -82,11 +85,13 @@ export class Node {
   readonly #inbound: InboundLinks;
   readonly #groups = new Map<number, Group>();
   readonly #pace: Pace;
-  /** Stored groups that nobody has opened yet. */
+  /** Stored groups that have not been opened yet. */
   readonly #stored: Map<number, StoredGroup>;
-  /** Called when this node begins or ceases to lead a group, or a follower of it is synced. */
+  /**
+   * Called when this node becomes or stops being a group's leader, or one of its followers syncs.
+   */
   groupChanged: (group: number) => void = () => {};
-  /** Why this node is not a member of the group that it names; set by MembershipCheck. */
+  /** Why this node is not a member of its configured group; set by MembershipCheck. */
   notMember: string | undefined;
   readonly #leaderless = new Leaderless();
   #stopTicking: Cancel = () => {};
@@ -126,7 +131,7 @@ export class Node {
     }
   }
 
-  /** The stored group with the members where they are now, which is stored with the first turn. */
+  /** Applies MEMBERS to the stored group. The new addresses are stored with the first turn. */
   #moved(stored: StoredGroup | undefined): StoredGroup | undefined {
     const { members, address } = this.settings;
     if (stored === undefined || members === undefined) {
@@ -141,41 +146,41 @@ export class Node {
     return { ...stored, record };
   }
 
-  /** The one group of a leader or follower. */
+  /** The only group of a node that is not a worker. */
   get group(): Group {
     const group = this.#groups.get(ONLY_GROUP);
     invariant(group !== undefined, "a leader or follower has its group");
     return group;
   }
 
-  /** The greeting with which this node opens a link. */
+  /** The `hello` that this node sends on each link. */
   get hello(): HelloMessage {
     return this.#hello;
   }
 
-  /** Why this follower's data may be old, in a sentence for people; undefined: it is not. */
+  /** Why this follower's data may be stale, if it may be. */
   get warning(): string | undefined {
     return this.notMember ?? this.#leaderless.warning;
   }
 
-  /** All groups of which this node has a replica, by their number. */
+  /** All groups of which this node has a replica, by number. */
   get groups(): ReadonlyMap<number, Group> {
     return this.#groups;
   }
 
-  /** Of a worker: the copy numbers of the groups that are stored and not open, by group. */
+  /** On a worker, the replica numbers of the groups that are stored but not open, by group. */
   get storedCopies(): ReadonlyMap<number, number> {
     return new Map([...this.#stored].map(([group, { record }]) => [group, record.copy ?? 0]));
   }
 
-  /** Of a worker: what is stored under a number that is no partition's; given out once. */
+  /** On a worker, returns the data stored under a group number that is not a partition's, once. */
   takeStored(group: number): StoredGroup | undefined {
     return this.#takeStored(group);
   }
 
   /**
-   * Of a worker: opens its replica of the group with this copy number, and with what it remembers
-   * of it. What it holds under another copy number is thrown away.
+   * On a worker, opens the replica with this replica number and loads its stored state. Data stored
+   * under another replica number is discarded.
    */
   open(group: number, copy: number): Group {
     const open = this.#groups.get(group);
@@ -191,7 +196,7 @@ export class Node {
     return opened;
   }
 
-  /** Of a worker: it has no replica of this group any more. */
+  /** On a worker, deletes the replica of this group. */
   discard(group: number): void {
     const stored = this.#takeStored(group);
     const open = this.#groups.get(group);
@@ -233,7 +238,7 @@ export class Node {
     return added;
   }
 
-  /** This node accepts no more writes. */
+  /** Whether this node has stopped accepting writes. */
   get stopping(): boolean {
     return this.#stopping;
   }
@@ -246,14 +251,14 @@ export class Node {
   }
 
   /**
-   * Where the group heals itself: settles what this node has accepted, gives the lead up, and
-   * resolves when another one leads, or after `patienceMs`. At a follower there is nothing to do.
+   * With automatic failover, commits the pending writes, steps down, and resolves when another node
+   * leads or after `timeoutMs`. On a follower it resolves immediately.
    */
   async handOver(timeoutMs: number): Promise<void> {
     const { group } = this;
     const { leader } = group;
     group.retire();
-    // Where nobody is left to lead there is nothing to wait for.
+    // Without a quorum of followers no successor can be elected, so do not wait for one.
     if (this.settings.failoverMs === undefined || leader?.reachesQuorum !== true) {
       return;
     }
@@ -264,7 +269,7 @@ export class Node {
     }
   }
 
-  /** Accepts no more writes, and resolves when no write or read waits, or after `patienceMs`. */
+  /** Stops accepting writes, and resolves when no request is waiting or after `timeoutMs`. */
   async drain(timeoutMs: number): Promise<void> {
     this.#stopping = true;
     const { clock } = this.#parts;
@@ -275,7 +280,7 @@ export class Node {
     }
   }
 
-  /** Closes every link and stores nothing more. */
+  /** Closes all links and stops writing to storage. */
   stop(): void {
     this.#stopping = true;
     this.#stopTicking();
@@ -287,7 +292,7 @@ export class Node {
     this.#inbound.stop();
   }
 
-  /** Takes a link that another node opened. */
+  /** Accepts a link that another node has opened. */
   readonly accept = (link: Link): LinkEvents => this.#inbound.accept(link);
 
   #leaderLost(leader: string, reason: string): void {
@@ -297,7 +302,7 @@ export class Node {
     }
   }
 
-  /** What there is to say of a follower without a leader; not of a worker. */
+  /** Returns the state that the warning about a missing leader depends on. Not for workers. */
   asFollower(): Follower {
     const { leader, follower, waitsFor, record, blank, leaderAddress } = this.group;
     const led = (leader ?? waitsFor ?? follower.leadership) !== undefined;
@@ -325,8 +330,8 @@ export class Node {
 }
 
 /**
- * How long a link may be silent. Where a group heals itself, followers have given up a frozen
- * leader by the time at which they may replace it; two pings fit in between.
+ * Returns how long a link may be silent. With automatic failover, followers must have dropped a
+ * frozen leader by the time they may replace it. The result always allows for two pings.
  */
 function silenceFor(failoverMs: number | undefined): number {
   return failoverMs === undefined
@@ -334,13 +339,13 @@ function silenceFor(failoverMs: number | undefined): number {
     : Math.min(SILENCE_MAX_MS, Math.max(2 * TICK_EVERY_MS, failoverMs - TICK_EVERY_MS));
 }
 
-/** Only for the mistake `old-copy-kept`. */
+/** Used only by the injected bug `old-copy-kept`. */
 function storedOf({ record, replica }: Group): StoredGroup {
   const all = Number.POSITIVE_INFINITY;
   return { group: ONLY_GROUP, record, entries: replica.above(0, all, all) };
 }
 
-/** Stores one change that nobody waits for. */
+/** Returns a participant that stores one change and needs no callback. */
 function once(change: GroupChange): Participant {
   let changes = [change];
   return {
@@ -355,9 +360,9 @@ function once(change: GroupChange): Participant {
 }
 
 /**
- * The log of one group among many: names the partition in each line. What is news in a single group
- * is routine where a controller moves hundreds of them and reports that itself, so it is a detail
- * here.
+ * Returns a logger that adds the partition to each line and lowers `info` to `debug`. Events that
+ * matter in a single group are routine when a controller moves hundreds of groups, and the
+ * controller logs those moves itself.
  */
 function partitionLogger(logger: Logger, partition: number): Logger {
   return {

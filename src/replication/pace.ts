@@ -1,7 +1,7 @@
 /**
- * How fast this node brings learners up to date: a number of bytes a second for all of them
- * together, so that moving data leaves room for clients. After each page the next one waits for as
- * long as the last may take at that speed.
+ * Limits the rate at which this node catches up learners, in bytes per second for all of them
+ * together, so that moving data leaves capacity for clients. After each page, the next one waits
+ * for the time that the page takes at this rate.
  */
 import type { Clock } from "../base/clock.ts";
 
@@ -15,12 +15,12 @@ export class Pace {
     this.#bytesPerSecond = bytesPerSecond;
   }
 
-  /** How long the next page has to wait, in ms; 0 if it may go now. */
+  /** How long the next page must wait, in ms; 0 if it may be sent now. */
   get waitMs(): number {
     return Math.max(0, this.#freeAtMs - this.#clock.nowMs());
   }
 
-  /** A page of about this size was sent. */
+  /** Records that a page of about this size was sent. */
   sent(bytes: number): void {
     const from = Math.max(this.#freeAtMs, this.#clock.nowMs());
     this.#freeAtMs = from + (bytes / this.#bytesPerSecond) * 1_000;

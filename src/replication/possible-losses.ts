@@ -1,10 +1,10 @@
 /**
- * The warnings that acknowledged writes may be lost, as `/status` and the metrics show them.
+ * The warnings that acknowledged writes may be lost, as shown in `/status` and the metrics.
  *
- * Most last as long as the process. The exception is a group that was founded while members were
- * absent, as happens whenever nodes are installed one after the other: that warning is *pending*.
- * It is withdrawn once each absent member has joined empty, and becomes permanent if one of them
- * turns out to hold the data of another group.
+ * Most last until the process exits. The exception is the warning about a group that was
+ * bootstrapped while members were absent, which happens whenever nodes are installed one after
+ * another. That warning is *pending*: it is withdrawn once each absent member has joined empty, and
+ * becomes permanent if one of them holds another group's data.
  */
 import type { IncarnationRecord } from "../api/group-record.ts";
 
@@ -13,7 +13,7 @@ const WARNINGS_KEPT = 20;
 
 interface Bootstrap {
   readonly warning: string;
-  /** The slots of the members that did not answer. */
+  /** The slots of the members that did not reply. */
   readonly absent: readonly number[];
   state: "pending" | "withdrawn" | "confirmed";
 }
@@ -35,7 +35,7 @@ export class PossibleLosses {
     return this.#bootstrap?.state === "pending" ? 1 : 0;
   }
 
-  /** How many warnings were ever raised. Only grows. */
+  /** How many warnings have ever been raised. Never decreases. */
   get raised(): number {
     return this.#raised;
   }
@@ -51,13 +51,13 @@ export class PossibleLosses {
   }
 
   /**
-   * Takes the node's current notes. A note is only made of an empty node, and is sent to every
-   * member, so this also works after another node has become the leader.
+   * Checks the node's current incarnation records. A record is created only for an empty node and
+   * is sent to every member, so this also works after another node has become leader.
    */
   onIncarnationRecords(incarnationRecords: readonly IncarnationRecord[]): void {
     const bootstrap = this.#bootstrap;
     if (bootstrap?.state !== "pending") return;
-    // A node that answers under two members' names says nothing about the second member.
+    // A node that replies at two members' addresses proves nothing about the second member.
     const isUnique = (incarnationRecord: IncarnationRecord) =>
       incarnationRecords.every(
         (one) => one === incarnationRecord || one.incarnation !== incarnationRecord.incarnation,
@@ -69,7 +69,10 @@ export class PossibleLosses {
     if (bootstrap.absent.every(hasJoined)) bootstrap.state = "withdrawn";
   }
 
-  /** The member in this slot holds the data of another group. Emptying it later undoes nothing. */
+  /**
+   * Confirms the warning because this member holds another group's data. Emptying it later does not
+   * undo that.
+   */
   onForeignData(slot: number): void {
     if (this.#bootstrap?.absent.includes(slot)) this.#bootstrap.state = "confirmed";
   }

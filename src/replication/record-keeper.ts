@@ -1,7 +1,8 @@
 /**
- * Keeps a group's record, and what is to be stored with it. Promises, notes and the like are stored
- * in the turn that brought them. The watermarks, which change with each entry, are stored only now
- * and then: a replica that claims less than it holds is sent more than it needs, and nothing worse.
+ * Holds a group's record and the changes to be stored with it. Votes, incarnation records and
+ * similar fields are stored in the turn that changes them. The watermarks change with every entry
+ * and are stored only periodically. A replica that under-reports them is merely sent more than it
+ * needs.
  */
 
 import type { GroupRecord } from "../api/group-record.ts";
@@ -11,7 +12,7 @@ import type { Clock } from "../base/clock.ts";
 import { see } from "./election/votes.ts";
 import type { Holding } from "./follower/holding.ts";
 
-/** How often the watermarks are stored at least, while entries are. */
+/** How often the watermarks are stored while entries are being written. */
 const RECORD_EVERY_MS = 100;
 
 const NO_CHANGES: readonly GroupChange[] = [];
@@ -19,7 +20,7 @@ const NO_CHANGES: readonly GroupChange[] = [];
 export type Change = Omit<GroupChange, "group" | "record">;
 
 export class RecordKeeper {
-  /** The record without its two watermarks, which change with each turn and stand below. */
+  /** The record's two watermarks change in every turn, so they are kept in the fields below. */
   #record: GroupRecord;
   #watermark: number;
   #commitWatermark: number;
@@ -43,7 +44,7 @@ export class RecordKeeper {
     return this.#record;
   }
 
-  /** The record from now on; stored with this turn if it is another one. */
+  /** Replaces the record. If it is a different object, it is stored with this turn. */
   update(record: GroupRecord): void {
     if (record !== this.#record) {
       this.#record = record;
@@ -53,20 +54,20 @@ export class RecordKeeper {
     }
   }
 
-  /** Stores this with the turn, behind what was staged before. */
+  /** Appends a change to this turn's storage transaction. */
   stage(change: Change | undefined): void {
     if (change !== undefined) {
       this.#staged.push(change);
     }
   }
 
-  /** Writes into the record where the state comes from and how complete it is. */
+  /** Updates the record with the state's epoch and watermarks. */
   describe(holding: Holding): void {
     const { epoch, watermark, commitWatermark, half = false } = holding;
     const record = this.#record;
     if (record.synced !== epoch || (record.half ?? false) !== half) {
-      // It follows the leader whose state it has: older ones are refused from now on, also in its
-      // next life.
+      // Having this leader's state implies following it, so older leaders are rejected from now on,
+      // even after a restart.
       this.update({ ...see(record, epoch), synced: epoch, watermark, commitWatermark, half });
     } else {
       this.#watermark = watermark;
@@ -74,14 +75,15 @@ export class RecordKeeper {
     }
   }
 
-  /** What this turn has to store, with the record behind everything else. */
+  /** Returns this turn's changes, with the record last. */
   take(group: number, clock: Pick<Clock, "nowMs">): readonly GroupChange[] {
     if (!this.#changed && this.#staged.length === 0) {
       return NO_CHANGES;
     }
     const nowMs = clock.nowMs();
     const changes: GroupChange[] = [];
-    // Tombstones are forgotten below the watermark, so a replica must not claim a lower one later.
+    // Tombstones are dropped below the watermark, so the stored watermark must be updated with
+    // them.
     let bound = false;
     for (const change of this.#staged) {
       changes.push({ group, ...change });

@@ -1,4 +1,6 @@
-/** The node of one group as the HTTP surface sees it: it checks the role, then asks the group. */
+/**
+ * Implements KvService for a node with one group. It checks the role and delegates to the group.
+ */
 
 import type {
   KvService,
@@ -33,7 +35,7 @@ import type { GroupLeader } from "./leader/group-leader.ts";
 import type { Node } from "./node.ts";
 import { cutOffError } from "./watching/contact.ts";
 
-/** The longest delay that can be simulated: whoever asks for more means another unit. */
+/** The longest simulated delay. A larger value is probably a mistake in the unit. */
 export const DELAY_MS_MAX = 60_000;
 
 export class NodeService implements KvService {
@@ -71,7 +73,7 @@ export class NodeService implements KvService {
   }
 
   async moment(): Promise<Watch> {
-    // Whoever was replaced without knowing it lacks what was acknowledged since.
+    // A leader that was deposed without noticing would lack the writes acknowledged since.
     await this.#leader().readLinearizable("");
     return this.watch({ prefix: "", after: undefined });
   }
@@ -214,7 +216,9 @@ export class NodeService implements KvService {
     if (failure !== undefined) {
       throw new KvError({
         code: "storage_failed",
-        message: `${failure.message} A node can't take over without its disk: promote another one.`,
+        message:
+          `${failure.message} A node cannot become leader without a working disk; promote ` +
+          "another one.",
         outcome: "refused",
       });
     }
@@ -251,7 +255,8 @@ export class NodeService implements KvService {
       return { ready: true };
     }
     const reason =
-      "It is catching up with its leader; reads here may miss newer writes until then.";
+      "This node is catching up with its leader; reads here may miss recent writes until it " +
+      "is done.";
     return { ready: false, reason, error: "recovering" };
   }
 
@@ -260,7 +265,7 @@ export class NodeService implements KvService {
     if (group.role !== "follower") {
       throw new KvError({
         code: "not_follower",
-        message: "This node is the leader, and only followers take entries made by hand.",
+        message: "This node is the leader; only followers accept manually inserted entries.",
         outcome: "refused",
       });
     }
@@ -276,7 +281,7 @@ export class NodeService implements KvService {
     }));
   }
 
-  /** While the write quorum is being changed, the new one: that is what clients asked for. */
+  /** The quorum that a write needs right now, which may differ from the target during a change. */
   #writeQuorum(): number | undefined {
     return this.#group.quorum?.writes;
   }
@@ -303,20 +308,21 @@ export class NodeService implements KvService {
       return new KvError({
         code: "not_leader",
         message:
-          `The leader gives ${address} as its address, where this follower is: ` +
-          "set ADDRESS there.",
+          `The leader advertises ${address}, which is this follower's address; set ADDRESS ` +
+          "on the leader.",
         outcome: "refused",
       });
     }
     const advice =
       follower.leadership === undefined
-        ? ` and does not hear ${leaderAddress}, its last leader; try again when one is there.`
-        : `; ask the leader at ${leaderAddress}.`;
+        ? ` and has lost contact with its leader ${leaderAddress}; try again when there is a ` +
+          "leader."
+        : `; send the request to the leader at ${leaderAddress}.`;
     return new KvError({
       code: "not_leader",
       message:
         leaderAddress === null
-          ? "This node is a follower and has not heard of a leader yet; try again when one leads."
+          ? "This node is a follower and does not know a leader yet; try again when there is one."
           : `This node is a follower${advice}`,
       outcome: "refused",
       details: leaderAddress === null ? {} : { leader: leaderAddress },
@@ -334,10 +340,10 @@ export class NodeService implements KvService {
   #checkReadable(): void {
     const { journal } = this.#node;
     if (journal.failure !== undefined) {
-      // A crash would take away what it holds beyond its disk, after clients have read it.
+      // Memory may be ahead of the disk, and a crash would lose entries that clients have read.
       throw new KvError({
         code: "storage_failed",
-        message: `${journal.failure.message} Read at another node until that is mended.`,
+        message: `${journal.failure.message} Read from another node until that is fixed.`,
       });
     }
     const { leader, blank, replica, showsHalf } = this.#group;
@@ -346,31 +352,32 @@ export class NodeService implements KvService {
         code: "recovering",
         message:
           this.#node.notMember ??
-          "This node holds nothing yet; read at another one, or again when it is up to date.",
+          "This node has no data yet; read from another node, or try again when it has " +
+            "caught up.",
       });
     }
     if (showsHalf) {
       throw new KvError({
         code: "recovering",
         message:
-          "This node ended while it caught up, and may hold half of a batch; read at another " +
-          "one, or again when it is up to date.",
+          "This node was restarted during catch-up and may hold half of a batch; read from " +
+          "another node, or try again when it has caught up.",
       });
     }
   }
 }
 
-/** The refusal of a read that wants more than this node holds. */
+/** The error for a read that requires a newer version than this node has. */
 export function behind(version: Version, timeoutMs: number): KvError {
   return new KvError({
     code: "recovering",
     message:
-      `This node did not get as far as version ${formatVersion(version)} within ${timeoutMs} ms; ` +
-      "read at another node, or again soon.",
+      `This node did not reach version ${formatVersion(version)} within ${timeoutMs} ms; ` +
+      "read from another node, or try again soon.",
   });
 }
 
-/** The refusal of a node that accepts no more writes. */
+/** The error of a node that has stopped accepting writes. */
 export function stopping(): KvError {
   return new KvError({
     code: "stopping",
@@ -379,7 +386,7 @@ export function stopping(): KvError {
   });
 }
 
-/** Throws `invalid_request` for a delay that can't be simulated. */
+/** Throws `invalid_request` for a delay that cannot be simulated. */
 export function checkDelays(wanted: LabConfig): void {
   for (const field of ["minDelayMs", "maxDelayMs"] as const) {
     if (!(wanted[field] >= 0 && wanted[field] <= DELAY_MS_MAX)) {
@@ -388,7 +395,7 @@ export function checkDelays(wanted: LabConfig): void {
     }
   }
   if (wanted.minDelayMs > wanted.maxDelayMs) {
-    throw invalid("minDelay", "minDelay must not be above maxDelay.");
+    throw invalid("minDelay", "minDelay must not be greater than maxDelay.");
   }
 }
 
@@ -396,7 +403,7 @@ function isWhole(value: unknown): boolean {
   return typeof value === "number" && Number.isInteger(value) && value >= 0;
 }
 
-/** `invalid_request`, with the field's name. */
+/** Returns an `invalid_request` error that names the field. */
 export function invalid(field: string, message: string): KvError {
   return new KvError({ code: "invalid_request", message, outcome: "refused", details: { field } });
 }

@@ -1,9 +1,9 @@
-/** How values stand in a frame: each codec writes one kind of value and reads it again. */
+/** Encodes values in a frame. Each codec writes and reads one type of value. */
 import { isUtf8Between, type TextBytes } from "../base/utf8.ts";
 
 export interface Codec<T> {
   write(to: ByteWriter, value: T): void;
-  /** Throws FrameError where the bytes are no such value. */
+  /** Throws FrameError if the bytes are not a valid value. */
   read(from: ByteReader): T;
 }
 
@@ -12,31 +12,31 @@ export const FLAG: Codec<boolean> = {
   read: (from) => from.flag(),
 };
 
-/** A whole number from 0 to 2^32 − 1. */
+/** An integer from 0 to 2^32 − 1. */
 export const UINT32: Codec<number> = {
   write: (to, value) => to.uint32(value),
   read: (from) => from.uint32(),
 };
 
-/** A whole number from 0 to 2^53 − 1. */
+/** An integer from 0 to 2^53 − 1. */
 export const COUNT: Codec<number> = {
   write: (to, value) => to.count(value),
   read: (from) => from.count(),
 };
 
-/** 0 or more, with a fraction (see entries/epoch.ts). */
+/** A non-negative number that may have a fraction (see entries/epoch.ts). */
 export const EPOCH: Codec<number> = {
   write: (to, value) => to.epoch(value),
   read: (from) => from.epoch(),
 };
 
-/** A name, an address or a reason: short, since it may end in the log. */
+/** A name, address or reason. Its length is limited because it may be logged. */
 export const NAME: Codec<string> = {
   write: (to, value) => to.text(value),
   read: (from) => from.name(),
 };
 
-/** An object whose fields stand one behind the other, in the order in which they are named here. */
+/** An object whose fields are encoded in the order in which they are listed. */
 export function fields<T extends object>(
   codecs: { readonly [Name in keyof T]-?: Codec<T[Name]> },
 ): Codec<T> {
@@ -57,7 +57,7 @@ export function fields<T extends object>(
   };
 }
 
-/** Takes no bytes: it is the same in every frame of its kind. */
+/** A value that is the same in every frame of its kind, and so takes no bytes. */
 export function constant<const T>(value: T): Codec<T> {
   return { write() {}, read: () => value };
 }
@@ -74,7 +74,7 @@ export function optional<T>(codec: Codec<T>): Codec<T | undefined> {
   };
 }
 
-/** Behind their number; one that claims more items than its bytes can hold is a lie. */
+/** A list with a length prefix. A length that the remaining bytes cannot hold is rejected. */
 export function list<T>(codec: Codec<T>, bytesEach: number): Codec<readonly T[]> {
   return {
     write(to, values) {
@@ -87,7 +87,7 @@ export function list<T>(codec: Codec<T>, bytesEach: number): Codec<readonly T[]>
       const values: T[] = [];
       const length = from.uint32();
       if (length * bytesEach > from.left) {
-        throw new FrameError("cut off");
+        throw new FrameError("truncated");
       }
       for (let left = length; left > 0; left--) {
         values.push(codec.read(from));
@@ -98,10 +98,10 @@ export function list<T>(codec: Codec<T>, bytesEach: number): Codec<readonly T[]>
 }
 
 const FIRST_SIZE = 64 * 1024;
-/** A buffer that one huge frame has blown up is given back after it. */
+/** A buffer that has grown beyond this size for one large frame is released afterward. */
 const KEPT_SIZE_MAX = 4 * 1024 * 1024;
 
-/** Writes numbers and texts one behind the other into a buffer that grows as needed. */
+/** Appends numbers and strings to a buffer that grows as needed. */
 export class ByteWriter {
   #buffer = Buffer.allocUnsafe(FIRST_SIZE);
   #length = 0;
@@ -111,19 +111,19 @@ export class ByteWriter {
     this.#buffer[this.#length++] = value;
   }
 
-  /** A whole number from 0 to 2^32 − 1. */
+  /** Writes an integer from 0 to 2^32 − 1. */
   uint32(value: number): void {
     this.#reserve(4);
     this.#length = this.#buffer.writeUInt32LE(value, this.#length);
   }
 
-  /** A whole number from 0 to 2^53 − 1. */
+  /** Writes an integer from 0 to 2^53 − 1. */
   count(value: number): void {
     this.#reserve(8);
     this.#length = this.#buffer.writeDoubleLE(value, this.#length);
   }
 
-  /** An epoch: 0 or more, with a fraction (see entries/epoch.ts). */
+  /** Writes a non-negative number that may have a fraction (see entries/epoch.ts). */
   epoch(value: number): void {
     this.count(value);
   }
@@ -132,9 +132,9 @@ export class ByteWriter {
     this.byte(value ? 1 : 0);
   }
 
-  /** A text as UTF-8 behind its length in bytes. */
+  /** Writes a string as UTF-8, prefixed with its length in bytes. */
   text(value: string): void {
-    // A UTF-16 unit takes at most three bytes.
+    // A UTF-16 code unit takes at most three bytes.
     this.#reserve(4 + value.length * 3);
     const written = (this.#buffer as TextBytes).utf8Write(
       value,
@@ -145,7 +145,7 @@ export class ByteWriter {
     this.#length += 4 + written;
   }
 
-  /** A copy of what was written; the writer is empty afterwards. */
+  /** Returns a copy of the written bytes and empties the writer. */
   take(): Uint8Array<ArrayBuffer> {
     const taken = copyOf(this.#buffer, 0, this.#length);
     this.#length = 0;
@@ -165,10 +165,10 @@ export class ByteWriter {
   }
 }
 
-/** Up to so many bytes are copied one by one, which spares two calls of the runtime. */
+/** Up to this many bytes are copied one by one, which saves two calls into the runtime. */
 const FEW_BYTES = 64;
 
-/** The bytes from `start` up to, but without, `end` in an array of their own. */
+/** Copies the bytes in [start, end) to a new array. */
 function copyOf(bytes: Buffer, start: number, end: number): Uint8Array<ArrayBuffer> {
   if (end - start > FEW_BYTES) {
     const copy = Buffer.allocUnsafe(end - start);
@@ -182,7 +182,7 @@ function copyOf(bytes: Buffer, start: number, end: number): Uint8Array<ArrayBuff
   return copy;
 }
 
-/** The bytes are not what they should be; the link that brought them is to be closed. */
+/** Thrown for malformed bytes. The link that delivered them must be closed. */
 export class FrameError extends Error {
   constructor(what: string) {
     super(`unreadable frame: ${what}`);
@@ -190,18 +190,18 @@ export class FrameError extends Error {
   }
 }
 
-const NOT_UTF8 = "a text that is not UTF-8";
+const NOT_UTF8 = "a string is not valid UTF-8";
 const NAME_BYTES_MAX = 1_024;
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Reads what a ByteWriter wrote and trusts nothing: a frame may come from anybody. */
+/** Reads what a ByteWriter wrote. It validates everything, because a frame may come from anyone. */
 export class ByteReader {
   readonly #buffer: Buffer;
   #at = 0;
 
   constructor(bytes: Uint8Array) {
-    // Asking a small array for its buffer makes one: not for every frame.
+    // Accessing a small array's buffer allocates one, so avoid doing that for every frame.
     this.#buffer = Buffer.isBuffer(bytes)
       ? bytes
       : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -220,20 +220,20 @@ export class ByteReader {
     return this.#buffer.readUInt32LE(this.#advance(4));
   }
 
-  /** A whole number from 0 to 2^53 − 1. */
+  /** Reads an integer from 0 to 2^53 − 1. */
   count(): number {
     const value = this.#buffer.readDoubleLE(this.#advance(8));
     if (!Number.isSafeInteger(value) || value < 0) {
-      throw new FrameError("a count that is not a whole number");
+      throw new FrameError("a count is not a non-negative integer");
     }
     return value;
   }
 
-  /** An epoch: 0 or more, with a fraction (see entries/epoch.ts). */
+  /** Reads a non-negative number that may have a fraction (see entries/epoch.ts). */
   epoch(): number {
     const value = this.#buffer.readDoubleLE(this.#advance(8));
     if (!(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) {
-      throw new FrameError("an epoch that is none");
+      throw new FrameError("an epoch is out of range");
     }
     return value;
   }
@@ -241,12 +241,12 @@ export class ByteReader {
   flag(): boolean {
     const value = this.byte();
     if (value > 1) {
-      throw new FrameError("a flag that is neither 0 nor 1");
+      throw new FrameError("a flag is neither 0 nor 1");
     }
     return value === 1;
   }
 
-  /** A name, an address or a reason: short, since it may end in the log. */
+  /** Reads a name, address or reason. Its length is limited because it may be logged. */
   name(): string {
     return this.text(NAME_BYTES_MAX);
   }
@@ -254,23 +254,23 @@ export class ByteReader {
   text(bytesMax = Number.POSITIVE_INFINITY): string {
     const length = this.uint32();
     if (length > bytesMax) {
-      throw new FrameError(`a text of more than ${bytesMax} bytes`);
+      throw new FrameError(`a string is longer than ${bytesMax} bytes`);
     }
     const start = this.#advance(length);
     const text = this.#buffer.toString("utf8", start, start + length);
-    // Broken bytes become U+FFFD; only a text that has one is worth the strict look.
+    // Invalid bytes decode to U+FFFD, so only a string that contains it needs the strict check.
     if (text.includes("\ufffd")) {
       return strict(this.#buffer.subarray(start, start + length));
     }
     return text;
   }
 
-  /** All the bytes, also those that were read. */
+  /** All bytes, including those already read. */
   get bytes(): TextBytes {
     return this.#buffer as TextBytes;
   }
 
-  /** Steps over a text of so many bytes, and gives the place where it begins. */
+  /** Validates and skips a string of this many bytes, and returns its offset. */
   skipText(length: number): number {
     const start = this.#advance(length);
     if (!isUtf8Between(this.#buffer, start, start + length)) {
@@ -279,16 +279,16 @@ export class ByteReader {
     return start;
   }
 
-  /** Nothing may be left when a frame has been read. */
+  /** Throws if any bytes are left after the frame. */
   end(): void {
     if (this.left !== 0) {
-      throw new FrameError(`${this.left} bytes too many`);
+      throw new FrameError(`${this.left} trailing bytes`);
     }
   }
 
   #advance(bytes: number): number {
     if (bytes > this.left) {
-      throw new FrameError("cut off");
+      throw new FrameError("truncated");
     }
     const start = this.#at;
     this.#at += bytes;

@@ -1,7 +1,7 @@
 /**
- * Leads calls over HTTP past the faults of links. They go through a port of this process, which
- * carries their bytes to the node and the answer back, each over its own way: so a call that is
- * under way when a link is cut waits as it would in a network.
+ * Applies link faults to HTTP requests between nodes. Requests go through a local relay port, which
+ * forwards each direction separately. A request that is in flight when a link is cut therefore
+ * waits as it would on a real network.
  */
 import { createServer, type Socket as TcpSocket } from "node:net";
 import { connectTo, type Detour } from "../base/dial.ts";
@@ -10,7 +10,7 @@ import type { Socket } from "./socket.ts";
 
 const DIAL_MS = 1_000;
 
-/** For `takeDetour`. */
+/** Creates the detour that is passed to `takeDetour`. */
 export function createDetour(faults: LinkFaults): Detour {
   const relays = new Map<string, Relay>();
   return async (address, signal) => {
@@ -21,11 +21,11 @@ export function createDetour(faults: LinkFaults): Detour {
   };
 }
 
-/** The way to one node. */
+/** The relay to one node. */
 class Relay {
   readonly #address: string;
   readonly #faults: LinkFaults;
-  /** Connections to the node, each for the next caller. */
+  /** Open connections to the node, each reserved for an upcoming caller. */
   readonly #open: TcpSocket[] = [];
   readonly #url: Promise<string>;
 
@@ -42,8 +42,8 @@ class Relay {
   }
 
   /**
-   * Where to connect instead of the node. The node has taken a connection by then: who dials one
-   * that has ended must hear of it before anything is sent.
+   * Returns the URL to connect to instead of the node. It connects to the node first, so that a
+   * caller learns that the node is down before it sends anything.
    */
   async lead(signal: AbortSignal): Promise<string> {
     this.#open.push(await connectTo(this.#address, signal));
@@ -69,7 +69,7 @@ class Relay {
   }
 }
 
-/** Takes what comes at `from` over the way to `to`, no faster than `to` takes it. */
+/** Forwards data from `from` to `to` through the faulty socket, with backpressure. */
 function carry(from: TcpSocket, to: TcpSocket, way: Socket): void {
   from.on("data", (bytes: Buffer<ArrayBuffer>) => {
     way.send(bytes);

@@ -1,17 +1,17 @@
 /**
- * Several frames in one message, for what a turn has to say to one node: each message costs a call
- * of the system. A bundle begins like a frame, with a kind of its own; then come the frames, each
- * behind its length. A frame that is alone goes as it is.
+ * Packs the frames that one turn sends to one node into a single message, because each message
+ * costs a system call. A bundle starts like a frame, with its own kind, followed by the
+ * length-prefixed frames. A single frame is sent unchanged.
  */
 import { FrameError } from "./codec.ts";
 import { PROTOCOL_VERSION } from "./frames.ts";
 
-/** In a frame's second byte; no message is of this kind. */
+/** The kind in a bundle's second byte. No message uses it. */
 const BUNDLE = 255;
 const HEAD_BYTES = 2;
 const LENGTH_BYTES = 4;
 
-/** One message for all of them, at least one, in this order. */
+/** Packs one or more frames into a message, in order. */
 export function bundleFrames(frames: readonly Uint8Array<ArrayBuffer>[]): Uint8Array<ArrayBuffer> {
   const first = frames[0];
   if (first !== undefined && frames.length === 1) {
@@ -30,7 +30,7 @@ export function bundleFrames(frames: readonly Uint8Array<ArrayBuffer>[]): Uint8A
   return bundle;
 }
 
-/** The frames of a message, whatever it is; throws FrameError where a bundle is cut off. */
+/** Returns the frames of a message, bundled or not. Throws FrameError if a bundle is truncated. */
 export function unbundleFrames(message: Uint8Array): readonly Uint8Array[] {
   if (message[0] !== PROTOCOL_VERSION || message[1] !== BUNDLE) {
     return [message];
@@ -41,7 +41,7 @@ export function unbundleFrames(message: Uint8Array): readonly Uint8Array[] {
     const start = at + LENGTH_BYTES;
     const end = start <= message.length ? start + view.getUint32(at, true) : Number.NaN;
     if (!(end <= message.length)) {
-      throw new FrameError("a bundle that is cut off");
+      throw new FrameError("truncated bundle");
     }
     frames.push(message.subarray(start, end));
     at = end;

@@ -1,4 +1,4 @@
-/** What several kinds of frame have in common; frames.ts says how a frame is made. */
+/** Codecs shared by several kinds of frames. The frame layout is described in frames.ts. */
 
 import type { GroupIdentity, IncarnationRecord } from "../api/group-record.ts";
 import type { Entry } from "../entries/entry.ts";
@@ -22,9 +22,9 @@ import {
 } from "./codec.ts";
 
 const LONGEST_KEY_UNITS = 1_024;
-const KEY_TOO_LONG = "a key that is too long";
+const KEY_TOO_LONG = "a key is too long";
 
-/** The fewest bytes that each takes. */
+/** The minimum encoded size of each type. */
 const SMALLEST_ENTRY_BYTES = 21;
 const SMALLEST_TEXT_BYTES = 4;
 const SMALLEST_INCARNATION_RECORD_BYTES = 24;
@@ -49,7 +49,7 @@ const ENTRY: Codec<Entry> = {
       throw new FrameError(KEY_TOO_LONG);
     }
     if (keyLength === QUORUM_KEY.length && !isQuorum(entry.value)) {
-      throw new FrameError("a quorum that is none");
+      throw new FrameError("the quorum entry is invalid");
     }
     return entry;
   },
@@ -65,7 +65,9 @@ function readPacked(from: ByteReader, epoch: number, sequence: number): PackedEn
   return new PackedEntry(texts, epoch, sequence);
 }
 
-/** Checked here, since every node reads this entry wherever it says what it knows. */
+/**
+ * The quorum entry is validated here, because every node parses it whenever it reports its state.
+ */
 function isQuorum(value: string | undefined): boolean {
   const match = /^\{"writes":(\d{1,2}),"takeovers":(\d{1,2}),"target":(\d{1,2})\}$/.exec(
     value ?? "",
@@ -75,7 +77,7 @@ function isQuorum(value: string | undefined): boolean {
 
 export const ENTRIES = list(ENTRY, SMALLEST_ENTRY_BYTES);
 
-/** An empty one is the quorum's, see entries/quorum-entry.ts. */
+/** The empty key is the quorum entry's; see entries/quorum-entry.ts. */
 const KEY: Codec<string> = {
   write: (to, key) => to.text(key),
   read(from) {
@@ -87,7 +89,7 @@ const KEY: Codec<string> = {
   },
 };
 
-/** Keys, or other short texts. */
+/** A list of keys or other short strings. */
 export const TEXTS = list(KEY, SMALLEST_TEXT_BYTES);
 
 const ANY_IDENTITY = fields<GroupIdentity>({ groupId: NAME, members: TEXTS, firstQuorum: UINT32 });
@@ -97,7 +99,7 @@ export const IDENTITY: Codec<GroupIdentity> = {
   read(from) {
     const identity = ANY_IDENTITY.read(from);
     if (identity.firstQuorum >= Math.max(1, identity.members.length)) {
-      throw new FrameError("a quorum beyond its group");
+      throw new FrameError("the quorum is larger than its group");
     }
     return identity;
   },
@@ -108,7 +110,6 @@ export const INCARNATION_RECORDS = list(
   SMALLEST_INCARNATION_RECORD_BYTES,
 );
 
-/** What a node knows. */
 export const VOTE_STATE = fields<VoteState>({
   blank: FLAG,
   incarnation: NAME,
@@ -138,7 +139,7 @@ export const PAGE = fields<CatchUpPage>({
 
 const ABOVE = list(COUNT, COUNT_BYTES);
 
-/** What a follower holds; written out, since every write brings one. */
+/** Written by hand for speed, because every write is acknowledged. */
 export const ACK: Codec<Acknowledgement> = {
   write(to, { synced, watermark, pagedTo, round, above }) {
     to.flag(synced);

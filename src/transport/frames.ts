@@ -1,10 +1,10 @@
 /**
- * Messages as bytes. A frame is the protocol version, the message's kind, then its fields in order;
- * numbers are little-endian, texts UTF-8 behind their length.
+ * Encodes messages as frames. A frame consists of the protocol version, the message kind, and the
+ * fields in order. Numbers are little-endian, and strings are length-prefixed UTF-8.
  *
- * A frame may come from anybody who can reach the port: whatever its bytes, decoding gives a
- * message that is in order or throws a FrameError. The version comes first, so that a node of
- * another version is told apart whatever it says next.
+ * Anyone who can reach the port can send a frame, so decoding arbitrary bytes either returns a
+ * valid message or throws FrameError. The version comes first, so that a node with another version
+ * is recognized regardless of what follows.
  */
 import type {
   AcknowledgeMessage,
@@ -37,23 +37,23 @@ import {
   VOTE_STATE,
 } from "./frame-parts.ts";
 
-/** Nodes of another protocol version can't read each other. */
+/** Nodes with different protocol versions cannot communicate. */
 export const PROTOCOL_VERSION = 3;
 
 type Kind = PeerMessage["type"];
 type MessageOf<K extends Kind> = Extract<PeerMessage, { readonly type: K }>;
 
-/** What a message has beside its kind. */
+/** The codecs of a message's fields other than its kind. */
 type Fields<K extends Kind, Known extends string = "type"> = {
   readonly [Name in Exclude<keyof MessageOf<K>, Known>]: Codec<MessageOf<K>[Name]>;
 };
 
-/** What concerns the link, and `inquire`, which knows no epoch yet. */
+/** A message without an epoch: the link messages and `preVote`. */
 function plain<K extends Kind>(type: K, others: Fields<K>): Codec<MessageOf<K>> {
   return fields({ type: constant(type), ...others } as never);
 }
 
-/** What concerns a group in an epoch. */
+/** A message for a group in an epoch. */
 function inEpoch<K extends Kind>(
   type: K,
   others: Fields<K, "type" | "group" | "epoch">,
@@ -61,7 +61,10 @@ function inEpoch<K extends Kind>(
   return fields({ type: constant(type), group: UINT32, epoch: EPOCH, ...others } as never);
 }
 
-/** What every write brings is written out: a walk over a table of fields takes twice the time. */
+/**
+ * The messages of every write have handwritten codecs, because iterating over fields takes twice as
+ * long.
+ */
 const ENTRIES_MESSAGE: Codec<EntriesMessage> = {
   write(to, { group, epoch, commitWatermark, entries }) {
     to.uint32(group);
@@ -114,7 +117,7 @@ const HEARTBEAT_MESSAGE: Codec<HeartbeatMessage> = {
   }),
 };
 
-/** The fields of each kind, in order. A kind's position is its byte on the wire: append only. */
+/** The fields of each kind, in order. A kind's position is its byte on the wire, so only append. */
 const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   hello: plain("hello", { cluster: NAME, instance: NAME, node: NAME, address: NAME }),
   refuse: plain("refuse", { reason: NAME }),
@@ -179,7 +182,10 @@ const CODECS = Object.values(MESSAGES);
 const ENTRIES_KIND = KINDS.indexOf("entries");
 const ACKNOWLEDGE_KIND = KINDS.indexOf("acknowledge");
 
-/** Encodes one message; remembers the last, since a leader sends the same one to many links. */
+/**
+ * Encodes messages. It caches the last frame, because a leader sends the same message on many
+ * links.
+ */
 export class FrameEncoder {
   readonly #writer = new ByteWriter();
   #lastMessage: PeerMessage | undefined;
@@ -210,7 +216,7 @@ export class FrameEncoder {
   }
 }
 
-/** Throws FrameError where the bytes are not a frame of this protocol version. */
+/** Throws FrameError if the bytes are not a valid frame of this protocol version. */
 export function decodeFrame(bytes: Uint8Array): PeerMessage {
   const reader = new ByteReader(bytes);
   const version = reader.byte();
@@ -219,7 +225,7 @@ export function decodeFrame(bytes: Uint8Array): PeerMessage {
   }
   const codec = CODECS[reader.byte()];
   if (codec === undefined) {
-    throw new FrameError("of a kind that this node does not know");
+    throw new FrameError("unknown message kind");
   }
   const message = codec.read(reader);
   reader.end();

@@ -1,4 +1,4 @@
-/** The controller as a worker reaches it: one HTTP call a heartbeat. */
+/** A worker's client for the controller, with one HTTP request per heartbeat. */
 
 import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../api/heartbeat.ts";
 import { DialError, whyClosed } from "../base/dial.ts";
@@ -7,13 +7,16 @@ import { requestTo } from "../base/http-connection.ts";
 import { HttpPool } from "../base/http-pool.ts";
 
 export interface HttpControllerOptions {
-  /** Its URL, without a slash at the end. */
+  /** The controller's URL, without a trailing slash. */
   readonly address: string;
-  /** A heartbeat that is not answered in this time is lost. */
+  /** A heartbeat that is not answered within this time counts as lost. */
   readonly timeoutMs: number;
 }
 
-/** Rejects with a KvError where the controller refuses, and with an Error where it is not there. */
+/**
+ * The client rejects with a KvError if the controller refuses, and with an Error if it is
+ * unreachable.
+ */
 export function createHttpController({
   address,
   timeoutMs,
@@ -28,7 +31,7 @@ export function createHttpController({
         throw errorIn(answer) ?? strangeAnswer(address, `HTTP ${response.status}`);
       }
       if (!isHeartbeatAnswer(answer)) {
-        throw strangeAnswer(address, "something else than a heartbeat's answer");
+        throw strangeAnswer(address, "something other than a heartbeat response");
       }
       return answer;
     },
@@ -40,11 +43,11 @@ export function createHttpController({
     const exchange = await pool.exchange(address, request, timeoutMs);
     if (exchange.kind === "answer") return exchange;
     const isLost = exchange.kind === "lost";
-    // Timers count whole milliseconds.
+    // Timers have a resolution of one millisecond.
     if (isLost && performance.now() - beganAtMs > timeoutMs - 1) throw silent("in time");
     const why = isLost ? await whyClosed(address) : pool.refusalOf(address);
     if (!(why instanceof DialError)) throw silent("at all");
-    throw new Error(`The controller can't be asked, since ${why.message}.`);
+    throw new Error(`Cannot reach the controller: ${why.message}.`);
   }
 
   function silent(how: "in time" | "at all"): Error {
@@ -61,10 +64,12 @@ function parse(text: string): unknown {
 }
 
 function strangeAnswer(address: string, what: string): Error {
-  return new Error(`${address} answered ${what}; does CONTROLLER name a kvnode controller?`);
+  return new Error(
+    `${address} responded with ${what}; check that CONTROLLER points to a kvnode controller.`,
+  );
 }
 
-/** Enough to know that a controller of this version speaks; it is trusted then. */
+/** Checks just enough to recognize a compatible controller. The rest of the response is trusted. */
 function isHeartbeatAnswer(answer: unknown): answer is HeartbeatAnswer {
   const { cluster, mapVersion, assignments, wantsAll } = (answer ?? {}) as Record<string, unknown>;
   return (

@@ -1,4 +1,7 @@
-/** Calls that a worker sends on, as the canonical HTTP calls with a header that says so. */
+/**
+ * Forwards requests to another node over the regular HTTP API, with a header that marks them as
+ * forwarded.
+ */
 
 import { forwardedBy, type LeaderForward, type Sent } from "../api/forward-port.ts";
 import { ALIAS_HEADER } from "../api/idempotency-key.ts";
@@ -24,20 +27,20 @@ import { readEntry } from "./read-entry.ts";
 import { batchBody, readBatchAnswer, readVersion } from "./transaction-call.ts";
 
 export interface HttpForwardOptions {
-  /** Of the worker that sends calls on. */
+  /** The ID of the forwarding node. */
   readonly nodeId: string;
-  /** How long the other worker may take to answer. */
+  /** How long the other node may take to respond. */
   readonly timeoutMs: number;
 }
 
-/** Text of a JSON answer → what the call gives. */
+/** Converts a JSON response body to the request's result. */
 type Reader<T> = (body: string) => T;
 
 function aliasHeader(alias: string | undefined): string[] {
   return alias === undefined ? [] : [`${ALIAS_HEADER}: ${alias}`];
 }
 
-/** Keeps connections until `close`. */
+/** Connections stay open until `close` is called. */
 export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): LeaderForward {
   const pool = new HttpPool();
   const mark = forwardedBy(nodeId);
@@ -56,7 +59,7 @@ export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): Le
     try {
       return readResponse(exchange, read);
     } catch {
-      // No worker answers like that, so nobody knows what became of the call.
+      // No kvnode node responds like this, so the request's outcome is unknown.
       return { kind: "lost" };
     }
   }
@@ -113,7 +116,7 @@ export function createHttpForward({ nodeId, timeoutMs }: HttpForwardOptions): Le
   }
 }
 
-/** What an answer says: that of the call, or the other worker's own words on why not. */
+/** Converts a response to the request's result, or to the error that the other node returned. */
 function readResponse<T>(
   { status, body }: { readonly status: number; readonly body: string },
   read: Reader<T>,
@@ -125,12 +128,12 @@ function readResponse<T>(
   return error === undefined ? { kind: "lost" } : { kind: "error", error };
 }
 
-/** A worker of the first release knows no such call, and says that there is no such path. */
+/** A worker of the first release does not have this endpoint and responds with `not_found`. */
 function checkSupported<T>(sent: Sent<T>, to: string): Sent<T> {
   if (sent.kind !== "error" || sent.error.code !== "not_found" || "key" in sent.error.details) {
     return sent;
   }
-  const message = `${to} leads there and runs a kvnode that does not know this call; upgrade it.`;
+  const message = `The leader ${to} is too old to support this request; upgrade it.`;
   return { kind: "error", error: refusal("upgrade_first", message, { nodes: [to] }) };
 }
 
@@ -146,11 +149,11 @@ function readConfig(body: string): LabConfig {
 
 function readMs(text: string): number {
   const read = readDuration(text);
-  invariant(read !== undefined, "a node names its delays as durations");
+  invariant(read !== undefined, "a node reports its delays as durations");
   return durationMs(read.amount, read.unit ?? "ms");
 }
 
-/** The key in the query: also `.` and `..` stand there as they are. */
+/** The key goes in the query string, where `.` and `..` are not normalized away. */
 function pathOf(key: string): string {
   return `/kv/?key=${encodeURIComponent(key)}`;
 }
@@ -171,7 +174,7 @@ function readRemoveAnswer(key: string, body: string): RemoveAnswer {
   return { existed, entry, acks, required, node };
 }
 
-/** That there is no such key is an answer too, with the tombstone's version where there is one. */
+/** A missing key is a valid result, with the tombstone's version if there is one. */
 function readSent(key: string, sent: Sent<FoundEntry>): Sent<FoundEntry | undefined> {
   if (sent.kind !== "error" || sent.error.code !== "not_found") {
     return sent;

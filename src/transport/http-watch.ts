@@ -1,16 +1,16 @@
-/** Watches the copies of another worker over one stream of lines (`POST /watch`). */
+/** Watches another worker's replicas over a single line-delimited stream (`POST /watch`). */
 import type { ReplicaEvent, ReplicasWatch, ReplicasWatchOptions } from "../api/watch.ts";
 import { streamFrom } from "../base/http-stream.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
 import { readEntry } from "./read-entry.ts";
 
-/** The other worker says every 2 s that it is there. */
+/** The other worker sends a keep-alive every 2 s. */
 const SILENCE_MS_MAX = 10_000;
 
 export interface HttpWatchOptions {
-  /** A header line that says who asks. */
+  /** The header line that identifies the requesting node. */
   readonly mark: string;
-  /** How long the other worker may take to answer. */
+  /** How long the other worker may take to respond. */
   readonly timeoutMs: number;
 }
 
@@ -35,14 +35,14 @@ export function watchOverHttp(
   };
 }
 
-/** Reads no faster than it is asked, so that the other worker keeps what a slow client leaves. */
+/** Reads only on demand, so that a slow client's backpressure reaches the other worker. */
 async function* readEvents(
   to: string,
   { after, requireLeader, ...asked }: ReplicasWatchOptions,
   { mark, timeoutMs, connection }: HttpWatchOptions & { readonly connection: AbortController },
 ): AsyncGenerator<readonly ReplicaEvent[], void> {
   const body = JSON.stringify({ ...asked, after: Object.fromEntries(after) });
-  // In the query, because older workers reject unknown fields in the body.
+  // The flag goes in the query string, because older workers reject unknown fields in the body.
   const path = requireLeader ? "/watch" : "/watch?stale=true";
   const request = { method: "POST", path, headers: [mark], body };
   const stream = streamFrom(to, request, connection.signal);
@@ -80,7 +80,7 @@ function readEvent(line: string): ReplicaEvent {
   };
 }
 
-/** What the promise gives; closes the connection if that takes longer. */
+/** Awaits the promise, and closes the connection if that takes longer than the limit. */
 async function within<T>(
   limitMs: number,
   promise: Promise<T>,

@@ -1,18 +1,19 @@
 /**
- * Ways to other nodes that are cut or slow on purpose. It is done below the links, as a network
- * does it: what is sent over a cut way waits in order and leaves when it is whole again, the end of
- * a connection too, and nobody is told. What waits is bounded as in a socket: beyond that the
- * connection ends. Over a way that is cut in either direction no new connection comes about.
+ * Injects faults that cut or delay the links to other nodes. They act below the link layer, like a
+ * real network: data sent in a cut direction, including the end of a connection, is queued in order
+ * and delivered once the fault is removed, and neither side is notified. As with a socket buffer,
+ * the queue is limited, and the connection closes if it overflows. No new connection can be opened
+ * while either direction is cut.
  */
 import type { LinkRule, WayFault } from "../api/link-rules.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 
 const NO_FAULT: WayFault = { cut: false, delayMs: 0 };
 
-/** One direction. */
+/** One direction of a route. */
 class Direction {
   rule = NO_FAULT;
-  /** Sockets in which something waits. */
+  /** The sockets that have queued data. */
   readonly waiting = new Set<FaultySocket>();
 
   follow(rule: WayFault): void {
@@ -21,12 +22,12 @@ class Direction {
   }
 }
 
-/** Both directions between this node and another one. */
+/** Both directions between this node and another. */
 class Route {
   readonly outbound = new Direction();
-  /** Only of calls over HTTP: on a link the other node holds back what it sends. */
+  /** Used only for HTTP requests. On a link, the other node delays its own messages. */
   readonly back = new Direction();
-  /** Wait to open a connection. */
+  /** The callers that are waiting to open a connection. */
   readonly dialling = new Set<() => void>();
 
   get closed(): boolean {
@@ -37,7 +38,7 @@ class Route {
 export class LinkFaults {
   readonly #routes = new Map<number, Route>();
 
-  /** These rules hold from now on, and no others. */
+  /** Replaces all rules. */
   set(rules: readonly LinkRule[]): void {
     for (const { port } of rules) this.#routeTo(port);
     for (const [port, route] of this.#routes) {
@@ -50,7 +51,7 @@ export class LinkFaults {
     }
   }
 
-  /** Resolves when a connection to this address can come about; never, once it is given up. */
+  /** Resolves when a connection to this address can be opened. Never resolves after an abort. */
   canDial(address: string, signal: AbortSignal): Promise<void> {
     const { closed, dialling } = this.#routeTo(address);
     if (!closed) return Promise.resolve();
@@ -60,17 +61,17 @@ export class LinkFaults {
     });
   }
 
-  /** A socket to the node at this address. */
+  /** Wraps a socket that sends to the node at this address. */
   around(socket: Socket, address: string): Socket {
     return new FaultySocket(socket, this.#routeTo(address).outbound);
   }
 
-  /** A socket of this node, for what comes from the node at this address. */
+  /** Wraps a local socket that delivers data from the node at this address. */
   aroundBack(socket: Socket, address: string): Socket {
     return new FaultySocket(socket, this.#routeTo(address).back);
   }
 
-  /** All nodes are on this machine, so the port says who it is. */
+  /** All nodes run on this machine, so the port identifies a node. */
   #routeTo(node: string | number): Route {
     const port = typeof node === "number" ? node : Number(new URL(node).port);
     const route = this.#routes.get(port) ?? new Route();
@@ -79,7 +80,7 @@ export class LinkFaults {
   }
 }
 
-/** Something on its way: a frame, or the end of the connection. */
+/** A queued item: a frame, or the end of the connection. */
 interface Packet {
   readonly bytes: number;
   readonly sentMs: number;
@@ -114,12 +115,12 @@ class FaultySocket implements Socket {
   }
 
   terminate(): void {
-    // Nobody waits for what a cut holds back; what is only slow still arrives.
+    // Data held by a cut is dropped; data that is only delayed is still delivered.
     if (this.#direction.rule.cut) this.#forget();
     this.#put(0, () => this.#socket.terminate());
   }
 
-  /** Lets go what may leave by now. */
+  /** Sends the queued items that are due. */
   flush(): void {
     clearTimeout(this.#timer);
     const { cut, delayMs } = this.#direction.rule;

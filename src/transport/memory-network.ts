@@ -1,6 +1,6 @@
 /**
- * The in-memory twin of the WebSocket network: the same frames, encoded and decoded, between nodes
- * of one process. Messages arrive in order, each in a turn of its own.
+ * An in-memory version of the WebSocket network for nodes in one process. It encodes and decodes
+ * the same frames. Messages arrive in order, each in its own turn.
  */
 import type { Clock } from "../base/clock.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "../replication/links/network.ts";
@@ -8,7 +8,7 @@ import type { PeerMessage } from "../replication/messages.ts";
 import { decodeFrame, FrameEncoder } from "./frames.ts";
 
 export interface MemoryNetwork extends Network {
-  /** Takes links for this URL until the returned function is called. */
+  /** Accepts links for this URL until the returned function is called. */
   listen(address: string, accept: AcceptLink): () => void;
 }
 
@@ -62,7 +62,7 @@ class MemoryLink implements Link {
   }
 }
 
-/** Nodes find each other in it by the URL under which they listen. */
+/** Creates a network in which nodes are addressed by the URL that they listen on. */
 export function createMemoryNetwork(clock: Clock): MemoryNetwork {
   const listeners = new Map<string, AcceptLink>();
   return {
@@ -79,7 +79,7 @@ export function createMemoryNetwork(clock: Clock): MemoryNetwork {
         }
         const accept = listeners.get(address);
         if (accept === undefined) {
-          near.gone("nobody listens there");
+          near.gone("no node is listening at this address");
           return;
         }
         const far = new MemoryLink(clock);

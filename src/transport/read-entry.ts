@@ -1,4 +1,4 @@
-/** An entry as the canonical calls write it: its members as texts → what a reader gets. */
+/** Parses an entry in the HTTP API's format, given the JSON text of each member. */
 import type { FoundEntry } from "../api/service.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { readVersion } from "./transaction-call.ts";

@@ -1,4 +1,4 @@
-/** What a link needs of the socket below it, at either end. */
+/** What a link needs from its underlying socket, at either end. */
 export interface Socket {
   readonly readyState: number;
   send(frame: Uint8Array<ArrayBuffer>): unknown;
@@ -6,5 +6,5 @@ export interface Socket {
   terminate(): void;
 }
 
-/** The largest value, and what a message holds beside it (a page, a part of a turn's writes). */
+/** Room for the largest value plus the rest of its message (a page, or part of a turn's writes). */
 export const FRAME_BYTES_MAX = 96 * 1024 * 1024;

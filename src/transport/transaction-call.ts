@@ -1,4 +1,4 @@
-/** Transactions as the canonical `POST /batch`, for the worker that leads their partition. */
+/** Encodes transactions as `POST /batch` requests to the leader, and decodes the responses. */
 import type {
   Condition,
   Operation,
@@ -10,7 +10,7 @@ import { durationMs, formatDuration, readDuration } from "../base/duration.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
 import type { Version } from "../entries/version.ts";
 
-/** The body that says this transaction. */
+/** Returns the request body for this transaction. */
 export function batchBody({ conditions, operations }: Transaction): string {
   return `{"if":[${conditions.map(conditionText)}],"do":[${operations.map(operationText)}]}`;
 }
@@ -41,7 +41,7 @@ function ttlText({ ttlMs }: { readonly ttlMs?: number | null }): string {
   return `,"ttl":${ttlMs === null ? "null" : JSON.stringify(formatDuration(ttlMs))}`;
 }
 
-/** The answer in the body of that call. */
+/** Parses the response body of `POST /batch`. */
 export function readBatchAnswer(body: string): TransactionAnswer {
   const members = memberTexts(body);
   const read = (name: string) => JSON.parse(members.get(name) ?? "null");
@@ -70,7 +70,7 @@ function readResult(text: string): Result {
   };
 }
 
-/** `"1.42"` → epoch 1, sequence 42. */
+/** Parses a version: `"1.42"` is epoch 1, sequence number 42. */
 export function readVersion(text: string): Version;
 export function readVersion(text: string | null): Version | null;
 export function readVersion(text: string | null): Version | null {

@@ -1,8 +1,9 @@
 /**
- * The dialler's end of a WebSocket (RFC 6455), on a connection that is open already. The runtime's
- * own client dials by itself, so the secret could not be proved on its connection first.
+ * A WebSocket client (RFC 6455) on a connection that is already open. The runtime's client opens
+ * its own connection, which would leave no way to authenticate with the peer secret first.
  *
- * Frames have the mask 0, which changes no byte: masks protect caches from pages in browsers.
+ * Frames use the mask 0, which changes no bytes. Masking only protects caches from scripts in
+ * browsers.
  */
 import { hash, randomBytes } from "node:crypto";
 import type { Socket as TcpSocket } from "node:net";
@@ -17,13 +18,16 @@ const FINAL = 0x80;
 const MASKED = 0x80;
 const MASK_BYTES = 4;
 const COPIED_BYTES_MAX = 128;
-/** How long the other end has to take a close frame. */
+/** How long the peer has to receive a close frame. */
 const CLOSE_MS = 1_000;
 
 export interface WebSocketEvents {
   opened(): void;
   message(bytes: Buffer): void;
-  /** May come more than once. Undefined: the connection ended before anything was answered. */
+  /**
+   * May be called more than once. The reason is undefined if the connection closed before any
+   * response.
+   */
   closed(reason: string | undefined): void;
 }
 
@@ -32,15 +36,15 @@ export class WebSocketClient implements Socket {
   readonly #socket: TcpSocket;
   readonly #events: WebSocketEvents;
   readonly #key = randomBytes(16).toString("base64");
-  /** What has come of the next frame, and how many bytes of it are worth another look. */
+  /** The received parts of the next frame, and how many bytes are needed before parsing again. */
   #pieces: Buffer[] = [];
   #piecesBytes = 0;
   #wantedBytes = 0;
-  /** Frames of a message that a proxy has divided. */
+  /** The frames of a message that a proxy has fragmented. */
   #fragments: Buffer[] = [];
   #fragmentsBytes = 0;
 
-  /** Asks the node at `address` for a link. */
+  /** Sends the upgrade request to the node at `address`. */
   constructor(socket: TcpSocket, address: string, events: WebSocketEvents) {
     this.#socket = socket;
     this.#events = events;
@@ -103,7 +107,7 @@ export class WebSocketClient implements Socket {
     if (this.#piecesBytes > 0) this.#pieces.push(bytes.subarray(at));
   }
 
-  /** Gives where frames begin; 0 while the answer is not whole. */
+  /** Returns the offset of the first frame, or 0 if the response head is incomplete. */
   #readHead(bytes: Buffer): number {
     const end = bytes.indexOf("\r\n\r\n");
     if (end < 0 && bytes.length <= HEAD_BYTES_MAX) return 0;
@@ -113,14 +117,14 @@ export class WebSocketClient implements Socket {
       this.readyState = WebSocket.OPEN;
       this.#events.opened();
     } else if (head.startsWith("HTTP/1.1 401")) {
-      this.#end("it admits only nodes with its secret; give all nodes the same PEER_SECRET");
+      this.#end("it requires a peer secret; give all nodes the same PEER_SECRET");
     } else {
-      this.#end("what answers there is no kvnode node; check FOLLOWERS");
+      this.#end("the server at this address is not a kvnode node; check FOLLOWERS");
     }
     return end + 4;
   }
 
-  /** Gives where the next frame begins; `at` while this one is not whole. */
+  /** Returns the offset of the next frame, or `at` if this one is incomplete. */
   #readFrame(bytes: Buffer, at: number): number {
     const short = bytes[at + 1] ?? 0;
     const start = at + (short === 127 ? 10 : short === 126 ? 4 : 2);
@@ -129,7 +133,7 @@ export class WebSocketClient implements Socket {
     if (short === 126) length = bytes.readUInt16BE(at + 2);
     if (short === 127) length = Number(bytes.readBigUInt64BE(at + 2));
     if (short >= MASKED || this.#fragmentsBytes + length > FRAME_BYTES_MAX) {
-      this.#end("unreadable frame: masked, or too large");
+      this.#end("unreadable frame: masked or too large");
       return at;
     }
     if (start + length > bytes.length) {
@@ -150,19 +154,21 @@ export class WebSocketClient implements Socket {
       );
     } else if (first === expected) {
       this.#fragments.push(payload);
-      // Small ones count as a kilobyte, or empty ones could fill the memory.
+      // Count each fragment as at least 1 KiB, or empty fragments could exhaust memory.
       this.#fragmentsBytes += Math.max(payload.length, 1_024);
     } else if (first === (FINAL | OPCODE.ping) && payload.length < 126) {
       if (!this.#socket.writableNeedDrain) this.#write(OPCODE.pong, payload);
     } else if (first === (FINAL | OPCODE.close)) {
       this.#end(payload.toString("utf8", 2, 125) || "the connection was closed");
     } else if (first !== (FINAL | OPCODE.pong)) {
-      this.#end("unreadable frame: no bytes, where bytes were expected");
+      this.#end("unreadable frame: expected binary data");
     }
   }
 }
 
-/** A view makes the runtime move a small array out of its heap: a copy is cheaper. */
+/**
+ * Small parts are copied, because creating a view makes the runtime move the array off its heap.
+ */
 function partOf(bytes: Buffer, start: number, length: number): Buffer {
   if (length > COPIED_BYTES_MAX) return bytes.subarray(start, start + length);
   const part = Buffer.allocUnsafe(length);
@@ -170,10 +176,10 @@ function partOf(bytes: Buffer, start: number, length: number): Buffer {
   return part;
 }
 
-/** A leader sends the same payload to several followers, one after the other. */
+/** Caches the last frame, because a leader sends the same payload to several followers in a row. */
 let last: { readonly payload: Uint8Array; readonly frame: Buffer } | undefined;
 
-/** In one piece: a head that is written by itself wakes the other node for nothing. */
+/** Builds the frame as one buffer. Writing the header separately would wake the peer needlessly. */
 function framed(opcode: number, payload: Uint8Array): Buffer {
   if (last?.payload === payload) return last.frame;
   const { length } = payload;

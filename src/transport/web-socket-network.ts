@@ -1,6 +1,6 @@
 /**
- * Links over WebSockets: a leader dials the follower's one port, at PEER_PATH; the follower's
- * server takes the connection over. Every message is one binary frame.
+ * Links over WebSockets. A leader connects to PEER_PATH on the follower's HTTP port, and the
+ * follower's server upgrades the connection. Every message is one binary frame.
  */
 
 import type { Server, ServerWebSocket } from "bun";
@@ -15,16 +15,16 @@ import type { LinkFaults } from "./link-faults.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 import { WebSocketClient } from "./web-socket-client.ts";
 
-/** The WebSocket's code for "what you sent breaks the protocol". */
+/** The WebSocket close code for a protocol error. */
 const CLOSE_PROTOCOL_ERROR = 1002;
 const CLOSE_NORMAL = 1000;
-/** A close frame holds so many bytes of reason at most; sockets throw at more. */
+/** The maximum length of a close frame's reason. Sockets throw if it is longer. */
 const REASON_BYTES_MAX = 123;
 
-/** About how many bytes are sent together at most; larger frames would gain nothing. */
+/** Approximate size limit of a bundle. Larger ones would gain nothing. */
 const HELD_BYTES_MAX = 64 * 1024;
 
-/** Links that hold frames back until `together` ends; undefined: none does. */
+/** The links that are holding frames until `together` returns; undefined outside `together`. */
 let holding: SocketLink[] | undefined;
 
 /** See Network. */
@@ -45,7 +45,7 @@ function together(send: () => void): void {
   }
 }
 
-/** Takes note of what links carry, in bytes of their messages. */
+/** Counts the message bytes that links send and receive. */
 export interface LinkMeter {
   sent(bytes: number): void;
   received(bytes: number): void;
@@ -69,18 +69,18 @@ class SocketLink implements Link {
     this.#meter = meter;
   }
 
-  /** Its node has been found, and this is the socket to it. */
+  /** Sets the socket once the connection to the node is open. */
   found(socket: Socket): void {
     this.#socket = socket;
   }
 
-  /** The node at the other end has said where it is. */
+  /** Applies the link faults for the address that the peer advertised. */
   leadsTo(address: string, faults: LinkFaults): void {
     this.#socket = faults.around(this.#socket, address);
   }
 
   send(message: PeerMessage): number {
-    // A link that is still being opened takes nothing either: its socket would throw.
+    // Also drop messages while the link is still opening, because its socket would throw.
     if (this.#closed || this.#socket.readyState !== WebSocket.OPEN) {
       return 0;
     }
@@ -107,7 +107,7 @@ class SocketLink implements Link {
     }
   }
 
-  /** Sends what is held back. */
+  /** Sends the held frames. */
   flush(): void {
     const frames = this.#held;
     if (frames !== undefined) {
@@ -126,18 +126,18 @@ class SocketLink implements Link {
     this.#end(CLOSE_NORMAL, reason);
   }
 
-  /** Bytes have come; rubbish closes the link. */
+  /** Handles received data. Malformed data closes the link. */
   received(data: unknown): void {
     if (this.#closed) {
       return;
     }
     try {
       if (!(data instanceof Uint8Array)) {
-        throw new FrameError("a text where bytes were expected");
+        throw new FrameError("expected binary data, but received text");
       }
       this.#meter.received(data.length);
       for (const frame of unbundleFrames(data)) {
-        // What one of them brought may have closed it.
+        // Handling an earlier frame may have closed the link.
         if (!this.#closed) {
           this.receivedBytes += frame.length;
           this.events?.message(decodeFrame(frame));
@@ -151,7 +151,7 @@ class SocketLink implements Link {
     }
   }
 
-  /** The other end, or the network, has closed it. */
+  /** Handles a close by the peer or the network. */
   gone(reason: string): void {
     if (!this.#closed) {
       this.#closed = true;
@@ -167,7 +167,7 @@ class SocketLink implements Link {
     this.flush();
     this.#closed = true;
     this.#socket.close(code, cutToFit(reason));
-    // A peer that is stopped never answers a close frame: don't keep what is queued for it.
+    // A frozen peer never answers a close frame, so discard what is queued for it.
     if (code === CLOSE_NORMAL) {
       this.#socket.terminate();
     }
@@ -175,13 +175,15 @@ class SocketLink implements Link {
   }
 }
 
-/** Its first whole characters that fit into a close frame; a part of it may come from a peer. */
+/**
+ * Truncates a reason at a character boundary to fit a close frame. Part of it may come from a peer.
+ */
 function cutToFit(reason: string): string {
   const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(REASON_BYTES_MAX));
   return reason.slice(0, read);
 }
 
-/** Dials nodes by their URL (`http://host:port`); `faults` are for trying them out. */
+/** Creates a network that dials nodes by URL (`http://host:port`). `faults` injects link faults. */
 export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: LinkFaults): Network {
   const encoder = new FrameEncoder();
 
@@ -191,7 +193,7 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
       const search = new AbortController();
       const link = new SocketLink(searching(search), encoder, meter);
       link.events = events;
-      // Links have their faults in their own sockets.
+      // Links apply faults in their own sockets, so bypass the HTTP detour.
       const dial = () => dialDirectly(address, search.signal);
       const dialled = faults?.canDial(address, search.signal).then(dial) ?? dial();
       const fail = (error: Error) => link.gone(whyNoLink(error));
@@ -215,7 +217,7 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
   };
 }
 
-/** Stands in for the socket while its node is being looked up. */
+/** A placeholder for the socket until the connection is open. */
 function searching(search: AbortController): Socket {
   return {
     readyState: WebSocket.CONNECTING,
@@ -225,15 +227,15 @@ function searching(search: AbortController): Socket {
   };
 }
 
-/** A person who reads the log must know whether to start a node or to mend FOLLOWERS. */
+/** The log must tell the operator whether to start a node or to fix FOLLOWERS. */
 function whyNoLink(error: NodeJS.ErrnoException): string {
-  if (error.code === "ENOTFOUND") return "no host of that name; check FOLLOWERS";
-  return error instanceof DialError ? error.message : "nobody answers";
+  if (error.code === "ENOTFOUND") return "unknown host name; check FOLLOWERS";
+  return error instanceof DialError ? error.message : "no response";
 }
 
 /**
- * The first message says who is there and where, in the sender's words; `events` gets it in this
- * machine's. The others are not looked at on their way.
+ * Translates the address in the peer's first message, `hello`, to the address as seen from this
+ * machine. Later messages go directly to `events`.
  */
 function greetedFrom(
   ip: string,
@@ -254,12 +256,12 @@ function greetedFrom(
   };
 }
 
-/** What the HTTP server keeps for each link that it took over. */
+/** The data that the HTTP server keeps for each upgraded connection. */
 export interface PeerSocketData {
   link: SocketLink | undefined;
 }
 
-/** The HTTP server's part: `upgrade` for requests to PEER_PATH, `handlers` for Bun.serve. */
+/** Creates the server side: `upgrade` for requests to PEER_PATH, and `handlers` for Bun.serve. */
 export function createPeerSockets(
   accept: AcceptLink,
   meter: LinkMeter = NO_METER,
@@ -268,9 +270,9 @@ export function createPeerSockets(
   const encoder = new FrameEncoder();
   const handlers = {
     maxPayloadLength: FRAME_BYTES_MAX,
-    // The node itself notices silence, in less time than this.
+    // The node detects silence itself, well before this timeout.
     idleTimeout: 60,
-    // Beyond it frames would be dropped without a word, and acknowledgements are said only once.
+    // Above this limit frames would be dropped silently, and acknowledgements are sent only once.
     backpressureLimit: FRAME_BYTES_MAX,
     closeOnBackpressureLimit: true,
     perMessageDeflate: false,
@@ -288,7 +290,7 @@ export function createPeerSockets(
   };
   return {
     handlers,
-    /** True if the request has become a link. */
+    /** Returns true if the request was upgraded to a link. */
     upgrade(request: Request, server: Server<PeerSocketData>): boolean {
       return server.upgrade(request, { data: { link: undefined } });
     },

@@ -289,7 +289,7 @@ describe.skipIf(!hasBrowser)("a leader's page", () => {
     await write(page, "k", "1");
     await inCard(page, "Write Key").getByText(`The leader at ${group.leader.url}`).waitFor();
     // The page shows the same reason as /ready.
-    await page.getByText(`Its leader ${group.leader.url} is not heard`).waitFor();
+    await page.getByText(`Its leader ${group.leader.url} is not responding`).waitFor();
     await page.getByRole("button", { name: "Promote …" }).click();
     await page.getByRole("dialog").getByRole("button", { name: "Promote follower1" }).click();
     await inCard(page, "Quorum and Latency").waitFor();

@@ -412,7 +412,7 @@ describe("kvnode serve", () => {
     await waitUntilReady(leader);
     const put = await runKvnode(["put", "k", "1", "--node", follower.url]);
     expect(put.code).toBe(1);
-    expect(put.stderr).toContain("set ADDRESS there");
+    expect(put.stderr).toContain("set ADDRESS on the leader");
     expect(follower.stdout()).toContain("address.misleading");
     for (const node of [leader, follower]) node.kill("SIGTERM");
     await Promise.all([leader.finished, follower.finished]);

@@ -89,7 +89,7 @@ test("both ends must prove the secret", async () => {
     },
   });
   const leader = nodes.start({ PEER_SECRET, FOLLOWERS: [none.url, other.url, mirror.url].join() });
-  await untilLogged(nodes.start({ FOLLOWERS: other.url }), "admits only nodes with its secret");
+  await untilLogged(nodes.start({ FOLLOWERS: other.url }), "requires a peer secret");
   await untilLogged(leader, `${none.env.PORT} has no PEER_SECRET`);
   await untilLogged(leader, `${other.env.PORT} and this node have no PEER_SECRET in common`);
   await untilLogged(leader, `${mirror.port} and this node have no PEER_SECRET in common`);

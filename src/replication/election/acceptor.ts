@@ -1,7 +1,7 @@
 /**
- * The other side of a takeover, and of being led: what a member answers to those who lead or want
- * to. It says what it knows, promises, notes, gives what it holds, follows, and refuses what is
- * older than its promise. Whatever it answers is stored first.
+ * Handles the messages that leaders and candidates send to this member. It reports its state,
+ * grants votes, stores incarnation records, serves entries to a candidate, follows a leader, and
+ * fences epochs below its vote. Every reply is sent only after the state it reports is stored.
  */
 
 import type { GroupIdentity } from "../../api/group-record.ts";
@@ -22,16 +22,19 @@ import type {
 import type { Roles } from "./roles.ts";
 import { grantVote, see, withIncarnationRecords } from "./votes.ts";
 
-/** About how many UTF-16 units of text one page for a candidate carries. */
+/** Approximate size of one page of entries for a candidate, in UTF-16 code units. */
 const PAGE_BUDGET = 256 * 1024;
 
 export class Acceptor {
   readonly #state: GroupState;
   readonly #roles: Roles;
   #leaderAddress: string | null = null;
-  /** Links about which the log has been told: a peer can't fill it by repeating itself. */
+  /**
+   * Links that already caused a log message, so that a peer that repeats itself cannot flood the
+   * log.
+   */
   readonly #loggedLinks = new WeakSet<Link>();
-  /** What the leader has sent in this turn. */
+  /** The messages that the leader has sent in this turn. */
   #inbox: { readonly link: Link; readonly message: FlowMessage }[] = [];
 
   constructor(state: GroupState, roles: Roles) {
@@ -39,7 +42,7 @@ export class Acceptor {
     this.#roles = roles;
   }
 
-  /** URL of the leader that this node hears or last heard. */
+  /** URL of the current or most recent leader. */
   get leaderAddress(): string | null {
     return this.#leaderAddress;
   }
@@ -68,8 +71,8 @@ export class Acceptor {
   }
 
   /**
-   * Takes in what the leader has sent in this turn, right before that is stored: nobody may read
-   * here what a crash could still take away.
+   * Applies the leader's messages of this turn. This runs right before they are stored, so that no
+   * client reads an entry that a crash could still lose.
    */
   applyInbox(): void {
     const inbox = this.#inbox;
@@ -90,7 +93,7 @@ export class Acceptor {
   }
 
   #onPreVote(link: Link, { generation }: PreVoteMessage): void {
-    // Where nobody appoints there are no generations, whatever a stranger says.
+    // Generations exist only in a partitioned cluster; otherwise the peer's value is ignored.
     this.#roles.handOverBefore(this.#state.record.copy > 0 ? generation : 0, () => {
       this.#state.afterwards(() => this.#sendState(link, 0));
     });
@@ -121,7 +124,7 @@ export class Acceptor {
     });
   }
 
-  /** A candidate that has this node's promise takes what it needs of its entries. */
+  /** Sends a page of entries to the candidate that holds this node's vote. */
   #onFetch(link: Link, { epoch, above }: FetchMessage): void {
     const { record, replica, options } = this.#state;
     if (this.#fences(link, epoch) || record.promised !== epoch) {
@@ -142,14 +145,15 @@ export class Acceptor {
     const { group, logger } = state.options;
     const slot = this.#slotIn(message, address);
     if (state.storageFailure !== undefined) {
-      link.close("the disk of this node fails");
+      link.close("this node's disk has failed");
       return;
     }
     if (this.#isForeign(identity)) {
       if (this.#isNew(link)) {
         logger.error("leader.foreign", {
           leader: address,
-          reason: "this node holds data of another group; start it without that to have it join",
+          reason:
+            "this node holds data of another group; start it with an empty DATA_DIR to let it join",
         });
       }
       state.afterwards(() => this.#sendState(link, epoch));
@@ -185,7 +189,8 @@ export class Acceptor {
   ): void {
     const state = this.#state;
     const { leadership } = state.follower;
-    // Only from the leader that it follows: anybody else could depose a leader with a note.
+    // Accept the record only from the current leader. It raises the epoch, so any other sender
+    // could use it to depose that leader.
     if (this.#fences(link, epoch) || leadership?.link !== link || leadership.epoch !== epoch) {
       return;
     }
@@ -209,11 +214,11 @@ export class Acceptor {
     });
   }
 
-  /** `epoch`: of the leader that it answers; 0 where it answers an `inquire`. */
+  /** `epoch` is the epoch of the `lead` message being answered, or 0 for a `preVote`. */
   #sendState(link: Link, epoch: number): void {
     const { record, follower, voteState, leader, options } = this.#state;
     const leads = leader !== undefined;
-    // One that is about to lead is not to be disturbed either.
+    // A candidate that is collecting votes reports itself as leader, so that rivals let it finish.
     const candidate = this.#roles.candidate;
     const wins = options.failoverMs !== undefined && candidate?.voting === true;
     link.send({
@@ -229,7 +234,7 @@ export class Acceptor {
     });
   }
 
-  /** True, and the sender is told, if this epoch is over for this node. */
+  /** Returns true and sends `fenced` if this node has already seen a higher epoch. */
   #fences(link: Link, epoch: number): boolean {
     const { record, options } = this.#state;
     const { promised, copy } = record;
@@ -238,20 +243,20 @@ export class Acceptor {
     }
     if (this.#isNew(link)) {
       const fields = { epoch: generationOf(epoch), promised: generationOf(promised) };
-      // Where a controller appoints, leaders end in the normal course of things.
+      // In a partitioned cluster, leaders are replaced routinely.
       options.logger[copy > 0 ? "info" : "warn"]("leader.fenced", fields);
     }
     link.send({ type: "fenced", group: options.group, epoch, promised });
     return true;
   }
 
-  /** Without a controller, whoever dials knows this node by an address alone. */
+  /** Returns this node's slot. Without a controller, the sender knows it only by its address. */
   #slotIn({ identity, slot, copy }: LeadMessage | RequestVoteMessage, dialler: string): number {
     const { address } = this.#state.options;
     return copy > 0 ? slot : ownSlot(identity.members, slot, { address, dialler });
   }
 
-  /** The first complaint about this link? */
+  /** Returns true the first time it is called for a link. */
   #isNew(link: Link): boolean {
     const isNew = !this.#loggedLinks.has(link);
     this.#loggedLinks.add(link);
@@ -265,7 +270,7 @@ export class Acceptor {
   }
 }
 
-/** Without a controller, a slot is a place among the members. */
+/** Without a controller, a slot must be an index into the member list. */
 function isOutside({ copy, slot, identity }: LeadMessage | RequestVoteMessage): boolean {
   return copy === 0 && slot >= identity.members.length;
 }

@@ -1,4 +1,7 @@
-/** With what a node stands for the lead: by itself, because a person said so, or appointed. */
+/**
+ * The parameters of an election campaign, which is automatic, started by an operator, or assigned
+ * by the controller.
+ */
 import type { Copy } from "../../api/assignment.ts";
 import type { GroupRecord } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
@@ -9,25 +12,24 @@ import { configuredMembers, inPlace, type Member } from "../members.ts";
 import { everybody } from "./vote-count.ts";
 
 export interface Campaign {
-  /** All members that may promise, this node among them. */
+  /** All members that may vote, including this node. */
   readonly members: readonly Member[];
-  /** Which of them this node is. */
+  /** This node's slot. */
   readonly slot: number;
-  /** See Takeover. */
+  /** The sets of slots in which the candidate needs a quorum of votes; see VoteCount. */
   readonly electorates: readonly (readonly number[])[];
-  /** Set where a person asked for it (`kvnode promote`), and may have forced it. */
+  /** Set if an operator started the election with `kvnode promote`, possibly forcing it. */
   readonly manual?: { readonly force: boolean } | undefined;
-  /** Set where this node may begin a new group, with this write quorum, if nobody remembers one. */
+  /** Set if this node may create a new group with this write quorum when no member has state. */
   readonly bootstrap?: { readonly writeQuorum: number } | undefined;
-  /** Where the members would be if they have moved; see membersAsTold. */
+  /** The members' new addresses, if they seem to have moved; see configuredMembers. */
   readonly moved?: readonly string[] | undefined;
   /**
-   * Set where the group heals itself and nobody asked for this takeover. It takes as many nodes as
-   * a write needs then, none of which hears a leader: else a node that was cut off alone could
-   * depose a healthy one.
+   * Set for an automatic failover. The candidate then also needs as many nodes as a write does,
+   * none of which has a leader. Otherwise a single isolated node could depose a healthy leader.
    */
   readonly automatic?: boolean | undefined;
-  /** Set where a controller appoints. */
+  /** Set if the controller has assigned this node as primary. */
   readonly assigned?: AssignedElection | undefined;
 }
 
@@ -35,18 +37,18 @@ export interface AssignedElection {
   readonly generation: number;
   /** See Assignment. */
   readonly begun: boolean;
-  /** The copy number of each replica, by slot. */
+  /** The replica number (`copy`) of each member, by slot. */
   readonly copies: ReadonlyMap<number, number>;
-  /** URL of the leader that this node hears, if any. */
+  /** URL of the leader that this node currently follows, if any. */
   readonly lastLeader: string | undefined;
 }
 
-/** The copy number of the replica at this slot; 0 where nobody appoints. */
+/** Returns the replica number of the member in this slot, or 0 without a controller. */
 export function copyOf({ assigned }: Campaign, slot: number): number {
   return assigned?.copies.get(slot) ?? 0;
 }
 
-/** Without a controller, all members of the group vote. */
+/** Builds a campaign for a group without a controller, in which all members vote. */
 export function campaignAmong(
   state: GroupState,
   { members: addresses, slot }: { readonly members: readonly string[]; readonly slot: number },
@@ -59,9 +61,9 @@ export function campaignAmong(
 }
 
 /**
- * Without a controller and unasked, two nodes stand where nobody leads: the one that led last, and
- * the one that is to begin the group. Undefined for all others, unless the group heals itself and
- * this one has waited long enough for a leader (`isDue`).
+ * Returns the campaign that this node should start by itself in a leaderless group without a
+ * controller, if any. The last leader and the node that bootstraps the group always campaign. Other
+ * members do so only when their election timer has expired (`isDue`).
  */
 export function automaticCampaign(state: GroupState, isDue: boolean): Campaign | undefined {
   const { address, bootstrap } = state.options;
@@ -78,7 +80,7 @@ export function automaticCampaign(state: GroupState, isDue: boolean): Campaign |
   return campaignAmong(state, { members, slot: Math.max(0, known) }, { bootstrap });
 }
 
-/** With what this worker stands if the controller has appointed it; undefined if it has not. */
+/** Returns this worker's campaign if the controller has assigned it as primary. */
 export function assignedCampaign(state: GroupState): Campaign | undefined {
   const { assigned, blank, follower, options } = state;
   const { node: worker } = options.hello;
@@ -98,7 +100,7 @@ export function assignedCampaign(state: GroupState): Campaign | undefined {
   }
   const { generation, begun } = assignment;
   const copies = new Map([...everyone].map(([slot, { copy }]) => [slot, copy]));
-  // A leader whose link is gone has nothing to settle any more that could be waited for.
+  // Only a connected leader can hand over, so there is no point in waiting for any other.
   const lastLeader = follower.leadership?.address;
   return {
     members: [...everyone.values()].map(({ slot, address, worker }) => ({ slot, address, worker })),
@@ -109,7 +111,10 @@ export function assignedCampaign(state: GroupState): Campaign | undefined {
   };
 }
 
-/** Where the members are if they have moved, as far as this node was told; see membersAsTold. */
+/**
+ * Returns the members' addresses according to this node's settings, if they differ from the stored
+ * ones; see configuredMembers.
+ */
 export function movedMembers({ options, record }: GroupState): readonly string[] | undefined {
   const { address, bootstrap } = options;
   return configuredMembers(record, {
@@ -120,14 +125,14 @@ export function movedMembers({ options, record }: GroupState): readonly string[]
 
 export interface NewGroup {
   readonly epoch: number;
-  /** Its entries have higher ones. */
+  /** The group's first entry gets the next sequence number after this one. */
   readonly sequence: number;
   readonly record: GroupRecord;
 }
 
 /**
- * With what a new group begins here, as nobody remembers anything; undefined where this node is not
- * to begin one, or its generation is over.
+ * Returns the initial state of a group that is created here because no member has state. Returns
+ * undefined if this node may not bootstrap a group or its generation has been superseded.
  */
 export function newGroup({ record, assigned, options }: GroupState): NewGroup | undefined {
   const { clock, bootstrap, random } = options;

@@ -1,14 +1,14 @@
 /**
- * How a node comes to lead, from top to bottom: it *hears* the other members out, which binds
- * nobody (hearing.ts); when enough of them are there it *asks* for their promises; it *counts*
- * those (takeover.ts); with enough of them it *fetches* what the members hold and it does not
- * (inheritance.ts); then it *leads* (succession.ts).
+ * Runs an election campaign. The steps appear in this file in order: a pre-vote that changes no
+ * state (pre-vote.ts), vote requests once enough members are reachable, the vote count
+ * (vote-count.ts), and fetching the entries that the voters have and the candidate lacks
+ * (state-merge.ts). The node then becomes leader (roles.ts).
  *
- * One that a person told to (`kvnode promote`) goes through this once, whoever leads, and fails
- * with who is missing. One that led last, or that begins without memory, waits for as long as it
- * takes, and stands back for any living leader. One that a controller appointed asks at once, for
- * as long as it takes: it only hears out the last leader, so that this one can settle what it has
- * accepted.
+ * A manual campaign (`kvnode promote`) proceeds even if there is a leader, and fails with a list of
+ * the missing members. The last leader, or an empty node that bootstraps the group, retries
+ * indefinitely and defers to any live leader. An assigned primary also retries indefinitely, but
+ * its pre-vote waits only for the previous leader, so that this leader can commit its pending
+ * writes.
  */
 
 import type { KvError } from "../../base/errors.ts";
@@ -37,19 +37,19 @@ import { type ElectionTimeouts, electionTimeouts } from "./timeouts.ts";
 import type { ElectionDecision, VoteCount } from "./vote-count.ts";
 import { grantVote } from "./votes.ts";
 
-/** How long one that a person told to tries before it gives up. */
+/** How long a manual campaign runs before it fails. */
 const MANUAL_MS_MAX = 10_000;
-/** The longest random pause before it begins again: rivals would else meet again and again. */
+/** Upper limit of the random delay before a retry, which keeps rivals from colliding repeatedly. */
 const RETRY_DELAY_MS_MAX = 300;
 
-/** How a candidacy ends: it has won, or the others' answers end it. */
+/** How a campaign ends: with a victory, or with a result of the pre-vote. */
 export type Outcome = ({ readonly step: "lead" } & Victory) | PreVoteEnd;
 
 export interface CandidateOptions {
   readonly campaign: Campaign;
   readonly state: GroupState;
   readonly links: PeerLinks;
-  /** Called once at most. */
+  /** Called at most once. */
   onOutcome(outcome: Outcome): void;
 }
 
@@ -63,15 +63,15 @@ export class Candidate {
   #phase: "pre-vote" | "voting" | "fetching" | "done" = "pre-vote";
   #phaseStartedMs: number;
   #preVote: PreVote;
-  /** The highest epoch that a fenced message told of. */
+  /** The highest epoch reported in a `fenced` message. */
   #seen = 0;
-  /** The epoch that it asks for. */
+  /** The epoch for which votes are being requested. */
   #epoch = 0;
-  /** Set from its own promise on. */
+  /** Set once the candidate's own vote is stored. */
   #voteCount: VoteCount | undefined;
-  /** Set while it fetches. */
+  /** Set while entries are being fetched. */
   #victory: Victory | undefined;
-  /** Why it does not lead yet; where a person told it to, also what they hear if it fails. */
+  /** Why this node is not leader yet. A manual campaign that times out fails with this error. */
   #waitsFor: KvError;
   #lastReason = "";
 
@@ -90,17 +90,17 @@ export class Candidate {
       : lookingForLeader(campaign.bootstrap?.writeQuorum ?? 1);
   }
 
-  /** It has promised itself an epoch and asks for the others'. */
+  /** Whether the candidate has voted for itself and is collecting votes or entries. */
   get voting(): boolean {
     return this.#phase === "voting" || this.#phase === "fetching";
   }
 
-  /** Why it does not lead yet, for its clients. */
+  /** The error that clients get while this node is not leader yet. */
   get reason(): KvError {
     return this.manual || this.voting ? electionInProgress() : this.#waitsFor;
   }
 
-  /** A person asked for this takeover. */
+  /** Whether an operator started this election. */
   get manual(): boolean {
     return this.#campaign.manual !== undefined;
   }
@@ -117,7 +117,7 @@ export class Candidate {
     }
   }
 
-  /** Nothing that comes later changes anything. */
+  /** Ends the campaign; later messages are ignored. */
   stop(): void {
     this.#phase = "done";
   }
@@ -126,7 +126,7 @@ export class Candidate {
     if (this.#phase === "pre-vote") {
       this.#preVote.query(index);
     } else if (this.voting) {
-      // Also while it fetches: a member that comes late may be needed in another one's place.
+      // Also request votes while fetching: a late voter may have to replace a source that stalls.
       this.#requestVote(this.#links.slotOf(index));
     }
   }
@@ -163,7 +163,7 @@ export class Candidate {
     }
   }
 
-  /** Called now and then. */
+  /** Called periodically to handle timeouts and resend requests. */
   tick(): void {
     const phaseMs = this.#nowMs - this.#phaseStartedMs;
     const { stepMs, sourceMs } = this.#timeouts;
@@ -184,7 +184,7 @@ export class Candidate {
     }
   }
 
-  // It hears the others out.
+  // Step 1: the pre-vote.
 
   #onState(slot: number, reply: StateMessage): void {
     if (this.#phase === "pre-vote" && this.#preVote.onState(slot, reply)) {
@@ -218,18 +218,18 @@ export class Candidate {
 
   #warnOfAbsent(slots: readonly number[]): void {
     const warning =
-      `A new group began without ${addressesOf(this.#campaign, slots).join(", ")}: if they ` +
-      "hold data of an earlier group, it is left out.";
+      `A new group was created without ${addressesOf(this.#campaign, slots).join(", ")}: ` +
+      "any data that they hold from an earlier group is not included.";
     if (this.#campaign.assigned?.begun === true) {
-      // The controller knows that this partition has taken writes before.
+      // The controller knows that this partition has accepted writes before.
       this.#state.possibleLoss(warning);
       return;
     }
-    const advice = "On a first installation, start them: this warning ends when they join empty.";
+    const advice = "On a first installation, start them; this warning clears when they join empty.";
     this.#state.possibleLoss(`${warning} ${advice}`, slots);
   }
 
-  // It promises itself an epoch, and asks for the others' promises.
+  // Step 2: vote for itself in a new epoch, and request the other members' votes.
 
   #beginVoting(): void {
     const state = this.#state;
@@ -258,7 +258,10 @@ export class Candidate {
     });
   }
 
-  /** Above all epochs that it has heard of; undefined where its generation is over. */
+  /**
+   * Picks an epoch above all known ones. Returns undefined if the assigned generation has been
+   * superseded.
+   */
   #newEpoch(): number | undefined {
     const { members, slot, assigned } = this.#campaign;
     const random = this.#state.options.random.next();
@@ -288,13 +291,13 @@ export class Candidate {
     });
   }
 
-  /** Somebody has promised a higher epoch. */
+  /** A member has voted in a higher epoch. */
   #onFenced({ promised }: FencedMessage): void {
     this.#seen = Math.max(this.#seen, promised);
     this.#restart();
   }
 
-  // It counts the promises.
+  // Step 3: count the votes.
 
   #onVote(slot: number, { number, voteState }: VoteMessage): void {
     const inDoubt = this.#voteCount?.addVote(slot, number, voteState) ?? [];
@@ -323,7 +326,7 @@ export class Candidate {
     this.#beginFetching(decision);
   }
 
-  // It fetches what the others hold and it does not.
+  // Step 4: fetch the entries that the voters have and this node lacks.
 
   #beginFetching(decision: ElectionDecision): void {
     if (decision.step === "wait") {
@@ -333,9 +336,9 @@ export class Candidate {
     if (decision.step === "merge" && decision.mayLoseWrites) {
       const missing = addressesOf(this.#campaign, decision.missing).join(", ");
       this.#state.possibleLoss(
-        `Took over in epoch ${Math.floor(epoch)} with fewer nodes than it takes to lose ` +
-          `nothing: acknowledged writes that only ${missing || "nodes without their data"} held ` +
-          "are lost.",
+        `This node became leader in epoch ${Math.floor(epoch)} with too few votes to rule ` +
+          "out data loss. Acknowledged writes stored only on " +
+          `${missing || "nodes that lost their data"} are lost.`,
       );
     }
     const { members, slot } = this.#campaign;
@@ -355,7 +358,7 @@ export class Candidate {
     this.#fetch(this.#victory);
   }
 
-  /** Fetches the next page; with the last one the candidacy is won. */
+  /** Requests the next page. After the last page the election is won. */
   #fetch(victory: Victory): void {
     const { next } = victory.stateMerge;
     if (next === undefined) {
@@ -379,7 +382,7 @@ export class Candidate {
       return;
     }
     if (page.incarnation !== this.#voteCount?.answerOf(slot)?.incarnation) {
-      // It has lost what it promised; whatever it says now is no part of this takeover.
+      // The source has lost the state that it voted with, so its entries cannot be used.
       this.#restart();
       return;
     }
@@ -396,8 +399,8 @@ export class Candidate {
   }
 
   /**
-   * Goes on without the source that it waits for, if the promises of the others are enough: that
-   * one's large messages may get lost while its small ones arrive.
+   * Drops the current source if the other votes are enough without it. Its large messages may be
+   * getting lost while its small ones arrive.
    */
   #skipSource(): boolean {
     const without = this.#victory?.stateMerge.next?.slot;
@@ -410,7 +413,7 @@ export class Candidate {
     return isEnough;
   }
 
-  /** Back to hearing everybody out, a little later. */
+  /** Returns to the pre-vote after a random delay. */
   #restart(): void {
     const { clock, random } = this.#state.options;
     this.#enter("pre-vote");
@@ -435,13 +438,13 @@ export class Candidate {
 
   #waitBecause(reason: KvError): void {
     this.#waitsFor = reason;
-    // While promises come in, the next may be enough: that is no news yet.
+    // Do not log while votes are arriving, because the next one may be enough.
     if (!this.voting) {
       this.#logReason();
     }
   }
 
-  /** In the log, unless somebody waits for the answer. */
+  /** Logs why the campaign is waiting. A manual campaign reports this to its caller instead. */
   #logReason(): void {
     const { message } = this.#waitsFor;
     if (message !== this.#lastReason && !this.manual) {

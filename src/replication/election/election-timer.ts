@@ -1,14 +1,14 @@
 /**
- * When a group that heals itself acts without a person: a follower stands for the lead once it has
- * heard no leader for FAILOVER_TIMEOUT, and a leader that was short of its quorum for so long gives
- * the lead up. This file only keeps the time; whether a takeover is safe is decided elsewhere.
+ * The timers of automatic failover. A follower campaigns after FAILOVER_TIMEOUT without a leader,
+ * and a leader steps down after the same time without a write quorum. This file only measures time;
+ * the safety of an election does not depend on it.
  */
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
 
 /**
- * Followers lose their leader at the same moment. They stand at different ones, this part of
- * FAILOVER_TIMEOUT apart at most, so that mostly the first has won before the next one begins.
+ * Maximum random delay before a campaign, as a fraction of FAILOVER_TIMEOUT. Followers lose their
+ * leader at the same moment, and the delay usually lets one win before the next starts.
  */
 const SPREAD = 0.1;
 
@@ -19,7 +19,7 @@ export class ElectionTimer {
   #dueAtMs = 0;
   #cancel: Cancel = () => {};
   #stopped = false;
-  /** Since when the leader has been short of its quorum; undefined while it is not. */
+  /** When the leader lost its quorum; undefined while it has one. */
   #shortSinceMs: number | undefined;
 
   constructor(timeoutMs: number, parts: { readonly clock: Clock; readonly random: Random }) {
@@ -29,36 +29,39 @@ export class ElectionTimer {
     this.reset();
   }
 
-  /** Somebody leads at this moment, or has just been promised the lead. */
+  /** Restarts the timer, because there is a leader or this node has just granted a vote. */
   reset(): void {
     this.lost(this.#clock.nowMs());
   }
 
-  /** The leader is gone and spoke last at this time; `-Infinity`: it said that it leads no more. */
+  /**
+   * Restarts the timer from the lost leader's last message. `-Infinity` means that the leader
+   * announced that it stepped down.
+   */
   lost(lastHeardMs: number): void {
     const nowMs = this.#clock.nowMs();
     const spreadMs = this.#random.next() * SPREAD * this.#timeoutMs;
     this.#dueAtMs = Math.max(nowMs, lastHeardMs + this.#timeoutMs) + spreadMs;
   }
 
-  /** How long this node still waits before it stands; 0: no longer. */
+  /** Time left until this node may campaign; 0 once the timer has expired. */
   get leftMs(): number {
     return Math.max(0, this.#dueAtMs - this.#clock.nowMs());
   }
 
-  /** Calls back when that wait is over, in the place of whoever asked before. */
+  /** Calls back when the timer expires. Replaces any earlier callback. */
   whenDue(startCampaign: () => void): void {
     this.#cancel();
     if (!this.#stopped) this.#cancel = this.#clock.after(this.leftMs, startCampaign);
   }
 
-  /** A timer that is left would keep a stopped node's process alive for FAILOVER_TIMEOUT. */
+  /** A pending timer would keep a stopped node's process alive for FAILOVER_TIMEOUT. */
   stop(): void {
     this.#stopped = true;
     this.#cancel();
   }
 
-  /** A leader says now and then whether enough followers hear it; true: it should give up. */
+  /** Called periodically by a leader. Returns true after a full timeout without a quorum. */
   shouldStepDown(hasQuorum: boolean): boolean {
     const nowMs = this.#clock.nowMs();
     this.#shortSinceMs = hasQuorum ? undefined : (this.#shortSinceMs ?? nowMs);

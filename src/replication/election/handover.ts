@@ -1,12 +1,12 @@
 /**
- * The planned end of a leader, before another node leads, or the same one in a later generation: it
- * accepts nothing new, and settles what it has accepted.
+ * A planned change of leader, to another node or to the same node in a later generation. The leader
+ * rejects new writes and waits for the pending ones to commit.
  */
 import type { Clock } from "../../base/clock.ts";
 
-/** How long a leader may take to settle what it has accepted. */
+/** How long a leader waits for its pending writes to commit. */
 export const HANDOVER_MS = 750;
-/** How long it accepts no writes; if nobody has taken over by then, it accepts them again. */
+/** How long writes are rejected. If there is no new leader by then, they are accepted again. */
 const RESUME_AFTER_MS = 2_000;
 
 export class Handover {
@@ -15,13 +15,13 @@ export class Handover {
   #waiting: (() => void)[] = [];
   #resumesAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `busy`: whether accepted writes are still to be committed. */
+  /** `busy` returns whether any accepted write is still uncommitted. */
   constructor(options: { readonly clock: Clock; readonly busy: () => boolean }) {
     this.#clock = options.clock;
     this.#busy = options.busy;
   }
 
-  /** The leader must accept no writes at present. */
+  /** Whether the leader must reject writes right now. */
   get underWay(): boolean {
     const never = this.#resumesAtMs === Number.NEGATIVE_INFINITY;
     return !never && this.#clock.nowMs() < this.#resumesAtMs;
@@ -38,7 +38,7 @@ export class Handover {
     }
   }
 
-  /** To be called whenever accepted writes may have been committed. */
+  /** Must be called whenever pending writes may have been committed. */
   check(): void {
     if (this.#waiting.length > 0 && !this.#busy()) {
       this.#notify();

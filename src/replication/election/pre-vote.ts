@@ -1,6 +1,7 @@
 /**
- * The first step of a takeover binds nobody: a candidate hears the other members out, and learns
- * from their answers whether it should ask for promises, begin a new group, or wait.
+ * The first step of an election, which changes no state on any node. The candidate queries the
+ * other members and decides from their replies whether to request votes, bootstrap a new group, or
+ * wait.
  */
 
 import type { GroupIdentity } from "../../api/group-record.ts";
@@ -24,25 +25,29 @@ import {
 import { electionTimeouts } from "./timeouts.ts";
 import { type ElectionDecision, VoteCount } from "./vote-count.ts";
 
-/** How long an appointed one waits for the leader that it hears to settle what that accepted. */
+/** How long an assigned primary waits for the previous leader to commit its pending writes. */
 export const LAST_LEADER_MS = HANDOVER_MS + 150;
 
-/** What a candidate should do after what it has heard. */
+/** The candidate's next step after the pre-vote. */
 export type PreVoteResult =
   | { readonly step: "wait"; readonly reason: KvError }
-  /** Enough members would promise. */
+  /** Enough members would grant their vote. */
   | { readonly step: "vote" }
   | PreVoteEnd;
 
-/** What ends a candidacy before anybody promises. */
+/** Results that end a campaign before any vote is cast. */
 export type PreVoteEnd =
-  /** A person asked for the takeover, and it is not possible now. */
+  /** A manual election is not possible right now. */
   | { readonly step: "fail"; readonly reason: KvError }
-  /** Somebody has led since: this node waits to be led. */
+  /** Another node has been leader since this one, so this node waits as a follower. */
   | { readonly step: "withdraw" }
-  /** The others remember a group to which this blank node belongs: it begins again as a member. */
+  /**
+   * This empty node belongs to a group that the others have stored. It campaigns again as a member.
+   */
   | { readonly step: "join"; readonly identity: GroupIdentity }
-  /** Nobody remembers anything: a new group begins here. `silent`: slots of those not heard. */
+  /**
+   * No member has state, so a new group is created. `silent` lists the slots that did not reply.
+   */
   | { readonly step: "bootstrap"; readonly silent: readonly number[] };
 
 export interface PreVoteOptions {
@@ -61,7 +66,7 @@ export class PreVote {
     this.#startedMs = options.state.options.clock.nowMs();
   }
 
-  /** The highest epoch that a member has promised; 0 where none has answered. */
+  /** The highest epoch in which a member has voted; 0 if none has replied. */
   get promised(): number {
     return maxOf(
       [...this.#answers.values()].map(({ promised }) => promised),
@@ -69,7 +74,7 @@ export class PreVote {
     );
   }
 
-  /** Asks this peer what it knows; it answers with `here`. */
+  /** Sends `preVote` to this peer, which replies with `state`. */
   query(index: number): void {
     const { campaign, state, links } = this.#options;
     const { group } = state.options;
@@ -78,7 +83,7 @@ export class PreVote {
     links.peers[index]?.send({ type: "preVote", group, copy, generation });
   }
 
-  /** False where the answer is not about the replica that was meant, but about an older one. */
+  /** Records a reply. Returns false if it describes a different replica than the expected one. */
   onState(slot: number, reply: StateMessage): boolean {
     if (reply.copy !== copyOf(this.#options.campaign, slot)) {
       return false;
@@ -87,12 +92,12 @@ export class PreVote {
     return true;
   }
 
-  /** The link to this member is gone, and with it what it said. */
+  /** Discards the reply of a member whose link has closed. */
   forget(slot: number): void {
     this.#answers.delete(slot);
   }
 
-  /** Undefined: it is too early to say. */
+  /** Returns undefined if it is too early to decide. */
   decide(): PreVoteResult | undefined {
     const { campaign, state } = this.#options;
     const { manual, assigned } = campaign;
@@ -118,8 +123,8 @@ export class PreVote {
   }
 
   /**
-   * Nobody asked for this takeover: it begins only where so many members hear no leader that none
-   * can have its quorum. So a node that was cut off, or comes and goes, deposes nobody.
+   * An automatic election starts only if so many members are leaderless that no leader can have a
+   * write quorum. An isolated or flapping node therefore cannot depose a leader.
    */
   #decideAutomatic(): PreVoteResult | undefined {
     if (INJECTED_BUG === "stands-unasked") {
@@ -143,7 +148,7 @@ export class PreVote {
     return other === undefined ? result : { step: "wait", reason: ledWithoutThisNode(other) };
   }
 
-  /** Somebody has not answered yet, and may. */
+  /** Whether a member has not replied yet and still has time to. */
   get #waitsForMore(): boolean {
     const { allRepliesMs } = electionTimeouts(this.#options.state.options.failoverMs);
     return this.#elapsedMs < allRepliesMs && this.#silent.length > 0;
@@ -153,21 +158,21 @@ export class PreVote {
     return this.#options.state.options.clock.nowMs() - this.#startedMs;
   }
 
-  /** The other members that have not answered, by slot. */
+  /** The slots of the other members that have not replied. */
   get #silent(): number[] {
     const { members, slot: own } = this.#options.campaign;
     const slots = members.map(({ slot }) => slot);
     return slots.filter((slot) => slot !== own && !this.#answers.has(slot));
   }
 
-  /** The last leader may still have to settle what it has accepted. */
+  /** Whether the previous leader may still be committing its pending writes. */
   #waitsForLastLeader({ lastLeader }: AssignedElection): boolean {
     const { members } = this.#options.campaign;
     const slot = members.find(({ address }) => address === lastLeader)?.slot;
     return slot !== undefined && !this.#answers.has(slot) && this.#elapsedMs < LAST_LEADER_MS;
   }
 
-  /** This node remembers nothing: what do the others remember? */
+  /** Decides for an empty node, based on what the other members have stored. */
   #begin(): PreVoteResult {
     const { campaign, state } = this.#options;
     const { address } = state.options;
@@ -195,9 +200,9 @@ export class PreVote {
   }
 
   /**
-   * How many others must be blank where this node is to begin the group. A member that is away may
-   * hold acknowledged writes on its disk, so W blank ones are enough only where nothing was
-   * acknowledged yet, or where nobody has a disk.
+   * How many other members must be empty before this node bootstraps the group. An unreachable
+   * member may have acknowledged writes on disk, so W empty members are enough only if no write has
+   * been acknowledged yet or the nodes have no disks.
    */
   get #blankNeeded(): number {
     const { campaign, state } = this.#options;
@@ -216,12 +221,12 @@ export class PreVote {
     return notEnoughReplicas({ connected, required, missing, replaced });
   }
 
-  /** Would it be enough if all of these promised? */
+  /** Checks whether the election would succeed if all these members voted. */
   #dryRun(answers: Answers = this.#answers): PreVoteResult {
     const { campaign, state } = this.#options;
     const { manual } = campaign;
     const count = newVoteCount(this.#options);
-    // Twice, as an answer that another one puts in doubt is asked for again.
+    // Two rounds, because a reply that a later one puts in doubt has to be requested again.
     for (let round = 0; round < 2; round++) {
       answers.forEach(({ identity, voteState }, slot) => {
         if (voteState.blank || identity?.groupId === state.record.identity?.groupId) {
@@ -238,7 +243,7 @@ export class PreVote {
   }
 }
 
-/** The counting of promises for this candidacy, which nobody has given yet. */
+/** Creates an empty vote count for this campaign. */
 export function newVoteCount({ campaign, state }: Omit<PreVoteOptions, "links">): VoteCount {
   const { slot, electorates, assigned, automatic: quorate = false } = campaign;
   const inMemory = !state.options.durable;
@@ -247,7 +252,7 @@ export function newVoteCount({ campaign, state }: Omit<PreVoteOptions, "links">)
   return new VoteCount({ slot, electorates, own, ...kind });
 }
 
-/** Who is missing for a takeover that loses nothing, in a sentence for people. */
+/** Builds the error that names the members needed for a safe election. */
 export function whyUnsafe(
   decision: Extract<ElectionDecision, { step: "wait" }>,
   { campaign, state }: Omit<PreVoteOptions, "links">,
@@ -271,10 +276,10 @@ export function addressesOf({ members }: Campaign, slots: readonly number[]): st
   return slots.map((at) => members.find(({ slot }) => slot === at)?.address ?? "?");
 }
 
-/** The answers of the members by slot. */
+/** The members' replies, by slot. */
 export type Answers = ReadonlyMap<number, StateMessage>;
 
-/** The same memory may have answered at another address before: it is counted once. */
+/** Counts each incarnation once, even if it has already replied at another address. */
 function takeAnswer(answers: Map<number, StateMessage>, slot: number, reply: StateMessage): void {
   for (const [other, { voteState }] of answers) {
     if (voteState.incarnation === reply.voteState.incarnation && INJECTED_BUG !== "by-address") {
@@ -284,7 +289,10 @@ function takeAnswer(answers: Map<number, StateMessage>, slot: number, reply: Sta
   answers.set(slot, reply);
 }
 
-/** URL of another node that one of them hears at this moment as the leader of this node's group. */
+/**
+ * Returns the URL of another node that some member reports as the current leader of this node's
+ * group.
+ */
 export function livingLeader(answers: Answers, ownAddress: string): string | undefined {
   const ack = [...answers.values()].find(
     ({ leader, identity }) =>
@@ -294,18 +302,18 @@ export function livingLeader(answers: Answers, ownAddress: string): string | und
 }
 
 export type BootstrapDecision =
-  /** Somebody remembers this group: take it over. */
+  /** Some member has stored this group, so the candidate recovers it from the other replicas. */
   | { readonly step: "recover"; readonly identity: GroupIdentity }
-  /** Members remember different groups: only a person can decide. */
+  /** Members have stored different groups; an operator must resolve that. */
   | { readonly step: "conflict"; readonly groups: readonly (readonly number[])[] }
   | { readonly step: "bootstrap" }
   | { readonly step: "wait"; readonly blank: number };
 
 /**
- * What a node without memory does that was told to lead. It begins a new group only if that
- * overwrites nobody's data: every member that answers must be blank, and with this node at least
- * W + 1 must be there. Then those that did not answer can't hold an acknowledged write of an
- * earlier life, unless more nodes were lost than the promise covers.
+ * Decides what an empty node does when it is configured to lead. It creates a new group only if
+ * that overwrites no data: every member that replies must be empty, and at least W + 1 nodes,
+ * including this one, must be present. The remaining members then cannot hold an acknowledged write
+ * of an earlier group, unless more nodes were lost than the write quorum tolerates.
  */
 export function decideBootstrap(answers: Answers, writeQuorum: number): BootstrapDecision {
   const groups = new Map<string, { identity: GroupIdentity; slots: number[] }>();

@@ -1,65 +1,65 @@
-/** The reasons why a node does not take over, in sentences for people. */
+/** The errors that explain why a node has not become leader. */
 
 import type { GroupIdentity } from "../../api/group-record.ts";
 import { type ErrorCode, KvError } from "../../base/errors.ts";
 import { anyOf, list } from "../../base/words.ts";
 import { howToMove } from "../members.ts";
 
-/** This node knows nothing yet of the others, of which `required` must confirm a write. */
+/** This node has no replies from the other members yet. `required` is the write quorum. */
 export function lookingForLeader(required: number): KvError {
   return refused(
     "not_enough_replicas",
-    "This node is asking the others who leads; try again in a moment.",
+    "This node is looking for the leader; try again in a moment.",
     { connected: 0, required },
   );
 }
 
-/** What clients are told while a takeover is under way. */
+/** Returned to clients during an election. */
 export function electionInProgress(): KvError {
-  return refused("recovering", "This node is taking over the lead; try again in a moment.");
+  return refused("recovering", "This node is being elected leader; try again in a moment.");
 }
 
-/** For the person who asked for the takeover: nobody was missing, and yet it did not end. */
+/** A manual election timed out although no member was missing. */
 export function tookTooLong(): KvError {
   return refused(
     "recovering",
-    "The takeover took too long and was given up; look at kvnode status and at this node's " +
-      "log, and try again.",
+    "The election timed out; check kvnode status and this node's log, and try again.",
   );
 }
 
-/** The members that are missing for a takeover that loses nothing; all are URLs. */
+/** The members that are missing for a safe election, as URLs. */
 export interface Missing {
-  /** Members that do not answer. */
+  /** Members that do not reply. */
   readonly silent: readonly string[];
-  /** Members that answer, and have lost what they held. */
+  /** Members that reply but have lost their data. */
   readonly blank: readonly string[];
-  /** How many more must answer that still hold their data. */
+  /** How many more members that still have their data must reply. */
   readonly needed: number;
-  /** Nobody has a disk: a node that was started again has lost what it held. */
+  /** The nodes have no disks, so a restarted node has lost its data. */
   readonly inMemory: boolean;
-  /** Where the members would be if they have moved; see membersAsTold. */
+  /** The members' new addresses, if they seem to have moved; see configuredMembers. */
   readonly moved?: readonly string[] | undefined;
 }
 
-/** `asked`: a person asked for the takeover and can force it; nobody else is told of that. */
+/** `asked` is true if an operator started the election. Only then is forcing it suggested. */
 export function unsafeElection(missing: Missing, asked: boolean): KvError {
   const { silent, blank, needed, moved } = missing;
-  // A leader that looks for the others where they are not would have nobody to confirm a write.
+  // Forcing does not help if the members have moved: the leader could not reach any follower.
   const forceHelps = asked && moved === undefined;
+  const orMove = moved === undefined ? "" : `; if they have moved, ${howToMove(moved)}`;
   const force =
     " If they are permanently lost, repeat kvnode promote with --force-unclean; writes stored " +
     "only there will be lost.";
   return refused(
     "unsafe",
-    `Acknowledged writes could be lost if this node led now: ${whatItTakes(missing)}` +
-      `${moved === undefined ? "" : `; if they have moved, ${howToMove(moved)}`}.` +
+    "Acknowledged writes could be lost if this node became leader now: " +
+      `${whatItTakes(missing)}${orMove}.` +
       (forceHelps ? force : ""),
     { missing: [...silent, ...blank], blank, needed, forceHelps },
   );
 }
 
-/** Nobody asked for this takeover, and whoever led now could not write: `silent` are URLs. */
+/** An automatic election would produce a leader that cannot write. `silent` holds URLs. */
 export function tooFewNodes(silent: readonly string[], needed: number): KvError {
   const who = silent.length === 0 ? "the others" : anyOf(silent, Math.max(1, needed));
   return refused(
@@ -70,48 +70,57 @@ export function tooFewNodes(silent: readonly string[], needed: number): KvError 
 }
 
 function whatItTakes({ silent, blank, needed, inMemory }: Missing): string {
-  const lost = `${list(blank)} ${blank.length === 1 ? "has" : "have"} lost what they held`;
+  const lost = `${list(blank)} lost ${blank.length === 1 ? "its" : "their"} data`;
   if (silent.length === 0) {
-    const directories = needed === 1 ? "directory of one" : `directories of ${needed}`;
-    return `${lost}; put the data ${directories} back`;
+    const directories = needed === 1 ? "directory of one node" : `directories of ${needed} nodes`;
+    return `${lost}; restore the data ${directories}`;
   }
   if (inMemory) {
-    // Where everybody has answered, nobody can come back with more: it goes on with what there is.
-    return `bring ${anyOf(silent, needed)} back if they still run, or else start all of them`;
+    // Once all members have replied, no more data can turn up, so the election proceeds.
+    return `reconnect ${anyOf(silent, needed)} if still running, or else start all nodes`;
   }
   return `start ${anyOf(silent, needed)}${silent.length < needed ? ` (${lost})` : ""}`;
 }
 
-/** This node remembers nothing, so it has nothing to lead with. */
+/** An empty node cannot be promoted. */
 export function blankElection(members: readonly string[]): KvError {
-  return refused("unsafe", "This node holds nothing of the group; promote one that does.", {
+  return refused("unsafe", "This node has none of the group's data; promote a node that does.", {
     missing: members,
     needed: 1,
   });
 }
 
-/** Another takeover was quicker, of another node or asked for by another person. */
+/** Another candidate or another `promote` request came first. */
 export function superseded(): KvError {
   return refused(
     "unsafe",
-    "Another takeover came in between; look at kvnode status before you try again.",
+    "Another election interrupted this one; check kvnode status before you try again.",
     { missing: [], needed: 0 },
   );
 }
 
-/** The controller has begun a later generation. */
+/** The controller has started a later generation. */
 export function overtaken(): KvError {
-  return refused("recovering", "The controller has decided anew; this node waits to hear what.");
+  return refused(
+    "recovering",
+    "The controller has changed this partition's assignment; this node is waiting for the new one.",
+  );
 }
 
-/** Another node leads, so this one stands back. */
+/** This node defers to a live leader. */
 export function anotherLeads(leader: string): KvError {
-  return refused("not_leader", `This node waits to follow the leader at ${leader}; ask that one.`, {
-    leader,
-  });
+  return refused(
+    "not_leader",
+    `This node is waiting to follow the leader at ${leader}; send the request there.`,
+    {
+      leader,
+    },
+  );
 }
 
-/** The others have a leader and do not list this node, so starting nodes would not help. */
+/**
+ * The other nodes have a leader and do not list this node, so starting more nodes would not help.
+ */
 export function ledWithoutThisNode(leader: string): KvError {
   return refused(
     "recovering",
@@ -120,24 +129,25 @@ export function ledWithoutThisNode(leader: string): KvError {
   );
 }
 
-/** The others remember a group in which this node has no place. */
+/** The other nodes have stored a group that does not include this node. */
 export function notMember({ members }: GroupIdentity, address: string): KvError {
   return refused(
     "recovering",
-    `This node holds nothing, and others hold data of a group of ${members.join(", ")}, to ` +
-      `which ${address} does not belong: check ADDRESS and FOLLOWERS; a new group needs new, ` +
-      "empty directories for all of its nodes.",
+    `This node is empty, and the other nodes hold data of the group ${members.join(", ")}, ` +
+      `to which ${address} does not belong. Check ADDRESS and FOLLOWERS; a new group needs ` +
+      "new, empty directories for all of its nodes.",
     { members },
   );
 }
 
-/** The others remember different groups; `groups`: their URLs. */
+/** The other nodes have stored different groups. `groups` holds the URLs of each group's nodes. */
 export function conflict(groups: readonly (readonly string[])[]): KvError {
   const sides = groups.map((names) => names.join(", ")).join(" and ");
   return refused(
     "recovering",
-    `This node holds nothing, and ${sides} hold data of different groups: stop those that do ` +
-      "not belong here, and keep their directories; with new, empty ones they can join.",
+    `This node is empty, and ${sides} hold data of different groups. Stop the nodes that do ` +
+      "not belong to this group and keep their directories; they can join with new, empty " +
+      "ones.",
   );
 }
 

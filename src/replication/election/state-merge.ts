@@ -1,11 +1,10 @@
 /**
- * What a takeover inherits: everything that the sources hold, merged by version. The sources are
- * the members with the highest synced epoch among those that promised. Where the candidate is one
- * of them, it needs only what lies above its own watermark; where it is not, its own state comes
- * from another leader and is replaced as a whole.
+ * Builds a new leader's state by merging the entries of all sources by version. The sources are the
+ * voters with the highest synced epoch. If the candidate is a source, it needs only the entries
+ * above its own watermark. Otherwise its state comes from an older leader and is replaced entirely.
  *
- * Entries above the highest commit watermark of the sources get new versions in the new epoch, so
- * that nobody's uncommitted entry of an older epoch can win against them.
+ * Entries above the sources' highest commit watermark get new versions in the new epoch, so that an
+ * uncommitted entry of an older epoch can never override them.
  */
 
 import type { GroupRecord } from "../../api/group-record.ts";
@@ -21,30 +20,30 @@ import { keepVersion } from "../../entries/sealed-value.ts";
 import type { Holding } from "../follower/holding.ts";
 import type { ElectionDecision, VoteState } from "./vote-count.ts";
 
-/** What a source sends of its entries. */
+/** One page of a source's entries. */
 export interface FetchedPage {
-  /** The page begins behind this sequence, as the candidate asked. */
+  /** The page starts after this sequence number, as requested. */
   readonly above: number;
-  /** The source has nothing else up to here. */
+  /** The source has no other entries up to this sequence number. */
   readonly upTo: number;
   readonly last: boolean;
   readonly entries: readonly Entry[];
 }
 
-/** A candidate that has enough promises, and what it gets with them. */
+/** The result of collecting enough votes. */
 export interface Victory {
   readonly epoch: number;
   readonly stateMerge: StateMerge;
-  /** For the new leader's record, from those who promised. */
+  /** Fields of the new leader's group record, merged from the votes. */
   readonly known: Pick<GroupRecord, "incarnationRecords" | "forcedEpoch">;
 }
 
-/** The candidate as its victory needs it. */
+/** The winning candidate's own data. */
 export interface Winner {
   readonly epoch: number;
   readonly slot: number;
   readonly holding: Holding;
-  /** What each member said with its promise, by slot, the candidate itself included. */
+  /** The state that each member reported with its vote, by slot, including the candidate's. */
   readonly votes: ReadonlyMap<number, VoteState | undefined>;
 }
 
@@ -61,8 +60,8 @@ export function victoryOf(
     sources: sources
       .filter((slot) => slot !== own)
       .map((slot) => ({ slot, watermark: votes.get(slot)?.watermark ?? 0 })),
-    // What this node knows as committed is in every later leader's state, even if that leader has
-    // not heard that it is committed.
+    // Whatever this node knows to be committed is in every later leader's state, even if that
+    // leader does not know that it is committed.
     commitWatermark: Math.max(decision.commitWatermark, holding.commitWatermark),
     sequence: decision.sequence,
   });
@@ -75,12 +74,12 @@ export function victoryOf(
 
 export interface StateMergeOptions {
   readonly epoch: number;
-  /** What the candidate holds, if it is one of the sources. */
+  /** The candidate's own state, if it is a source. */
   readonly own: Holding | undefined;
   /** The other sources, in any order. */
   readonly sources: readonly Source[];
   readonly commitWatermark: number;
-  /** The highest sequence that any of them has seen. */
+  /** The highest sequence number that any voter has seen. */
   readonly sequence: number;
 }
 
@@ -89,14 +88,14 @@ interface Source {
   readonly watermark: number;
 }
 
-/** What the new leader begins with. */
+/** The new leader's initial state. */
 export interface Inherited {
   readonly replica: Replica;
   readonly sequence: number;
   /**
-   * How many of the last sequences are not committed. Sequences that no entry has any more count
-   * too: a later leader may never hear of this one and use them again, so nobody may take them for
-   * committed before a quorum knows of them.
+   * How many of the last sequence numbers are uncommitted. This includes numbers that no longer
+   * have an entry: a later leader may never learn of this one and reuse them, so they must not
+   * count as committed before a quorum has acknowledged them.
    */
   readonly inherited: number;
   readonly change: Pick<GroupChange, "adopt" | "entries">;
@@ -104,12 +103,12 @@ export interface Inherited {
 
 const UNBOUNDED = Number.POSITIVE_INFINITY;
 
-/** The group's facts and its quorum are read as they are. */
+/** The metadata and quorum entries are parsed directly, so their values are never wrapped. */
 function isInternalFact(key: string): boolean {
   return key === METADATA_KEY || key === QUORUM_KEY;
 }
 
-/** It is the idempotency key of a request. */
+/** Whether the entry is the record of a request's idempotency key. */
 function isRemembered(key: string): boolean {
   return isInternal(key) && !isInternalFact(key);
 }
@@ -118,11 +117,11 @@ export class StateMerge {
   readonly #options: StateMergeOptions;
   readonly #replica: Replica;
   readonly #left: Source[];
-  /** Entries for the candidate's own state, which are applied at the end, all or nothing. */
+  /** Entries for the candidate's own state. They are applied atomically at the end. */
   readonly #collected: Entry[] = [];
-  /** Each source is asked for what it holds above this sequence. */
+  /** Each source is asked for its entries above this sequence number. */
   #above: number;
-  /** How far the source that is asked at present has answered. */
+  /** How far the current source has been fetched. */
   #upTo: number;
 
   constructor(options: StateMergeOptions) {
@@ -134,18 +133,18 @@ export class StateMerge {
     this.#upTo = this.#above;
   }
 
-  /** The candidate's own state is one of the sources; else it is replaced as a whole. */
+  /** Whether the candidate's own state is a source. Otherwise it is replaced entirely. */
   get keepsOwn(): boolean {
     return this.#options.own !== undefined;
   }
 
-  /** The page to fetch now; undefined when nothing is left. */
+  /** The next page to fetch; undefined when all sources are done. */
   get next(): { readonly slot: number; readonly above: number } | undefined {
     const [source] = this.#left;
     return source === undefined ? undefined : { slot: source.slot, above: this.#upTo };
   }
 
-  /** Takes a page; returns what is to be stored of it at once. */
+  /** Merges a page and returns the entries that must be staged on disk right away. */
   take(slot: number, page: FetchedPage): Pick<GroupChange, "incoming"> | undefined {
     const [source] = this.#left;
     if (source?.slot !== slot || page.above !== this.#upTo) {
@@ -154,7 +153,7 @@ export class StateMerge {
     this.#upTo = page.upTo;
     if (page.last) {
       this.#left.shift();
-      // A state that began with nothing is complete up to here now: other sources only add to it.
+      // The merged state is now complete up to this watermark; other sources only add to it.
       this.#above = Math.max(this.#above, source.watermark);
       this.#upTo = this.#above;
     }
@@ -166,8 +165,9 @@ export class StateMerge {
   }
 
   /**
-   * The same entries in the new epoch, above `newest`; those of a batch stay one write. Where the
-   * group holds what older builds can't keep, they stay under the versions that clients know.
+   * Gives the entries versions in the new epoch, above `newest`. The entries of a batch still share
+   * one version. If the group has a metadata entry, each value also keeps the version that clients
+   * know.
    */
   #renamed(uncommitted: readonly Entry[], newest: number): Entry[] {
     const { epoch } = this.#options;
@@ -187,7 +187,7 @@ export class StateMerge {
     });
   }
 
-  /** The new leader's state; to be called once nothing is left to fetch. */
+  /** Returns the new leader's state. Call it once nothing is left to fetch. */
   finish(): Inherited {
     const { commitWatermark } = this.#options;
     const fetched = this.#collected.filter((entry) => this.#replica.apply(entry));

@@ -1,22 +1,22 @@
 /**
- * How long a candidate waits for the others. In a group that heals itself this follows
- * FAILOVER_TIMEOUT: who wants a leader soon does not want to wait longer for an answer that got
- * lost. No wait is shorter than a second, or a busy machine would begin again and again.
+ * How long a candidate waits for other members. With automatic failover the timeouts scale with
+ * FAILOVER_TIMEOUT, so that a lost reply does not delay a fast failover. They are then at least one
+ * second, or a busy machine would restart the election indefinitely.
  */
 
 export interface ElectionTimeouts {
-  /** For promises, or for a page of what it fetches, before it begins again. */
+  /** How long to wait for votes, or for a fetched page, before restarting the election. */
   readonly stepMs: number;
-  /** For a source's next page before it is left, if the others are enough without it. */
+  /** How long to wait for a source's next page before dropping it, if the other votes suffice. */
   readonly sourceMs: number;
-  /** For all members before it is content with enough of them. */
+  /** How long to wait for all members to reply before proceeding with a quorum. */
   readonly allRepliesMs: number;
 }
 
 const DEFAULTS: ElectionTimeouts = { stepMs: 3_000, sourceMs: 750, allRepliesMs: 1_000 };
 const MIN_MS = 1_000;
 
-/** `failoverMs` is undefined where a person promotes. */
+/** `failoverMs` is undefined if automatic failover is off. */
 export function electionTimeouts(failoverMs: number | undefined): ElectionTimeouts {
   if (failoverMs === undefined) return DEFAULTS;
   const stepMs = Math.min(DEFAULTS.stepMs, Math.max(MIN_MS, failoverMs));

@@ -1,27 +1,28 @@
 /**
- * How a candidate counts promises: whom it has asked, whose promise counts, whether it may lead,
- * and from whose entries. This file is pure: the shell (candidate.ts) stores the candidate's own
- * promise first, asks the others, and fetches the entries of the sources.
+ * Counts a candidate's votes: which votes are valid, whether the candidate may lead, and whose
+ * entries it must merge. This file is pure. Its shell, candidate.ts, stores the candidate's own
+ * vote first, requests the others, and fetches the sources' entries.
  *
- * Why it is right (N members; C = writes + 1 nodes hold an acknowledged write; R = N − takeovers):
- * - Any R nodes share one with the holders of any acknowledged write, and after its promise that
- *   one acknowledges nothing to an older leader. So the R know all that was acknowledged.
- * - The quorum that the sources tell of may be used, although it is learned from the very answers
- *   that it counts. A change of the quorum is two entries (quorum-entry.ts). Writes are
- *   acknowledged with fewer holders only after the higher quorum has acknowledged the first of
- *   these entries, so whoever counts by the old quorum meets a holder of it, at this epoch or in a
- *   later leader's state. Fewer promises are counted only after the first entry *and all before it*
- *   are held by the higher quorum. Sources that differ are at most one step apart, and the least of
- *   them holds for both.
- * - `writes` is at least the `takeovers` that any rival can be counting by: it is so for
- *   neighbouring steps, and a commit stands between steps further apart. Hence C nodes share one
- *   with any rival's R, even without the one node on which neither can rely.
- * - Each memory counts once. An address may lead to another node for a while, so the same node may
- *   answer for two slots, one after the other.
- * - An answer is in doubt when somebody has noted a new memory that the answer does not mention,
- *   unless it was asked for after that note was heard: its sender may have forgotten the promise
- *   and acknowledge to another leader. The slot in the note proves nothing, since that node may
- *   have been found under another name.
+ * Why this is safe, with N members, C = `writes` + 1 holders of each acknowledged write, and R = N
+ * − `elections` votes:
+ * - Any R nodes include a holder of every acknowledged write, and a node that has voted no longer
+ *   acknowledges writes of an older leader. So the R voters together have every acknowledged write.
+ * - The quorum that the sources report can be used, even though it comes from the votes being
+ *   counted. A quorum change consists of two entries (quorum-entry.ts). Writes are acknowledged
+ *   with fewer holders only after the higher quorum has acknowledged the first entry, so a
+ *   candidate that counts by the old quorum meets a holder of that entry, in this epoch or in a
+ *   later leader's state. Fewer votes suffice only after the higher quorum holds the first entry
+ *   *and everything before it*. Sources that disagree are at most one step apart, and the lowest of
+ *   their values is valid for both.
+ * - `writes` is at least the `elections` value that any rival can be using. This is true for
+ *   adjacent steps, and steps further apart are separated by a commit. So C nodes intersect any
+ *   rival's R voters, even without the one node that neither side can rely on.
+ * - Each incarnation counts once. An address may point to another node for a while, so one node may
+ *   reply for two slots in turn.
+ * - A vote is in doubt if another voter reports a new incarnation that this vote does not mention,
+ *   unless the vote was requested after the candidate learned of that incarnation. Its sender may
+ *   have lost the vote and may now acknowledge another leader's writes. The slot in the incarnation
+ *   record proves nothing, because the node may have been reached at another member's address.
  */
 
 import type { IncarnationRecord } from "../../api/group-record.ts";
@@ -31,35 +32,34 @@ import { generationOf } from "../../entries/epoch.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import { newestIncarnationRecords } from "./votes.ts";
 
-/** What a member says of itself with its promise, and what a candidate knows of itself. */
+/** The state that a member reports with its vote. The candidate uses the same for itself. */
 export interface VoteState {
   readonly blank: boolean;
   readonly incarnation: string;
-  /** Epochs, see GroupRecord. */
+  /** `before`, `led` and `synced` are epochs; see GroupRecord. */
   readonly before: number;
   readonly led: number;
   readonly synced: number;
   readonly watermark: number;
   readonly commitWatermark: number;
-  /** The highest sequence that it holds or has ever seen used. */
+  /** The highest sequence number that the member holds or has seen in use. */
   readonly sequence: number;
   /** See GroupRecord. */
   readonly forcedEpoch: number;
-  /** As its quorum entry says. */
+  /** The quorum according to the member's quorum entry. */
   readonly quorum: QuorumState;
   readonly incarnationRecords: readonly IncarnationRecord[];
 }
 
-/** What a new leader starts with, beside the entries. */
+/** What a new leader starts with, besides the entries. */
 export interface StateMerge {
-  /** Everything up to here is committed and held by every source. */
+  /** Everything up to this sequence number is committed and present in the merged state. */
   readonly commitWatermark: number;
-  /** The highest sequence that anybody told of; the next one may be used. */
+  /** The highest sequence number that any member reported. The next one is free. */
   readonly sequence: number;
   /**
-   * For the new leader's record, in the transaction in which it becomes leader. Followers take
-   * their notes from it when it syncs them; without these they would not know what other members
-   * had noted and then forgot.
+   * The voters' records, stored in the transaction that makes the node leader. Followers copy the
+   * leader's records when they sync, so a record that the leader did not inherit could be lost.
    */
   readonly incarnationRecords: readonly IncarnationRecord[];
 }
@@ -67,46 +67,48 @@ export interface StateMerge {
 export type ElectionDecision =
   | {
       readonly step: "wait";
-      /** How many promises must count. */
+      /** How many valid votes are needed. */
       readonly needed: number;
-      /** Slots of the members whose promise counts. */
+      /** The slots whose vote is valid. */
       readonly counted: readonly number[];
-      /** Slots that have answered and remember nothing. */
+      /** The slots that replied but are empty. */
       readonly blank: readonly number[];
-      /** Slots that have not answered, or whose answer is in doubt. */
+      /** The slots that have not replied, or whose vote is in doubt. */
       readonly missing: readonly number[];
-      /** Nothing would be lost, but too few are there to write with; see Candidacy.heals. */
+      /**
+       * Too few nodes are reachable for the new leader to commit writes; see Campaign.automatic.
+       */
       readonly tooFewReachable?: true;
     }
-  /** This node led last, and nobody has led since: its own state is the group's. */
+  /** This node was the last leader and no other has led since, so its state is the group's. */
   | ({ readonly step: "again" } & StateMerge)
   | ({
       readonly step: "merge";
-      /** The synced epoch of the sources. */
+      /** The sources' synced epoch. */
       readonly epoch: number;
-      /** Slots of the members whose entries count; this node's own may be among them. */
+      /** The slots whose entries are merged, possibly including this node's. */
       readonly sources: readonly number[];
-      /** Too few promises count to be sure that nothing is lost: people must be told. */
+      /** There are too few valid votes to rule out data loss, so the operator must be warned. */
       readonly mayLoseWrites: boolean;
-      /** Slots that have not answered, or whose answer is in doubt. */
+      /** The slots that have not replied, or whose vote is in doubt. */
       readonly missing: readonly number[];
     } & StateMerge);
 
 interface Received {
   readonly answer: VoteState;
-  /** The number of the ask that this answers. */
+  /** The number of the request that this vote answers. */
   readonly number: number;
 }
 
-/** How far the promises of one electorate are. */
+/** The vote count of one electorate. */
 interface Tally {
-  /** Slots whose promise counts. */
+  /** The slots whose vote is valid. */
   readonly counted: readonly number[];
-  /** How many must. */
+  /** How many valid votes are needed. */
   readonly needed: number;
-  /** How many must if the candidate's own state is the group's. */
+  /** How many are needed if the candidate was the last leader and keeps its own state. */
   readonly forAgain: number;
-  /** How many must be there, with their data or without it; see Candidacy.heals. */
+  /** How many nodes must be reachable, empty or not; see Campaign.automatic. */
   readonly together: number;
 }
 
@@ -118,31 +120,31 @@ export class VoteCount {
   readonly #assigned: boolean;
   readonly #quorate: boolean;
   #requests = 0;
-  /** The number of the last ask to each slot. */
+  /** The number of the latest request to each slot. */
   readonly #lastRequest = new Map<number, number>();
   readonly #received = new Map<number, Received>();
-  /** For each memory that somebody has noted: how many asks had been sent when it was heard of. */
+  /** For each recorded incarnation, how many requests had been sent when it became known. */
   readonly #firstSeen = new Map<string, number>();
   #incarnationRecords: readonly IncarnationRecord[];
 
   constructor(options: {
     readonly slot: number;
     /**
-     * The slots of those whose promises count; enough of each electorate must promise. Without a
-     * controller there is one: all members. With one, there is an electorate for each generation
-     * that may hold acknowledged writes which the later ones lack.
+     * The sets of slots that vote; the candidate needs a quorum in each. Without a controller there
+     * is one, with all members. With a controller there is one for each generation that may hold
+     * acknowledged writes that later generations lack.
      */
     readonly electorates: readonly (readonly number[])[];
-    /** What the candidate says of itself, after its own promise; it may be blank. */
+    /** The candidate's state after its own vote. It may be empty. */
     readonly own: VoteState;
     /**
-     * No member has a disk: once everybody has answered, nobody can come back with more, so the
-     * candidate goes on with what there is.
+     * The members have no disks. Once all have replied, no more data can turn up, so the candidate
+     * proceeds with what there is.
      */
     readonly inMemory?: boolean;
-    /** A controller appoints: all epochs of a generation belong to one node. */
+    /** The controller assigns primaries, so all epochs of a generation belong to one node. */
     readonly assigned?: boolean;
-    /** It takes as many nodes as a write needs; see Candidacy.heals. */
+    /** Also require as many nodes as a write needs; see Campaign.automatic. */
     readonly quorate?: boolean;
   }) {
     this.#slot = options.slot;
@@ -155,14 +157,17 @@ export class VoteCount {
     this.#trackIncarnations(options.own.incarnationRecords);
   }
 
-  /** The number to send with an ask to this slot. Only the answer to the last ask counts. */
+  /**
+   * Returns the number for a new vote request to this slot. Only the reply to the latest request
+   * counts.
+   */
   requestVote(slot: number): number {
     this.#requests += 1;
     this.#lastRequest.set(slot, this.#requests);
     return this.#requests;
   }
 
-  /** Takes a promise; returns the slots to ask again, because their answer is in doubt. */
+  /** Records a vote. Returns the slots whose vote is now in doubt and must be requested again. */
   addVote(slot: number, number: number, answer: VoteState): readonly number[] {
     if (slot === this.#slot || number !== this.#lastRequest.get(slot)) {
       return [];
@@ -186,16 +191,16 @@ export class VoteCount {
       .map(([voter]) => voter);
   }
 
-  /** The answer of this slot holds no more; it is to be asked again. */
+  /** Discards this slot's vote, which must then be requested again. */
   forget(slot: number): void {
     this.#received.delete(slot);
     this.#lastRequest.delete(slot);
   }
 
   /**
-   * The connection to this slot is lost. What was promised there stays promised. But that somebody
-   * there remembered nothing says nothing of who is found there next: the address may have led to
-   * another node, which has forgotten since that it answered.
+   * Handles a lost connection. A valid vote remains valid. An empty node's reply is discarded,
+   * because it proves nothing about the next node at that address: the address may have pointed to
+   * another node, which has since forgotten that it replied.
    */
   disconnected(slot: number): void {
     const received = this.#received.get(slot);
@@ -204,14 +209,14 @@ export class VoteCount {
     }
   }
 
-  /** The last answer of this slot, whether it counts or not; undefined where none holds. */
+  /** Returns this slot's latest reply, whether it is a valid vote or not. */
   answerOf(slot: number): VoteState | undefined {
     return this.#received.get(slot)?.answer;
   }
 
   /**
-   * `force`: go on with what there is, as long as one member remembers anything. `without`: decide
-   * as if this slot had not answered.
+   * With `force`, proceeds as long as at least one voter has state. With `without`, decides as if
+   * that slot had not replied.
    */
   decide(options: { readonly force?: boolean; readonly without?: number } = {}): ElectionDecision {
     const counted = this.#counted();
@@ -263,7 +268,7 @@ export class VoteCount {
     return { step: "wait", needed, counted, blank, missing } as const;
   }
 
-  /** This memory answers for this slot now, and for no other one. */
+  /** Discards this incarnation's votes for all other slots. */
   #forgetElsewhere(slot: number, incarnation: string): void {
     for (const [other, { answer }] of this.#received) {
       if (other !== slot && answer.incarnation === incarnation) {
@@ -272,7 +277,7 @@ export class VoteCount {
     }
   }
 
-  /** The promises that count, by slot. */
+  /** The valid votes, by slot. */
   #counted(): Map<number, VoteState> {
     const counted = new Map<number, VoteState>();
     if (hasState(this.#own)) {
@@ -292,7 +297,7 @@ export class VoteCount {
     });
   }
 
-  /** Computes C and R for this electorate from the quorums that the newest members tell of. */
+  /** Computes C and R for an electorate from the quorums that the most up-to-date voters report. */
   #tally(
     slots: readonly number[],
     counted: ReadonlyMap<number, VoteState>,
@@ -314,12 +319,12 @@ export class VoteCount {
   }
 
   /**
-   * This node led the epoch that its state comes from, and no member that counts had promised a
-   * higher one before. If C members say so, nobody can have led since; if R do, nobody has had a
-   * write acknowledged since.
+   * Whether this node led the epoch that its state comes from and no valid voter had voted in a
+   * higher epoch before this election. If C members report that, no other node can have led since.
+   * If R members do, no other leader has had a write acknowledged since.
    *
-   * Where a controller appoints, a higher epoch of the same generation was this node's own attempt,
-   * and it failed: else this node would have led in that epoch.
+   * With a controller, a higher epoch of the same generation was this node's own attempt. That
+   * attempt failed, or this node would have led that epoch.
    */
   #ledLast(counted: readonly VoteState[]): boolean {
     const { blank, led, synced } = this.#own;
@@ -354,7 +359,10 @@ export class VoteCount {
     return received !== undefined && received.number <= this.#doubtedUpTo(received.answer);
   }
 
-  /** The number of the last ask whose answer would be in doubt if it said this; 0: none. */
+  /**
+   * Returns the highest request number for which this reply would be in doubt, or 0 if there is
+   * none.
+   */
   #doubtedUpTo({ incarnation, incarnationRecords }: VoteState): number {
     if (INJECTED_BUG === "notes-ignored") {
       return 0;
@@ -371,7 +379,7 @@ export class VoteCount {
   }
 }
 
-/** The one electorate of a group without a controller: all its members. */
+/** The single electorate of a group without a controller: all of its members. */
 export function everybody(members: number): readonly (readonly number[])[] {
   return [Array.from({ length: members }, (_, slot) => slot)];
 }
@@ -386,7 +394,10 @@ function lessForAgain(copies: number): number {
 
 type Source = readonly [slot: number, answer: VoteState];
 
-/** All members with the newest state: acknowledgements come out of order, so none is complete. */
+/**
+ * Returns all voters with the newest state. Entries are acknowledged out of order, so any one of
+ * them may be incomplete.
+ */
 function chooseSources(
   counted: ReadonlyMap<number, VoteState>,
   newest: readonly Source[],

@@ -1,28 +1,29 @@
 /**
- * What a member promises, sees and notes: pure functions on its record. The shell (acceptor.ts)
- * stores what they return before it answers.
+ * Pure functions that apply votes, observed epochs and incarnation records to a member's group
+ * record. The shell (acceptor.ts) stores the result before it replies.
  *
- * A promise binds for as long as the memory lives, also that of a blank node: a leader of a lower
- * epoch is refused, whatever it asks. So the shell looks at the epoch before anything else.
+ * A vote is binding for the whole incarnation, even on an empty node: every request from a leader
+ * of a lower epoch is rejected. The shell therefore checks the epoch first.
  *
- * The newest note of each slot is kept, wherever it comes from: a leader's request, a sync, or the
- * promises of a takeover. Older notes are not needed, for two reasons. Any note of another memory
- * puts a promise in doubt. And only completed admissions matter: whoever led when the newer one
- * began had R promises, and one of these came from a member that had noted each earlier one.
+ * Only the newest incarnation record of each slot is kept, whether it comes from a leader's
+ * request, a sync, or the votes of an election. Older records are unnecessary for two reasons.
+ * First, any record of another incarnation puts a vote in doubt. Second, only completed admissions
+ * matter: the leader that started the newer admission had R votes, and for each earlier admission
+ * one of those voters had stored its record.
  */
 import type { GroupRecord, IncarnationRecord } from "../../api/group-record.ts";
 import { compareVersions } from "../../entries/version.ts";
 
-/** What a candidate asks a member to promise. */
+/** A candidate's request for a vote. */
 export interface VoteRequest {
   readonly epoch: number;
-  /** Set if the candidate has lost its memory: its slot, and the id of its new memory. */
+  /** Set if the candidate is empty: its slot and its new incarnation. */
   readonly blank?: { readonly slot: number; readonly incarnation: string } | undefined;
 }
 
 /**
- * The record with this promise in it; undefined where the member has promised a higher epoch, so
- * that the candidate is fenced. The same epoch may be promised again.
+ * Returns the record with this vote, or undefined if the member has voted in a higher epoch and the
+ * candidate is fenced. Voting again in the same epoch is allowed.
  */
 export function grantVote(record: GroupRecord, requestVote: VoteRequest): GroupRecord | undefined {
   if (requestVote.epoch < record.promised) {
@@ -37,18 +38,18 @@ export function grantVote(record: GroupRecord, requestVote: VoteRequest): GroupR
 }
 
 /**
- * The record of a member that has heard of this epoch: from now on it takes nothing from a lower
- * one. `before` must go on telling which epoch came before, whoever told of the new one. Else a
- * candidate that is known before it asks (because it fenced somebody) would take the last leader's
- * epoch for its own, and lead again in spite of it.
+ * Returns the record of a member that has seen this epoch and now rejects all lower ones. `before`
+ * must keep the previous epoch, however the new one became known. Otherwise a candidate whose epoch
+ * is known before it requests votes (through a `fenced` message) would overlook the last leader's
+ * epoch and resume with its own outdated state.
  */
 export function see(record: GroupRecord, epoch: number): GroupRecord {
   return epoch > record.promised ? { ...record, promised: epoch, before: record.promised } : record;
 }
 
 /**
- * The record with those of these notes that are newer than its own. A blank member notes nothing: a
- * note says "whoever counts my promise must know this", and its promises don't count.
+ * Returns the group record with any newer incarnation records added. An empty member stores none:
+ * the records exist to accompany its vote, and its vote does not count.
  */
 export function withIncarnationRecords(
   record: GroupRecord,
@@ -64,7 +65,7 @@ export function withIncarnationRecords(
   return same ? record : { ...record, incarnationRecords: merged };
 }
 
-/** The newest note of each slot, by slot. */
+/** Returns the newest record of each slot, sorted by slot. */
 export function newestIncarnationRecords(
   incarnationRecords: Iterable<IncarnationRecord>,
 ): IncarnationRecord[] {

@@ -1,39 +1,41 @@
 /**
- * What a replica held at a moment, while catch-up changes it. Readers are shown that until all of
- * the catch-up is here: its pages are of a time at which some keys of a batch were written anew
- * already, so in between a reader would see half of that batch.
+ * A view of a replica as it was before catch-up started. Clients read from this view until catch-up
+ * is complete. Pages contain only the newest entry of each key, so a client that read between two
+ * pages could see half of a batch.
  *
- * Only what has changed since is kept, so it costs memory as a new leader's state does that is
- * still being built (incoming.ts).
+ * Only the keys that have changed are kept, so the memory cost is similar to that of a new leader's
+ * state that is still being built (incoming.ts).
  */
 import type { Entry } from "../../entries/entry.ts";
 import { compareKeys } from "../../entries/key-order.ts";
 import type { ListOptions, Replica } from "../../entries/replica.ts";
 
-/** What readers ask of a replica. */
+/** The part of a replica that reads use. */
 export type Shown = Pick<Replica, "get" | "list"> & Partial<Pick<Replica, "peek">>;
 
 export class Before implements Shown {
-  /** Everything up to here is shown. */
+  /** The view contains everything up to this sequence number. */
   readonly watermark: number;
   readonly #replica: Replica;
-  /** What stood at the keys that have changed; where nothing did, a tombstone of nobody's. */
+  /**
+   * The old entries of the changed keys. A key that did not exist has a tombstone with version 0.0.
+   */
   readonly #changed: Replica;
   #differs = false;
 
-  /** `changed` is an empty replica. */
+  /** `changed` must be an empty replica. */
   constructor(replica: Replica, changed: Replica, watermark: number) {
     this.#replica = replica;
     this.#changed = changed;
     this.watermark = watermark;
   }
 
-  /** Something has changed since. */
+  /** Whether the replica has changed since the view was created. */
   get differs(): boolean {
     return this.#differs;
   }
 
-  /** Something else is about to stand at this key. */
+  /** Saves the key's current entry before it is overwritten. */
   keep(key: string): void {
     this.#differs = true;
     if (this.#changed.get(key) === undefined) {
@@ -42,7 +44,7 @@ export class Before implements Shown {
     }
   }
 
-  /** An entry was made by hand, and is to be seen at once. */
+  /** Makes a manually inserted entry visible immediately. */
   putByHand(entry: Entry): void {
     if (this.#changed.get(entry.key) !== undefined) {
       this.#changed.apply(entry);

@@ -1,19 +1,20 @@
 /**
- * A follower of a group: it takes entries in whatever order they come, and says what it holds.
+ * The follower's state machine. It applies entries in any order and reports what it holds.
  *
- * Three rules make its word reliable:
- * - It acknowledges only when it is *synced*, that is, when its state is based on the current
- *   leader's. Before that it may hold a mixture, on which no quorum may rest.
- * - Its watermark has no gaps: a missing sequence holds it back, even if later entries are here.
- * - It ignores entries at or below the watermark, since everything there is held or was replaced.
- *   So an entry that the network has delayed for long can't bring back a key whose tombstone is
- *   forgotten.
+ * Three rules make its acknowledgements reliable:
+ * - Its acknowledgements count only when it is *synced*, that is, when its state derives from the
+ *   current leader's. Before that it may hold a mix of states, which no quorum may rely on.
+ * - Its watermark has no gaps. A missing sequence number holds it back even if later entries have
+ *   arrived.
+ * - It ignores entries at or below the watermark, because it already has them or something newer. A
+ *   long-delayed entry therefore cannot revive a key whose tombstone has been dropped.
  *
- * The state of a new leader is built *beside* the present one, and replaces it when it is complete
- * (incoming.ts). A leader may die half-way, and the next takeover may rest on the present state.
+ * A new leader's state is built *next to* the current state and replaces it only when complete
+ * (incoming.ts). The leader may fail halfway, and the next election may depend on the current
+ * state.
  *
- * This file is pure. The shell (group-follower.ts) hands it messages, stores what `takeChange`
- * returns, and then sends what `takeAcknowledgement` returns.
+ * This file is pure. The shell (group-follower.ts) passes in messages, stores the result of
+ * `takeChange`, and then sends the result of `takeAcknowledgement`.
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
@@ -26,7 +27,7 @@ import type { Compared, Comparison, FollowerSummary, Holding, Target } from "./h
 import { FreshState, OverlayState } from "./incoming.ts";
 import { Watermark } from "./watermark.ts";
 
-/** What is collected for the next transaction. */
+/** The changes collected for the next storage transaction. */
 interface Change {
   clearIncoming: boolean;
   incoming: Entry[];
@@ -37,13 +38,13 @@ interface Change {
 
 export class Follower {
   readonly #createReplica: () => Replica;
-  /** The state that serves reads and takeovers. */
+  /** The state that serves reads and elections. */
   #base: Target;
-  /** The state that is to replace it, while it is being built. */
+  /** The state that will replace `#base`, while it is being built. */
   #incoming: FreshState | OverlayState | undefined;
-  /** What readers see as long as catch-up has brought a part of the leader's state. */
+  /** What clients read while catch-up is incomplete. */
   #before: Before | undefined;
-  /** Its process ended in the middle of a catch-up, and what it showed until then is gone. */
+  /** The process exited during a catch-up, so the view from before the catch-up is lost. */
   #half: boolean;
   #leaderSequence = 0;
   #compactedTo = 0;
@@ -52,7 +53,7 @@ export class Follower {
   #ackDue = false;
   #change = noChange();
 
-  /** `createReplica` makes an empty replica; `holding` is what was stored in an earlier life. */
+  /** `createReplica` returns an empty replica. `holding` is the state loaded from storage. */
   constructor(createReplica: () => Replica, holding?: Holding) {
     this.#createReplica = createReplica;
     this.#half = holding?.half ?? false;
@@ -71,22 +72,22 @@ export class Follower {
     return this.#base.replica;
   }
 
-  /** What readers see: never a part of a batch (before.ts). */
+  /** What clients read. It never contains a partial batch (before.ts). */
   get shown(): Shown {
     return INJECTED_BUG === "shown-half-way" ? this.replica : (this.#before ?? this.replica);
   }
 
-  /** It has nothing whole to show: a catch-up was interrupted by the end of its process. */
+  /** Whether the state may contain a partial batch because a restart interrupted catch-up. */
   get showsHalf(): boolean {
     return this.#half;
   }
 
-  /** Readers see everything up to here. */
+  /** Clients see everything up to this sequence number. */
   get shownUpTo(): number {
     return this.#before?.watermark ?? this.#base.watermark.value;
   }
 
-  /** It has never been synced, so it knows that it knows nothing. */
+  /** Whether the follower is empty, that is, has never been synced. */
   get blank(): boolean {
     return this.#base.epoch === 0;
   }
@@ -95,14 +96,14 @@ export class Follower {
     return !this.blank && this.#incoming === undefined;
   }
 
-  /** Its leader is still sending what it has missed. */
+  /** Whether the leader is still sending entries that this follower missed. */
   get catchingUp(): boolean {
     return !this.synced || this.#before !== undefined;
   }
 
   /**
-   * Catch-up brings only the newest entry of each key, so the group's states before this sequence
-   * cannot be reconstructed here.
+   * Catch-up sends only the newest entry of each key, so the group's states before this sequence
+   * number cannot be reconstructed here.
    */
   get compactedTo(): number {
     return this.#compactedTo;
@@ -126,21 +127,23 @@ export class Follower {
     return { synced: epoch, watermark, commitWatermark, building };
   }
 
-  /** Up to here writes are committed, as its leader has said; never above its own watermark. */
+  /** The commit watermark reported by the leader, limited to this follower's own watermark. */
   get commitWatermark(): number {
     return Math.min(this.#base.commitWatermark, this.#base.watermark.value);
   }
 
-  /** The newest sequence that its leader has told of. */
+  /** The highest sequence number that the leader has reported. */
   get leaderSequence(): number {
     return this.#leaderSequence;
   }
 
   /**
-   * A leader has connected. What was said on an earlier connection may not have arrived, so it is
-   * said again. If the leader is of another epoch than this follower's state, the follower begins
-   * to build that leader's state. `keeps`: up to this sequence, what this follower calls committed
-   * is also in the leader's state. Without forced takeovers that is so everywhere.
+   * Handles a new connection from a leader. Acknowledgements on an earlier connection may have been
+   * lost, so they are repeated. If the leader's epoch differs from that of this follower's state,
+   * the follower starts building the leader's state.
+   *
+   * Up to sequence number `keeps`, everything that this follower considers committed is also in the
+   * leader's state. Without forced elections that is true of all committed entries.
    */
   ledBy(epoch: number, keeps = Number.POSITIVE_INFINITY): void {
     if (this.#base.epoch === epoch || this.#incoming?.epoch !== epoch) {
@@ -160,7 +163,7 @@ export class Follower {
     this.#ackDue = false;
   }
 
-  /** A page of catch-up from the leader of this epoch. */
+  /** Applies a catch-up page from the leader of this epoch. */
   takePage(epoch: number, page: CatchUpPage): void {
     if (page.reset && this.blank && this.#incoming?.epoch !== epoch) {
       this.#incoming = new FreshState(epoch, this.#createReplica());
@@ -170,7 +173,7 @@ export class Follower {
     }
     const target = this.#targetOf(epoch);
     if (target === undefined || page.from > Math.max(target.pagedTo, target.watermark.value)) {
-      // A page before this one was lost, and its entries would be missing below the watermark.
+      // An earlier page was lost. Applying this one would leave a gap below the watermark.
       return;
     }
     if (target === this.#base && page.upTo > target.watermark.value) {
@@ -178,7 +181,7 @@ export class Follower {
       this.#compactedTo = Math.max(this.#compactedTo, page.needs);
     }
     for (const entry of page.entries) {
-      // Below the watermark a page that comes late could bring back a key that is forgotten.
+      // At or below the watermark, a late page could revive a key whose tombstone was dropped.
       if (entry.sequence > target.watermark.value) {
         this.#apply(target, entry);
       }
@@ -192,7 +195,7 @@ export class Follower {
     this.#ackDue = true;
   }
 
-  /** New entries from the leader of this epoch, in whatever order the network delivers them. */
+  /** Applies new entries from the leader of this epoch, in any order. */
   takeEntries(epoch: number, entries: readonly Entry[]): void {
     const target = this.#targetOf(epoch);
     if (target === undefined) {
@@ -201,7 +204,7 @@ export class Follower {
     let sequence = 0;
     let isNew = false;
     for (const entry of entries) {
-      // The entries of a batch have one sequence, and come behind one another.
+      // The entries of a batch are adjacent and share one sequence number.
       if (entry.sequence !== sequence) {
         ({ sequence } = entry);
         this.#leaderSequence = Math.max(this.#leaderSequence, sequence);
@@ -218,7 +221,7 @@ export class Follower {
     this.#ackDue = true;
   }
 
-  /** The leader of this epoch says that everything up to here is committed. */
+  /** Records the commit watermark reported by the leader of this epoch. */
   takeCommitted(epoch: number, commitWatermark: number): void {
     const target = this.#targetOf(epoch);
     if (target !== undefined) {
@@ -226,7 +229,7 @@ export class Follower {
     }
   }
 
-  /** The watermarks of the leader of this epoch, and a beat to answer (0: none). */
+  /** Applies the leader's watermarks. A `round` above 0 must be acknowledged. */
   takeHeartbeat(heartbeat: {
     epoch: number;
     sequence: number;
@@ -241,7 +244,7 @@ export class Follower {
     this.#leaderSequence = Math.max(this.#leaderSequence, heartbeat.sequence);
     target.commitWatermark = Math.max(target.commitWatermark, heartbeat.commitWatermark);
     if (target === this.#base) {
-      // Never above its own watermark: an older entry could still come for what is not held yet.
+      // Stay at or below the own watermark: above it, an older entry for the key may still arrive.
       const upTo = Math.min(heartbeat.stableWatermark, target.watermark.value);
       for (const key of target.replica.dropTombstones(upTo)) {
         this.#change.forgotten.add(key);
@@ -253,12 +256,14 @@ export class Follower {
     }
   }
 
-  /** The next keys to ask the new leader about, if any; each once on a connection. */
+  /**
+   * Returns the next keys to compare with the new leader, if any. Each is sent once per connection.
+   */
   takeComparison(): Comparison | undefined {
     return this.#incoming?.takeComparison();
   }
 
-  /** The leader's entries at the keys that it was asked about. */
+  /** Applies the leader's reply to a comparison. */
   takeCompared(epoch: number, compared: Compared): void {
     const target = this.#targetOf(epoch);
     if (target !== undefined && target === this.#incoming) {
@@ -268,13 +273,13 @@ export class Follower {
     }
   }
 
-  /** Puts an entry in by hand, below every version of the group (see Version). */
+  /** Inserts an entry manually, with a version below all of the group's (see Version). */
   putByHand(entry: Entry): void {
     this.#before?.putByHand(entry);
     this.#apply(this.#base, entry);
   }
 
-  /** What to store of this turn before anything is said; undefined: no entry has changed. */
+  /** Returns what must be stored before any reply is sent, or undefined if nothing changed. */
   takeChange(): Omit<GroupChange, "group" | "record"> | undefined {
     const { clearIncoming, incoming, adopt, forgotten, entries } = this.#change;
     const changed = incoming.length + forgotten.size + entries.length > 0;
@@ -282,7 +287,7 @@ export class Follower {
       return undefined;
     }
     this.#change = noChange();
-    // A tombstone that was dropped in the same turn in which it came must not get to the disk.
+    // A tombstone that arrived and was dropped in the same turn must not be written to disk.
     const isPresent = (entry: Entry) => this.replica.get(entry.key) !== undefined;
     return {
       clearIncoming,
@@ -293,18 +298,18 @@ export class Follower {
     };
   }
 
-  /** In the place of `takeChange`, where nothing is stored. */
+  /** Replaces `takeChange` on a node without a disk. */
   dropChange(): void {
     const change = this.#change;
     if (change.incoming.length + change.forgotten.size > 0) {
       this.#change = noChange();
     } else {
-      // Spares nearly every turn a new Set.
+      // This avoids allocating a new Set in almost every turn.
       change.entries = [];
     }
   }
 
-  /** What to tell the leader once this turn's messages are stored; undefined: nothing. */
+  /** Returns the acknowledgement to send once this turn's changes are stored, if one is due. */
   takeAcknowledgement(): Acknowledgement | undefined {
     if (!this.#ackDue) {
       return undefined;
@@ -323,7 +328,7 @@ export class Follower {
     return { synced, watermark, pagedTo, above, round: this.#round };
   }
 
-  /** One page that brings all there is need not be hidden; it is taken in between two reads. */
+  /** A page that completes catch-up by itself needs no view, because no read can interleave. */
   #keepShownFor({ last, upTo, needs }: CatchUpPage): void {
     const isWhole = last && this.#base.watermark.wouldReach(upTo, needs);
     if (isWhole && this.#before?.differs !== true) {
@@ -333,7 +338,7 @@ export class Follower {
     }
   }
 
-  /** Catch-up begins: readers see what stands now until it is over. */
+  /** Starts showing clients the current state until catch-up is complete. */
   #keepShown(): void {
     const { replica, watermark } = this.#base;
     this.#before ??= new Before(replica, this.#createReplica(), watermark.value);
@@ -353,7 +358,9 @@ export class Follower {
     }
   }
 
-  /** Raises the watermark when the pages have ended, and changes over to a complete state. */
+  /**
+   * Raises the watermark after the last page, and switches to the new state once it is complete.
+   */
   #advance(target: Target): void {
     const { jump } = target;
     if (jump !== undefined) {
@@ -376,7 +383,7 @@ export class Follower {
   #changeOver(incoming: FreshState | OverlayState): void {
     const { replica } = this.#base;
     if (incoming instanceof FreshState) {
-      // Entries that people put in by hand stay, below every version of the group.
+      // Manually inserted entries are kept, below all of the group's versions.
       const handMade = [...replica.all()].filter((entry) => incoming.replica.apply(entry));
       this.#change = { ...this.#change, adopt: true, forgotten: new Set(), entries: handMade };
       this.#base = incoming;

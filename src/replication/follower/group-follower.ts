@@ -1,6 +1,6 @@
 /**
- * The shell of a follower (follower.ts): it takes what its leader sends, and answers once that is
- * stored, with one acknowledgement for all that a turn of the event loop brought.
+ * The shell around follower.ts. It passes in the leader's messages and, once they are stored, sends
+ * one acknowledgement for the whole turn of the event loop.
  */
 
 import type { IncarnationRecord } from "../../api/group-record.ts";
@@ -15,7 +15,7 @@ import type {
 import { Follower } from "./follower.ts";
 import type { Holding } from "./holding.ts";
 
-/** The leader that this follower hears now. */
+/** The leader that this follower is connected to. */
 export interface Leadership {
   readonly link: Link;
   readonly epoch: number;
@@ -23,17 +23,17 @@ export interface Leadership {
   readonly address: string;
 }
 
-/** What a leader sends to its followers in the course of things. */
+/** The messages that a leader sends during normal replication. */
 export type FlowMessage = EntriesMessage | PageMessage | ComparedMessage | HeartbeatMessage;
 
 export class GroupFollower {
   readonly #group: number;
   readonly #follower: Follower;
   #leadership: Leadership | undefined;
-  /** The notes of the leader whose state is being taken over. */
+  /** The leader's incarnation records, held until this follower is synced. */
   #incarnationRecords: readonly IncarnationRecord[] = [];
   #leaves = false;
-  /** It confirms nothing to the leader of now. */
+  /** Set if no acknowledgements are sent to the current leader; see `leave`. */
   #silent = false;
 
   constructor(group: number, holding: Holding | undefined) {
@@ -50,14 +50,14 @@ export class GroupFollower {
   }
 
   /**
-   * This node is about to end. It still hears who leads next, and confirms nothing to that one: a
-   * leader that counts on it would accept writes that nobody is left to confirm.
+   * Marks this node as shutting down. It still learns who the next leader is, but sends it no
+   * acknowledgements. A leader that counted on this node would accept writes that it cannot commit.
    */
   leave(): void {
     this.#leaves = true;
   }
 
-  /** Follows this leader from now on; `keeps`: see Follower.ledBy. */
+  /** Starts following this leader. For `keeps`, see Follower.ledBy. */
   follow(leadership: Leadership, keeps: number): void {
     this.#leadership = leadership;
     this.#silent = this.#leaves;
@@ -65,12 +65,14 @@ export class GroupFollower {
     this.#follower.ledBy(leadership.epoch, keeps);
   }
 
-  /** The link is gone, or the leader is deposed; what it has sent stays. */
+  /**
+   * Stops following because the link closed or the leader was deposed. Received entries are kept.
+   */
   unfollow(): void {
     this.#leadership = undefined;
   }
 
-  /** False if it is not from the leader that this follower hears; it is ignored then. */
+  /** Returns false and ignores the message if it is not from the current leader. */
   message(link: Link, message: FlowMessage): boolean {
     const leadership = this.#leadership;
     if (leadership?.link !== link || leadership.epoch !== message.epoch) {
@@ -98,7 +100,7 @@ export class GroupFollower {
     return true;
   }
 
-  /** The notes of a leader, once, as soon as this follower has taken over its state. */
+  /** Returns the leader's incarnation records once, as soon as this follower is synced. */
   takeIncarnationRecords(): readonly IncarnationRecord[] | undefined {
     if (this.#incarnationRecords.length === 0 || !this.#follower.synced) {
       return undefined;
@@ -108,7 +110,7 @@ export class GroupFollower {
     return incarnationRecords;
   }
 
-  /** Tells the leader what is on disk by now, and asks about keys in doubt. */
+  /** Acknowledges what is stored, and asks the leader about keys that may have diverged. */
   sendReplies(): void {
     const leadership = this.#leadership;
     if (leadership === undefined || this.#silent) {

@@ -1,57 +1,57 @@
-/** What a replica holds, where that comes from, and how a follower speaks of it. */
+/** Types that describe a replica's state and how a follower reports it. */
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Watermark } from "./watermark.ts";
 
-/** What a replica holds and where it comes from. */
+/** A replica's entries, their origin and how complete they are. */
 export interface Holding {
-  /** The epoch of the leader that it comes from; 0: blank. */
+  /** The epoch of the leader that the state comes from; 0 if the replica is empty. */
   readonly epoch: number;
   readonly replica: Replica;
-  /** It holds everything up to this sequence. */
+  /** The replica has everything up to this sequence number. */
   readonly watermark: number;
-  /** Everything up to this sequence is committed, as far as this node has heard. */
+  /** Everything up to this sequence number is known to be committed. */
   readonly commitWatermark: number;
-  /** Catch-up has brought a part of what it was to bring; see before.ts. */
+  /** Set while catch-up is partly applied; see before.ts. */
   readonly half?: boolean;
 }
 
-/** What a follower says of itself when a leader connects. */
+/** What a follower reports when a leader connects. */
 export interface FollowerSummary {
-  /** The epoch of the leader that its state comes from; 0: blank. */
+  /** The epoch of the leader that its state comes from; 0 if it is empty. */
   readonly synced: number;
   readonly watermark: number;
   readonly commitWatermark: number;
-  /** The state that it builds beside its own, if it does. */
+  /** The progress of the new state that it is building, if any. */
   readonly building: Building | undefined;
 }
 
 export interface Building {
   readonly epoch: number;
-  /** That state is complete up to here, except for what the pages still have to bring. */
+  /** The new state is complete up to this sequence number, apart from the remaining pages. */
   readonly watermark: number;
-  /** Pages of catch-up were taken in up to here. */
+  /** Catch-up pages have been applied up to this sequence number. */
   readonly pagedTo: number;
 }
 
-/** Some keys that a follower asks its new leader about, see incoming.ts. */
+/** A list of keys that a follower compares with its new leader; see incoming.ts. */
 export interface Comparison {
-  /** How many keys the follower has asked about before these. */
+  /** How many keys were compared before these. */
   readonly from: number;
   readonly keys: readonly string[];
 }
 
-/** The leader's entries at those keys, or at the first of them. */
+/** The leader's entries for the keys of a Comparison, or for as many as fit in one page. */
 export interface Compared {
   readonly from: number;
-  /** How many keys have their answer, these included. */
+  /** How many keys have been answered, including these. */
   readonly upTo: number;
   readonly entries: readonly Entry[];
-  /** Keys that the leader knows nothing of. */
+  /** The keys for which the leader has no entry. */
   readonly absent: readonly string[];
 }
 
-/** The state that takes what the leader sends: the follower's own, or one that is to replace it. */
+/** The state that the leader's entries are applied to: the follower's own, or its replacement. */
 export interface Target {
   readonly epoch: number;
   readonly replica: Replica;
@@ -59,11 +59,13 @@ export interface Target {
   pagedTo: number;
   commitWatermark: number;
   jump: Jump | undefined;
-  /** The pages' end has been reached. */
+  /** Whether the watermark has been raised to the end of the last page. */
   jumped: boolean;
 }
 
-/** The pages have ended: the watermark may rise to `to` once all entries up to `needs` are here. */
+/**
+ * After the last page, the watermark may rise to `to` once all entries up to `needs` have arrived.
+ */
 export interface Jump {
   readonly to: number;
   readonly needs: number;

@@ -1,13 +1,13 @@
 /**
- * The state of a new leader on its way to a follower. It is built beside what the follower holds,
- * until it is complete.
+ * A new leader's state while it is being transferred to a follower. It is built next to the
+ * follower's current state until it is complete.
  *
- * A *fresh state* starts with nothing, for a follower that remembers nothing. An *overlay* lies
- * over the state that a follower has from an earlier epoch. Up to its commit watermark that state
- * is the group's, as every later leader has it too. Above, it may hold writes that no leader knows
- * of. So the follower takes everything above that watermark from the new leader, and asks about
- * each of its own keys above it. The leader answers with its own version, even if that is older, or
- * says that it does not know the key.
+ * An empty follower builds a *fresh state* from nothing. A follower with a state from an earlier
+ * epoch builds an *overlay* on it. That state is valid up to its commit watermark, because every
+ * later leader has those writes. Above the commit watermark it may hold writes that no leader
+ * knows. The follower therefore receives all of the leader's entries above that watermark and asks
+ * about each of its own keys above it. The leader replies with its version of the key, even an
+ * older one, or reports that it has none.
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
@@ -16,10 +16,10 @@ import type { Replica } from "../../entries/replica.ts";
 import type { Compared, Comparison, Holding, Jump, Target } from "./holding.ts";
 import { Watermark } from "./watermark.ts";
 
-/** How many keys one comparison asks about; this bounds the question and its answer. */
+/** The number of keys per comparison, which limits the size of the request and the reply. */
 const KEYS_AT_ONCE = 500;
 
-/** For a follower that remembers nothing. */
+/** The new state of an empty follower. */
 export class FreshState implements Target {
   readonly epoch: number;
   readonly replica: Replica;
@@ -34,7 +34,7 @@ export class FreshState implements Target {
     this.replica = replica;
   }
 
-  /** The pages have ended, and all that they left out has come as new entries. */
+  /** Whether all pages have arrived, as well as the new entries that replaced keys in them. */
   get complete(): boolean {
     return this.jumped;
   }
@@ -48,23 +48,23 @@ export class FreshState implements Target {
   takeCompared(_compared: Compared): void {}
 }
 
-/** For a follower with a state of an earlier epoch. */
+/** The new state of a follower that has a state from an earlier epoch. */
 export class OverlayState implements Target {
   readonly epoch: number;
-  /** What the new leader has given, and nothing else. */
+  /** Only the entries received from the new leader. */
   readonly replica: Replica;
   readonly watermark: Watermark;
   pagedTo: number;
   commitWatermark: number;
   jump: Jump | undefined;
   jumped = false;
-  /** The follower's own keys above its commit watermark. */
+  /** The follower's own keys above its commit watermark, which may differ from the leader's. */
   readonly #divergent: readonly string[];
   readonly #absent = new Set<string>();
   #answered = 0;
   #asked = 0;
 
-  /** `replica` is an empty one. */
+  /** `replica` must be empty. */
   constructor(epoch: number, replica: Replica, base: Holding) {
     const { commitWatermark } = base;
     this.epoch = epoch;
@@ -76,7 +76,7 @@ export class OverlayState implements Target {
     this.#divergent = above.map(({ key }) => key);
   }
 
-  /** The pages have ended, their gaps are filled, and every doubtful key has its answer. */
+  /** Whether all pages have arrived, their gaps are filled, and every divergent key is answered. */
   get complete(): boolean {
     return this.jumped && this.#answered === this.#divergent.length;
   }
@@ -109,7 +109,7 @@ export class OverlayState implements Target {
     this.#asked = this.#answered;
   }
 
-  /** Makes `base` the leader's state, and returns what that has changed. */
+  /** Turns `base` into the leader's state and returns the changes. */
   layOver(base: Replica): { forgotten: string[]; entries: Entry[] } {
     const merging = INJECTED_BUG === "merge-all";
     const forgotten = [...this.#absent].filter(
@@ -128,7 +128,7 @@ export class OverlayState implements Target {
     return { forgotten, entries };
   }
 
-  /** The state that follows from now on, with `base` as its replica. */
+  /** Returns the follower's new state, with `base` as its replica. */
   over(base: Replica): Target {
     const { epoch, watermark, pagedTo, commitWatermark, jump, jumped } = this;
     return { epoch, replica: base, watermark, pagedTo, commitWatermark, jump, jumped };

@@ -1,26 +1,26 @@
 /**
- * A follower that no leader reaches still answers local reads, while what it holds gets older. It
- * says so in its log, in `/ready` and `/status`, and with each local read.
+ * A follower without a leader still serves local reads, but its data becomes stale. It warns about
+ * this in its log, in `/ready` and `/status`, and with each local read.
  *
- * Most often the leader is away. But if the follower has moved, even a living leader can't find it,
- * since a group keeps the addresses of its members. Only the follower can notice that.
+ * Usually the leader is down. But if the follower has moved, even a live leader cannot find it,
+ * because a group stores its members' addresses. Only the follower can detect that case.
  */
 import type { GroupRecord } from "../../api/group-record.ts";
 import { configuredMembers, howToMove } from "../members.ts";
 
-/** How long it waits before it says so; a leader that starts again needs less. */
+/** How long to wait before warning. A leader that restarts is back sooner. */
 const WARN_AFTER_MS = 3_000;
 
-/** What has to be known of the follower. */
+/** The follower's state, as far as the warning depends on it. */
 export interface Follower {
-  /** Its URL. */
+  /** The follower's URL. */
   readonly address: string;
-  /** URL of the leader that it last heard. */
+  /** URL of its most recent leader. */
   readonly leaderAddress: string | null;
   readonly record: GroupRecord;
-  /** It leads, wants to, or hears a leader. */
+  /** Whether it is a leader or candidate, or is connected to a leader. */
   readonly led: boolean;
-  /** It holds nothing that could be old. */
+  /** Whether it is empty and so has no data that could be stale. */
   readonly blank: boolean;
 }
 
@@ -29,17 +29,20 @@ export class Leaderless {
   #logged = false;
   #warning: string | undefined;
 
-  /** A sentence for people, undefined while there is a leader. */
+  /** The warning text; undefined while there is a leader. */
   get warning(): string | undefined {
     return this.#warning;
   }
 
-  /** The log has just said that the leader is gone. */
+  /** Records that the loss of the leader has already been logged. */
   logged(): void {
     this.#logged = true;
   }
 
-  /** Called now and then. True when the log should say so: once, and not after `told`. */
+  /**
+   * Called periodically. Returns true once when the warning should be logged, unless `logged` was
+   * called.
+   */
   check(follower: Follower, nowMs: number): boolean {
     if (follower.led || follower.blank) {
       this.#sinceMs = undefined;
@@ -51,18 +54,18 @@ export class Leaderless {
       return false;
     }
     const why = whyLeaderless(follower);
-    this.#warning = `No leader reaches this node, so what it holds may be old. ${why}`;
+    this.#warning = `This node has no contact with a leader, so its data may be stale. ${why}`;
     return !this.#logged;
   }
 }
 
-/** Why no leader reaches it and what to do, in a sentence for people. */
+/** Explains why the follower has no leader and what to do. */
 export function whyLeaderless({ address, leaderAddress, record }: Follower): string {
   const moved = configuredMembers(record, { address });
   if (moved !== undefined) {
     return (
-      `Its group looks for it at ${record.identity?.members[record.slot]}, and its ADDRESS is ` +
-      `${address}: start it where it was, or ${howToMove(moved)}.`
+      `Its group expects it at ${record.identity?.members[record.slot]}, but its ADDRESS is ` +
+      `${address}: start it at the old address, or ${howToMove(moved)}.`
     );
   }
   if (record.identity === undefined) {
@@ -72,6 +75,6 @@ export function whyLeaderless({ address, leaderAddress, record }: Follower): str
     );
   }
   const leader =
-    leaderAddress === null ? "It knows of no leader" : `Its leader ${leaderAddress} is not heard`;
+    leaderAddress === null ? "No leader is known" : `Its leader ${leaderAddress} is not responding`;
   return `${leader}: kvnode status shows which nodes to start or promote.`;
 }

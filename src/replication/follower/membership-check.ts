@@ -1,7 +1,7 @@
 /**
- * Finds out whether a node without a leader is a member of the group that it names. A leader dials
- * only its members, so any other node would wait for ever without learning why. This asks the named
- * nodes with `inquire`, which changes nothing at the receiver. The result is only reported.
+ * Checks whether a node without a leader is a member of the group in its settings. A leader dials
+ * only its members, so any other node would wait forever without learning why. The check sends
+ * `preVote` to the configured nodes, which changes nothing there. The result is only reported.
  */
 import type { GroupRecord } from "../../api/group-record.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
@@ -11,9 +11,11 @@ import type { Link, Network } from "../links/network.ts";
 import type { StateMessage } from "../messages.ts";
 import type { Node } from "../node.ts";
 
-/** Often enough that the other side does not close the link as silent. */
+/** Short enough that the peer does not close the link as silent. */
 const ASK_EVERY_MS = 500;
-/** Before the first connection and between attempts. A leader dials its members well within it. */
+/**
+ * Delay before the first connection and between attempts. A leader dials its members much sooner.
+ */
 const DIAL_AFTER_MS = 2_000;
 const PRE_VOTE = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
 
@@ -27,7 +29,7 @@ export interface MembershipCheckParts {
 interface Peer {
   readonly link: Link;
   greeted: boolean;
-  /** Why this node is not a member of that peer's group, according to its last answer. */
+  /** Why this node is not a member of the peer's group, according to the peer's last reply. */
   verdict: string | undefined;
 }
 
@@ -91,7 +93,7 @@ export class MembershipCheck {
   }
 
   #hangUp(): void {
-    for (const { link } of this.#peers.values()) link.close("the membership check is over");
+    for (const { link } of this.#peers.values()) link.close("the membership check has finished");
   }
 
   #report(): void {
@@ -104,7 +106,7 @@ export class MembershipCheck {
   }
 }
 
-/** The other nodes that this node's settings or its data directory name. */
+/** The other nodes listed in this node's settings or data directory. */
 function namedNodes({ settings, group: { record } }: Node): string[] {
   const { address, members = [], followers, role } = settings;
   const stored = record.identity?.members ?? [];
@@ -114,12 +116,14 @@ function namedNodes({ settings, group: { record } }: Node): string[] {
   );
 }
 
-/** Without ADDRESS, a node's own idea of its address differs from the one in its group. */
+/** Without ADDRESS, a node's default address differs from the one that its group has stored. */
 function ownAddresses({ identity, slot }: GroupRecord, address: string): string[] {
   return [address, identity?.members[slot] ?? address];
 }
 
-/** Undefined if it is a member, or if the peer has no leader and may therefore be out of date. */
+/**
+ * Returns undefined if this node is a member, or if the peer has no leader and may be out of date.
+ */
 function whyNotMember(
   { identity, leader }: StateMessage,
   record: GroupRecord,

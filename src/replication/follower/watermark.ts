@@ -1,32 +1,32 @@
 /**
- * The highest sequence up to which everything is held, while sequences arrive in any order.
+ * Tracks the highest sequence number up to which all entries have arrived, in any order.
  *
- * Entries may overtake one another on the simulated network, so the highest sequence seen says
- * nothing about what lies below it. Here 1, 2, 5 gives 2; when 3 and 4 come it gives 5.
+ * The simulated delay reorders entries, so the highest number seen says nothing about the lower
+ * ones. After 1, 2 and 5 the watermark is 2; when 3 and 4 arrive it is 5.
  *
- * Invariants: every sequence ≤ `value` is held; `above` holds only sequences > `value` + 1; `value`
- * only grows.
+ * Invariants: every sequence number ≤ `value` is held, `above` contains only numbers > `value` + 1,
+ * and `value` never decreases.
  */
 export class Watermark {
   #value: number;
   readonly #above = new Set<number>();
 
-  /** Everything up to `value` is held to begin with. */
+  /** Starts with everything up to `value` held. */
   constructor(value = 0) {
     this.#value = value;
   }
 
-  /** Everything up to and including this sequence is held; 0 where nothing is. */
+  /** Everything up to and including this sequence number is held; 0 if nothing is. */
   get value(): number {
     return this.#value;
   }
 
-  /** How many sequences are held above the first gap. */
+  /** How many sequence numbers are held above the first gap. */
   get aboveCount(): number {
     return this.#above.size;
   }
 
-  /** The sequences held above the first gap, in no order. */
+  /** Returns the sequence numbers held above the first gap, in no particular order. */
   above(): number[] {
     return [...this.#above];
   }
@@ -35,7 +35,7 @@ export class Watermark {
     return sequence <= this.#value || this.#above.has(sequence);
   }
 
-  /** Takes one sequence; false if it was held already. */
+  /** Adds a sequence number. Returns false if it was already held. */
   add(sequence: number): boolean {
     if (sequence === this.#value + 1) {
       this.#value = sequence;
@@ -51,7 +51,7 @@ export class Watermark {
     return true;
   }
 
-  /** Whether raising to `sequence` would bring the value to `goal` or beyond. */
+  /** Whether raising the watermark to `sequence` would make it reach `goal`. */
   wouldReach(sequence: number, goal: number): boolean {
     for (let next = Math.max(sequence, this.#value) + 1; next <= goal; next++) {
       if (!this.#above.has(next)) {
@@ -61,7 +61,7 @@ export class Watermark {
     return true;
   }
 
-  /** Everything up to `sequence` is held from now on (a page of catch-up says so). */
+  /** Marks everything up to `sequence` as held, after the last catch-up page. */
   raiseTo(sequence: number): void {
     if (sequence <= this.#value) {
       return;

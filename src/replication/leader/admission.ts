@@ -1,64 +1,68 @@
 /**
- * The rules by which a leader lets blank nodes in. A node that lost its memory may have forgotten a
- * promise: its old word would still serve a candidate, while it already acknowledges to this
- * leader. So before it may acknowledge, others note the id of its new memory (DESIGN.md, "Blank
- * nodes").
+ * The rules for admitting empty nodes. A node that lost its data may have forgotten a vote. A
+ * candidate could still count that vote while the node already acknowledges this leader's writes.
+ * So other members must record its new incarnation before it may acknowledge (see "Empty nodes and
+ * incarnation records" in ../election/DESIGN.md).
  *
- * C nodes that are not blank must have noted it, the leader among them. Together with the R of any
- * candidate, with the forgetful node left out on both sides, they are more than N − 1, so one of
- * them speaks to the candidate. Or every node must have answered: one that has not noted it then is
- * blank, counts for nobody, and takes its own notes from whoever admits it.
+ * C non-empty nodes, including the leader, must store the record. Those C nodes and any candidate's
+ * R voters, excluding the empty node, add up to more than N − 1, so at least one of them votes and
+ * passes the record to the candidate. Alternatively, every node must have replied. A node that has
+ * not stored the record is then empty itself, has no valid vote, and gets its records from the
+ * leader that admits it.
  *
- * Notes are not needed in two cases:
- * - The founder of a group, as long as it leads the epoch in which it founded it, meets a node for
- *   the first time, at whatever address: to have promised anything that counts, that node must have
- *   remembered something of this group, and so have been admitted: by this leader, which would know
- *   it, or by one that took over from this one. But then R nodes have promised, R of those that
- *   this leader knows, and of the other C − 1 the newcomer is one: nothing can be acknowledged here
- *   any more.
- * - W + 1 nodes are blank at once: more than the promise covers. What is lost is lost, nobody
- *   should wait for what can't come, and the log is to say so. "At once" takes proof, since a node
- *   that said that it is blank may follow another leader by now. When one comes, the nodes that
- *   came before it and answer its note that they are *still* blank were blank when it came.
+ * No record is needed in two cases:
+ * - The leader that bootstrapped the group is still in its first epoch and sees a node for the
+ *   first time, at any address. To have cast a valid vote, that node must have had state and so
+ *   must have been admitted: either by this leader, which would know it, or by a successor. But a
+ *   successor has R votes from nodes that this leader knows, and the new node is one of the other C
+ *   − 1, so this leader cannot get any more writes acknowledged.
+ * - W + 1 nodes are empty at the same time, which is more than the write quorum tolerates. The data
+ *   cannot come back, so waiting is pointless, and the loss is logged. "At the same time" needs
+ *   proof, because a node that reported being empty may have synced with another leader since. When
+ *   a node connects, the earlier nodes that answer its record request as *still* empty were empty
+ *   when it connected.
  *
- * Admissions end with their leader. Until then only the number of memories and of notes grows.
+ * Admissions last as long as their leader. Until then, only the number of incarnations and records
+ * grows.
  */
 import type { IncarnationRecord } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 
-/** A node that may be brought up to date and then acknowledge. */
+/** A node that may now catch up and then acknowledge writes. */
 export interface Admitted {
   readonly slot: number;
   readonly incarnation: string;
-  /** `loss`: more nodes are blank than the promise covers, and the log is to say so. */
+  /**
+   * `loss` means that more nodes are empty than the write quorum tolerates, which must be logged.
+   */
   readonly because: "noted" | "first" | "loss";
-  /** The slots of the nodes that have not answered. */
+  /** The slots of the nodes that have not replied. */
   readonly unanswered: readonly number[];
 }
 
-/** What a node answers when it is asked to note a memory. */
+/** A node's reply to a request to record an incarnation. */
 export interface RecordReply {
-  /** The slot of the node that answers. */
+  /** The slot of the node that replies. */
   readonly by: number;
-  /** The slot of the node whose memory it was asked to note. */
+  /** The slot of the node whose incarnation was to be recorded. */
   readonly slot: number;
   readonly incarnation: string;
-  /** The node that answers is blank itself and has noted nothing. */
+  /** The replying node is empty itself and has recorded nothing. */
   readonly blank: boolean;
 }
 
 interface Newcomer {
   readonly incarnation: string;
   readonly incarnationRecord: IncarnationRecord;
-  /** The slots of the nodes that have noted it, the leader's first. */
+  /** The slots of the nodes that have stored the record, starting with the leader's. */
   readonly recordedBy: Set<number>;
-  /** The slots of the nodes that have answered that they are blank. */
+  /** The slots of the nodes that replied that they are empty. */
   readonly blank: Set<number>;
   connected: boolean;
-  /** It has a complete replica by now, and remembers what it promises. */
+  /** Whether the node now has a complete replica, so that its votes count. */
   synced: boolean;
   because: Admitted["because"] | undefined;
-  /** `take` has returned it since it came. */
+  /** Whether `take` has returned the node since it last connected. */
   reported: boolean;
 }
 
@@ -67,17 +71,17 @@ export class Admissions {
   readonly #members: readonly number[];
   readonly #epoch: number;
   readonly #bootstrapped: boolean;
-  /** By slot, and only the newest memory of each. */
+  /** The newest incarnation of each slot. */
   readonly #newcomers = new Map<number, Newcomer>();
   #begun = 0;
 
   constructor(options: {
-    /** The leader's own. */
+    /** The leader's slot. */
     readonly slot: number;
-    /** Slots of all members. */
+    /** The slots of all members. */
     readonly members: readonly number[];
     readonly epoch: number;
-    /** The leader founded the group with this epoch, in this life of its process. */
+    /** Whether this process bootstrapped the group in this epoch. */
     readonly bootstrapped: boolean;
   }) {
     this.#slot = options.slot;
@@ -87,9 +91,9 @@ export class Admissions {
   }
 
   /**
-   * A blank node is connected, with this memory. Returns the note that the leader puts into its own
-   * record and asks the others for (`wanted` says whom). `mayBeKnown`: perhaps that node has been
-   * here before, for another slot.
+   * Starts admitting an empty node that has connected. Returns the incarnation record, which the
+   * leader stores and sends to the other members (see `wanted`). `mayBeKnown` means that the node
+   * may have connected before under another slot.
    */
   begin(slot: number, incarnation: string, mayBeKnown = false): IncarnationRecord {
     const known = this.#newcomers.get(slot);
@@ -114,7 +118,9 @@ export class Admissions {
     return incarnationRecord;
   }
 
-  /** A node has answered. One that was blank when it was asked before may have noted it now. */
+  /**
+   * Handles a reply. A node that was empty at an earlier request may have stored the record now.
+   */
   onReply({ by, slot, incarnation, blank }: RecordReply): void {
     const newcomer = this.#newcomers.get(slot);
     if (newcomer?.incarnation !== incarnation || by === slot) {
@@ -128,7 +134,7 @@ export class Admissions {
     }
   }
 
-  /** The node with this memory has a complete replica now: it may be asked for notes. */
+  /** Marks this incarnation as having a complete replica, so that it can store records itself. */
   synced(slot: number, incarnation: string): void {
     const newcomer = this.#newcomers.get(slot);
     if (newcomer?.incarnation === incarnation) {
@@ -136,7 +142,7 @@ export class Admissions {
     }
   }
 
-  /** The connection to this node is gone. */
+  /** Marks this node as disconnected. */
   left(slot: number): void {
     const newcomer = this.#newcomers.get(slot);
     if (newcomer !== undefined) {
@@ -144,7 +150,7 @@ export class Admissions {
     }
   }
 
-  /** Another memory answers for this slot than before, and has to be asked itself. */
+  /** Discards this slot's replies, because a different incarnation now answers for it. */
   forget(slot: number): void {
     for (const { recordedBy, blank } of this.#newcomers.values()) {
       recordedBy.delete(slot);
@@ -152,7 +158,7 @@ export class Admissions {
     }
   }
 
-  /** The notes that this node should be asked to keep, now or again. */
+  /** Returns the records that this node still has to store. */
   wanted(by: number): IncarnationRecord[] {
     if (INJECTED_BUG === "no-notes") {
       return [];
@@ -164,15 +170,15 @@ export class Admissions {
       .map(([, { incarnationRecord }]) => incarnationRecord);
   }
 
-  /** The node with this memory has been admitted. */
+  /** Whether this incarnation has been admitted. */
   has(slot: number, incarnation: string): boolean {
     const newcomer = this.#newcomers.get(slot);
     return newcomer?.incarnation === incarnation && newcomer.because !== undefined;
   }
 
-  /** The connected nodes that may be brought up to date from now on; each once while it stays. */
+  /** Returns the connected nodes that may now catch up. Each is returned once per connection. */
   take(
-    /** How many followers must acknowledge a write; while that changes, the higher number. */
+    /** The write quorum. During a quorum change, this is the higher value. */
     writes: number,
   ): Admitted[] {
     const admitted: Admitted[] = [];
@@ -196,7 +202,7 @@ export class Admissions {
     return recordedBy.size >= copies || all || INJECTED_BUG === "no-notes";
   }
 
-  /** Admits nodes without notes where more were blank at once than the promise covers. */
+  /** Admits nodes without records if more were empty at once than the write quorum tolerates. */
   #countLost(writes: number): void {
     const waiting = [...this.#newcomers.values()].filter(
       ({ because, connected, synced }) => because === undefined && connected && !synced,

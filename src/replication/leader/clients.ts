@@ -1,6 +1,6 @@
 /**
- * What clients ask of a leader (writes, linearizable reads, another quorum), and what they are told
- * when their wait ends. One sweep finds the waits of all of them that have timed out.
+ * Handles client requests at a leader (writes, linearizable reads and quorum changes) and completes
+ * or fails them. One periodic sweep finds all requests that have timed out.
  */
 
 import type { RemoveAnswer } from "../../api/service.ts";
@@ -35,7 +35,7 @@ import {
 import type { SendingParts } from "./sender.ts";
 import { Transactions } from "./transactions.ts";
 
-/** How often that sweep is made while somebody waits. */
+/** The interval of the sweep while any request is waiting. */
 const SWEEP_EVERY_MS = 20;
 
 export class Clients {
@@ -46,7 +46,7 @@ export class Clients {
   readonly #expiry: Expiry;
   readonly #planParts: PlanParts;
   readonly #handover: Handover;
-  /** How many writes wait for their outcome. */
+  /** How many writes are waiting for their outcome. */
   #writes = 0;
   #sweeping = false;
   #cancelSweep: Cancel = () => {};
@@ -82,12 +82,12 @@ export class Clients {
     this.#handover = new Handover({ clock, busy: () => leader.pendingCount > 0 });
   }
 
-  /** Somebody waits for the outcome of a write or a linearizable read. */
+  /** Whether any write or linearizable read is waiting for its outcome. */
   get busy(): boolean {
     return this.#writes > 0 || this.reads.busy || this.#transactions.busy;
   }
 
-  /** It accepts no writes, since another node is to lead. */
+  /** Whether writes are rejected because of a handover. */
   get handsOver(): boolean {
     return this.#handover.underWay;
   }
@@ -125,7 +125,7 @@ export class Clients {
       throw refusal;
     }
     checkExistence();
-    // A transaction that is queued before this removal may still create or remove the key.
+    // A transaction that is queued before this delete may still create or delete the key.
     const written = await (this.#transactions.holds(key)
       ? this.#writeInTurn(key, undefined, checkExistence)
       : this.write(key, undefined));
@@ -156,7 +156,7 @@ export class Clients {
     return plan.outcome();
   }
 
-  /** Called now and then: removes what has ended. */
+  /** Called periodically to remove expired keys. */
   tick(): void {
     this.#expiry.sweep();
   }
@@ -174,7 +174,7 @@ export class Clients {
     return this.#quorumChange.ask({ target, force, deadlineMs: this.#deadlineMs() });
   }
 
-  /** Undefined if writes would be accepted now, else why not. */
+  /** The reason why writes are rejected right now, if they are. */
   get refusal(): KvError | undefined {
     const { host, leader, links, pendingBytes } = this.#parts;
     const failure = host.storageFailure;
@@ -188,20 +188,17 @@ export class Clients {
       return tooFewForWrites({ leader, links });
     }
     if (leader.pendingBytes >= pendingBytes) {
-      return overloaded("Too many writes wait for their followers", "PENDING_BYTES");
+      return overloaded("Too many writes are waiting for followers", "PENDING_BYTES");
     }
     return undefined;
   }
 
-  /**
-   * Accepts no more writes for a while and calls back when the accepted ones are settled, or when
-   * that takes too long.
-   */
+  /** Rejects new writes for a while, and calls back when the pending ones commit or time out. */
   handOver(drained: () => void): void {
     this.#handover.begin(drained);
   }
 
-  /** An acknowledgement, or this node's own disk, has committed these writes. */
+  /** Completes the writes that an acknowledgement or the leader's own disk has just committed. */
   committed(writes: readonly PendingWrite<QuorumRace>[]): void {
     for (const write of writes) {
       if (write.waiter !== undefined) {
@@ -221,17 +218,17 @@ export class Clients {
     this.#handover.check();
   }
 
-  /** A follower is lost, and these writes can't reach their quorum any more. */
+  /** Fails the writes that can no longer reach their quorum after a follower was lost. */
   unreachable(released: readonly ReleasedWrite<QuorumRace>[]): void {
     this.#markIndeterminate(released, "followers lost");
   }
 
-  /** This node's disk has failed: nobody can know now what becomes of the writes that wait. */
+  /** Fails all waiting writes as indeterminate because this node's disk has failed. */
   storageFailed(): void {
     this.#markIndeterminate(this.#parts.leader.expired(Number.POSITIVE_INFINITY), "storage failed");
   }
 
-  /** Tells everybody who still waits that this node stops, or leads no more. */
+  /** Fails all waiting requests because this node is stopping or is no longer leader. */
   end(why: "stops" | "deposed"): void {
     this.#cancelSweep();
     this.reads.fail(why === "stops" ? stopping : leaderChanged);
@@ -240,7 +237,7 @@ export class Clients {
     this.#markIndeterminate(this.#parts.leader.expired(Number.POSITIVE_INFINITY), why);
   }
 
-  /** A transaction that came before reads or writes this key. */
+  /** Queues a write behind an earlier transaction that reads or writes the same key. */
   async #writeInTurn(
     key: string,
     value: string | undefined,
@@ -252,10 +249,11 @@ export class Clients {
     return written as Acknowledged;
   }
 
-  /** Throws `upgrade_first` where some member is not known to be able to keep what is new. */
+  /** Throws `upgrade_first` unless every member is known to support batches and sealed values. */
   #checkUpgraded(): void {
     const { links, leader, leadership } = this.#parts;
-    // A group with facts has seen all members new: one that is down since must not stop it.
+    // The metadata entry proves that all members were upgraded, so an offline one must not block
+    // writes.
     const wereNew = leadership.replica.get(METADATA_KEY)?.value !== undefined;
     const old = links.peers.filter(({ address }, index) => {
       const mayBeOld = wereNew ? links.builds.isOld(address) : !links.builds.isNew(address);
@@ -270,7 +268,7 @@ export class Clients {
     return this.#parts.clock.nowMs() + this.#parts.replicationTimeoutMs;
   }
 
-  /** Tells the clients of these writes that, and why, their outcome is not known. */
+  /** Tells the clients of these writes that the outcome is indeterminate, and why. */
   #markIndeterminate(
     released: readonly ReleasedWrite<QuorumRace>[],
     why: IndeterminateReason,

@@ -1,8 +1,8 @@
 /**
- * What a transaction does to what stands: its conditions, then its operations in order. Pure: it
- * reads entries, and gives back the texts to write and what to answer.
+ * Evaluates a transaction: first its preconditions, then its operations in order. This file is
+ * pure: it reads entries and returns the values to write and the results.
  *
- * A key whose time is over counts as absent, though its entry may still stand.
+ * An expired key counts as absent, even if its entry is still stored.
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
@@ -26,32 +26,35 @@ import { formatVersion, type Version } from "../../entries/version.ts";
 import { ABSENT, apply, type Draft, expiryField } from "./operations.ts";
 import type { Acknowledged } from "./quorum-race.ts";
 
-/** Of all decimals that one transaction adds: `1e4000` is a short word and a long sum. */
+/**
+ * Limit on the digits of all decimals that one transaction adds. `1e4000` is short to send but long
+ * to add.
+ */
 const DECIMAL_DIGITS_MAX = 1_000_000;
 
-/** A transaction that its quorum has confirmed. */
+/** A transaction that its quorum has acknowledged. */
 export interface Decided {
-  /** Undefined where nothing was written. */
+  /** Undefined if nothing was written. */
   readonly written: Acknowledged | undefined;
   readonly evaluation: Evaluation;
 }
 
-/** A result whose version is not given yet. */
+/** A result whose version is not assigned yet. */
 export type DraftResult = Omit<Result, "version"> & Pick<Draft, "version">;
 
 export interface Evaluation {
-  /** The texts to write by key; undefined removes. */
+  /** The encoded values to write, by key; undefined deletes the key. */
   readonly writes: ReadonlyMap<string, string | undefined>;
   readonly results: readonly DraftResult[];
-  /** Of a request that was carried out before: its version, and how many had to confirm it. */
+  /** Set if the request was already applied: its original version and write quorum. */
   readonly before?: { readonly version: Version | null; readonly required: number };
-  /** Nothing of the client's own is written: it is told no version. */
+  /** Only internal entries are written, so the client gets no version. */
   readonly unseen?: true;
 }
 
 /**
- * Throws `condition_failed` or `invalid_request` where nothing may be applied. `standing` gives the
- * entry of a key, `clockMs` is the group's time.
+ * Throws `condition_failed` or `invalid_request` if the transaction must not be applied. `current`
+ * returns a key's entry, and `clockMs` is the group clock.
  */
 export function evaluate(
   { conditions, operations, lenient }: Transaction,
@@ -99,7 +102,7 @@ export function evaluate(
     }
     const after = index <= skippedUpTo ? "skipped" : apply(operation, before, clockMs);
     if (lenient && operation.do !== "test" && after !== "skipped") {
-      // One that fails has gone through the value too.
+      // A failed operation has also processed the value.
       touch(typeof after === "string" ? before : after);
     }
     if (typeof after === "string") {
@@ -114,7 +117,7 @@ export function evaluate(
   return { writes: written, results };
 }
 
-/** The keys whose present entries decide what a transaction does. */
+/** Returns the keys whose current entries determine the transaction's outcome. */
 export function keysRead({ conditions, operations }: Transaction): string[] {
   const decisive = operations.filter((operation) => operation.do !== "put" || operation.keepsTtl);
   if (INJECTED_BUG === "decided-on-uncommitted") {
@@ -168,7 +171,7 @@ function resultOf({ do: does, key }: Operation, before: Draft, after: Draft, clo
     return { ...shown, existed: before.value !== undefined };
   }
   if (does === "append") {
-    // Its length in bytes: the whole value would travel back to whoever has sent it on.
+    // Return the length in bytes, so that the whole value is not sent back to a forwarding node.
     const bytes = toBytes(after.value ?? "", after.raw);
     const length = typeof bytes === "string" ? utf8Length(bytes) : bytes.length;
     return { key, version: after.version, value: String(length) };
@@ -176,12 +179,12 @@ function resultOf({ do: does, key }: Operation, before: Draft, after: Draft, clo
   return does === "put" || does === "test" ? { ...shown, value: undefined } : shown;
 }
 
-/** Where a transaction is not lenient, only an `add` can fail. */
+/** In a transaction that is not lenient, only an `add` can fail. */
 function notAdded(key: string, failure: Failure): KvError {
   const message =
     failure === "overflow"
-      ? "The sum would be beyond 2^53 and lose digits; nothing was added."
-      : "What stands at the key is no whole number, so nothing can be added to it; put a number " +
+      ? "The sum would exceed 2^53 and lose precision; nothing was added."
+      : "The key's value is not an integer, so nothing can be added to it; store an integer " +
         "there first.";
   return refusal("invalid_request", message, { key });
 }
@@ -190,27 +193,26 @@ function conditionFailed(key: string, draft: Draft): KvError {
   const { value, raw } = draft;
   const isPresent = value === undefined ? {} : { [raw ? "base64" : "value"]: JSON.parse(value) };
   const what =
-    value === undefined ? "there is no such key" : `version ${versionText(draft)} stands`;
+    value === undefined ? "there is no such key" : `its current version is ${versionText(draft)}`;
   return refusal(
     "condition_failed",
-    `The condition on the key does not hold: ${what}. Nothing was changed; read it and decide ` +
-      "anew.",
+    `The condition on the key failed: ${what}. Nothing was changed; read the key and try again.`,
     { key, version: versionText(draft), ...isPresent },
   );
 }
 
-/** As clients write it; null where there is nothing. */
+/** Formats the version for clients; null if the key has none. */
 function versionText({ version }: Draft): string | null {
   return version === null || version === "own" ? null : formatVersion(version);
 }
 
-/** A result with the version that its transaction was given. */
+/** Fills in the version that the transaction was assigned. */
 function withVersion(result: DraftResult, own: Version | null): Result {
   const { version } = result;
   return { ...result, version: version === "own" ? own : version };
 }
 
-/** What a client is told of a transaction that its quorum has confirmed. */
+/** Builds the client's response to a committed transaction. */
 export function answerOf({ written, evaluation }: Decided): TransactionAnswer {
   const { before, unseen } = evaluation;
   const isWritten = written !== undefined && !unseen;

@@ -1,7 +1,7 @@
 /**
- * Removes what has ended, by the group's clock, and stores that clock while something is to end.
- * Only the leader does so, by ordinary writes. A key whose newest value is not committed waits:
- * its removal must not rest on a write that may vanish.
+ * Deletes keys that have expired by the group clock, and replicates that clock while any key has a
+ * TTL. Only the leader does this, using ordinary writes. A key whose newest value is uncommitted is
+ * skipped, because its deletion must not depend on a write that may be lost.
  */
 import type { Entry } from "../../entries/entry.ts";
 import { METADATA_KEY, metadataOf, metadataToValue } from "../../entries/group-metadata.ts";
@@ -14,21 +14,21 @@ import {
 } from "./request-record.ts";
 import type { SendingParts } from "./sender.ts";
 
-/** How often the group's clock is stored: after a takeover keys may end so much late. */
+/** How often the group clock is stored. After an election, keys may expire this much too late. */
 const CLOCK_EVERY_MS = 1_000;
-/** How many keys are removed at once, in some 20 ms. */
+/** How many keys one sweep deletes, which takes about 20 ms. */
 const REMOVED_AT_ONCE = 2_000;
-/** When the next ones follow. */
+/** Delay before the next sweep if more keys have expired. */
 const NEXT_AFTER_MS = 20;
-/** Above this share of REMEMBERED_MAX requests are forgotten early. */
+/** Above this fraction of REMEMBERED_MAX, request records are evicted early. */
 const FULL = 0.75;
 
 export interface ExpiryParts extends SendingParts {
-  /** The group's time in ms. */
+  /** The group clock in ms. */
   clockMs(): number;
-  /** Writes are accepted now. */
+  /** Whether writes are accepted right now. */
   open(): boolean;
-  /** Some transaction holds this key. */
+  /** Whether a waiting transaction has locked this key. */
   holds(key: string): boolean;
 }
 
@@ -41,7 +41,7 @@ export class Expiry {
     this.#parts = parts;
   }
 
-  /** Called now and then. */
+  /** Called periodically. */
   sweep(): void {
     const { leadership, clock } = this.#parts;
     const { replica } = leadership;
@@ -55,7 +55,8 @@ export class Expiry {
     const forgottenMs = this.#forgottenMs(records);
     const known = metadataOf(replica.get(METADATA_KEY));
     if (forgottenMs > known.forgottenMs || clockMs - this.#storedMs >= CLOCK_EVERY_MS) {
-      // First: who lacks a record must know that it may be forgotten.
+      // Write the cutoff before deleting records, so that a missing record is not read as "never
+      // applied".
       this.#storedMs = clockMs;
       const metadata = { clockMs, forgottenMs: Math.max(forgottenMs, known.forgottenMs) };
       this.#write(METADATA_KEY, metadataToValue(metadata));
@@ -72,14 +73,17 @@ export class Expiry {
     }
   }
 
-  /** Requests that were to be forgotten by this time go now; sooner where memory is short. */
+  /**
+   * Returns the expiry time up to which request records are deleted. It is in the future if there
+   * are too many.
+   */
   #forgetUpTo(clockMs: number): number {
     const { replica } = this.#parts.leadership;
     const isFull = replica.internalKeys > FULL * REMEMBERED_MAX;
     return isFull ? clockMs + REMEMBERED_MS - REMEMBERED_MS_MIN : clockMs;
   }
 
-  /** When the newest of these requests was carried out; 0: there is none. */
+  /** Returns when the newest of these requests was applied, or 0 if there is none. */
   #forgottenMs(records: readonly string[]): number {
     const { replica } = this.#parts.leadership;
     return records.reduce((newest, key) => {

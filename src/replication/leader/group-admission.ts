@@ -1,7 +1,7 @@
 /**
- * The shell around admission.ts, by which a leader lets blank nodes in: it has the others note the
- * new memory, asks again until they have, and tells people where more was lost than the promise
- * covers.
+ * The shell around admission.ts, which admits empty nodes. It asks the other members to record the
+ * new incarnation, retries until they have, and warns if more nodes lost their data than the write
+ * quorum tolerates.
  */
 
 import type { VoteState } from "../election/vote-count.ts";
@@ -13,7 +13,7 @@ import { NOTHING } from "./progress.ts";
 export class GroupAdmission {
   readonly #parts: PagingParts;
   readonly #admissions: Admissions;
-  /** The memory of each blank node that has come to this leader, by index. */
+  /** The incarnation of each empty node that has connected to this leader, by index. */
   readonly #incarnations = new Map<number, string>();
 
   constructor(parts: PagingParts) {
@@ -22,12 +22,12 @@ export class GroupAdmission {
     this.#admissions = new Admissions({ slot, members, epoch, bootstrapped: bootstrapped });
   }
 
-  /** This node has been admitted with the memory that it has now. */
+  /** Whether this node has been admitted with its current incarnation. */
   has(index: number, { incarnation }: VoteState): boolean {
     return this.#admissions.has(this.#parts.links.slotOf(index), incarnation);
   }
 
-  /** A blank node is connected. */
+  /** Starts admitting an empty node that has connected. */
   begin(index: number, { incarnation }: VoteState): void {
     const { links, host } = this.#parts;
     const incarnationRecord = this.#admissions.begin(
@@ -65,7 +65,7 @@ export class GroupAdmission {
     this.#admit();
   }
 
-  /** This node has a complete replica: it remembers from now on what it promises. */
+  /** Marks this node as having a complete replica, so that its votes count from now on. */
   synced(index: number): void {
     const incarnation = this.#incarnations.get(index);
     if (incarnation !== undefined) {
@@ -87,13 +87,13 @@ export class GroupAdmission {
     this.#admissions.left(this.#parts.links.slotOf(index));
   }
 
-  /** Another memory answers there than before: what the old one has answered counts no more. */
+  /** Discards the replies from this index, because a different incarnation now answers there. */
   forget(index: number): void {
     this.#incarnations.delete(index);
     this.#admissions.forget(this.#parts.links.slotOf(index));
   }
 
-  /** Asks again for the notes that are missing. */
+  /** Resends the record requests that are still unanswered. */
   resend(): void {
     if (this.#incarnations.size > 0) {
       this.#parts.links.peers.forEach((peer, index) => {
@@ -104,7 +104,10 @@ export class GroupAdmission {
     }
   }
 
-  /** A node that is away now said the same of itself: this may be that one, started again. */
+  /**
+   * Whether a disconnected peer had the same node ID and address, so that this may be that node
+   * restarted.
+   */
   #mayBeKnown(index: number): boolean {
     const { peers } = this.#parts.links;
     const { node, address, instance } = peers[index]?.peer ?? {};
@@ -128,9 +131,10 @@ export class GroupAdmission {
       if (because === "loss") {
         const silent = unanswered.map(addressOf).join(", ");
         host.possibleLoss(
-          `More nodes than the write quorum lost what they held at once; ${node}, one of them, ` +
-            "was let in again, and acknowledged writes that only they held are lost." +
-            (silent === "" ? "" : ` Did not answer: ${silent}.`),
+          `More nodes lost their data at once than the write quorum tolerates. ${node} is ` +
+            "one of them and has rejoined; acknowledged writes stored only on those nodes are " +
+            "lost." +
+            (silent === "" ? "" : ` No reply from: ${silent}.`),
         );
       }
       pages.begin(links.indexOf(slot), NOTHING);

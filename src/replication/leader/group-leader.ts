@@ -1,8 +1,8 @@
 /**
- * The shell around leader.ts: one node that leads one group. It hands on what comes in, clients'
- * calls to clients.ts and followers' answers to whom they concern, and keeps the order of a turn:
- * entries leave for the followers before this node stores them, so that all disks work at the same
- * time, and a write counts as held here only when that is done.
+ * The shell around leader.ts: one node as the leader of one group. It passes client requests to
+ * clients.ts and follower replies to the component that handles them. It also enforces the order of
+ * a turn: entries are sent to the followers before this node stores them, so that all disks work in
+ * parallel, and the leader counts as a holder of a write only once it has stored it.
  */
 
 import type { Copy } from "../../api/assignment.ts";
@@ -35,10 +35,10 @@ import { PageSender } from "./page-sender.ts";
 import type { Acknowledged, QuorumRace } from "./quorum-race.ts";
 import { Sender } from "./sender.ts";
 
-/** About how many UTF-16 units of text one page of catch-up carries. */
+/** Approximate size of one catch-up page, in UTF-16 code units. */
 const PAGE_BUDGET = 256 * 1024;
 
-/** One follower as the leader sees it. */
+/** The leader's view of one follower. */
 export interface FollowerView {
   readonly connected: boolean;
   readonly synced: boolean;
@@ -78,8 +78,8 @@ export class GroupLeader {
   }
 
   /**
-   * As many members as a write needs have held all that it began with: what earlier leaders
-   * acknowledged rests on this epoch's members alone.
+   * Whether a write quorum has received the leader's entire initial state. From then on, the writes
+   * of earlier leaders depend only on this epoch's members.
    */
   get open(): boolean {
     const { availableCount, writeQuorum } = this.#leader;
@@ -87,13 +87,13 @@ export class GroupLeader {
     return this.#open;
   }
 
-  /** As many followers are connected as a write needs, whether they are up to date or not. */
+  /** Whether a write quorum of followers is connected, up to date or not. */
   get reachesQuorum(): boolean {
     const { followers, writeQuorum } = this.#leader;
     return followers.filter(({ connected }) => connected).length >= writeQuorum;
   }
 
-  /** The index of each follower and learner, and the number of its slot. */
+  /** The index and slot of each follower and learner. */
   get followerSlots(): readonly { readonly index: number; readonly slot: number }[] {
     const { links } = this.#options;
     return this.#leader.followers.flatMap(({ removed }, index) =>
@@ -134,71 +134,70 @@ export class GroupLeader {
     return this.#leader.quorum;
   }
 
-  /** How many accepted writes are not committed. */
+  /** How many accepted writes are uncommitted. */
   get pendingCount(): number {
     return this.#leader.pendingCount;
   }
 
-  /** About how many bytes the writes take up that are not committed. */
+  /** Approximate size of the uncommitted writes in bytes. */
   get pendingBytes(): number {
     return this.#leader.pendingBytes;
   }
 
-  /** What this node holds when it leads no more, or for somebody else's takeover. */
+  /** The state that this node keeps when it steps down, or reports to a candidate. */
   get holding(): Holding {
     const { epoch, replica, commitWatermark } = this;
     return { epoch, replica, watermark: this.#sender.givenOut, commitWatermark };
   }
 
-  // What clients ask.
+  // Client requests.
 
   /**
-   * Accepts a write and resolves at its quorum. Throws `not_enough_replicas`, `overloaded`,
-   * `storage_failed` or `recovering`, and has then changed nothing; rejects with an indeterminate
-   * outcome.
+   * Accepts a write and resolves when it is committed. Throws `not_enough_replicas`, `overloaded`,
+   * `storage_failed` or `recovering` without changing anything. A rejected promise means that the
+   * outcome is indeterminate.
    */
   write(key: string, value: string | undefined): Promise<Acknowledged> {
     return this.#clients.write(key, value);
   }
 
   /**
-   * Writes a tombstone, as `write` does, and reports whether the key existed. An expired key did
-   * not, but still gets the tombstone: the next leader's clock may be behind and would revive it.
+   * Writes a tombstone, like `write`, and reports whether the key existed. An expired key did not,
+   * but still gets the tombstone, because the next leader's clock may be behind and would revive
+   * it.
    */
   remove(key: string): Promise<RemoveAnswer> {
     return this.#clients.remove(key);
   }
 
   /**
-   * Decides a transaction when all that it reads is committed. Rejects with a refusal where nothing
-   * was applied, else as `write` does.
+   * Evaluates a transaction once everything it reads is committed. Rejects with a refusal if
+   * nothing was applied, and otherwise like `write`.
    */
   transact(transaction: Transaction): Promise<TransactionAnswer> {
     return this.#clients.transact(transaction);
   }
 
-  /** Finds out what became of a request with an idempotency key, for good. */
+  /** Determines the final outcome of a request with an idempotency key (`POST /settle`). */
   settle(request: InDoubtRequest): Promise<Settled> {
     return this.#clients.settle(request);
   }
 
-  /**
-   * Resolves with what is committed at the key once the leadership is confirmed after this call.
-   */
+  /** Resolves to the key's committed value after confirming that this node is still the leader. */
   readLinearizable(key: string): Promise<ReadEntry | undefined> {
     return this.#clients.readLinearizable(key);
   }
 
   /**
-   * Asks for another write quorum (see quorum-entry.ts) and resolves when it holds for writes.
-   * Rejects with `not_enough_replicas` or `overloaded` where a lower one can't be committed and
-   * `force` is not set.
+   * Changes the write quorum (see quorum-entry.ts) and resolves when it applies to writes. Rejects
+   * with `not_enough_replicas` or `overloaded` if a lower quorum cannot be committed and `force` is
+   * not set.
    */
   changeQuorum(target: number, force: boolean): Promise<void> {
     return this.#clients.changeQuorum(target, force);
   }
 
-  /** What was seen of the last write under the microscope; the next one is put there. */
+  /** Returns the trace of the last traced write, and traces the next one. */
   lookAtWrite(nodeId: string): WriteTrace | undefined {
     const { tracer } = this.#sender;
     tracer.arm();
@@ -208,19 +207,19 @@ export class GroupLeader {
     return tracer.look(nodeId, followers);
   }
 
-  /** Undefined if writes would be accepted now, else why not. */
+  /** The reason why writes are rejected right now, if they are. */
   get refusal(): KvError | undefined {
     return this.#clients.refusal;
   }
 
-  /** Somebody waits for the outcome of a write or a linearizable read. */
+  /** Whether any write or linearizable read is waiting for its outcome. */
   get busy(): boolean {
     return this.#clients.busy;
   }
 
-  // How it leads.
+  // Lifecycle.
 
-  /** Presents itself to the members that are connected already. */
+  /** Announces this leader to the members that are already connected. */
   start(): void {
     this.#options.host.syncClock(1);
     this.#options.links.peers.forEach((peer, index) => {
@@ -231,17 +230,20 @@ export class GroupLeader {
     this.#sender.requestHeartbeat();
   }
 
-  /** Brings these learners up to date from now on, and no others. */
+  /** Replaces the set of learners that this leader replicates to. */
   setLearners(learners: readonly Copy[]): void {
     this.#joining.setLearners(learners);
   }
 
-  /** Keeps tombstones as long as somebody who is away may come back. */
+  /** Keeps all tombstones while an absent replica may still return. */
   keepTombstones(keeps: boolean): void {
     this.#leader.keepsTombstones = keeps;
   }
 
-  /** Called now and then: sends a beat, unless everybody has answered one that still holds. */
+  /**
+   * Called periodically. Sends a heartbeat unless all followers have answered one that is still
+   * current.
+   */
   tick(): void {
     this.#clients.tick();
     if (!this.#sender.quiet) {
@@ -249,32 +251,29 @@ export class GroupLeader {
     }
   }
 
-  /** Called now and then: asks again for what others have not answered. */
+  /** Called periodically to resend unanswered requests. */
   resend(): void {
     this.#joining.resend();
   }
 
-  /**
-   * Accepts no more writes for a while and calls back when the accepted ones are settled, or when
-   * that takes too long.
-   */
+  /** Rejects new writes for a while, and calls back when the pending ones commit or time out. */
   handOver(drained: () => void): void {
     this.#clients.handOver(drained);
   }
 
-  /** It accepts no writes, since another node is to lead. */
+  /** Whether writes are rejected because of a handover. */
   get handsOver(): boolean {
     return this.#clients.handsOver;
   }
 
-  /** Tells whoever still waits that this node stops, or leads no more. */
+  /** Fails all waiting requests because this node is stopping or is no longer leader. */
   end(why: "stops" | "deposed"): void {
     this.#pages.stop();
     this.#clients.end(why);
     this.#sender.stop();
   }
 
-  // What followers say.
+  // Messages from followers.
 
   peerUp(index: number): void {
     this.#joining.peerUp(index);
@@ -348,9 +347,9 @@ export class GroupLeader {
     }
   }
 
-  // What a turn sends and stores.
+  // The end of a turn.
 
-  /** The end of a turn: what there is to tell followers leaves. Returns what is to be stored. */
+  /** Sends this turn's messages to the followers and returns the changes to store. */
   takeChange(): Pick<GroupChange, "entries" | "forgotten"> | undefined {
     if (this.#sender.heartbeatWanted) {
       this.#sender.sendHeartbeat();
@@ -359,7 +358,7 @@ export class GroupLeader {
     return this.#sender.endTurn();
   }
 
-  /** Everything that was given out is on disk. */
+  /** Called when the changes returned by `takeChange` are on disk. */
   persisted(): void {
     const { givenOut, tracer } = this.#sender;
     const committed = this.#leader.persisted(givenOut);
@@ -369,7 +368,7 @@ export class GroupLeader {
     this.#clients.committed(committed);
   }
 
-  /** The disk has failed: nobody can know now what becomes of the writes that wait. */
+  /** Fails all waiting writes as indeterminate because the disk has failed. */
   storageFailed(): void {
     this.#clients.storageFailed();
   }

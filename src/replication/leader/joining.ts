@@ -1,8 +1,8 @@
 /**
- * How a follower joins its leader: the leader presents itself (`lead`), the follower says what it
- * holds (`here`), and from then on it is sent what it lacks. A follower that holds nothing may have
- * to wait until others have noted its new memory (group-admission.ts). Learners join as members do:
- * they are brought up to date to become members later.
+ * Connects followers to their leader. The leader announces itself (`lead`), the follower reports
+ * its state (`state`), and the leader then sends what is missing. An empty follower may have to
+ * wait until other members have recorded its new incarnation (group-admission.ts). Learners join
+ * the same way, and catch up in order to become members later.
  */
 import type { Copy } from "../../api/assignment.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
@@ -16,7 +16,7 @@ import { NOTHING } from "./progress.ts";
 export class Joining {
   readonly #parts: PagingParts;
   readonly #admission: GroupAdmission;
-  /** By index. Learners come behind the members, and no index is used again. */
+  /** The learners by index. They come after the members, and indexes are never reused. */
   readonly #learners = new Map<number, Copy>();
 
   constructor(parts: PagingParts) {
@@ -24,7 +24,7 @@ export class Joining {
     this.#admission = new GroupAdmission(parts);
   }
 
-  /** Brings these learners up to date from now on, and no others. */
+  /** Replaces the set of learners. */
   setLearners(learners: readonly Copy[]): void {
     for (const [index, known] of this.#learners) {
       if (!learners.some((learner) => isSameCopy(learner, known))) {
@@ -47,17 +47,17 @@ export class Joining {
     this.#admission.peerDown(index);
   }
 
-  /** The follower has a complete replica: it remembers from now on what it promises. */
+  /** Marks the follower as having a complete replica, so that its votes count from now on. */
   synced(index: number): void {
     this.#admission.synced(index);
   }
 
-  /** Asks again for what others have not answered; called now and then. */
+  /** Called periodically to resend unanswered requests. */
   resend(): void {
     const { leadership, links, leader } = this.#parts;
     this.#admission.resend();
     if (leadership.copies.size > 0) {
-      // A worker may have learned of its replica since the leader presented itself.
+      // A worker may have opened its replica only after the leader announced itself.
       links.peers.forEach((peer, index) => {
         if (peer.connected && leader.followers[index]?.connected === false) {
           this.#present(index);
@@ -104,7 +104,7 @@ export class Joining {
 
   #addLearner(learner: Copy): void {
     const { leader, sender, links } = this.#parts;
-    // Before its link, which may go down at once: where two addresses lead to one node.
+    // Add the learner before its link, which closes at once if two addresses point to one node.
     leader.addLearner();
     const index = links.add(learner);
     const peer = links.peers[index];
@@ -117,15 +117,18 @@ export class Joining {
     }
   }
 
-  /** False, and the follower is sent away, if what it says can't be true or can't count here. */
+  /**
+   * Rejects the follower and returns false if its reported state is impossible or unusable here.
+   */
   #accepts(index: number, { voteState, building, identity }: StateMessage): boolean {
     const { links, leadership, leader, host } = this.#parts;
     const peer = links.peers[index];
     if (!voteState.blank && identity?.groupId !== leadership.identity.groupId) {
       host.foundForeignData(links.slotOf(index));
       peer?.reject(
-        "it holds data of another group, which is left alone; check who is at this address, or " +
-          "start it with another DATA_DIR (without one, start it again) to have it join",
+        "it holds data of another group, which is left untouched; check which node is at " +
+          "this address, or let it join by starting it with another DATA_DIR (without one, " +
+          "just restart it)",
       );
       return false;
     }
@@ -133,19 +136,22 @@ export class Joining {
       return false;
     }
     if (peer !== undefined && links.builds.isOld(peer.address) && hasMetadata(leadership.replica)) {
-      peer.reject("it is too old to keep what this group holds by now; upgrade it");
+      peer.reject("its kvnode version is too old to store this group's data; upgrade it");
       return false;
     }
     const claimed =
       voteState.synced === leader.epoch ? voteState.watermark : (building?.watermark ?? 0);
     if (Math.max(claimed, building?.pagedTo ?? 0) > leader.sequence) {
-      peer?.reject("it claims to hold more of this epoch than there is");
+      peer?.reject("it reports more entries of this epoch than the leader has written");
       return false;
     }
     return true;
   }
 
-  /** False, and the follower is sent away, if its memory counts already at another address. */
+  /**
+   * Rejects the follower and returns false if its incarnation is already counted at another
+   * address.
+   */
   #recognizes(index: number, incarnation: string): boolean {
     const { leader, leadership, links } = this.#parts;
     const { peers } = links;
@@ -164,13 +170,13 @@ export class Joining {
     return true;
   }
 
-  /** The copy number of this follower's replica; 0 where nobody appoints. */
+  /** Returns this follower's replica number, or 0 without a controller. */
   #copyOf(index: number): number {
     const { links, leadership } = this.#parts;
     return this.#learners.get(index)?.copy ?? leadership.copies.get(links.slotOf(index)) ?? 0;
   }
 
-  /** Tells the follower who leads; answered by `here`. */
+  /** Sends `lead` to the follower, which replies with `state`. */
   #present(index: number): void {
     const { group, links, leadership } = this.#parts;
     const { epoch, identity, sequence, inherited, forcedEpoch } = leadership;
@@ -187,15 +193,15 @@ export class Joining {
   }
 }
 
-/** Two processes with one memory: somebody has copied a directory, or it has moved just now. */
+/** Two processes have the same incarnation: a data directory was copied, or has just been moved. */
 function sameIncarnation(other = "another node"): string {
   return (
-    `it holds the same data directory as ${other}, and counts once; if one is a copy of the ` +
-    "other, stop the copy and start it with an empty DATA_DIR"
+    `it has the same data directory as ${other} and counts only once; if one is a copy of ` +
+    "the other, stop the copy and start it with an empty DATA_DIR"
   );
 }
 
-/** The group holds what builds before batches can't keep. */
+/** Whether the group holds data that builds without batch support cannot store. */
 function hasMetadata(replica: Replica): boolean {
   return replica.get(METADATA_KEY)?.value !== undefined;
 }

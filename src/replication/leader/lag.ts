@@ -1,31 +1,31 @@
 /**
- * How long ago a sequence was written, without a time for each. The leader notes a sample every few
- * milliseconds. When there are too many, it thins them out, the old ones more than the new, since
- * the size of a lag matters and not its last digit. The answer is never too small, and too large by
- * 5 ms or an eighth at most. Whatever was written before the clock began counts from its beginning.
+ * Estimates how long ago a sequence number was written, without storing a time for each write. The
+ * leader takes a sample every few milliseconds. When there are too many, it thins them out, older
+ * ones more than newer ones, because only the magnitude of a lag matters. The estimate is never too
+ * low, and at most 5 ms or one eighth too high. Writes from before this clock was created count
+ * from its creation.
  */
 
 const SAMPLE_EVERY_MS = 5;
 const SAMPLES_MAX = 512;
-/** How far apart two samples may lie, as a share of how long ago they were taken. */
+/** Maximum gap between two samples, as a fraction of their age. */
 const DISTANCE_SHARE = 1 / 8;
 
 interface Sample {
-  /** Everything up to here was written … */
+  /** Everything up to this sequence number was written at or before `atMs`. */
   readonly sequence: number;
-  /** … at this time or before. */
   readonly atMs: number;
 }
 
 export class LagClock {
   #samples: Sample[];
 
-  /** `nowMs` counts as the time of everything that was written before. */
+  /** `nowMs` is used as the time of all earlier writes. */
   constructor(nowMs: number) {
     this.#samples = [{ sequence: 0, atMs: nowMs }];
   }
 
-  /** A write with this sequence is accepted now. */
+  /** Records that the write with this sequence number was just accepted. */
   record(sequence: number, nowMs: number): void {
     const last = this.#samples[this.#samples.length - 1];
     if (last !== undefined && nowMs - last.atMs < SAMPLE_EVERY_MS) {
@@ -37,12 +37,12 @@ export class LagClock {
     }
   }
 
-  /** Milliseconds since the oldest write above `watermark`; 0 where `newest` is not above it. */
+  /** Returns the age in ms of the oldest write above `watermark`, or 0 if there is none. */
   lagMs(watermark: number, newest: number, nowMs: number): number {
     if (watermark >= newest) {
       return 0;
     }
-    // The last sample at or below the first missing sequence is not later than its write.
+    // The last sample at or below the first missing sequence number is no later than that write.
     let low = 0;
     let high = this.#samples.length;
     while (low < high) {
@@ -57,7 +57,7 @@ export class LagClock {
   }
 }
 
-/** Drops each sample whose two neighbours are near enough to one another without it. */
+/** Drops each sample whose two neighbors are close enough together without it. */
 function thinned(samples: readonly Sample[], nowMs: number): Sample[] {
   const kept: Sample[] = [];
   for (let at = samples.length - 1; at >= 0; at--) {

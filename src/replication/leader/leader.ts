@@ -1,18 +1,19 @@
 /**
- * The rules by which a node leads a group: it gives versions, counts acknowledgements, and knows
- * what each follower still lacks (progress.ts).
+ * The leader's state machine. It assigns versions, counts acknowledgements, and tracks what each
+ * follower is missing (progress.ts).
  *
- * It does no I/O and knows no time but what it is told. Its shell, group-leader.ts, calls it with
- * what a turn of the event loop brought and carries out what comes back: which writes have settled,
- * which page of catch-up a follower wants next.
+ * It does no I/O and reads no clock. Its shell, group-leader.ts, passes in the events of a turn and
+ * acts on the results: which writes are committed and which catch-up page to send next.
  *
- * Only a synced follower counts towards a quorum, and never a *learner*: that one is brought up to
- * date to become a member later.
+ * Only synced followers count toward a quorum. A *learner* never does; it is catching up in order
+ * to become a member later.
  *
- * What counts is a *memory*, wherever it answers: addresses may lead to another node for a while.
- * So each follower is known by the memory that answered there last, and none is two of them.
+ * Acknowledgements count per *incarnation*, not per address, because an address may point to
+ * another node for a while. Each follower is identified by the incarnation that last replied at its
+ * address, and no incarnation counts as two followers.
  *
- * Only grow: epoch, sequence, commit watermark, and a follower's watermark as long as it lives.
+ * The epoch, the sequence number and the commit watermark never decrease. Neither does a follower's
+ * watermark within one incarnation.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { invariant } from "../../base/invariant.ts";
@@ -33,23 +34,23 @@ import { type Acknowledgement, type CatchUpPage, type Held, Progress } from "./p
 export interface LeaderOptions {
   readonly epoch: number;
   readonly replica: Replica;
-  /** The last sequence that the group has used; 0 in a new group. */
+  /** The last sequence number that the group has used; 0 in a new group. */
   readonly sequence: number;
-  /** How many of the last sequences come from a takeover and are not committed, used or not. */
+  /** How many of the last sequence numbers were inherited uncommitted, with or without an entry. */
   readonly inherited: number;
-  /** How many members there are beside the leader; learners may come after them. */
+  /** The number of members besides the leader. Learners get the indexes after them. */
   readonly followerCount: number;
   /**
-   * The members may be others in a later epoch. A linearizable read is then confirmed by C nodes
-   * of this one: what a later leader needs of these members always includes one of them.
+   * Set if a later epoch may have different members. A linearizable read must then be confirmed by
+   * C nodes of this epoch, because the votes that a later leader needs always include one of them.
    */
   readonly assigned?: boolean;
   readonly quorum: QuorumState;
-  /** About how many UTF-16 units of text one page of catch-up holds. */
+  /** Approximate size of one catch-up page, in UTF-16 code units. */
   readonly pageBudget: number;
 }
 
-/** `Waiter` is whatever the shell wants back when a write settles. */
+/** `Waiter` is the value that the shell gets back when a write completes. */
 export class Leader<Waiter> {
   readonly epoch: number;
   /** See LeaderOptions. */
@@ -60,11 +61,13 @@ export class Leader<Waiter> {
   readonly #pageBudget: number;
   #sequence: number;
   #quorum: QuorumState;
-  /** The sequence of the last entry that changed the quorum; 0 where none did. */
+  /** The sequence number of the last entry that changed the quorum; 0 if there is none. */
   #quorumSequence: number;
-  /** The quorum that a takeover assumes which has not heard of a change that began here. */
+  /** The quorum assumed by a candidate that has not seen a change started by this leader. */
   #assumed: number;
-  /** Somebody who is away may come back: what was removed since must not come back with it. */
+  /**
+   * Set while an absent replica may return, so that it cannot revive keys deleted in the meantime.
+   */
   keepsTombstones = false;
 
   constructor(options: LeaderOptions) {
@@ -83,12 +86,12 @@ export class Leader<Waiter> {
     this.#inherit(committed, options.sequence);
   }
 
-  /** The members but this one, in their order, then learners. Nobody's index ever changes. */
+  /** The other members in order, followed by the learners. Indexes never change. */
   get followers(): readonly Readonly<Progress>[] {
     return this.#followers;
   }
 
-  /** The sequence of the newest write. */
+  /** The sequence number of the newest write. */
   get sequence(): number {
     return this.#sequence;
   }
@@ -97,12 +100,12 @@ export class Leader<Waiter> {
     return this.#pending.commitWatermark;
   }
 
-  /** How many accepted writes are not committed. */
+  /** How many accepted writes are uncommitted. */
   get pendingCount(): number {
     return this.#pending.count;
   }
 
-  /** About how many bytes the writes take up that are not committed. */
+  /** Approximate size of the uncommitted writes in bytes. */
   get pendingBytes(): number {
     return this.#pending.bytes;
   }
@@ -127,14 +130,14 @@ export class Leader<Waiter> {
     return count;
   }
 
-  /** As `availableCount`, with those who must first take in what is under way to them. */
+  /** Like `availableCount`, but includes followers that are paused because their queue is full. */
   get presentCount(): number {
     return this.#followers.filter(isPresent).length;
   }
 
   /**
-   * Every follower holds everything up to here, and nothing older is under way to any of them:
-   * tombstones up to here may go.
+   * Every follower has everything up to this sequence number, and nothing older is in flight.
+   * Tombstones up to it can be dropped.
    */
   get stableWatermark(): number {
     let stable = this.commitWatermark;
@@ -145,7 +148,7 @@ export class Leader<Waiter> {
       return 0;
     }
     for (const follower of this.#followers) {
-      // Those that are connected are different nodes, so none is missing where all are there.
+      // Connected followers are distinct nodes, so if all are connected, no node is overlooked.
       if (!follower.removed) {
         const { connected, synced, watermark } = follower;
         stable = Math.min(stable, connected && synced ? watermark : 0);
@@ -154,18 +157,18 @@ export class Leader<Waiter> {
     return stable;
   }
 
-  /** Begins to bring one more node up to date, which gets the next index. */
+  /** Adds a learner at the next index. */
   addLearner(): void {
     this.#followers.push(new Progress({ learner: true }));
   }
 
-  /** Ends that for this learner; its index stays. */
+  /** Removes a learner. Its index is not reused. */
   removeLearner(index: number): void {
     invariant(this.#progress(index).learner, "a learner");
     this.#forget(index).remove();
   }
 
-  /** How many followers that count hold everything up to this sequence. */
+  /** Returns how many counting followers have everything up to this sequence number. */
   holdersOf(sequence: number): number {
     return this.#followers.filter((each) => isPresent(each) && each.watermark >= sequence).length;
   }
@@ -175,8 +178,9 @@ export class Leader<Waiter> {
   }
 
   /**
-   * Accepts a write: gives it the next version, applies it and waits for its quorum. The caller has
-   * made sure that enough followers are available, and that key and value are in order.
+   * Accepts a write: assigns the next version, applies it, and tracks it until it commits. The
+   * caller has already checked that enough followers are available and that the key and value are
+   * valid.
    */
   accept(write: {
     key: string;
@@ -204,8 +208,8 @@ export class Leader<Waiter> {
   }
 
   /**
-   * Accepts a batch: entries of different keys that are one write, under one version. Who holds one
-   * of them holds all, since they travel and are stored together.
+   * Accepts a batch: entries for different keys that form one write with one version. They are sent
+   * and stored together, so a replica has either all of them or none.
    */
   acceptBatch(batch: {
     writes: ReadonlyMap<string, string | undefined>;
@@ -220,7 +224,7 @@ export class Leader<Waiter> {
       bytes += key.length + (value?.length ?? 0);
       return { key, value, epoch, sequence };
     });
-    invariant(entries.length > 0, "a batch writes something");
+    invariant(entries.length > 0, "a batch has at least one entry");
     for (const entry of entries) {
       invariant(this.#replica.apply(entry), "a leader's new entry is newer than all it holds");
     }
@@ -231,25 +235,28 @@ export class Leader<Waiter> {
   }
 
   /**
-   * Accepts the entry that begins a change of the quorum (see quorum-entry.ts). With `force` it
-   * accepts the entry that ends the change at once, whatever a takeover may then miss.
+   * Accepts the entry that starts a quorum change (see quorum-entry.ts). With `force`, accepts the
+   * final entry right away, even though an election may then miss writes.
    */
   changeQuorum(change: { target: number; force: boolean; nowMs: number }): Entry {
     const { target, force, nowMs } = change;
     const members = this.#followers.filter(({ learner }) => !learner).length;
-    invariant(target >= 0 && target <= members, "quorum within the group");
+    invariant(
+      target >= 0 && target <= members,
+      "the quorum does not exceed the number of followers",
+    );
     if (force || INJECTED_BUG === "quorum-early") {
       return this.#completeChangeTo(target, nowMs);
     }
     return this.#acceptQuorum(this.quorumTowards(target), nowMs);
   }
 
-  /** What would hold while the quorum is changed to this target. */
+  /** Returns the joint quorum that would apply during a change to this target. */
   quorumTowards(target: number): QuorumState {
     return jointQuorum(this.#quorum, target, this.#assumed);
   }
 
-  /** Accepts the entry that ends a change of the quorum, if it is time; else undefined. */
+  /** Accepts and returns the final entry of a quorum change, if it is safe to do so now. */
   completeQuorumChange(nowMs: number): Entry | undefined {
     const { writes, target } = this.#quorum;
     if (isStable(this.#quorum) || this.commitWatermark < this.#quorumSequence) {
@@ -261,12 +268,15 @@ export class Leader<Waiter> {
     return holders < writes ? undefined : this.#completeChangeTo(target, nowMs);
   }
 
-  /** The leader's own storage has everything up to `sequence`. Returns the writes now committed. */
+  /**
+   * Records that the leader has stored everything up to `sequence`. Returns the writes that this
+   * commits.
+   */
   persisted(sequence: number): PendingWrite<Waiter>[] {
     return this.#pending.persisted(sequence);
   }
 
-  /** A follower says what it holds. Returns the writes now committed. */
+  /** Handles a follower's acknowledgement. Returns the writes that this commits. */
   acknowledged(follower: number, ack: Acknowledgement): PendingWrite<Waiter>[] {
     const progress = this.#progress(follower);
     const claimed = Math.max(ack.watermark, ack.pagedTo);
@@ -279,15 +289,15 @@ export class Leader<Waiter> {
       : this.#pending.acknowledged(follower, counted, ack.watermark, ack.above);
   }
 
-  /** The index of the follower as which this memory answered last; -1 none. */
+  /** Returns the index at which this incarnation last replied, or -1. */
   indexOf(incarnation: string): number {
     return this.#followers.findIndex((follower) => follower.incarnation === incarnation);
   }
 
   /**
-   * This memory answers as this follower from now on. What another one has confirmed in its place
-   * counts no more, and neither does what this one has confirmed as another follower: it says anew
-   * what it holds, and is counted once.
+   * Binds this incarnation to this follower index. Acknowledgements from another incarnation at
+   * this index no longer count, and neither do this incarnation's at another index. It acknowledges
+   * its entries again and is counted once.
    */
   answeredBy(follower: number, incarnation: string): void {
     const before = this.indexOf(incarnation);
@@ -300,7 +310,7 @@ export class Leader<Waiter> {
     this.#forget(follower).incarnation = incarnation;
   }
 
-  /** A follower has connected and said what it holds; pages bring the rest from here on. */
+  /** Starts catch-up for a follower that has connected and reported its state. */
   joined(follower: number, held: Held): void {
     const progress = this.#progress(follower);
     progress.join(held, this.#sequence);
@@ -309,7 +319,7 @@ export class Leader<Waiter> {
     }
   }
 
-  /** A follower's connection is gone. Returns the writes that can't reach their quorum any more. */
+  /** Handles a lost connection. Returns the writes that can no longer reach their quorum. */
   left(follower: number): ReleasedWrite<Waiter>[] {
     const progress = this.#progress(follower);
     progress.leave();
@@ -325,17 +335,17 @@ export class Leader<Waiter> {
     return this.#pending.unreachable(reachable);
   }
 
-  /** Too much is under way to this follower: nothing new may be sent to it. */
+  /** Pauses replication to this follower because too much data is in flight to it. */
   fellBehind(follower: number): void {
     this.#progress(follower).fallBehind();
   }
 
-  /** What was under way has arrived: new entries flow again, and catch-up fills in. */
+  /** Resumes replication once the follower's queue has drained. Catch-up fills the gap. */
   resume(follower: number): void {
     this.#progress(follower).catchUp(this.#sequence);
   }
 
-  /** The page that this follower should be sent now, if any; each page is given out once. */
+  /** Returns the next page to send to this follower, if any. Each page is returned once. */
   nextPage(follower: number): CatchUpPage | undefined {
     const progress = this.#progress(follower);
     const range = progress.nextRange(this.#sequence);
@@ -352,7 +362,9 @@ export class Leader<Waiter> {
     return { entries, from, upTo, reset, last, needs: this.#sequence };
   }
 
-  /** What stands here at a follower's doubtful keys, or at as many of them as fill a page. */
+  /**
+   * Returns the leader's entries for a follower's divergent keys, or for as many as fit in a page.
+   */
   compare({ from, keys }: Comparison): Compared {
     const entries: Entry[] = [];
     const absent: string[] = [];
@@ -372,23 +384,22 @@ export class Leader<Waiter> {
     return { from, upTo: from + entries.length + absent.length, entries, absent };
   }
 
-  /** Takes the waiters of writes accepted at or before this time. */
+  /** Removes and returns the waiters of the writes accepted at or before this time. */
   expired(acceptedAtMs: number): ReleasedWrite<Waiter>[] {
     return this.#pending.expired(acceptedAtMs);
   }
 
   /**
-   * How many nodes, this one included, have answered this beat or a later one, and remember what
-   * they promised.
+   * Returns how many nodes, including this one, have answered this heartbeat round or a later one.
+   * Only synced members count, because they remember their votes.
    */
   confirmations(round: number): number {
     return 1 + this.#followers.filter((each) => isPresent(each) && each.round >= round).length;
   }
 
   /**
-   * How many nodes, this one included, must answer before this leader knows that no other could
-   * have taken over, or that none could have acknowledged a write: min(C, R), or C where the
-   * members are appointed.
+   * How many nodes, including this one, must answer to prove that no other leader has been elected,
+   * or that none can have committed a write: min(C, R), or C if a controller assigns the members.
    */
   get confirmationsNeeded(): number {
     const { writes, elections } = this.#quorum;
@@ -408,13 +419,13 @@ export class Leader<Waiter> {
     this.#quorum = quorum;
     const value = quorumToValue(quorum);
     const entry = this.accept({ key: QUORUM_KEY, value, nowMs, waiter: undefined });
-    // What suffices for a write that is accepted now suffices for one that was accepted before.
+    // A quorum that is enough for a new write is also enough for the earlier pending ones.
     this.#pending.lower(quorum.writes);
     this.#quorumSequence = entry.sequence;
     return entry;
   }
 
-  /** What a takeover brought is committed as anything else is, only that nobody waits for it. */
+  /** Inherited entries are committed like any other write, except that no client waits for them. */
   #inherit(committed: number, newest: number): void {
     for (let sequence = committed + 1; sequence <= newest; sequence++) {
       const acceptedAtMs = Number.NEGATIVE_INFINITY;
@@ -424,7 +435,7 @@ export class Leader<Waiter> {
     this.#pending.persisted(newest);
   }
 
-  /** From now on nothing is known of this follower. */
+  /** Resets everything known about this follower. */
   #forget(follower: number): Progress {
     const { learner } = this.#progress(follower);
     const unknown = new Progress({ learner });
@@ -437,12 +448,12 @@ export class Leader<Waiter> {
 
   #progress(follower: number): Progress {
     const progress = this.#followers[follower];
-    invariant(progress !== undefined, "a follower of this group");
+    invariant(progress !== undefined, "the index belongs to a follower of this group");
     return progress;
   }
 }
 
-/** It is a member that can confirm a write, now or when it has taken in what is under way. */
+/** Whether the follower can acknowledge a write, now or once its queue has drained. */
 function isPresent(follower: Progress): boolean {
   return !follower.learner && follower.connected && follower.synced;
 }

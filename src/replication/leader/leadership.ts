@@ -1,4 +1,4 @@
-/** What a leader is given: what it takes over, the replica that it belongs to, and its settings. */
+/** A leader's inputs: its initial state, the group that hosts it, and its settings. */
 import type { GroupIdentity, IncarnationRecord } from "../../api/group-record.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
@@ -10,57 +10,59 @@ import type { Pace } from "../pace.ts";
 import type { Leader } from "./leader.ts";
 import type { QuorumRace } from "./quorum-race.ts";
 
-/** What a takeover, or the founding of a group, hands to its leader. */
+/** The initial state of a leader, from an election or from bootstrapping the group. */
 export interface Leadership {
   readonly epoch: number;
   readonly identity: GroupIdentity;
   readonly slot: number;
-  /** The id of this node's own memory. */
+  /** This node's incarnation. */
   readonly incarnation: string;
   /** The slots of all members. */
   readonly members: readonly number[];
-  /** The copy number of each member's replica, by slot; empty where nobody appoints. */
+  /** Each member's replica number, by slot; empty without a controller. */
   readonly copies: ReadonlyMap<number, number>;
   readonly replica: Replica;
-  /** The last sequence that the group has used. */
+  /** The last sequence number that the group has used. */
   readonly sequence: number;
-  /** How many of the last sequences are not committed, used or not. */
+  /** How many of the last sequence numbers are uncommitted, with or without an entry. */
   readonly inherited: number;
   readonly quorum: QuorumState;
   /** See GroupRecord. */
   readonly forcedEpoch: number;
-  /** This node has founded the group in this epoch. */
+  /** Whether this node bootstrapped the group in this epoch. */
   readonly bootstrapped: boolean;
 }
 
-/** What a leader needs of the replica that it belongs to. */
+/** What a leader needs from the group that hosts it. */
 export interface LeaderHost {
-  /** Has `takeChange` and `persisted` called at the end of this turn. */
+  /** Requests calls to `takeChange` and `persisted` at the end of this turn. */
   schedule(): void;
-  /** As `schedule`, and the turn goes on for a moment if more is gathered. */
+  /** Like `schedule`, but lets the turn continue briefly while more writes arrive. */
   gather(): void;
-  /** Resolves when all that this turn has brought is stored. */
+  /** Resolves when this turn's changes are stored. */
   stored(): Promise<void>;
   readonly incarnationRecords: readonly IncarnationRecord[];
-  /** Keeps a note with the next transaction and calls back when that is done. */
+  /** Adds an incarnation record to the next transaction and calls back when it is stored. */
   recordIncarnation(incarnationRecord: IncarnationRecord, kept: () => void): void;
-  /** The group's time in ms, as far as this node knows. */
+  /** The group clock in ms, as known to this node. */
   clockMs(): number;
-  /** Hears it from the group's facts; where they do not know it, this is the time. */
+  /**
+   * Syncs the group clock with the metadata entry, or starts it at `first` if no time is stored.
+   */
   syncClock(first: number): void;
-  /** Tells people that acknowledged writes may be lost. */
+  /** Warns the operator that acknowledged writes may be lost. */
   possibleLoss(sentence: string): void;
-  /** The member in this slot holds the data of another group. */
+  /** Reports that the member in this slot holds another group's data. */
   foundForeignData(slot: number): void;
-  /** More writes are committed. */
+  /** Reports that more writes are committed. */
   committed(): void;
-  /** One more follower is synced, or one less. */
+  /** Reports that a follower has synced or was lost. */
   changed(): void;
-  /** Why the disk takes nothing at the moment, if that is so. */
+  /** The current disk error, if any. */
   readonly storageFailure: Error | undefined;
 }
 
-/** What can be turned while the node runs. */
+/** Settings that can be changed at run time. */
 export interface LabSettings {
   minDelayMs: number;
   maxDelayMs: number;
@@ -72,23 +74,23 @@ export interface GroupLeaderOptions {
   readonly lab: LabSettings;
   /** How long a write or a linearizable read may wait. */
   readonly replicationTimeoutMs: number;
-  /** How many bytes may be under way to one follower before it is sent nothing new. */
+  /** How many bytes may be in flight to one follower before replication to it pauses. */
   readonly linkQueueBytes: number;
-  /** In the place of THRIFT_AFTER_TURNS, for the simulator, whose loads are short. */
+  /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
   readonly thriftAfterTurns?: number;
-  /** How many bytes of writes may wait before new ones are refused. */
+  /** How many bytes of writes may be pending before new ones are rejected. */
   readonly pendingBytes: number;
-  /** How fast this node brings learners up to date. */
+  /** The rate limit for catching up learners. */
   readonly pace: Pace;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly host: LeaderHost;
-  /** Called when a follower has promised this higher epoch: the leadership is over. */
+  /** Called when a follower has voted in this higher epoch, which deposes the leader. */
   fenced(promised: number): void;
 }
 
-/** What every part of a leader works with. */
+/** The dependencies shared by all components of a leader. */
 export interface LeaderParts extends GroupLeaderOptions {
   readonly leadership: Leadership;
   readonly leader: Leader<QuorumRace>;

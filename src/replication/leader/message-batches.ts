@@ -1,10 +1,10 @@
-/** How entries are put into messages. */
+/** Groups entries into messages. */
 import type { Entry } from "../../entries/entry.ts";
 
-/** About how many UTF-16 units of text one message holds, unless a single entry has more. */
+/** Approximate size limit of one message in UTF-16 code units. A single write may exceed it. */
 const MESSAGE_UNITS_MAX = 4 * 1024 * 1024;
 
-/** The entries of each write: those of a batch stand behind one another, with one sequence. */
+/** Groups entries by write. The entries of a batch are adjacent and share one sequence number. */
 export function writesOf(entries: readonly Entry[]): (readonly Entry[])[] {
   const writes: Entry[][] = [];
   let last: Entry | undefined;
@@ -19,7 +19,7 @@ export function writesOf(entries: readonly Entry[]): (readonly Entry[])[] {
   return writes;
 }
 
-/** Splits entries into parts that a frame can hold, nearly always one; never within a batch. */
+/** Splits entries into parts that fit in a frame, almost always just one. Never splits a batch. */
 export function split(entries: readonly Entry[]): (readonly Entry[])[] {
   if (sizeOfAll(entries) <= MESSAGE_UNITS_MAX) {
     return [entries];
@@ -48,7 +48,7 @@ function sizeOf(entry: Entry): number {
   return entry.key.length + (entry.value?.length ?? 0) + 29;
 }
 
-/** About how many bytes they take in a frame. */
+/** Returns the approximate size of the entries in a frame, in bytes. */
 export function sizeOfAll(entries: readonly Entry[]): number {
   return entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
 }

@@ -1,4 +1,4 @@
-/** What one operation of a transaction makes of what stands at its key. Pure. */
+/** Applies one operation of a transaction to a key's value. This file is pure. */
 import type { Failure, Operation, TimeToLive } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
@@ -7,10 +7,10 @@ import { utf8Length } from "../../base/utf8.ts";
 import { concatenated, type StoredValue, toBytes } from "../../base/value-bytes.ts";
 import type { Version } from "../../entries/version.ts";
 
-/** What stands at a key while operations are applied. */
+/** A key's state while operations are being applied. */
 export interface Draft {
   readonly value: string | undefined;
-  /** Null: there is nothing. "own": this transaction has written it. */
+  /** Null if the key does not exist; "own" if this transaction has written it. */
   readonly version: Version | null | "own";
   readonly expiresAtMs?: number;
   readonly raw?: true;
@@ -18,7 +18,7 @@ export interface Draft {
 
 export const ABSENT: Draft = { value: undefined, version: null };
 
-/** The same draft where nothing changes; a failure changes nothing either. */
+/** Returns the same draft if nothing changes. A failure changes nothing either. */
 export function apply(operation: Operation, before: Draft, clockMs: number): Draft | Failure {
   const expiryOf = (ttlMs: TimeToLive | undefined) =>
     typeof ttlMs === "number" ? Math.ceil(clockMs + ttlMs) : undefined;
@@ -44,7 +44,7 @@ export function apply(operation: Operation, before: Draft, clockMs: number): Dra
       return written(joined(before, operation), before.expiresAtMs);
     case "renew": {
       if (before.value === undefined) {
-        throw refusal("not_found", "There is no such key, so it has no time to live to renew.", {
+        throw refusal("not_found", "There is no such key, so its TTL cannot be renewed.", {
           key: operation.key,
         });
       }
@@ -54,7 +54,7 @@ export function apply(operation: Operation, before: Draft, clockMs: number): Dra
   }
 }
 
-/** The field of a draft, where there is an end. */
+/** Returns a draft's expiry field, or an empty object if the key does not expire. */
 export function expiryField(expiresAtMs: number | undefined): Pick<Draft, "expiresAtMs"> {
   return expiresAtMs === undefined ? {} : { expiresAtMs };
 }
@@ -67,7 +67,8 @@ function written(stored: StoredValue | Failure, expiresAtMs: number | undefined)
 
 function passes(test: Operation & { do: "test" }, draft: Draft, clockMs: number): boolean {
   if (draft.value === undefined) return test.is === "absent";
-  // Ends are rounded up, so the same time to live would else seem a shorter one.
+  // Expiry times are rounded up. Without the same rounding here, equal TTLs would compare as
+  // different.
   const leftMs = (draft.expiresAtMs ?? Number.POSITIVE_INFINITY) - Math.ceil(clockMs);
   const { ttlMs = 0 } = test;
   return {
@@ -80,7 +81,7 @@ function passes(test: Operation & { do: "test" }, draft: Draft, clockMs: number)
   }[test.is];
 }
 
-/** A number, or a text that is written as one. */
+/** Matches an integer, or a string that contains one. */
 const WHOLE = /^(?:(-?\d+)|"(0|-?[1-9]\d*)")$/;
 
 function sum({ value = "0", raw }: Draft, by: number): StoredValue | Failure {

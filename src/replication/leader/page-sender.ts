@@ -1,18 +1,18 @@
 /**
- * Sends followers the pages of catch-up, one under way to each at a time; to learners at the pace
- * that the node allows for all of them together.
+ * Sends catch-up pages, with at most one in flight to each follower. Pages to learners share the
+ * node's rate limit.
  */
 import type { CatchUpPage, Held } from "./progress.ts";
 import type { SendingParts } from "./sender.ts";
 
-/** What the parts of a leader work with that bring followers up to date. */
+/** The dependencies of the components that bring followers up to date. */
 export interface PagingParts extends SendingParts {
   readonly pages: PageSender;
 }
 
 export class PageSender {
   readonly #parts: SendingParts;
-  /** Learners whose next page waits for its time. */
+  /** The learners whose next page is delayed by the rate limit. */
   readonly #waiting = new Set<number>();
   #stopped = false;
 
@@ -24,13 +24,13 @@ export class PageSender {
     this.#stopped = true;
   }
 
-  /** A follower has connected and said what it holds: pages bring the rest. */
+  /** Starts catch-up for a follower that has connected and reported its state. */
   begin(follower: number, held: Held): void {
     this.#parts.leader.joined(follower, held);
     this.#send(follower);
   }
 
-  /** A follower that still lacks something has acknowledged: its next page may be due. */
+  /** Sends the next page if one is due, after an acknowledgement from a follower that is behind. */
   advance(follower: number): void {
     const { leader, sender, linkQueueBytes } = this.#parts;
     const behind = leader.followers[follower]?.behind === true;
@@ -65,7 +65,7 @@ export class PageSender {
     });
   }
 
-  /** Returns about how many bytes that was. */
+  /** Returns the approximate number of bytes sent. */
   #sendNow(follower: number): number {
     const { group, leader, links, host } = this.#parts;
     const page = leader.nextPage(follower);
@@ -84,7 +84,7 @@ export class PageSender {
   }
 }
 
-/** About how many bytes the keys and values of a page are. */
+/** Returns the approximate size of a page's keys and values in bytes. */
 function sizeOf({ entries }: CatchUpPage): number {
   return entries.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
 }

@@ -1,71 +1,70 @@
 /**
- * The writes that a leader has accepted and that are not committed yet.
+ * The writes that a leader has accepted but not yet committed.
  *
- * A write is committed once the leader's own storage has it and `required` followers have
- * acknowledged it. Acknowledgements come in any order and more than once (a follower that
- * reconnects repeats what it holds), so each write keeps a bit for every holder and counts each
- * holder once.
+ * A write is committed once the leader has stored it and `required` followers have acknowledged it.
+ * Acknowledgements arrive in any order and can repeat (a follower that reconnects acknowledges
+ * everything again), so each write has one bit per holder and counts each holder once.
  *
- * A write whose client was told `indeterminate` stays here, without a waiter, until it is
- * committed: the commit watermark must pass it in the end.
+ * A write whose client was told `indeterminate` stays here without a waiter until it commits,
+ * because the commit watermark must eventually pass it.
  *
- * Cost: one small object for each write and one look-up for each acknowledgement. All waiting
- * writes are scanned only when a follower is lost or comes back without its memory.
+ * The cost is one small object per write and one lookup per acknowledgement. All pending writes are
+ * scanned only when a follower is lost or returns empty.
  */
 import { SequenceWindow } from "./sequence-window.ts";
 
 /**
- * Holders are bits of a 32-bit integer: bit 0 is the leader's own storage, bit i + 1 follower i.
+ * Holders are bits of a 32-bit integer: bit 0 is the leader's storage, and bit i + 1 is follower i.
  */
 export const FOLLOWERS_MAX = 30;
 
 const OWN_STORAGE = 1;
 
-/** `Waiter` is whatever the shell wants back when the write settles. */
+/** `Waiter` is the value that the shell gets back when the write completes. */
 export interface PendingWrite<Waiter> {
   readonly sequence: number;
   /** How many followers must acknowledge it. */
   required: number;
   readonly acceptedAtMs: number;
-  /** About how many bytes it takes up. */
+  /** Approximate size in bytes. */
   readonly bytes: number;
   /** How many followers have acknowledged it so far. */
   acks: number;
-  /** Who holds it: one bit for each holder. */
+  /** One bit for each node that has stored it. */
   holders: number;
-  /** Undefined once the client was told that the outcome is not known. */
+  /** Undefined once the client has been told that the outcome is indeterminate. */
   waiter: Waiter | undefined;
 }
 
-/** A write whose client is to be told that the outcome is not known; it stays pending. */
+/** A write whose client must be told that the outcome is indeterminate. It remains pending. */
 export interface ReleasedWrite<Waiter> {
   readonly write: PendingWrite<Waiter>;
   readonly waiter: Waiter;
 }
 
 export class PendingWrites<Waiter> {
-  /** In the order of acceptance, which is the order of sequences and of deadlines. */
+  /** In order of acceptance, which is also the order of sequence numbers and deadlines. */
   readonly #writes: SequenceWindow<PendingWrite<Waiter>>;
-  /** Nobody waits for writes up to here, so that those that are stuck are not looked at again. */
+  /** Writes up to this sequence number have no waiter, so stuck ones are not scanned again. */
   #releasedUpTo: number;
   #persistedUpTo: number;
   #bytes = 0;
-  /** Writes that a lowered quorum has committed, until `persisted` returns them. */
+  /** Writes committed by lowering the quorum, held until `persisted` returns them. */
   #lowered: PendingWrite<Waiter>[] = [];
 
-  /** Everything up to `sequence` is committed and in the leader's storage to begin with. */
+  /** Starts with everything up to `sequence` committed and stored by the leader. */
   constructor(sequence: number) {
     this.#writes = new SequenceWindow(sequence);
     this.#persistedUpTo = sequence;
     this.#releasedUpTo = sequence;
   }
 
-  /** How many accepted writes are not committed. */
+  /** How many accepted writes are uncommitted. */
   get count(): number {
     return this.#writes.size;
   }
 
-  /** The sequence up to which every write is committed. */
+  /** The sequence number up to which every write is committed. */
   get commitWatermark(): number {
     return this.#writes.first - 1;
   }
@@ -74,7 +73,7 @@ export class PendingWrites<Waiter> {
     return this.#writes.get(sequence) === undefined;
   }
 
-  /** About how many bytes all of them take up. */
+  /** Approximate size of all pending writes in bytes. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -82,7 +81,8 @@ export class PendingWrites<Waiter> {
   add(write: Omit<PendingWrite<Waiter>, "acks" | "holders">): void {
     const { sequence, required, acceptedAtMs, bytes, waiter } = write;
     this.#bytes += bytes;
-    // Named one by one: a spread is a call of the runtime, and its copy grows for more fields.
+    // List the fields explicitly: a spread calls into the runtime, and its result must grow for the
+    // extra fields.
     this.#writes.add(sequence, {
       sequence,
       required,
@@ -95,9 +95,9 @@ export class PendingWrites<Waiter> {
   }
 
   /**
-   * From now on this many followers are enough for all of them. Otherwise a raise that can't be
-   * reached and was taken back would hold the commit watermark for ever. `persisted` returns the
-   * writes that this commits.
+   * Lowers the quorum of all pending writes. Otherwise an unreachable quorum that was raised and
+   * then reverted would block the commit watermark forever. `persisted` returns the writes that
+   * this commits.
    */
   lower(required: number): void {
     for (const write of this.#writes.values()) {
@@ -108,7 +108,10 @@ export class PendingWrites<Waiter> {
     }
   }
 
-  /** The leader's own storage has everything up to `sequence`. Returns the writes now committed. */
+  /**
+   * Records that the leader has stored everything up to `sequence`. Returns the writes that this
+   * commits.
+   */
   persisted(sequence: number): PendingWrite<Waiter>[] {
     const committed = this.#lowered;
     this.#lowered = [];
@@ -120,8 +123,8 @@ export class PendingWrites<Waiter> {
   }
 
   /**
-   * Follower `follower` (0 …) holds every sequence in (after, upTo] and those in `above`. Returns
-   * the writes that this commits.
+   * Records that the follower with this index has every sequence number in (after, upTo] and in
+   * `above`. Returns the writes that this commits.
    */
   acknowledged(
     follower: number,
@@ -134,7 +137,7 @@ export class PendingWrites<Waiter> {
       return committed;
     }
     const bit = 2 << follower;
-    // A catch-up may raise a watermark by millions that were committed long ago.
+    // Catch-up may raise a watermark past millions of writes that were committed long ago.
     const first = Math.max(after + 1, this.#writes.first);
     for (let sequence = first; sequence <= upTo; sequence++) {
       this.#hold(sequence, bit, committed);
@@ -145,7 +148,7 @@ export class PendingWrites<Waiter> {
     return committed;
   }
 
-  /** This follower has lost its memory: what it acknowledged before counts no more. */
+  /** Discards this follower's acknowledgements because it has lost its data. */
   forget(follower: number): void {
     const bit = 2 << follower;
     for (const write of this.#writes.values()) {
@@ -156,7 +159,7 @@ export class PendingWrites<Waiter> {
     }
   }
 
-  /** Takes the waiters of the writes accepted at or before this time, which is over for them. */
+  /** Removes and returns the waiters of the writes accepted at or before this time. */
   expired(acceptedAtMs: number): ReleasedWrite<Waiter>[] {
     const released: ReleasedWrite<Waiter>[] = [];
     let sequence = Math.max(this.#releasedUpTo, this.commitWatermark);
@@ -174,8 +177,8 @@ export class PendingWrites<Waiter> {
   }
 
   /**
-   * Takes the waiters of the writes that can't reach their quorum even if every follower in
-   * `reachable` (bits as in `holders`) acknowledges them.
+   * Removes and returns the waiters of the writes that cannot reach their quorum even if every
+   * follower in `reachable` (a bit set like `holders`) acknowledges them.
    */
   unreachable(reachable: number): ReleasedWrite<Waiter>[] {
     const released: ReleasedWrite<Waiter>[] = [];

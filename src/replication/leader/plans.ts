@@ -1,6 +1,6 @@
 /**
- * What a leader does with a transaction: its own writes, and beside them what the group remembers
- * (the request's idempotency key, and that the group holds more than older builds can keep).
+ * Turns a request into the entries that a leader writes: the transaction's own writes, the record
+ * of its idempotency key, and the group's metadata entry.
  */
 
 import type { RequestId } from "../../api/idempotency-key.ts";
@@ -23,22 +23,22 @@ import {
 } from "./request-record.ts";
 import type { Plan } from "./transactions.ts";
 
-/** A stored clock that is older is stored anew with the next write that needs it. */
+/** If the stored group clock is older than this, the next transaction stores it again. */
 const CLOCK_OLD_MS = 1_000;
 
 export interface PlanParts {
-  /** The last sequence that others have used: what stands above it this leader has written. */
+  /** The last sequence number before this leader started. It has written all higher ones itself. */
   readonly begunAt: number;
   readonly replica: Replica;
-  /** The group's time in ms. */
+  /** The group clock in ms. */
   readonly clockMs: () => number;
-  /** How many followers have to confirm a write. */
+  /** How many followers must acknowledge a write. */
   readonly required: () => number;
-  /** Throws `upgrade_first` while some member can't keep what is new. */
+  /** Throws `upgrade_first` while some member is too old to store transactions. */
   checkUpgraded(): void;
 }
 
-/** A plain write that waits behind a transaction. */
+/** Plans a plain write that is queued behind a transaction. */
 export function planWrite(key: string, value: string | undefined, beforeWrite?: () => void): Plan {
   return {
     keys: [key],
@@ -51,8 +51,9 @@ export function planWrite(key: string, value: string | undefined, beforeWrite?: 
 }
 
 /**
- * Decides a transaction, or gives the first answer again where it was carried out before. It rests
- * on the group's facts: a leader that lacked them would give what it has written other versions.
+ * Plans a transaction, which returns its original response if it was already applied. It waits for
+ * the metadata entry to commit, because a later leader without that entry would change the versions
+ * of the transaction's writes.
  */
 export function planTransaction(transaction: Transaction, parts: PlanParts): Plan {
   const { conditions, operations, once } = transaction;
@@ -87,8 +88,8 @@ export function planTransaction(transaction: Transaction, parts: PlanParts): Pla
 }
 
 /**
- * Finds out what became of a request, for good: where nothing is remembered, the group remembers
- * from now on that it is void.
+ * Plans `POST /settle`, which determines a request's final outcome. If there is no record of the
+ * request, it is recorded as void, so that it can never be applied.
  */
 export function planSettling(
   request: InDoubtRequest,
@@ -127,12 +128,15 @@ export function planSettling(
   };
 }
 
-/** Where the request's record may be; a new one goes to the first. */
+/** Returns the keys that may hold the request's record. A new record uses the first. */
 function recordKeysOf({ idempotencyKey, alias }: RequestId): string[] {
   return (alias === undefined ? [idempotencyKey] : [idempotencyKey, alias]).map(recordKeyOf);
 }
 
-/** Earlier releases may have left a record under each spelling; one of an applied request wins. */
+/**
+ * Earlier releases may have left a record under each spelling. The record of an applied request
+ * wins.
+ */
 function findRecord(replica: Replica, keys: readonly string[]): Entry | undefined {
   const found = keys.map((key) => replica.get(key)).filter((entry) => entry?.value !== undefined);
   if (found.length < 2) {
@@ -142,9 +146,9 @@ function findRecord(replica: Replica, keys: readonly string[]): Entry | undefine
 }
 
 /**
- * A request that was sent before the newest forgotten one was carried out may be forgotten too.
- * Where none ever was, its age says nothing: the group's clock may be younger than the request, as
- * it stands still while nobody runs.
+ * A request's record may have been evicted if it was sent before the newest evicted request was
+ * applied. If no record was ever evicted, its age is irrelevant. The group clock stops while no
+ * node runs, so the request may even appear older than the clock.
  */
 function mayBeForgotten({ ageMs }: InDoubtRequest, forgottenMs: number, clockMs: number): boolean {
   if (forgottenMs === 0) {
@@ -156,7 +160,9 @@ function mayBeForgotten({ ageMs }: InDoubtRequest, forgottenMs: number, clockMs:
   return ageMs >= REMEMBERED_MS || clockMs - ageMs <= forgottenMs;
 }
 
-/** Throws `condition_failed`, also where a removal that could matter is forgotten. */
+/**
+ * Throws `condition_failed` if a key has changed, or if a relevant tombstone may have been dropped.
+ */
 function checkUnchanged(conditions: readonly Condition[], replica: Replica): void {
   let removed: ReadonlyMap<string, number> | undefined;
   for (const { key, unchangedSince } of conditions) {
@@ -175,7 +181,7 @@ function checkUnchanged(conditions: readonly Condition[], replica: Replica): voi
       INJECTED_BUG === "removal-unseen" ? 0 : (removed.get(key) ?? replica.forgotten);
     const changedAt = replica.get(key)?.sequence ?? removedAt;
     if (changedAt > unchangedSince) {
-      throw refusal("condition_failed", "The key may have changed; read it and decide anew.", {
+      throw refusal("condition_failed", "The key may have changed; read it and try again.", {
         key,
       });
     }
@@ -185,15 +191,16 @@ function checkUnchanged(conditions: readonly Condition[], replica: Replica): voi
 function checkRoom(replica: Replica): void {
   if (replica.internalKeys >= REMEMBERED_MAX) {
     throw overloaded(
-      `${REMEMBERED_MAX} requests with an Idempotency-Key came within a minute`,
+      `${REMEMBERED_MAX} requests with an Idempotency-Key arrived within a minute`,
       "the number of partitions",
     );
   }
 }
 
 /**
- * With the group's facts, from its first transaction on. Older builds can't keep what such a group
- * holds: more than plain entries, and at the next takeover the versions that conditions name.
+ * Adds the metadata entry, which a group has from its first transaction on. It marks data that
+ * older builds cannot handle: sealed values, and the versions that must survive an election for
+ * preconditions to work.
  */
 function completed(evaluation: Evaluation, parts: PlanParts): Evaluation {
   const { writes } = evaluation;
@@ -205,7 +212,8 @@ function completed(evaluation: Evaluation, parts: PlanParts): Evaluation {
   const known = replica.get(METADATA_KEY);
   const clockMs = Math.max(1, parts.clockMs());
   const { clockMs: storedMs, forgottenMs } = metadataOf(known);
-  // What ends by this leader's clock comes with it: the next one may know another or an old one.
+  // Replicate this leader's clock along with the expiry times; the next leader's may differ or be
+  // stale.
   const isStored = known?.value !== undefined && known.sequence > parts.begunAt;
   if (isStored && clockMs - storedMs < CLOCK_OLD_MS) {
     return evaluation;

@@ -1,147 +1,155 @@
 /**
- * What a leader knows of one follower: what it sends it (a state by name), and what that one holds.
+ * The leader's view of one follower: its replication state and what it holds.
  *
- *            joins                last page taken in
- *     away ────────► catching up ────────────────────► streaming
- *      ▲                 │  ▲                              │
- *      │ connection lost │  │ has taken in most of it      │ too much is under way
- *      │ (from any)      ▼  │                              │
- *      └────────────── behind ◄────────────────────────────┘
+ *            joins                last page acknowledged
+ *    away ────────► catching up ────────────────────► streaming
+ *     ▲                 │  ▲                              │
+ *     │ connection lost │  │ queue mostly drained         │ queue full
+ *     │ (from any)      ▼  │                              │
+ *     └────────────── behind ◄────────────────────────────┘
  *
- * A learner that nobody wants any more is `removed`, for good.
+ * A learner that is no longer wanted becomes `removed`, which is final.
  *
- * Only grow: the watermark and the pages' end, as long as the same memory answers.
+ * Within one incarnation, the watermark and `pagedTo` never decrease.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Entry } from "../../entries/entry.ts";
 
-/** A follower's word on what it holds. */
+/** A follower's report of what it has stored. */
 export interface Acknowledgement {
-  /** Its state is based on this leader's epoch; before that nothing that it holds counts. */
+  /** Whether its state derives from this leader's epoch. Until then, nothing it holds counts. */
   readonly synced: boolean;
-  /** It holds everything up to here. */
+  /** It has everything up to this sequence number. */
   readonly watermark: number;
-  /** It has taken in the pages of catch-up up to here. */
+  /** It has applied catch-up pages up to this sequence number. */
   readonly pagedTo: number;
-  /** Sequences above the watermark that it holds and has not named on this connection before. */
+  /**
+   * Sequence numbers above the watermark that it holds and has not yet reported on this connection.
+   */
   readonly above: readonly number[];
-  /** The highest beat that it has heard. */
+  /** The highest heartbeat round that it has received. */
   readonly round: number;
 }
 
-/** One page of catch-up: every key whose version lies in (from, upTo]. */
+/** One catch-up page: every key whose sequence number is in (from, upTo]. */
 export interface CatchUpPage {
   readonly entries: readonly Entry[];
-  /** It follows the page that ended here. */
+  /** The end of the previous page. */
   readonly from: number;
   readonly upTo: number;
-  /** The first page for a follower that starts from nothing. */
+  /** Whether this is the first page for an empty follower. */
   readonly reset: boolean;
   readonly last: boolean;
   /**
-   * The leader's newest sequence when it made this page. A key that was overwritten above the
-   * pages' end is in none of them, so the follower holds "everything" only once it has all live
-   * entries up to here; its watermark jumps then and not before.
+   * The leader's newest sequence number when it built this page. A key that was overwritten after
+   * the end of the pages is in none of them. The follower's state is therefore complete only when
+   * it also has all new entries up to `needs`, and only then does its watermark jump.
    */
   readonly needs: number;
 }
 
 /** What a follower has of this leader's epoch when it connects. */
 export interface Held {
-  /** Its state is of this epoch, complete (`synced`) or partly built; if not, it starts anew. */
+  /**
+   * Whether it has a complete (`synced`) or partial state of this epoch. If not, it starts over.
+   */
   readonly usable: boolean;
   readonly synced: boolean;
   readonly watermark: number;
   readonly pagedTo: number;
 }
 
-/** What a follower has that starts from nothing. */
+/** The state of a follower that starts from nothing. */
 export const NOTHING: Held = { usable: false, synced: false, watermark: 0, pagedTo: 0 };
 
-/** Which sequences the next page of catch-up is to cover. */
+/** The sequence numbers that the next catch-up page covers. */
 export interface PageRange {
-  /** Above this one … */
+  /** Exclusive lower limit. */
   readonly from: number;
-  /** … up to this one, or as far as a page goes. */
+  /** Inclusive upper limit. A full page ends earlier. */
   readonly until: number;
   readonly reset: boolean;
 }
 
-/** Pages bring what it lacks, while new entries flow to it. */
+/** The follower receives the entries it missed in pages, in addition to new entries. */
 interface CatchingUp {
   readonly name: "catching up";
-  /** The next page starts above this sequence. */
+  /** The next page starts after this sequence number. */
   next: number;
-  /** What lies above flows to it as new entries. */
+  /** The pages end here. Higher sequence numbers are sent as new entries. */
   until: number;
-  /** The end of the page that is under way, if one is. */
+  /** The end of the page in flight, if any. */
   awaited: number | undefined;
   /**
-   * Nothing new flows to it until a page reaches the newest entry: new entries and pages together
-   * are more than it can take, and it would never be whole.
+   * Set to send only pages until one reaches the newest entry. The follower cannot keep up with
+   * both pages and new entries, so it would otherwise never complete catch-up.
    */
   alone: boolean;
 }
 
-/** What is sent to a follower. */
+/** The replication state, which determines what is sent to a follower. */
 type State =
-  /** Nothing: there is no connection on which it has said what it holds. */
+  /** Nothing is sent: the follower has not reported its state on an open connection. */
   | { readonly name: "away" }
   | CatchingUp
-  /** New entries, as they are written. */
+  /** New entries are sent as they are written. */
   | { readonly name: "streaming" }
-  /** Nothing new, until it has taken in what is under way to it: that has reached its bound. */
+  /** Nothing new is sent until its full queue has drained. */
   | { readonly name: "behind" }
-  /** Nothing any more: it was to learn and is not wanted now. */
+  /** Nothing is ever sent again: it was a learner and is no longer wanted. */
   | { readonly name: "removed" };
 
 const AWAY: State = { name: "away" };
 const STREAMING: State = { name: "streaming" };
 const BEHIND: State = { name: "behind" };
 const REMOVED: State = { name: "removed" };
-/** So often it may fall behind while it catches up before pages come alone. */
+/** How many times a follower may fall behind during catch-up before it is sent only pages. */
 const FALLS_MAX = 1;
 
 export class Progress {
-  /** It is brought up to date to become a member later: nothing that it holds counts. */
+  /** A learner is catching up to become a member later. Its acknowledgements do not count. */
   readonly learner: boolean;
-  /** The id of the memory that all below is about; "" where nobody has answered yet. */
+  /** The incarnation that the fields below describe; "" until a node has replied. */
   incarnation = "";
-  /** It holds everything up to here, as it last said; 0 when it came back blank. */
+  /** The last watermark it reported; 0 if it came back empty. */
   watermark = 0;
-  /** The highest beat that it has answered on this connection. */
+  /** The highest heartbeat round that it has answered on this connection. */
   round = 0;
   #state: State = AWAY;
-  /** Its replica of this epoch, as it last said: known also while it is away. */
+  /**
+   * The last reported state of its replica of this epoch. It is kept while the follower is away.
+   */
   #replica: "blank" | "building" | "synced" = "blank";
-  /** Its acknowledgements up to here are counted; 0 again on each connection. */
+  /**
+   * Its acknowledgements have been counted up to this sequence number. Reset on each connection.
+   */
   #counted = 0;
-  /** It has taken in the pages of catch-up up to here, as it last said. */
+  /** The end of the last catch-up page that it acknowledged. */
   #pagedTo = 0;
-  /** How often it fell behind since it lacked nothing. */
+  /** How many times it has fallen behind since it was last up to date. */
   #falls = 0;
 
   constructor(options: { readonly learner: boolean }) {
     this.learner = options.learner;
   }
 
-  /** It has said on this connection what it holds. */
+  /** Whether it has reported its state on the current connection. */
   get connected(): boolean {
     return this.#state !== AWAY && this.#state !== REMOVED;
   }
 
-  /** It has a complete replica of this epoch, or had one when it was last here. */
+  /** Whether it has a complete replica of this epoch, or had one when it was last connected. */
   get synced(): boolean {
     return this.#replica === "synced";
   }
 
-  /** Too much is under way to it: nothing new is sent. */
+  /** Whether new entries are withheld because it cannot keep up. */
   get behind(): boolean {
     const state = this.#state;
     return state.name === "behind" || (state.name === "catching up" && state.alone);
   }
 
-  /** It lacks nothing but what is under way to it. */
+  /** Whether it has everything except the entries in flight. */
   get streaming(): boolean {
     return this.#state === STREAMING;
   }
@@ -150,32 +158,38 @@ export class Progress {
     return this.#state === REMOVED;
   }
 
-  /** It has connected and says what it holds. `newest` is the leader's newest sequence. */
+  /**
+   * Handles the state that it reports on connecting. `newest` is the leader's newest sequence
+   * number.
+   */
   join(held: Held, newest: number): void {
     const { usable, synced, watermark, pagedTo } = held;
     this.#replica = usable ? (synced ? "synced" : "building") : "blank";
     this.watermark = usable ? watermark : 0;
     this.#pagedTo = usable ? pagedTo : 0;
     this.round = 0;
-    // An acknowledgement may have been lost with the last connection: count from the beginning.
+    // Acknowledgements may have been lost with the previous connection, so count from the start.
     this.#counted = 0;
     this.#falls = 0;
     this.#state = AWAY;
     this.catchUp(newest);
   }
 
-  /** Its connection is lost. */
+  /** Handles a lost connection. */
   leave(): void {
     this.#state = AWAY;
   }
 
-  /** More is under way to it than the bound allows. */
+  /** Pauses replication because the data in flight exceeds the limit. */
   fallBehind(): void {
     this.#falls += this.#state.name === "catching up" ? 1 : 0;
     this.#state = BEHIND;
   }
 
-  /** New entries flow to it from here on, and pages bring what lies between; or pages alone do. */
+  /**
+   * Resumes sending new entries, with pages to fill the gap. After repeated failures, sends only
+   * pages.
+   */
   catchUp(newest: number): void {
     const state = this.#state;
     if (state.name === "catching up" && state.alone) {
@@ -186,14 +200,14 @@ export class Progress {
     this.#state = { name: "catching up", next, until: newest, awaited: undefined, alone };
   }
 
-  /** Nobody wants this learner any more. */
+  /** Removes this learner permanently. */
   remove(): void {
     this.#state = REMOVED;
   }
 
   /**
-   * It says what it holds. Returns up to where that was counted before, or undefined where nothing
-   * that it holds counts.
+   * Applies an acknowledgement. Returns the sequence number up to which earlier ones were counted,
+   * or undefined if this follower's acknowledgements do not count.
    */
   acknowledge(ack: Acknowledgement): number | undefined {
     this.round = Math.max(this.round, ack.round);
@@ -214,7 +228,7 @@ export class Progress {
     return counted;
   }
 
-  /** What the next page is to cover; undefined where none is due, or one is under way. */
+  /** Returns the range of the next page, or undefined if none is due or one is in flight. */
   nextRange(newest: number): PageRange | undefined {
     const state = this.#state;
     if (state.name !== "catching up" || state.awaited !== undefined) {
@@ -222,13 +236,13 @@ export class Progress {
     }
     const reset = this.#replica === "blank" && state.next === 0;
     if (reset || state.alone) {
-      // It takes nothing in before its first page, which may have had to wait.
+      // The follower applies no new entries before its first page, which may have been delayed.
       state.until = newest;
     }
     return { from: state.next, until: state.until, reset };
   }
 
-  /** The page that ends here is under way. */
+  /** Records that the page ending at `upTo` is in flight. */
   pageSent(upTo: number): void {
     const state = this.#state;
     if (state.name === "catching up") {

@@ -1,14 +1,14 @@
-/** How a leader changes the write quorum, and what a client that asks for it waits for. */
+/** Changes the write quorum at a leader, and tracks the clients that wait for a change. */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { KvError } from "../../base/errors.ts";
 import { isStable } from "../../entries/quorum-entry.ts";
 import { FORCED_QUORUM_RISK, tooFewCanConfirm } from "./refusals.ts";
 import type { SendingParts } from "./sender.ts";
 
-/** A client waits until the quorum that this entry asks for holds. */
+/** A client that waits for the quorum requested by this entry to take effect. */
 interface Wait {
   readonly sequence: number;
-  /** The sequence of the entry that ends the change, once there is one. */
+  /** The sequence number of the change's final entry, once it exists. */
   readonly endedBy?: number;
   readonly deadlineMs: number;
   resolve(): void;
@@ -18,22 +18,21 @@ interface Wait {
 export class QuorumChange {
   readonly #parts: SendingParts;
   #waits: readonly Wait[] = [];
-  /** The sequence of the last entry that asked for another quorum. */
+  /** The sequence number of the last entry that started a change. */
   #asked = 0;
 
   constructor(parts: SendingParts) {
     this.#parts = parts;
   }
 
-  /** Somebody waits for a lower quorum to hold. */
+  /** Whether a client is waiting for a lower quorum to take effect. */
   get busy(): boolean {
     return this.#waits.length > 0;
   }
 
   /**
-   * Asks for another write quorum and resolves when it holds for writes. Throws
-   * `not_enough_replicas` or `overloaded` where a lower one can't be committed and `force` is not
-   * set.
+   * Changes the write quorum and resolves when it applies to writes. Throws `not_enough_replicas`
+   * or `overloaded` if a lower quorum cannot be committed and `force` is not set.
    */
   async ask(wanted: { target: number; force: boolean; deadlineMs: number }): Promise<void> {
     const { leader, links, clock, host, sender } = this.#parts;
@@ -45,8 +44,8 @@ export class QuorumChange {
     const lower = writes > target;
     if (lower && force) {
       host.possibleLoss(
-        `The write quorum was forced down to ${target}: a node that takes over without having ` +
-          "heard of it may miss acknowledged writes.",
+        `The write quorum was forced down to ${target}: a node that becomes leader without ` +
+          "having seen this change may miss acknowledged writes.",
       );
     } else if (lower && INJECTED_BUG !== "quorum-early" && leader.availableCount < writes) {
       throw tooFewCanConfirm({ leader, links }, writes, FORCED_QUORUM_RISK);
@@ -66,9 +65,9 @@ export class QuorumChange {
   }
 
   /**
-   * Ends the change if it is time, and answers once that is committed: else the next leader might
-   * count by the old quorum. To be called while it lasts or somebody waits, whenever a follower has
-   * spoken.
+   * Writes the change's final entry when that is safe, and completes the request once the entry is
+   * committed. Any earlier, the next leader might still count by the old quorum. Call this after
+   * each acknowledgement while a change is in progress or a client is waiting.
    */
   advance(): void {
     const { leader, clock, sender } = this.#parts;
@@ -87,14 +86,14 @@ export class QuorumChange {
     }
   }
 
-  /** Rejects those whose time is over. */
+  /** Rejects the requests that have timed out. */
   expire(nowMs: number): void {
     for (const { reject } of this.#takeWaits(({ deadlineMs }) => deadlineMs <= nowMs)) {
       reject(timedOut());
     }
   }
 
-  /** The leader stops, or leads no more. */
+  /** Rejects all requests because this node is stopping or is no longer leader. */
   end(): void {
     for (const { reject } of this.#takeWaits(() => true)) {
       reject(leftOpen());
@@ -112,8 +111,8 @@ function timedOut(): KvError {
   return new KvError({
     code: "quorum_timeout",
     message:
-      "Too few followers confirmed the new quorum in time; it is still asked for and holds when " +
-      "they do. GET /config says what holds now.",
+      "Too few followers confirmed the new quorum in time. The change is still pending and " +
+      "takes effect when they do; GET /config shows the current quorum.",
     outcome: "indeterminate",
   });
 }
@@ -122,8 +121,8 @@ function leftOpen(): KvError {
   return new KvError({
     code: "leader_changed",
     message:
-      "This node led no more before enough followers had confirmed the new quorum; GET /config " +
-      "at the next leader says what holds.",
+      "This node lost its leadership before enough followers confirmed the new quorum; GET " +
+      "/config on the next leader shows the current quorum.",
     outcome: "indeterminate",
   });
 }

@@ -1,8 +1,9 @@
 /**
- * The wait of one write: a promise that is settled by the k-th acknowledgement, by the time-out, or
- * when the quorum can't be reached any more, whichever comes first.
+ * A client's wait for one write. The promise completes at the k-th acknowledgement, at the timeout,
+ * or when the quorum becomes unreachable, whichever comes first.
  *
- * It holds no timer: one sweep over the writes in the order of acceptance serves them all.
+ * It has no timer of its own: one sweep over the writes in order of acceptance handles all
+ * timeouts.
  */
 import { type ErrorCode, KvError } from "../../base/errors.ts";
 import type { Entry } from "../../entries/entry.ts";
@@ -14,7 +15,7 @@ export interface Acknowledged {
   readonly required: number;
 }
 
-/** Why nobody can tell a client what becomes of its write. */
+/** Why the outcome of a write is unknown. */
 export type IndeterminateReason =
   | "timed out"
   | "followers lost"
@@ -30,7 +31,7 @@ interface Counts {
 
 export class QuorumRace {
   readonly #wait = Promise.withResolvers<Acknowledged>();
-  /** The write itself; set as soon as the leader has accepted it. */
+  /** The write's entry, set as soon as the leader accepts it. */
   entry: Entry | undefined;
 
   get result(): Promise<Acknowledged> {
@@ -41,7 +42,7 @@ export class QuorumRace {
     this.#wait.resolve({ entry: this.entry as Entry, acks, required });
   }
 
-  /** Ends the wait with an error that says why; the write may survive or not. */
+  /** Rejects the promise with an error that gives the reason. The write may or may not survive. */
   markIndeterminate(why: IndeterminateReason, { acks, required }: Counts, timeoutMs: number): void {
     const [code, message] = explain(why, { acks, required }, timeoutMs);
     const details = { acks, required, version: formatVersion(this.entry as Entry) };
@@ -49,7 +50,7 @@ export class QuorumRace {
   }
 }
 
-const READ_FIRST = "the write may survive, so read the key before you write it again.";
+const READ_FIRST = "the write may still be applied, so read the key before you retry.";
 
 function explain(
   why: IndeterminateReason,
@@ -61,22 +62,25 @@ function explain(
     case "timed out":
       return ["quorum_timeout", `${some} confirmed within ${timeoutMs} ms; ${READ_FIRST}`];
     case "followers lost": {
-      const lost = `Followers were lost and ${required} confirmations can't be reached any more`;
-      return ["quorum_unreachable", `${lost}, ${acks} came; ${READ_FIRST}`];
+      const lost = `The quorum became unreachable after ${some} confirmed`;
+      return ["quorum_unreachable", `${lost}; ${READ_FIRST}`];
     }
     case "stops":
-      return ["quorum_unreachable", `This leader stops, ${some} had confirmed; ${READ_FIRST}`];
+      return [
+        "quorum_unreachable",
+        `This leader is stopping after ${some} confirmed; ${READ_FIRST}`,
+      ];
     case "deposed": {
-      const survives = "the write may survive, so read the key at the new leader before you write";
+      const survives = "the write may still be applied, so read the key from the new leader";
       return [
         "leader_changed",
-        `This node leads no more, ${some} had confirmed; ${survives} it again.`,
+        `This node lost its leadership after ${some} confirmed; ${survives} before you retry.`,
       ];
     }
     case "storage failed": {
-      const failed = "This leader's disk has failed before the write was stored";
-      const survives = "the write may survive: read the key before you write it again.";
-      return ["storage_failed", `${failed}; it is tried again, so ${survives}`];
+      const failed = "This leader's disk failed before the write was stored";
+      const survives = "the write may still be applied: read the key before you retry.";
+      return ["storage_failed", `${failed}; the node keeps trying to store it, so ${survives}`];
     }
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Linearizable reads at a leader: what is read is committed, and enough nodes have answered a beat
- * that was sent after the read was asked for, so that nobody can have taken over before. One beat
- * serves all reads that ask in one turn.
+ * Linearizable reads at a leader. A read returns only a committed value, and only after enough
+ * nodes have answered a heartbeat sent after the read arrived, which proves that no other leader
+ * has committed a write. All reads of one turn share a heartbeat.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { KvError } from "../../base/errors.ts";
@@ -15,7 +15,7 @@ interface Wait {
   reject(error: KvError): void;
 }
 
-/** The reads that wait for one beat. */
+/** The reads that wait for one heartbeat round. */
 interface RoundWaits {
   readonly round: number;
   waits: Wait[];
@@ -23,11 +23,11 @@ interface RoundWaits {
 
 export class Reads {
   readonly #parts: SendingParts;
-  /** Reads that wait until an entry is committed, by its sequence. */
+  /** The reads that wait for an entry to commit, by its sequence number. */
   readonly #commits = new Map<number, Wait[]>();
   /**
-   * Reads that wait for an answer, in the order of beats. Not a `Map`, which leaves garbage that
-   * lives long where it is filled and emptied all the time (see sequence-window.ts).
+   * The reads that wait for a heartbeat, in order of rounds. This is not a `Map`, which leaves
+   * long-lived garbage when it is constantly filled and emptied (see sequence-window.ts).
    */
   #rounds: RoundWaits[] = [];
 
@@ -35,14 +35,12 @@ export class Reads {
     this.#parts = parts;
   }
 
-  /** Some read waits. */
+  /** Whether any read is waiting. */
   get busy(): boolean {
     return this.#commits.size > 0 || this.#rounds.length > 0;
   }
 
-  /**
-   * Resolves with what is committed at the key once the leadership is confirmed after this call.
-   */
+  /** Resolves to the key's committed value after confirming that this node is still the leader. */
   async read(key: string, deadlineMs: number): Promise<Entry | undefined> {
     const { leader, leadership } = this.#parts;
     await this.confirmed(deadlineMs);
@@ -55,7 +53,7 @@ export class Reads {
     return entry;
   }
 
-  /** The entry with this sequence is committed. */
+  /** Completes the reads that wait for this sequence number. */
   committed(sequence: number): void {
     const waits = this.#commits.size === 0 ? undefined : this.#commits.get(sequence);
     if (waits !== undefined) {
@@ -64,7 +62,7 @@ export class Reads {
     }
   }
 
-  /** A beat was sent, or a follower has answered one. */
+  /** Completes the reads whose heartbeat is confirmed. Called when one is sent or answered. */
   confirm(): void {
     const { leader, sender } = this.#parts;
     let over = 0;
@@ -81,7 +79,7 @@ export class Reads {
     }
   }
 
-  /** Rejects the reads whose time is over. */
+  /** Rejects the reads that have timed out. */
   expire(nowMs: number): void {
     this.#reject(nowMs, readTimeout);
   }
@@ -91,7 +89,7 @@ export class Reads {
     this.#reject(Number.POSITIVE_INFINITY, error);
   }
 
-  /** Resolves when enough nodes have answered a beat that was sent after this call. */
+  /** Resolves when enough nodes have answered a heartbeat sent after this call. */
   confirmed(deadlineMs: number): Promise<void> {
     if (INJECTED_BUG === "read-unconfirmed") {
       return Promise.resolve();
@@ -126,7 +124,7 @@ export class Reads {
   }
 }
 
-/** Rejects the reads whose time is over and returns the others. */
+/** Rejects the reads that have timed out and returns the others. */
 function stillWaiting(waits: Wait[], nowMs: number, error: () => KvError): Wait[] {
   const left = waits.filter(({ deadlineMs }) => deadlineMs > nowMs);
   if (left.length === waits.length) {
@@ -156,7 +154,7 @@ function readTimeout(): KvError {
   return new KvError({
     code: "quorum_timeout",
     message:
-      "Too few followers answered in time to say what is committed at this key; try again, or " +
-      "read with level=local.",
+      "Too few followers responded in time to confirm this key's committed value; try " +
+      "again, or read with level=local.",
   });
 }

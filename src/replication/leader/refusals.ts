@@ -1,4 +1,4 @@
-/** Why a leader refuses what a client asks, in sentences that say what to do. */
+/** The errors with which a leader rejects client requests. */
 import { KvError, refusal } from "../../base/errors.ts";
 import { anyOf, list } from "../../base/words.ts";
 import type { Builds } from "../links/builds.ts";
@@ -8,35 +8,37 @@ import type { Leader } from "./leader.ts";
 
 interface MissingPeer {
   readonly peer: Pick<PeerLink, "address" | "connected" | "rejection">;
-  /** It catches up. A peer that is connected and does not may have to wait for the others. */
+  /** Whether it is catching up. A connected peer that is not may be waiting for admission. */
   readonly joined: boolean;
 }
 
-/** Fewer followers can confirm than have to. */
+/** Describes a shortage of followers that can acknowledge writes. */
 export interface Shortage {
   /** How many followers are connected and synced, and how many must be. */
   readonly connected: number;
   readonly required: number;
   readonly missing: readonly MissingPeer[];
-  /** A controller replaces members that stay away. */
+  /** Whether a controller replaces members that stay down. */
   readonly replaced: boolean;
 }
 
-/** Ends the refusal of a lower quorum. */
+/** The suffix of the error for a quorum that cannot be lowered safely. */
 export const FORCED_QUORUM_RISK =
-  ', or PATCH /config with "force": true and risk writes if this node dies';
+  ', or PATCH /config with "force": true and risk losing writes if this node fails';
 
-/** The refusal of a write. While a lower quorum is on its way, writes still need the one before. */
+/**
+ * The error for a rejected write. While the quorum is being lowered, writes still need the old one.
+ */
 export function tooFewForWrites(parts: Parameters<typeof tooFewCanConfirm>[0]): KvError {
   const { target, writes } = parts.leader.quorum;
   if (target >= writes || parts.leader.assigned) return tooFewCanConfirm(parts, writes);
-  const why = ` (a quorum of ${target} holds when ${writes} have confirmed it)`;
+  const why = ` (a quorum of ${target} takes effect once ${writes} followers have confirmed it)`;
   return tooFewCanConfirm(parts, writes, FORCED_QUORUM_RISK + why);
 }
 
 /**
- * The refusal where fewer than `required` followers can confirm: they are not there, or too much is
- * under way to them. `risk` ends the sentence with what else can be done, and what that costs.
+ * The error when fewer than `required` followers can acknowledge, because they are missing or their
+ * queues are full. `risk` ends the sentence with an alternative and its cost.
  */
 export function tooFewCanConfirm(
   { leader, links }: { readonly leader: Leader<unknown>; readonly links: PeerLinks },
@@ -45,7 +47,7 @@ export function tooFewCanConfirm(
 ): KvError {
   const { presentCount: connected, followers, assigned: replaced } = leader;
   if (connected >= required) {
-    return overloaded("Too much is under way to the followers", "LINK_QUEUE_BYTES");
+    return overloaded("Too much data is queued for the followers", "LINK_QUEUE_BYTES");
   }
   const missing = links.peers.flatMap((peer, index) => {
     const { learner, connected: joined = false, synced } = followers[index] ?? {};
@@ -54,7 +56,7 @@ export function tooFewCanConfirm(
   return notEnoughReplicas({ connected, required, missing, replaced }, risk);
 }
 
-/** The refusal where too many replicas are missing, for a write or for a takeover. */
+/** The error when too many replicas are missing for a write or an election. */
 export function notEnoughReplicas(shortage: Shortage, risk = ""): KvError {
   const { connected, required, missing } = shortage;
   return new KvError({
@@ -77,12 +79,12 @@ function whatToDo({ connected, required, missing, replaced }: Shortage): string 
   if (toStart <= 0 || (absent.length === 0 && useful.length > 0)) {
     return `wait for ${list(urlsOf(useful.filter(({ peer }) => peer.connected)))} to catch up`;
   }
-  // Nodes that hold nothing may be let in only when every node has answered.
+  // Admitting empty nodes may require a reply from every node.
   const needed = useful.length > joined.length + absent.length ? absent.length : toStart;
   const start = absent.length === 0 ? [] : [`start ${anyOf(urlsOf(absent), needed)}`];
-  const again = replaced ? ["try again, as others may take their place"] : [];
+  const again = replaced ? ["try again after the controller has replaced them"] : [];
   const advice = [...again, ...start].join(", or ");
-  // Rejected nodes are there: to start them would change nothing.
+  // Rejected nodes are already running, so starting them would not help.
   const fixes = rejected.map(({ peer }) => `${peer.address} does not count: ${peer.rejection}`);
   return [advice, ...(absent.length < toStart ? fixes : [])]
     .filter((text) => text !== "")
@@ -94,18 +96,18 @@ function urlsOf(missing: readonly { readonly peer: { readonly address: string } 
 }
 
 /**
- * The refusal where a leader has taken in as much as it may. `why` begins the sentence, `setting`
- * is the name of the bound.
+ * The error when a leader has reached a limit. `why` starts the sentence, and `setting` names the
+ * limit.
  */
 export function overloaded(why: string, setting: string): KvError {
-  const message = `${why}; write again in a moment, or raise ${setting}.`;
+  const message = `${why}; try again in a moment, or raise ${setting}.`;
   return new KvError({ code: "overloaded", message, outcome: "refused" });
 }
 
 export function storageFailed(failure: Error): KvError {
   return new KvError({
     code: "storage_failed",
-    message: `${failure.message} This node goes on by itself when that is mended.`,
+    message: `${failure.message} This node recovers automatically once that is fixed.`,
     outcome: "refused",
   });
 }
@@ -113,37 +115,37 @@ export function storageFailed(failure: Error): KvError {
 export function handingOver(): KvError {
   return new KvError({
     code: "recovering",
-    message: "Another node takes over the lead at this moment; write again.",
+    message: "Leadership is being handed over to another node; try again.",
     outcome: "refused",
   });
 }
 
-/** The refusal of what is new while some members can't keep it. */
+/** The error for a feature that some members are too old to store. */
 export function upgradeFirst(peers: readonly Pick<PeerLink, "address">[], builds: Builds): KvError {
   const [old, unanswered] = [true, false].map((is) =>
     urlsOf(peers.map((peer) => ({ peer })).filter(({ peer }) => builds.isOld(peer.address) === is)),
   ) as [string[], string[]];
   const those = old.length > 1 ? "them" : "it";
-  const upgrade = `${list(old)} can't keep this yet: upgrade ${those} first`;
-  const start = `${list(unanswered)} may be too old to keep this: start ${
+  const upgrade = `${list(old)} cannot store this kind of write yet: upgrade ${those} first`;
+  const start = `${list(unanswered)} may be too old to store this kind of write: start ${
     unanswered.length > 1 ? "them" : "it"
-  } once, so that this leader knows`;
+  } once, so that the leader can check the version`;
   const message = [...(old.length > 0 ? [upgrade] : []), ...(unanswered.length > 0 ? [start] : [])];
   return refusal("upgrade_first", `${message.join("; ")}.`, { nodes: [...old, ...unanswered] });
 }
 
-/** To those who wait for a read. */
+/** The error for reads that are waiting when the node stops. */
 export function stopping(): KvError {
   return new KvError({
     code: "stopping",
-    message: "This node stops; ask it again when it is back.",
+    message: "This node is stopping; try again when it is back.",
   });
 }
 
-/** To those who wait for a read. */
+/** The error for reads that are waiting when the leader is deposed. */
 export function leaderChanged(): KvError {
   return new KvError({
     code: "leader_changed",
-    message: "This node leads no more; ask the new leader.",
+    message: "This node is no longer the leader; send the request to the new leader.",
   });
 }

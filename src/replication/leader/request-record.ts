@@ -1,6 +1,6 @@
 /**
- * What the group remembers of a request that has an idempotency key, as an entry beside what the
- * request wrote: both are there or neither is, whoever leads next.
+ * The record of a request that has an idempotency key. It is an entry in the same batch as the
+ * request's writes, so any later leader has either both or neither.
  */
 import type { Transaction } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
@@ -10,28 +10,30 @@ import { seal, unseal } from "../../entries/sealed-value.ts";
 import type { Version } from "../../entries/version.ts";
 import type { DraftResult, Evaluation } from "./evaluation.ts";
 
-/** How long a request is remembered where memory allows it. */
+/** How long a record is kept if memory allows. */
 export const REMEMBERED_MS = 600_000;
-/** How long each is remembered at least. */
+/** The minimum time that a record is kept. */
 export const REMEMBERED_MS_MIN = 60_000;
-/** How many requests are remembered at most; about 200 bytes each, and what batches have read. */
+/**
+ * The maximum number of records. Each takes about 200 bytes plus the values that its batch read.
+ */
 export const REMEMBERED_MAX = 500_000;
 
 const PREFIX = `${INTERNAL_PREFIX}once/`;
 
-/** A request that was carried out, or that never will be. */
+/** A request that was applied, or that never will be. */
 type RequestRecord =
   | {
       readonly fingerprint: string;
       readonly results: readonly DraftResult[];
-      /** It has written something, under the version of this entry. */
+      /** Whether the request wrote anything. Its writes have this entry's version. */
       readonly wrote: boolean;
-      /** How many followers had to confirm it. */
+      /** How many followers had to acknowledge it. */
       readonly required: number;
     }
   | { readonly void: true };
 
-/** Where the group remembers the request of this idempotency key. */
+/** Returns the internal key that holds the record for this idempotency key. */
 export function recordKeyOf(idempotencyKey: string): string {
   return PREFIX + idempotencyKey;
 }
@@ -40,19 +42,19 @@ export function isRecordKey(key: string): boolean {
   return key.startsWith(PREFIX);
 }
 
-/** The text that remembers it until `REMEMBERED_MS` after `clockMs`, by the group's clock. */
+/** Encodes a record that expires `REMEMBERED_MS` after `clockMs` by the group clock. */
 export function recordOf(record: RequestRecord, clockMs: number): string {
   return seal(JSON.stringify(record), { expiresAtMs: Math.ceil(clockMs + REMEMBERED_MS) });
 }
 
-/** When the remembered request was carried out, by the group's clock in ms. */
+/** Returns when the recorded request was applied, in ms by the group clock. */
 export function recordedMs(entry: Entry): number {
   return (unseal(entry).expiresAtMs ?? 0) - REMEMBERED_MS;
 }
 
 /**
- * The answer to a request that was carried out before; undefined where it was not. Throws where the
- * key belongs to another request, or to one that was declared void.
+ * Returns the original result of a request that was already applied, or undefined. Throws if the
+ * idempotency key belongs to a different request or to one that was declared void.
  */
 export function answerAgain(
   entry: Entry | undefined,
@@ -65,8 +67,8 @@ export function answerAgain(
   if ("void" in known) {
     throw refusal(
       "settled_void",
-      "POST /settle has declared this request void, so it is not carried out; send it anew with " +
-        "another Idempotency-Key if it is still wanted.",
+      "POST /settle has declared this request void, so it was not applied; to apply it, " +
+        "send it again with a new Idempotency-Key.",
     );
   }
   if (known.fingerprint !== once.fingerprint) {
@@ -79,12 +81,12 @@ export function answerAgain(
   return { writes: new Map(), results, before: { version: versionOf(entry, known), required } };
 }
 
-/** What the entry remembers; undefined where there is none. */
+/** Decodes the record in this entry, if there is one. */
 export function readRecord(entry: Entry | undefined): RequestRecord | undefined {
   return entry?.value === undefined ? undefined : JSON.parse(unseal(entry).value ?? "null");
 }
 
-/** The version of what a remembered request wrote; null where that was nothing. */
+/** Returns the version that a recorded request wrote, or null if it wrote nothing. */
 export function versionOf(
   entry: Entry | undefined,
   record: RequestRecord | undefined,

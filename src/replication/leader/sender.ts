@@ -1,14 +1,14 @@
 /**
- * What a leader sends its followers at the end of a turn: new entries and *news*, which are its
- * watermarks with the number of a beat that every follower answers.
+ * Sends a leader's messages at the end of a turn: new entries, and heartbeats that carry its
+ * watermarks and a round number for the followers to acknowledge.
  *
- * The entries of a turn are one message that goes to every follower and is encoded once, unless a
- * delay is simulated (simulated-delay.ts).
+ * The entries of a turn form one message, which is encoded once for all followers unless a delay is
+ * simulated (simulated-delay.ts).
  *
- * Under load the followers that the quorum does not need get several turns at once (thrift.ts).
+ * Under load, followers that the quorum does not need receive several turns at once (thrift.ts).
  *
- * What is under way to a follower is bounded: one that has more is sent nothing new until it has
- * taken most of that in ("behind", see progress.ts).
+ * The data in flight to a follower is limited. A follower over the limit is sent nothing new until
+ * most of it has arrived ("behind" in progress.ts).
  */
 
 import type { GroupChange } from "../../api/storage.ts";
@@ -26,12 +26,12 @@ import { Thrift } from "./thrift.ts";
 import { WriteTracer } from "./write-tracer.ts";
 
 /**
- * After this time without a write the followers are told that the last ones are committed, so that
- * those who watch there hear of them; else the next entries say it.
+ * After this long without a write, the commit watermark is sent to the followers so that their
+ * watchers see the last writes. Otherwise it travels with the next entries.
  */
 const ANNOUNCE_COMMIT_MS = 10;
 
-/** What the parts of a leader work with that send something. */
+/** The dependencies of the components that send messages. */
 export interface SendingParts extends LeaderParts {
   readonly sender: Sender;
 }
@@ -43,14 +43,14 @@ export class Sender {
   readonly #peers: PeerLink[];
   readonly #delay: SimulatedDelay;
   readonly #lag: LagClock;
-  /** What this turn has brought. */
+  /** The changes of this turn. */
   #entries: Entry[] = [];
   #forgotten: string[] = [];
-  /** Entries up to here were given out to be stored. */
+  /** Entries up to this sequence number have been handed to storage. */
   #givenOut: number;
   #commitWatermark = 0;
   #heartbeatWanted = false;
-  /** What the last news said. */
+  /** The last heartbeat that started a round. */
   #ack: HeartbeatMessage | undefined;
   #cancelAnnounce: Cancel | undefined;
   #cancelSparing: Cancel | undefined;
@@ -68,33 +68,33 @@ export class Sender {
     this.#givenOut = parts.leader.sequence;
   }
 
-  /** Entries up to here were given out to be stored. */
+  /** Entries up to this sequence number have been handed to storage. */
   get givenOut(): number {
     return this.#givenOut;
   }
 
-  /** The number of the last beat that was sent. */
+  /** The last heartbeat round that was sent. */
   get lastRound(): number {
     return this.#ack?.round ?? 0;
   }
 
-  /** The news that was asked for is still to be sent. */
+  /** Whether a requested heartbeat has yet to be sent. */
   get heartbeatWanted(): boolean {
     return this.#heartbeatWanted;
   }
 
-  /** How many bytes are under way to this follower that it has not confirmed. */
+  /** Returns how many bytes sent to this follower are unconfirmed. */
   queueBytes(follower: number): number {
     return (this.#peers[follower]?.outstandingBytes ?? 0) + this.#delay.heldBytes(follower);
   }
 
-  /** How long ago the oldest entry above this watermark was written, in ms. */
+  /** Returns the age in ms of the oldest entry above this watermark. */
   lagMs(watermark: number): number {
     const { leader, clock } = this.#parts;
     return this.#lag.lagMs(watermark, leader.sequence, clock.nowMs());
   }
 
-  /** Sends entries to this peer too from now on; it gets the next index. */
+  /** Adds a peer at the next index. */
   add(peer: PeerLink): void {
     this.#peers.push(peer);
   }
@@ -110,7 +110,7 @@ export class Sender {
     this.#delay.stop();
   }
 
-  /** A client's write, which is sent next, is looked at, where somebody asked for that. */
+  /** Starts tracing the client write that is about to be sent, if a trace was requested. */
   trace(entry: Entry, takenAtMs: number): void {
     if (this.tracer.armed) {
       const { leader, lab } = this.#parts;
@@ -119,14 +119,14 @@ export class Sender {
     }
   }
 
-  /** Sends this new entry at the end of the turn, and has it stored. */
+  /** Queues a new entry to be sent and stored at the end of the turn. */
   send(entry: Entry, nowMs: number): void {
     this.#lag.record(entry.sequence, nowMs);
     this.#entries.push(entry);
     this.#endTurnLater();
   }
 
-  /** As `send`, with the entries of a batch, which travel together. */
+  /** Like `send`, for the entries of a batch, which are sent together. */
   sendBatch(entries: readonly Entry[], nowMs: number): void {
     this.#lag.record(entries[0]?.sequence ?? 0, nowMs);
     pushAll(this.#entries, entries);
@@ -138,12 +138,12 @@ export class Sender {
     if (lab.maxDelayMs === 0) {
       host.gather();
     } else {
-      // Each entry travels alone then: waiting for more of them would save nothing.
+      // With a simulated delay each entry is sent separately, so waiting for more saves nothing.
       host.schedule();
     }
   }
 
-  /** More writes are committed. */
+  /** Called when more writes are committed. */
   committed(): void {
     const givenOut = this.#givenOut;
     this.#cancelAnnounce ??= this.#parts.clock.after(ANNOUNCE_COMMIT_MS, () => {
@@ -165,14 +165,16 @@ export class Sender {
     }
   }
 
-  /** Sends news at the end of the turn; returns the number of its beat. */
+  /** Requests a heartbeat at the end of the turn and returns its round number. */
   requestHeartbeat(): number {
     this.#heartbeatWanted = true;
     this.#parts.host.schedule();
     return this.lastRound + 1;
   }
 
-  /** Every connected follower has answered the last news, and nothing has changed since. */
+  /**
+   * Whether every connected follower has answered the last heartbeat and nothing has changed since.
+   */
   get quiet(): boolean {
     const ack = this.#ack;
     const { sequence, commitWatermark, stableWatermark, followers } = this.#parts.leader;
@@ -187,7 +189,7 @@ export class Sender {
     );
   }
 
-  /** Tells the followers the watermarks, and forgets the tombstones that nobody needs any more. */
+  /** Sends the watermarks to the followers, and drops the tombstones that are no longer needed. */
   sendHeartbeat(): void {
     this.#heartbeatWanted = false;
     const heartbeat = this.#heartbeat(this.lastRound + 1);
@@ -207,14 +209,14 @@ export class Sender {
     const { links, linkQueueBytes } = this.#parts;
     this.#sendHeld();
     links.peers.forEach((peer, index) => {
-      // The bound holds for beats too; a follower that keeps silent is dropped.
+      // The limit also applies to heartbeats. A follower that stays silent is disconnected.
       if (this.queueBytes(index) <= linkQueueBytes) {
         peer.send(heartbeat);
       }
     });
   }
 
-  /** The turn ends: its entries leave. Returns what is to be stored, if anything. */
+  /** Sends this turn's entries and returns the changes to store, if any. */
   endTurn(): Pick<GroupChange, "entries" | "forgotten"> | undefined {
     const entries = this.#entries;
     const forgotten = this.#forgotten;
@@ -228,7 +230,7 @@ export class Sender {
     return last === undefined && forgotten.length === 0 ? undefined : { entries, forgotten };
   }
 
-  /** Sends one turn's entries to every follower that can take them, now or a moment later. */
+  /** Sends one turn's entries, now or slightly later, to every follower that can take them. */
   #sendEntries(entries: readonly Entry[]): void {
     const { leader, clock } = this.#parts;
     this.#commitWatermark = leader.commitWatermark;
@@ -252,16 +254,16 @@ export class Sender {
     const isObserved = lab.maxDelayMs > 0 || this.tracer.isAmong(entries);
     return (
       !isObserved &&
-      // At a quorum of 0 a write would be acknowledged before any copy has left.
+      // With a quorum of 0, a write would be acknowledged before it is sent to any follower.
       leader.writeQuorum > 0 &&
-      // Partitions share their links, so each worker gets a message in each turn anyway.
+      // Partitions share their links, so each worker gets a message in every turn anyway.
       !leader.assigned &&
-      // A follower that missed a lowered quorum makes the next takeover count by the old one.
+      // If a follower misses a lowered quorum, the next election may count by the old one.
       entries.every(({ key }) => key !== QUORUM_KEY)
     );
   }
 
-  /** Those who were spared get what was held back. */
+  /** Sends the entries that were held back from the spared followers. */
   #sendHeld(): void {
     const held = this.thrift.release();
     if (held !== undefined) {
@@ -298,7 +300,9 @@ export class Sender {
     }
   }
 
-  /** Each message goes to all before the next one is made, so that it is encoded once. */
+  /**
+   * Sends each message to all followers before building the next, so that it is encoded only once.
+   */
   #sendNow(entries: readonly Entry[], followers: readonly number[]): void {
     for (const part of split(entries)) {
       const message = this.#message(part);

@@ -1,18 +1,18 @@
 /**
- * A ring that holds one item for each of many consecutive sequences. Items are added in order and
- * deleted in any order; the ring reaches from the first that is still held to the newest.
+ * A ring buffer with one item per sequence number. Items are added in order and deleted in any
+ * order. The ring spans from the oldest remaining item to the newest.
  *
- * A `Map` would do the same and leave more garbage: each time it grows or is tidied, it leaves a
- * table behind that points to the next. So one old table keeps everything alive that was ever held,
- * until a full collection. In a leader that was most of what a write leaves behind.
+ * A `Map` would work but leaves more garbage. Each time it grows or is compacted, the old table
+ * points to the new one, so a single old table keeps every item ever stored alive until a full
+ * collection. In a leader, that was most of the garbage from a write.
  *
- * Cost: constant for each call, and a slot for each sequence between the first and the newest.
+ * Each call takes constant time. Memory is one slot per sequence number in the span.
  */
 import { invariant } from "../../base/invariant.ts";
 
-/** How many slots there are at least. Every number of slots is a power of two. */
+/** The minimum number of slots. The number of slots is always a power of two. */
 const SLOTS_MIN = 64;
-/** How many slots are kept when the ring is empty; those of a larger burst are given back. */
+/** An empty ring with more slots than this is shrunk, to free the memory of a large burst. */
 const SLOTS_KEPT_MAX = 4_096;
 
 export class SequenceWindow<T extends object> {
@@ -21,37 +21,36 @@ export class SequenceWindow<T extends object> {
   #newest: number;
   #size = 0;
 
-  /** The first item to be added belongs to the sequence after this one. */
+  /** The first item added must have the sequence number after `sequence`. */
   constructor(sequence: number) {
     this.#first = sequence + 1;
     this.#newest = sequence;
   }
 
-  /** How many items are held. */
   get size(): number {
     return this.#size;
   }
 
-  /** The lowest sequence that is held, or the next one if none is. */
+  /** The lowest sequence number in the ring, or the next one if the ring is empty. */
   get first(): number {
     return this.#first;
   }
 
-  /** The sequence that was added last. */
+  /** The sequence number that was added last. */
   get newest(): number {
     return this.#newest;
   }
 
   get(sequence: number): T | undefined {
-    // The lowest bits of the sequence are the number of its slot.
+    // The low bits of the sequence number select its slot.
     return sequence < this.#first || sequence > this.#newest
       ? undefined
       : this.#slots[sequence & (this.#slots.length - 1)];
   }
 
-  /** Adds the item of the sequence after the newest. */
+  /** Adds an item. `sequence` must directly follow the newest sequence number. */
   add(sequence: number, item: T): void {
-    invariant(sequence === this.#newest + 1, "sequences in order");
+    invariant(sequence === this.#newest + 1, "sequence numbers are added in order");
     if (sequence - this.#first === this.#slots.length) {
       this.#resize(2 * this.#slots.length);
     }
@@ -60,9 +59,9 @@ export class SequenceWindow<T extends object> {
     this.#size += 1;
   }
 
-  /** Deletes the item of this sequence. */
+  /** Deletes an item, which must exist. */
   delete(sequence: number): void {
-    invariant(this.get(sequence) !== undefined, "a sequence that is held");
+    invariant(this.get(sequence) !== undefined, "the deleted sequence number is in the window");
     const mask = this.#slots.length - 1;
     this.#slots[sequence & mask] = undefined;
     this.#size -= 1;
@@ -74,7 +73,7 @@ export class SequenceWindow<T extends object> {
     }
   }
 
-  /** All items, in the order of sequences. */
+  /** Yields all items in order of sequence number. */
   *values(): IterableIterator<T> {
     for (let sequence = this.#first; sequence <= this.#newest; sequence++) {
       const item = this.get(sequence);

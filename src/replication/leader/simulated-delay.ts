@@ -1,7 +1,7 @@
 /**
- * The simulated delay: each write is held for each follower for a random time of its own, and those
- * for one follower that come due together travel together. Entries overtake one another so, but
- * none overtakes a batch that has written its key: a reader would see half of that batch.
+ * The simulated network delay. Each write is delayed by a separate random time for each follower,
+ * and writes that become due together are sent together. This reorders entries, but no entry
+ * overtakes a batch that wrote the same key, because a client could then read half of that batch.
  */
 import { maxOf, pushAll } from "../../base/arrays.ts";
 import { DelayLine } from "../../base/delay-line.ts";
@@ -10,37 +10,37 @@ import type { LeaderParts } from "./leadership.ts";
 import { sizeOfAll, writesOf } from "./message-batches.ts";
 import type { WriteTracer } from "./write-tracer.ts";
 
-/** The way to one follower. */
+/** The delay state of one follower. */
 interface Lane {
   readonly follower: number;
-  /** Rises whenever the connection is lost. */
+  /** Incremented whenever the connection is lost. */
   connection: number;
-  /** About how many bytes are held. */
+  /** Approximate size of the delayed writes in bytes. */
   heldBytes: number;
-  /** By key, when the last of the held batches comes due. */
+  /** For each key, when the last delayed batch that writes it is due. */
   readonly heldBatches: Map<string, number>;
 }
 
-/** A write that is held for one follower. */
+/** A write that is delayed for one follower. */
 interface Held {
   readonly lane: Lane;
-  /** The connection for which it was meant: on a later one catch-up brings the entries. */
+  /** The connection it was meant for. On a later connection, catch-up delivers the entries. */
   readonly connection: number;
-  /** One, or those of a batch. */
+  /** One entry, or all entries of a batch. */
   readonly entries: readonly Entry[];
   readonly dueMs: number;
 }
 
 interface DelayParts extends Pick<LeaderParts, "clock" | "random" | "lab"> {
   readonly tracer: WriteTracer;
-  /** These entries are due. */
+  /** Called with the entries that are due. */
   deliver(entries: readonly Entry[], follower: number): void;
 }
 
 export class SimulatedDelay {
   readonly #parts: DelayParts;
   readonly #line: DelayLine<Held>;
-  /** By follower; each is made when it is first asked for. */
+  /** Indexed by follower and created on first use. */
   readonly #lanes: Lane[] = [];
 
   constructor(parts: DelayParts) {
@@ -48,7 +48,10 @@ export class SimulatedDelay {
     this.#line = new DelayLine(parts.clock, (due) => this.#deliver(due));
   }
 
-  /** Whether entries have to be held: also when the delay is off, while a batch still is. */
+  /**
+   * Whether entries must be delayed. This stays true after the delay is turned off while a batch is
+   * still held.
+   */
   applies(follower: number): boolean {
     return this.#parts.lab.maxDelayMs > 0 || this.#laneTo(follower).heldBatches.size > 0;
   }

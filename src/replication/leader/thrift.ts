@@ -1,35 +1,44 @@
 /**
- * Thrifty sending: while writes follow closely upon one another, they go at once only to as many
- * followers as the quorum needs, the quickest. The others are *spared*: they get the same entries
- * in one piece a moment later, and are woken once instead of many times.
+ * Thrifty sending. Under sustained load, entries are sent immediately only to the fastest
+ * followers, as many as the quorum needs. The others are *spared*: they get the same entries in one
+ * message slightly later, and so wake up once instead of many times.
  *
- * To a follower this is a slower network, so no promise rests on it. Each window ends with a
- * message to all, whose answers show anew who is quickest: a follower that stalls holds writes up
- * for one window. Pure; the sender has the timer.
+ * To a follower this looks like a slower network, so no guarantee depends on it. Each window ends
+ * with a message to all followers, and their replies show again which are fastest. A follower that
+ * stalls therefore delays writes for one window. This file is pure; the timer is in sender.ts.
  */
 import type { Entry } from "../../entries/entry.ts";
 import type { Progress } from "./progress.ts";
 
-/** How long after a message to all the next one is due. */
+/** The interval between messages to all followers. */
 export const THRIFT_WINDOW_MS = 2;
-/** So many turns without a pause make a load; a few writes in a row still go to all at once. */
+/**
+ * How many turns without a pause count as sustained load. Shorter bursts go to all followers at
+ * once.
+ */
 export const THRIFT_AFTER_TURNS = 200;
 const PAUSE_MS = 50;
-/** Beyond so many UTF-16 units a message costs by its bytes, and to hold it back saves nothing. */
+/**
+ * Above this many UTF-16 code units, size dominates a message's cost, so holding it back saves
+ * nothing.
+ */
 const HELD_UNITS_MAX = 128 * 1024;
-/** Nor is more held than this share of what may be under way: it leaves in one piece. */
+/**
+ * Held entries are sent in one piece, so they are also limited to this fraction of the link's
+ * queue.
+ */
 const HELD_SHARE_MAX = 1 / 128;
 
 export class Thrift {
   readonly #heldUnitsMax: number;
   readonly #afterTurns: number;
-  /** Since the last pause. */
+  /** The number of turns since the last pause. */
   #turns = 0;
   #spared: readonly number[] = [];
   #held: Entry[] = [];
   #heldUnits = 0;
   #windowEndsMs = Number.NEGATIVE_INFINITY;
-  /** By follower, its place among all acknowledgements when it gave its last one. */
+  /** For each follower, the position of its latest acknowledgement among all acknowledgements. */
   readonly #answered: number[] = [];
   #answers = 0;
 
@@ -43,15 +52,15 @@ export class Thrift {
     return this.#spared.includes(follower);
   }
 
-  /** A follower has acknowledged something. */
+  /** Records an acknowledgement from this follower. */
   answered(follower: number): void {
     this.#answers += 1;
     this.#answered[follower] = this.#answers;
   }
 
   /**
-   * Holds the entries of a turn back for those who can be spared. Returns in how many ms all that
-   * is held has to leave; 0: now.
+   * Holds back a turn's entries from the followers that can be spared. Returns the time in ms until
+   * all held entries must be sent; 0 means now.
    */
   take(
     turn: { readonly entries: readonly Entry[]; readonly units: number; readonly nowMs: number },
@@ -75,7 +84,7 @@ export class Thrift {
     return mayWait ? this.#windowEndsMs - nowMs : 0;
   }
 
-  /** What is held and for whom, if anything; nobody is spared any more. */
+  /** Returns the held entries and their recipients, if any, and stops sparing them. */
   release(): { readonly followers: readonly number[]; readonly entries: Entry[] } | undefined {
     if (this.#spared.length === 0) {
       return undefined;
@@ -87,7 +96,7 @@ export class Thrift {
     return released;
   }
 
-  /** Those who lack nothing but what is under way: who holds most, and who held it first. */
+  /** Returns the streaming followers, ordered by watermark and then by which acknowledged first. */
   #quickestFirst(followers: readonly Readonly<Progress>[]): number[] {
     const holds = (index: number) => followers[index]?.watermark ?? 0;
     const answered = (index: number) => this.#answered[index] ?? 0;

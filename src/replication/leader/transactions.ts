@@ -1,10 +1,10 @@
 /**
- * Changes with conditions, in the order in which they came. A transaction is decided only when all
- * that it reads is committed. So no answer, and nothing that it writes, rests on a write that may
- * vanish with a takeover.
+ * Runs transactions in order of arrival. A transaction is evaluated only when everything it reads
+ * is committed, so neither its response nor its writes depend on a write that an election could
+ * discard.
  *
- * Until then it holds its keys: later writes to them wait behind it, so that a busy key can't keep
- * it waiting for ever. Where nothing else is under way at its keys it is decided at once.
+ * While it waits, it locks its keys. Later writes to them queue behind it, so that a busy key
+ * cannot starve it. If none of its keys has a write in progress, it is evaluated immediately.
  */
 import { KvError, refusal } from "../../base/errors.ts";
 import type { Decided, Evaluation } from "./evaluation.ts";
@@ -12,13 +12,15 @@ import { type Acknowledged, QuorumRace } from "./quorum-race.ts";
 import type { Reads } from "./reads.ts";
 import type { SendingParts } from "./sender.ts";
 
-/** What waits to be decided. */
+/** A request that is waiting to be evaluated. */
 export interface Plan {
   /** The keys that it reads or writes. */
   readonly keys: readonly string[];
-  /** Those that must be committed before it is decided. */
+  /** The keys that must be committed before it is evaluated. */
   readonly reads: readonly string[];
-  /** Decides it from what stands; throws a refusal where nothing may be applied. */
+  /**
+   * Evaluates the request against the current state. Throws a refusal if it must not be applied.
+   */
   decide(): Evaluation;
 }
 
@@ -32,34 +34,34 @@ interface Ticket {
 
 export interface TransactionsParts extends SendingParts {
   readonly reads: Reads;
-  /** Why no write is accepted now. */
+  /** The reason why writes are rejected right now, if they are. */
   refusal(): KvError | undefined;
-  /** One more write waits for its quorum. */
+  /** Reports that one more write is waiting for its quorum. */
   accepted(): void;
 }
 
 export class Transactions {
   readonly #parts: TransactionsParts;
-  /** In the order in which they came. */
+  /** In order of arrival. */
   #tickets: Ticket[] = [];
-  /** How many tickets hold each key. */
+  /** How many tickets have locked each key. */
   readonly #held = new Map<string, number>();
 
   constructor(parts: TransactionsParts) {
     this.#parts = parts;
   }
 
-  /** Some transaction waits for what it reads. */
+  /** Whether any transaction is waiting for its reads to commit. */
   get busy(): boolean {
     return this.#tickets.length > 0;
   }
 
-  /** A write to this key has to wait its turn. */
+  /** Whether a write to this key must be queued. */
   holds(key: string): boolean {
     return this.#held.size > 0 && this.#held.has(key);
   }
 
-  /** Decides it as soon as what it reads is committed. Rejects where nothing was applied. */
+  /** Evaluates the plan as soon as its reads are committed. Rejects if nothing was applied. */
   run(plan: Plan, deadlineMs: number): Promise<Decided> {
     const ticket: Ticket = {
       plan,
@@ -68,7 +70,7 @@ export class Transactions {
       deadlineMs,
       result: Promise.withResolvers<Decided>(),
     };
-    // Only the new ticket is examined: a pass over all of them would make a burst quadratic.
+    // Check only the new ticket: scanning all of them would make a burst quadratic.
     if (!plan.keys.some((key) => this.holds(key)) && this.#isReadable(ticket)) {
       this.#decide(ticket);
     } else {
@@ -78,7 +80,7 @@ export class Transactions {
     return ticket.result.promise;
   }
 
-  /** Something was committed: who waited for it goes on. */
+  /** Evaluates the waiting transactions that a commit has unblocked. */
   advance(): void {
     if (this.#tickets.length === 0) {
       return;
@@ -100,12 +102,12 @@ export class Transactions {
     this.#tickets = left;
   }
 
-  /** Rejects those whose time is over; nothing of them was applied. */
+  /** Rejects the transactions that have timed out. None of their writes were applied. */
   expire(nowMs: number): void {
     this.#reject(({ deadlineMs }) => deadlineMs <= nowMs, undecided);
   }
 
-  /** Rejects all of them; nothing of them was applied. */
+  /** Rejects all waiting transactions. None of their writes were applied. */
   fail(error: () => KvError): void {
     this.#reject(() => true, error);
   }
@@ -165,7 +167,7 @@ export class Transactions {
         result.reject(error);
         return;
       }
-      // What a client is told of the present state must be true: somebody else may lead by now.
+      // The error reveals the current state, so confirm first that this node is still the leader.
       this.#confirm(deadlineMs).then(() => result.reject(error), result.reject);
     }
   }
@@ -185,7 +187,10 @@ export class Transactions {
     return race.result;
   }
 
-  /** Resolves when this node is known to have led at this moment; nothing was applied. */
+  /**
+   * Resolves once this node is confirmed as leader. Its errors are refusals, because nothing was
+   * applied.
+   */
   async #confirm(deadlineMs: number): Promise<void> {
     try {
       await this.#parts.reads.confirmed(deadlineMs);
@@ -198,7 +203,7 @@ export class Transactions {
 function undecided(): KvError {
   return refusal(
     "quorum_timeout",
-    "Too few followers confirmed in time what stands at these keys, so the conditions could not " +
-      "be decided; nothing was changed, try again.",
+    "Too few followers confirmed the current values of these keys in time, so the " +
+      "conditions could not be checked. Nothing was changed; try again.",
   );
 }

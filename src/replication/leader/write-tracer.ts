@@ -1,49 +1,48 @@
 /**
- * One write under the microscope: when each copy of it left, when it was confirmed, and what
- * released its answer.
+ * Traces one write: when it was sent to each follower, when each acknowledged it, and which event
+ * released the response.
  *
- * Only a write that somebody asked for is looked at: the first that a client makes after `arm`.
- * Every other one pays for a look at `armed`, and each message for one at `sequence`.
+ * Only the first client write after `arm` is traced. Other writes pay for one check of `armed`, and
+ * each message for one check of `sequence`.
  *
- * Followers' clocks can't be compared with the leader's, so when a copy arrived is estimated: half
- * of the link's round trip after it left. What is left between the two ways is the follower's own
- * time: it takes the write in, stores it, and ends its turn.
+ * Follower clocks cannot be compared with the leader's, so the arrival time is estimated as half of
+ * the link's round trip after sending. The time between the two network legs is the follower's own:
+ * it applies the write, stores it, and ends its turn.
  */
 import type { ReplicaTrace, WriteTrace } from "../../api/write-trace.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { PendingWrite } from "./pending-writes.ts";
 import type { Acknowledgement } from "./progress.ts";
 
-/** What a leader sees of one copy, in ms on its clock. */
+/** The leader's observations of one follower, in ms on the leader's clock. */
 interface Copy {
   delayMs?: number;
   leftAtMs?: number;
   confirmedAtMs?: number;
 }
 
-/** The write that is looked at. */
 interface TracedWrite {
   readonly entry: Entry;
   readonly required: number;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
   readonly takenAtMs: number;
-  /** By the follower's index. */
+  /** Indexed by follower. */
   readonly copies: Copy[];
   storedAtMs?: number;
   answeredAtMs?: number;
-  /** The index of the follower that released the answer; -1 the leader's own storage. */
+  /** The index of the follower that released the response, or -1 for the leader's own storage. */
   releasedBy?: number;
 }
 
-/** What is known of a follower when somebody looks. */
+/** A follower's details at the time the trace is read. */
 export interface TracedFollower {
   readonly node: string;
-  /** The quickest round trip of its link lately; undefined where none was measured. */
+  /** The fastest recent round trip of its link; undefined if none was measured. */
   readonly roundTripMs: number | undefined;
 }
 
-/** The index that stands for the leader's own storage. */
+/** The index that represents the leader's own storage. */
 const OWN_STORAGE = -1;
 
 export class WriteTracer {
@@ -51,22 +50,22 @@ export class WriteTracer {
   #sequence = 0;
   #traced: TracedWrite | undefined;
 
-  /** The next write of a client is to be looked at. */
+  /** Whether the next client write will be traced. */
   get armed(): boolean {
     return this.#armed;
   }
 
-  /** That of the write that is looked at; 0 where there is nothing more to see. */
+  /** The traced write's sequence number; 0 if there is nothing left to observe. */
   get sequence(): number {
     return this.#sequence;
   }
 
-  /** Looks at the next write of a client, instead of the one before. */
+  /** Traces the next client write, replacing the previous trace. */
   arm(): void {
     this.#armed = true;
   }
 
-  /** The leader has taken this write, and its copies have not left. */
+  /** Starts the trace of a write that is accepted but not yet sent. */
   begin(traced: Omit<TracedWrite, "copies">, followers: number): void {
     this.#armed = false;
     this.#sequence = traced.entry.sequence;
@@ -74,22 +73,22 @@ export class WriteTracer {
     this.#traced = { ...traced, copies };
   }
 
-  /** The write is one of these. */
+  /** Whether these entries include the traced write. */
   isAmong(entries: readonly Entry[]): boolean {
     return this.#sequence !== 0 && entries.some(({ sequence }) => sequence === this.#sequence);
   }
 
-  /** The simulated network holds the copy for this follower back for so long. */
+  /** Records the simulated delay for this follower. */
   delayed(follower: number, delayMs: number): void {
     this.#see(follower, { delayMs });
   }
 
-  /** The copy for this follower was sent. */
+  /** Records that the write was sent to this follower. */
   left(follower: number, nowMs: number): void {
     this.#see(follower, { leftAtMs: nowMs });
   }
 
-  /** A follower says what it holds, which has committed these writes. */
+  /** Records a follower's acknowledgement and the writes that it committed. */
   confirmed(
     follower: number,
     ack: Acknowledgement,
@@ -103,7 +102,10 @@ export class WriteTracer {
     this.#released(follower, committed, nowMs);
   }
 
-  /** The leader's own storage has all that was given out, which has committed these writes. */
+  /**
+   * Records that the leader has stored everything up to `givenOut`, and the writes that this
+   * committed.
+   */
   stored(givenOut: number, committed: readonly PendingWrite<unknown>[], nowMs: number): void {
     const traced = this.#traced;
     if (traced !== undefined && givenOut >= this.#sequence) {
@@ -112,7 +114,7 @@ export class WriteTracer {
     this.#released(OWN_STORAGE, committed, nowMs);
   }
 
-  /** What was seen so far; `lenses` has each follower by its index. */
+  /** Returns the trace so far. `followers` is indexed by follower. */
   look(leader: string, followers: readonly TracedFollower[]): WriteTrace | undefined {
     const traced = this.#traced;
     if (traced === undefined) {
@@ -142,7 +144,9 @@ export class WriteTracer {
     }
   }
 
-  /** The answer leaves, if the write is among those and its client still waits. */
+  /**
+   * Records the response time if the traced write is among these and its client is still waiting.
+   */
   #released(by: number, committed: readonly PendingWrite<unknown>[], nowMs: number): void {
     const traced = this.#traced;
     if (traced === undefined) {
@@ -160,7 +164,7 @@ export class WriteTracer {
   }
 }
 
-/** When the copy arrived, and when the follower held it. */
+/** Estimates when the write arrived at the follower and when the follower had stored it. */
 function estimate(
   { leftMs, confirmedMs }: Pick<ReplicaTrace, "leftMs" | "confirmedMs">,
   roundTripMs: number | undefined,
@@ -168,7 +172,7 @@ function estimate(
   if (leftMs === undefined || confirmedMs === undefined || roundTripMs === undefined) {
     return { arrivedMs: undefined, heldMs: undefined };
   }
-  // The round trip was another one, so this one may have been quicker.
+  // The round trip was measured separately, so this exchange may have been faster.
   const oneWayMs = Math.min(roundTripMs, confirmedMs - leftMs) / 2;
   return { arrivedMs: leftMs + oneWayMs, heldMs: confirmedMs - oneWayMs };
 }

@@ -1,32 +1,35 @@
 /**
- * Which nodes can keep what kvnode has learned since its first release: batches, sealed values,
- * keys of the group's own. A node of the first release takes a greeting with exactly the fields
- * that it knows. So a newer one says it at the end of `instance`, which others only compare.
+ * Tracks which nodes support the features added since kvnode's first release: batches, sealed
+ * values and internal keys. The first release accepts only a `hello` with exactly the fields that
+ * it knows. Newer builds therefore append a marker to `instance`, which peers only compare.
  */
 import type { HelloMessage } from "../messages.ts";
 
 const MARK = "~2";
 
-/** The instance of this build with that random id. */
+/** Returns this build's `instance` value for a random ID. */
 export function instanceOf(id: string): string {
   return id + MARK;
 }
 
 export class Builds {
-  /** By address, who answered there last or gave it as its own: can it keep what is new? */
+  /**
+   * By address, whether the node that last replied there or advertised it supports the new
+   * features.
+   */
   readonly #known = new Map<string, boolean>();
 
-  /** This node has greeted, as the one at that address. */
+  /** Records the `hello` of the node at this address. */
   met(address: string, { instance }: HelloMessage): void {
     this.#known.set(address, instance.endsWith(MARK));
   }
 
-  /** Can this node keep what is new? False where nobody has met it. */
+  /** Whether the node is known to support the new features. False if it has never connected. */
   isNew(address: string): boolean {
     return this.#known.get(address) === true;
   }
 
-  /** It has greeted, and can't. */
+  /** Whether the node is known not to support them. */
   isOld(address: string): boolean {
     return this.#known.get(address) === false;
   }

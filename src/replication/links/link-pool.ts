@@ -1,7 +1,7 @@
 /**
- * The connections from this node to others: one for each address that any of its groups wants,
- * however many groups that are. It is dialled when the first wants it and closed a moment after the
- * last has given it up, since a group that gives up a link often wants it again.
+ * This node's outgoing connections: one per address, shared by all groups that need it. A
+ * connection is opened for its first subscriber and closed shortly after the last one leaves,
+ * because a group that releases a link often needs it again.
  */
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type Logger, silentLogger } from "../../base/log.ts";
@@ -13,7 +13,7 @@ import { PeerConnection, type PeerEvents } from "./peer-connection.ts";
 
 /** How long an unused connection stays open. */
 const LINGER_MS = 1_000;
-/** How long a node has to say who it is, when it is asked whether it is still the same one. */
+/** How long a node has to identify itself during `check`. */
 const CHECK_MS = 1_000;
 
 export interface LinkPoolOptions {
@@ -27,21 +27,23 @@ export interface LinkPoolOptions {
   readonly logger: Logger;
 }
 
-/** One group that wants a connection. */
+/** A group that uses a connection. */
 export interface Subscriber {
   readonly group: number;
-  /** The connection is up now; not called where it was up before the group wanted it. */
+  /**
+   * Called when the connection comes up, but not if it was already up when the group subscribed.
+   */
   up(): void;
-  /** The other node says something about this group. */
+  /** Called with the peer's messages for this group. */
   message(message: AnswerMessage): void;
-  /** The connection is lost. */
+  /** Called when the connection is lost. */
   down(): void;
 }
 
-/** A connection and the groups that want it. */
+/** A connection and its subscribers. */
 export class PooledConnection implements PeerEvents {
   readonly connection: PeerConnection;
-  /** By group, so that an answer finds its way among many. Nearly always one each. */
+  /** Indexed by group, to route replies quickly. A group almost always has one subscriber. */
   readonly #subscribers = new Map<number, readonly Subscriber[]>();
   readonly #unwanted: () => void;
 
@@ -70,13 +72,16 @@ export class PooledConnection implements PeerEvents {
     return this.#subscribers.size > 0;
   }
 
-  /** More than one subscriber uses it. */
+  /** Whether the connection has more than one subscriber. */
   get shared(): boolean {
     const { size } = this.#subscribers;
     return size > 1 || [...this.#subscribers.values()].some(({ length }) => length > 1);
   }
 
-  /** How many subscribers a group has: two for a moment when its candidate begins to lead. */
+  /**
+   * Returns a group's number of subscribers, which is briefly two when its candidate becomes
+   * leader.
+   */
   subscribersOf(group: number): number {
     return this.#subscribers.get(group)?.length ?? 0;
   }
@@ -96,7 +101,7 @@ export class PooledConnection implements PeerEvents {
     }
   }
 
-  /** Tells all that are still there, since what one of them does may make others come and go. */
+  /** Notifies the subscribers that remain, because one callback may add or remove others. */
   #tell(what: (subscriber: Subscriber) => void): void {
     const { connected } = this.connection;
     for (const subscriber of [...this.#subscribers.values()].flat()) {
@@ -116,7 +121,7 @@ interface Kept {
 export class LinkPool {
   readonly #options: LinkPoolOptions;
   readonly #kept = new Map<string, Kept>();
-  /** By address, the connections that only ask who is there. */
+  /** The temporary connections opened by `check`, by address. */
   readonly #checks = new Map<string, PeerConnection>();
   #stopped = false;
 
@@ -124,7 +129,7 @@ export class LinkPool {
     this.#options = options;
   }
 
-  /** What is known of the builds of other nodes. */
+  /** What is known about the other nodes' builds. */
   get builds(): Builds {
     return this.#options.builds;
   }
@@ -137,17 +142,17 @@ export class LinkPool {
     return this.#options.random;
   }
 
-  /** How this node presents itself. */
+  /** This node's `hello`. */
   get hello(): HelloMessage {
     return this.#options.hello;
   }
 
-  /** How many connections there are, up or not. */
+  /** The number of connections, up or down. */
   get size(): number {
     return this.#kept.size;
   }
 
-  /** Gives the connection to this address, which the subscriber uses from now on. */
+  /** Subscribes to the connection to this address and returns it. */
   subscribe(address: string, subscriber: Subscriber): PooledConnection {
     const { pooled } = this.#kept.get(address) ?? this.#open(address);
     pooled.add(subscriber);
@@ -155,8 +160,8 @@ export class LinkPool {
   }
 
   /**
-   * Asks who answers at this address by now, and dials anew where that is another node: an open
-   * connection goes on leading to the one that was there before.
+   * Checks which node now answers at this address, and reconnects if it has changed. An open
+   * connection keeps reaching the node that was there before.
    */
   check(address: string): void {
     const connection = this.#kept.get(address)?.pooled.connection;
@@ -170,7 +175,7 @@ export class LinkPool {
           if (connection.connected && connection.peer?.instance !== found.peer?.instance) {
             connection.redial();
           }
-          found.stop("it was only asked who is there");
+          found.stop("the identity check has finished");
         },
         message() {},
         down() {},
@@ -180,26 +185,26 @@ export class LinkPool {
     found.start();
     this.#options.clock.after(CHECK_MS, () => {
       this.#checks.delete(address);
-      found.stop("it does not say who is there");
+      found.stop("the identity check timed out");
     });
   }
 
-  /** Called every 500 ms: closes connections that were silent too long, and pings the others. */
+  /** Called every 500 ms to close connections that were silent for too long and ping the others. */
   tick(): void {
     for (const { pooled } of [...this.#kept.values()]) {
       pooled.connection.tick();
     }
   }
 
-  /** Closes every connection at once. */
+  /** Closes all connections immediately. */
   stop(): void {
     this.#stopped = true;
     for (const check of this.#checks.values()) {
-      check.stop("this node stops");
+      check.stop("this node is stopping");
     }
     for (const { pooled, cancelEnd } of this.#kept.values()) {
       cancelEnd();
-      pooled.connection.stop("this node stops");
+      pooled.connection.stop("this node is stopping");
     }
     this.#kept.clear();
   }
@@ -222,7 +227,7 @@ export class LinkPool {
     const end = () => {
       if (!kept.pooled.wanted) {
         this.#kept.delete(address);
-        kept.pooled.connection.stop("nobody here wants it any more");
+        kept.pooled.connection.stop("the connection is no longer needed");
       }
     };
     kept.cancelEnd();

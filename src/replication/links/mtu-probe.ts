@@ -1,10 +1,10 @@
 /**
- * The probe that shows whether large messages arrive on a connection. Where a router drops large
- * packets and tells nobody, greetings and beats get through and no entry does; such a connection
- * must not count as one. So the dialler first sends something large, which the other end returns,
- * and a ping behind it: on a link that keeps the order, the `pong` says that both have arrived.
+ * Probes whether large messages get through a connection. If a router silently drops large packets,
+ * handshakes and heartbeats arrive but entries do not, and the connection must not count as up. The
+ * dialer therefore sends a large message, which the peer echoes, followed by a ping. The link
+ * preserves order, so the `pong` proves that both arrived.
  *
- * Both are ordinary messages of a group that does not exist, so an older node ignores them.
+ * The probe and its echo are ordinary messages for a nonexistent group, so older nodes ignore them.
  */
 import type { CompareMessage, EntriesMessage, PeerMessage } from "../messages.ts";
 
@@ -12,9 +12,9 @@ import type { CompareMessage, EntriesMessage, PeerMessage } from "../messages.ts
 const NO_GROUP = 2 ** 32 - 1;
 const TEXT_BYTES = 1_000;
 
-/** What the dialler sends first: more than any packet holds, jumbo frames too. */
+/** The first probe, which is larger than any packet, including jumbo frames. */
 export const FIRST_PROBE = probeOf(10);
-/** What it sends from then on: more than an ordinary packet holds, and little enough to repeat. */
+/** Later probes are larger than an ordinary packet, but small enough to repeat. */
 export const LATER_PROBE = probeOf(2);
 
 function probeOf(texts: number): EntriesMessage {
@@ -29,7 +29,7 @@ export function isProbe(message: PeerMessage): message is EntriesMessage {
   return message.type === "entries" && message.group === NO_GROUP;
 }
 
-/** What the other end gives back, which is as large. */
+/** Builds the echo, which is as large as the probe. */
 export function answerToProbe({ entries }: EntriesMessage): CompareMessage {
   const keys = entries.map(({ key }) => key);
   return { type: "compare", group: NO_GROUP, epoch: 0, from: 0, keys };

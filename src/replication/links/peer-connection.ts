@@ -1,8 +1,8 @@
 /**
- * The dialler's end of a connection to another node, shared by all groups that need it. It dials,
- * greets, checks that large messages arrive, pings, notices silence, and dials again with back-off
- * until it is stopped. What is sent while it is down is dropped: whoever sent it brings the other
- * node up to date when the connection is up again.
+ * The dialing end of a connection to another node, shared by all groups that need it. It connects,
+ * exchanges `hello`, checks that large messages arrive, pings, detects silence, and reconnects with
+ * backoff until it is stopped. Messages sent while it is down are dropped; their sender brings the
+ * peer up to date after the connection is back.
  */
 import { minOf } from "../../base/arrays.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
@@ -15,26 +15,32 @@ import type { Link, Network } from "./network.ts";
 
 export const BACKOFF_FIRST_MS = 50;
 export const BACKOFF_MAX_MS = 2_000;
-/** How many failures it takes until the back-off has reached its maximum. */
+/** The number of failures after which the backoff reaches its maximum. */
 const FAILURES_UNTIL_MAX = Math.ceil(Math.log2(BACKOFF_MAX_MS / BACKOFF_FIRST_MS));
-/** How long a peer may say nothing at most before it is gone; pings make it say something. */
+/**
+ * The longest time a peer may be silent before it counts as gone. Pings keep a live peer
+ * responding.
+ */
 export const SILENCE_MAX_MS = 3_000;
 
-/** One ping of so many goes with a probe that shows whether large messages still arrive. */
+/** Every n-th ping is preceded by a probe that checks whether large messages still arrive. */
 const PINGS_PER_PROBE = 2;
 
-/** Of so many round trips the quickest counts: the others waited for a processor. */
+/**
+ * The fastest of this many round trips is reported, because the others include waiting for a CPU.
+ */
 const ROUND_TRIPS_KEPT = 8;
 
-/** Why a link is closed on which nothing came but the greeting. */
+/** The close reason for a link on which only the handshake arrived. */
 const TOO_NARROW =
-  "it greets, and large messages do not arrive; check the MTU of the network between the nodes";
+  "the handshake succeeds, but large messages do not arrive; check the MTU of the network " +
+  "between the nodes";
 
 export interface PeerEvents {
-  /** The greeting is over, and large messages arrive. */
+  /** Called when the handshake is complete and large messages arrive. */
   up(): void;
   message(message: GroupMessage): void;
-  /** The connection was up and is lost. */
+  /** Called when a connection that was up is lost. */
   down(): void;
 }
 
@@ -42,7 +48,7 @@ export interface PeerConnectionOptions {
   readonly address: string;
   readonly hello: HelloMessage;
   readonly builds: Builds;
-  /** How long the peer may say nothing before it counts as gone. */
+  /** How long the peer may be silent before it counts as gone. */
   readonly silenceMs: number;
   readonly network: Network;
   readonly clock: Clock;
@@ -55,23 +61,25 @@ export class PeerConnection {
   readonly address: string;
   readonly #options: PeerConnectionOptions;
   #link: Link | undefined;
-  /** The other end has presented itself on this link. */
+  /** Whether the peer has sent its `hello` on this link. */
   #greeted = false;
   #connected = false;
   #peer: HelloMessage | undefined;
   #lastHeardMs = 0;
   #sentBytes = 0;
   #confirmedBytes = 0;
-  /** How many bytes were sent up to the ping that is not answered yet. */
+  /** The number of bytes sent up to and including the unanswered ping. */
   #pingedBytes: number | undefined;
   #pings = 0;
-  /** When the ping that is not answered yet was sent; undefined where a probe went before it. */
+  /** When the unanswered ping was sent; undefined if a probe preceded it. */
   #pingedAtMs: number | undefined;
-  /** The last ones, in ms. */
+  /** The most recent round trips, in ms. */
   #roundTripsMs: readonly number[] = [];
   #failures = 0;
   #lastReason = "";
-  /** Why the peer was sent away last, until it is of use again: the log is told once. */
+  /**
+   * Why the peer was last rejected, kept until it is usable again so that it is logged only once.
+   */
   #rejection = "";
   #cancelRetry: Cancel = () => {};
   #stopped = false;
@@ -81,27 +89,27 @@ export class PeerConnection {
     this.#options = options;
   }
 
-  /** Who answered last at this address, or undefined if nobody ever did. */
+  /** The `hello` of the node that last replied at this address, if any. */
   get peer(): HelloMessage | undefined {
     return this.#peer;
   }
 
-  /** The greeting is over, large messages arrive, and the connection is open. */
+  /** Whether the connection is open, the handshake is complete, and large messages arrive. */
   get connected(): boolean {
     return this.#connected;
   }
 
-  /** How many bytes were sent on this connection so far. */
+  /** How many bytes have been sent on this connection. */
   get sentBytes(): number {
     return this.#sentBytes;
   }
 
-  /** How many of them the peer has received. */
+  /** How many of those bytes the peer has received. */
   get confirmedBytes(): number {
     return this.#confirmedBytes;
   }
 
-  /** The quickest of the last round trips of a ping, in ms; undefined before the first. */
+  /** The fastest recent ping round trip in ms; undefined before the first. */
   get roundTripMs(): number | undefined {
     return this.#roundTripsMs.length === 0 ? undefined : minOf(this.#roundTripsMs);
   }
@@ -116,18 +124,18 @@ export class PeerConnection {
     this.#link?.close(reason);
   }
 
-  /** Sends a message, which is dropped while the connection is down. */
+  /** Sends a message, or drops it if the connection is down. */
   send(message: PeerMessage): void {
     this.#sentBytes += this.#link?.send(message) ?? 0;
   }
 
-  /** The peer is of use, and says how many bytes it has received on this connection. */
+  /** Records how many bytes the peer has received on this connection, and that it is usable. */
   confirmed(receivedBytes: number): void {
     this.#rejection = "";
     this.#received(receivedBytes);
   }
 
-  /** Tells the log why the peer is sent away; each reason once. */
+  /** Logs why the peer is rejected, unless that reason was just logged. */
   logRejection(reason: string): void {
     if (reason !== this.#rejection) {
       this.#rejection = reason;
@@ -136,20 +144,22 @@ export class PeerConnection {
     }
   }
 
-  /** Closes it and dials again after the longest back-off: a person may mend what is wrong. */
+  /**
+   * Closes the connection and retries after the longest backoff, in case an operator fixes the
+   * cause.
+   */
   disconnect(reason: string): void {
     this.#failures = FAILURES_UNTIL_MAX;
     this.#link?.close(reason);
   }
 
-  /** Closes it and dials again, since another node is at this address by now. */
+  /** Reconnects because the address now points to another node. */
   redial(): void {
-    this.#link?.close("its address leads to another node by now");
+    this.#link?.close("its address now points to another node");
   }
 
   /**
-   * Called every 500 ms. Closes the connection and dials again if the peer was silent for too long;
-   * otherwise asks it whether it is there.
+   * Called every 500 ms. Reconnects if the peer was silent for too long, and otherwise pings it.
    */
   tick(): void {
     const { silenceMs } = this.#options;
@@ -157,7 +167,7 @@ export class PeerConnection {
       const isNarrow = this.#greeted && !this.#connected;
       this.#link.close(isNarrow ? TOO_NARROW : `silent for more than ${silenceMs} ms`);
     } else if (this.#connected && this.#pingedBytes === undefined) {
-      // One at a time: a slow peer has enough to take in.
+      // Send one ping at a time: a slow peer already has enough queued.
       this.#ping();
     }
   }
@@ -194,7 +204,7 @@ export class PeerConnection {
     this.#ping();
   }
 
-  /** Asks for a `pong`, which shows that all that was sent before has arrived, large or not. */
+  /** Requests a `pong`, which proves that all earlier messages have arrived, large or small. */
   #ping(): void {
     const probes = this.#pings % PINGS_PER_PROBE === 0;
     if (probes) {
@@ -225,12 +235,12 @@ export class PeerConnection {
     }
   }
 
-  /** Whatever was sent before the ping has arrived before it, or never will. */
+  /** Anything sent before the ping has either arrived before it or is lost. */
   #answered({ receivedBytes }: PongMessage): void {
     const pingedBytes = this.#pingedBytes ?? 0;
     this.#pingedBytes = undefined;
     if (receivedBytes < pingedBytes) {
-      this.#link?.close("something was lost on the way");
+      this.#link?.close("data was lost in transit");
       return;
     }
     this.#received(receivedBytes);

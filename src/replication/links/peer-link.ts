@@ -1,6 +1,7 @@
 /**
- * One group's use of a connection that all groups of this node share. It is up when the connection
- * is, unless this group has sent the peer away. What is sent while it is down is dropped.
+ * One group's view of a connection that all groups of this node share. The link is up when the
+ * connection is, unless this group has rejected the peer. Messages sent while it is down are
+ * dropped.
  */
 import type { Cancel } from "../../base/clock.ts";
 import type { Member } from "../members.ts";
@@ -8,9 +9,9 @@ import type { AnswerMessage, DialerMessage, HelloMessage } from "../messages.ts"
 import type { LinkPool, PooledConnection, Subscriber } from "./link-pool.ts";
 import { BACKOFF_FIRST_MS, BACKOFF_MAX_MS, SILENCE_MAX_MS } from "./peer-connection.ts";
 
-/** What a group is told of its peers, each by its index. */
+/** A group's callbacks for its peers, which are identified by index. */
 export interface PeerLinksEvents {
-  /** From within this, `reject` may end the link. */
+  /** This callback may call `reject` to take the link down. */
   peerUp(index: number): void;
   peerDown(index: number): void;
   peerMessage(index: number, message: AnswerMessage): void;
@@ -19,17 +20,17 @@ export interface PeerLinksEvents {
 export interface PeerLinkOptions {
   readonly member: Member;
   readonly group: number;
-  /** The peer's index among those of the group. */
+  /** The peer's index within the group. */
   readonly index: number;
   readonly pool: LinkPool;
   readonly events: PeerLinksEvents;
-  /** True, and the peer is sent away, if another node answers than was meant. */
+  /** Rejects the peer and returns true if it is not the expected node. */
   rejectsWrongNode(index: number): boolean;
 }
 
-/** The first message that the peer has not answered. */
+/** The oldest message that the peer has not answered. */
 interface Unanswered {
-  /** Bytes sent on the connection up to it. */
+  /** The number of bytes sent on the connection up to and including it. */
   readonly sentBytes: number;
   /** When the peer was first known to have received it. */
   receivedMs: number | undefined;
@@ -38,13 +39,13 @@ interface Unanswered {
 export class PeerLink implements Subscriber {
   readonly address: string;
   readonly slot: number;
-  /** The id of the worker that is meant, where a controller appoints. */
+  /** The expected worker ID, in a partitioned cluster. */
   readonly worker: string | undefined;
   readonly group: number;
   readonly #options: PeerLinkOptions;
   #pooled: PooledConnection | undefined;
   #unanswered: Unanswered | undefined;
-  /** This group has taken the link down for a while, though the connection may be up. */
+  /** Set while this group treats the link as down, although the connection may be up. */
   #suspended = false;
   #cancelResume: Cancel = () => {};
   #rejection = "";
@@ -59,33 +60,35 @@ export class PeerLink implements Subscriber {
     this.#options = options;
   }
 
-  /** Who answered last at this address, or undefined if nobody ever did. */
+  /** The `hello` of the node that last replied at this address, if any. */
   get peer(): HelloMessage | undefined {
     return this.#pooled?.connection.peer;
   }
 
-  /** The greeting is over and the connection is up; `peerUp` was called, or will be this turn. */
+  /** Whether the link is up. `peerUp` has been called, or will be in this turn. */
   get connected(): boolean {
     return this.#pooled?.connection.connected === true && !this.#suspended;
   }
 
-  /** Why the peer was sent away last, until it is of use again; "" if it was not. */
+  /** Why the peer was last rejected; "" if it was not, or is usable again. */
   get rejection(): string {
     return this.#rejection;
   }
 
-  /** How many bytes the peer has not confirmed of those that all groups have sent it. */
+  /** How many of the bytes that all groups sent to the peer are unconfirmed. */
   get outstandingBytes(): number {
     const connection = this.#pooled?.connection;
     return connection === undefined ? 0 : connection.sentBytes - connection.confirmedBytes;
   }
 
-  /** The quickest of the connection's last round trips, in ms; undefined before the first. */
+  /** The connection's fastest recent round trip in ms; undefined before the first. */
   get roundTripMs(): number | undefined {
     return this.#pooled?.connection.roundTripMs;
   }
 
-  /** Begins to use the connection. `peerUp` is called when it is up, not where it is up already. */
+  /**
+   * Subscribes to the connection. `peerUp` is called when it comes up, but not if it is already up.
+   */
   start(): void {
     const { pool } = this.#options;
     if (!this.#stopped) {
@@ -93,7 +96,7 @@ export class PeerLink implements Subscriber {
     }
   }
 
-  /** The connection is up. */
+  /** Called when the connection comes up. */
   up(): void {
     if (!this.#suspended) {
       this.#notifyUp();
@@ -107,7 +110,7 @@ export class PeerLink implements Subscriber {
     }
   }
 
-  /** The connection is lost. */
+  /** Called when the connection is lost. */
   down(): void {
     this.#unanswered = undefined;
     if (!this.#suspended) {
@@ -115,7 +118,7 @@ export class PeerLink implements Subscriber {
     }
   }
 
-  /** Gives the connection up for good; the group is told nothing more. */
+  /** Releases the connection permanently. The group gets no further callbacks. */
   stop(): void {
     this.#stopped = true;
     this.#leave();
@@ -124,7 +127,7 @@ export class PeerLink implements Subscriber {
     this.#pooled = undefined;
   }
 
-  /** Sends a message, which is dropped while the link is down. */
+  /** Sends a message, or drops it if the link is down. */
   send(message: DialerMessage): void {
     if (!this.connected || this.#pooled === undefined) {
       return;
@@ -136,15 +139,15 @@ export class PeerLink implements Subscriber {
     }
   }
 
-  /** The peer has received so many bytes on this connection. */
+  /** Records how many bytes the peer has received on this connection. */
   confirmed(receivedBytes: number): void {
     this.#rejection = "";
     this.#pooled?.connection.confirmed(receivedBytes);
   }
 
   /**
-   * Sends the peer away, which is of no use as it is, and asks again in a while, since a person may
-   * mend that. Other groups keep their links to it.
+   * Disconnects an unusable peer and retries later, in case an operator fixes the cause. Other
+   * groups keep their links to it.
    */
   reject(reason: string): void {
     const pooled = this.#pooled;
@@ -163,8 +166,8 @@ export class PeerLink implements Subscriber {
   }
 
   /**
-   * Called now and then. Asks a peer anew that is there and says nothing about this group, though
-   * it has received what it has to answer: it may be another node than the one meant.
+   * Called periodically. Restarts the link if the peer is alive and has received a request for this
+   * group but does not answer it. It may not be the expected node.
    */
   checkSilence(): void {
     const unanswered = this.#unanswered;
@@ -182,7 +185,7 @@ export class PeerLink implements Subscriber {
     }
   }
 
-  /** Takes the link down, and up again after about this time. */
+  /** Takes the link down, and brings it up again after roughly this time. */
   #suspend(durationMs: number): void {
     const { pool, events, index } = this.#options;
     this.#leave();
@@ -205,7 +208,7 @@ export class PeerLink implements Subscriber {
     }
   }
 
-  /** Tells the peer, which must not take this group's silence for a living leader's. */
+  /** Sends `leave`, so that the peer does not mistake this group's silence for an idle leader. */
   #leave(): void {
     const { group } = this;
     if (this.connected && this.#pooled?.subscribersOf(group) === 1) {

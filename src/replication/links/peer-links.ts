@@ -1,6 +1,6 @@
 /**
- * The links from a leader or candidate to all other members, by their *index*: the order of the
- * members without this node. A leader's learners come behind them.
+ * The links from a leader or candidate to all other members. Each has an *index*, its position in
+ * the member list without this node. A leader's learners come after the members.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Member } from "../members.ts";
@@ -11,7 +11,7 @@ import { PeerLink, type PeerLinksEvents } from "./peer-link.ts";
 export interface PeerLinksOptions {
   readonly group: number;
   readonly members: readonly Member[];
-  /** This node's own place among them. */
+  /** This node's slot. */
   readonly slot: number;
   readonly pool: LinkPool;
   readonly events: PeerLinksEvents;
@@ -32,19 +32,19 @@ export class PeerLinks {
     }
   }
 
-  /** All links by index. A removed one stays at its place and is never connected. */
+  /** All links by index. A removed link keeps its position and is never connected. */
   get peers(): readonly PeerLink[] {
     return this.#peers;
   }
 
-  /** What is known of the builds of other nodes. */
+  /** What is known about the other nodes' builds. */
   get builds(): Builds {
     return this.#options.pool.builds;
   }
 
   /**
-   * Begins to use the connections. Peers whose connection is up already are `connected` at once;
-   * `peerUp` is called for all others.
+   * Subscribes to the connections. Peers whose connection is already up are `connected`
+   * immediately; `peerUp` is called for the others when they connect.
    */
   start(): void {
     this.#started = true;
@@ -66,7 +66,7 @@ export class PeerLinks {
     }
   }
 
-  /** Adds a peer and returns its index. As with `start`, it may be connected already. */
+  /** Adds a peer and returns its index. As with `start`, it may already be connected. */
   add(member: Member): number {
     const index = this.#peers.length;
     const { group, pool, events } = this.#options;
@@ -80,7 +80,7 @@ export class PeerLinks {
     return index;
   }
 
-  /** Gives up the peer with this index; nothing is told of it from now on. */
+  /** Removes the peer with this index. It causes no further callbacks. */
   remove(index: number): void {
     const peer = this.#peers[index];
     peer?.stop();
@@ -89,17 +89,17 @@ export class PeerLinks {
     }
   }
 
-  /** The place of a peer among all members; -1 if there is no such peer. */
+  /** Returns a peer's slot, or -1 if there is no such peer. */
   slotOf(index: number): number {
     return this.#peers[index]?.slot ?? -1;
   }
 
-  /** The index of the peer at this place; -1 for this node's own, and where there is none. */
+  /** Returns the index of the peer in this slot, or -1 for this node's own or an unknown slot. */
   indexOf(slot: number): number {
     return this.#indexes.get(slot) ?? -1;
   }
 
-  /** The link to the member at this place; undefined for this node's own. */
+  /** Returns the link to the member in this slot, or undefined for this node's own. */
   at(slot: number): PeerLink | undefined {
     return this.#peers[this.indexOf(slot)];
   }
@@ -112,7 +112,7 @@ export class PeerLinks {
     }
   }
 
-  /** True, and the peer is sent away, if it is not the worker that was meant, or a twin. */
+  /** Rejects the peer and returns true if it is not the expected worker, or is a duplicate. */
   readonly #rejectsWrongNode = (index: number): boolean => {
     const peer = this.#peers[index];
     const worker = peer?.worker;
@@ -120,12 +120,18 @@ export class PeerLinks {
     if (worker === undefined || found === worker || INJECTED_BUG === "by-address") {
       return this.#rejectsDuplicate(index);
     }
-    peer?.reject(`${peer.address} leads to ${found}, not to ${worker}; correct where it leads`);
+    peer?.reject(
+      `${peer.address} points to ${found} instead of ${worker}; correct the address or its ` +
+        "DNS entry",
+    );
     this.#options.pool.check(peer?.address ?? "");
     return true;
   };
 
-  /** True, and the peer is sent away, if another address leads to the same node: it counts once. */
+  /**
+   * Rejects the peer and returns true if another address points to the same node, which counts
+   * once.
+   */
   #rejectsDuplicate(index: number): boolean {
     const own = this.#options.pool.hello;
     const peer = this.#peers[index];
@@ -138,8 +144,8 @@ export class PeerLinks {
       return false;
     }
     peer.reject(
-      `${peer.address} leads to ${peer.peer?.node}, as ${address} does, and it counts once; ` +
-        "correct where these names lead, or list it once in FOLLOWERS",
+      `${peer.address} and ${address} both point to ${peer.peer?.node}, which counts only ` +
+        "once; correct their DNS entries, or list the node only once in FOLLOWERS",
     );
     for (const name of [peer.address, address]) {
       this.#options.pool.check(name);

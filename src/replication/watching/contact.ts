@@ -55,7 +55,7 @@ function mayBeReplaced(leader: GroupLeader): boolean {
   return missing === followers.length || missing > leader.quorum.writes;
 }
 
-/** The refusal of a watch or a waiting read at a node that is cut off. */
+/** The error for a watch or a waiting read at a node that is cut off. */
 export function cutOffError(): KvError {
   return new KvError({
     code: "recovering",

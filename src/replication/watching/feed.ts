@@ -1,17 +1,17 @@
 /**
- * Tells watchers of one group, at any of its nodes, what is committed: each write once and whole,
- * in the order in which it was written.
+ * Delivers a group's committed writes to watchers on any member. Each write is delivered once,
+ * whole and in order.
  *
- * A watcher first *scans*: it is given what stands above its position, a page at a time, oldest
- * first. When it has all that is committed it is *live*, and hears each write as it is committed.
- * Who reads too slowly scans again: nothing is kept for it.
+ * A watcher first *scans*: it receives the entries above its position, one page at a time, oldest
+ * first. Once it has everything that is committed it is *live* and receives each write as it
+ * commits. A watcher that reads too slowly goes back to scanning, so no backlog is kept for it.
  *
- * When another leader's state has come, everybody scans from where he was: what was committed is
- * there too, at the same sequence or under a later one.
+ * When the replica switches to another leader's state, every watcher scans from its position.
+ * Committed writes are also in the new state, at the same or a higher sequence number.
  *
- * A takeover and a follower's catch-up keep only the newest entry of each key, so they deliver
- * batches with entries missing. The feed never reports a position inside such a range: it waits
- * until all of the range is committed, and watchers scan across it.
+ * Elections and catch-up keep only the newest entry of each key, so they deliver batches with
+ * entries missing. The feed never reports a position inside such a range. It waits until the whole
+ * range is committed, and watchers scan across it.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { NOW, type WatchOptions } from "../../api/watch.ts";
@@ -24,22 +24,22 @@ import { GroupWatch, type Page, type Feed as WatchedFeed } from "./group-watch.t
 import { formatToken, readToken, shorten } from "./token.ts";
 import { Watches } from "./watches.ts";
 
-/** What the feed needs of its group. */
+/** What the feed needs from its group. */
 export interface FeedSource {
-  /** The state that serves reads; another object when another state has come. */
+  /** The state that serves reads. The object changes when the state is replaced. */
   readonly replica: Replica;
-  /** The epoch of the leader from whom it comes; 0: nothing of it is to be told. */
+  /** The epoch of the leader that the state comes from; 0 if it must not be shown to watchers. */
   readonly epoch: number;
-  /** Everything up to here is held and committed. */
+  /** Everything up to this sequence number is present and committed. */
   readonly committed: number;
-  /** Writes up to here may have arrived with entries missing. */
+  /** Writes up to this sequence number may have arrived with entries missing. */
   readonly compactedTo: number;
-  /** Another one where the group has lost something that was committed, or is another group. */
+  /** Changes when the group may have lost committed writes or is replaced by another group. */
   readonly historyId: string;
   read(entries: Iterable<Entry>): ReadEntry[];
 }
 
-/** About how many UTF-16 units one page of a scan has. */
+/** Approximate size of one page of a scan, in UTF-16 code units. */
 const PAGE_BUDGET = 64 * 1024;
 
 export class Feed implements WatchedFeed {
@@ -49,29 +49,31 @@ export class Feed implements WatchedFeed {
   #epoch = 0;
   #compactedTo = 0;
   #recent = new Recent(0);
-  /** Live watchers have been told everything up to here. */
+  /** Live watchers have received everything up to this sequence number. */
   #position = 0;
-  /** Until this is committed, what was replaced before is not known. */
+  /**
+   * Until this sequence number is committed, the values that earlier writes replaced are unknown.
+   */
   #knownFrom = 0;
   #started = false;
-  /** Somebody knows more than this node, and waits until it has caught up with him. */
+  /** Set if a watcher is ahead of this node and is waiting for it to catch up. */
   #awaited = false;
 
   constructor(source: FeedSource) {
     this.#source = source;
   }
 
-  /** Nobody watches. */
+  /** Whether there are no watchers. */
   get idle(): boolean {
     return this.#watches.size === 0;
   }
 
-  /** Live watchers have been told everything up to here. */
+  /** Live watchers have received everything up to this sequence number. */
   get position(): number {
     return this.#position;
   }
 
-  /** It knows what is committed, and watchers may scan. */
+  /** Whether the feed knows the committed state, so that watchers may scan. */
   get started(): boolean {
     // The replica changes before `turn` is called, which a failing disk can delay.
     return this.#started && !this.#isOutdated();
@@ -93,12 +95,12 @@ export class Feed implements WatchedFeed {
     return watch;
   }
 
-  /** Ends every watch: this replica is there no more. */
+  /** Closes all watches because this replica is shutting down. */
   end(): void {
     this.#watches.end();
   }
 
-  /** Ends the watches that require a leader. */
+  /** Closes the watches that require a leader. */
   cutOff(): void {
     this.#watches.end((watch) => watch.requireLeader);
   }
@@ -145,12 +147,12 @@ export class Feed implements WatchedFeed {
     }
   }
 
-  /** What is committed at this key. */
+  /** Returns the key's committed entry. */
   committedAt(key: string): Entry | undefined {
     return this.#recent.at(key, this.#position, this.#source.replica.get(key));
   }
 
-  /** The next page for a watcher that scans from this position; undefined where it has to wait. */
+  /** Returns the next page for a watcher at this position, or undefined if it must wait. */
   scan(position: number, prefix: string): Page | undefined {
     const replica = this.#replica;
     if (replica === undefined || !this.started) {
@@ -165,7 +167,7 @@ export class Feed implements WatchedFeed {
     const last = page[page.length - 1]?.sequence ?? upTo;
     const live = replica.above(last, upTo, 1).length === 0;
     const end = live ? upTo : last;
-    // What a write has replaced that is not committed yet stands nowhere else.
+    // Entries that an uncommitted write has replaced exist only in `#recent`.
     const hidden = [...this.#recent.changedSince(upTo)];
     const replaced = hidden.filter(({ sequence }) => sequence > position && sequence <= end);
     const removed = position === 0 ? [] : replica.removed(position, end);
@@ -175,7 +177,7 @@ export class Feed implements WatchedFeed {
     return { entries, position: end, live };
   }
 
-  /** Removals up to here may be forgotten. */
+  /** Tombstones up to this sequence number may have been dropped. */
   get forgotten(): number {
     return this.#replica?.forgotten ?? 0;
   }
@@ -184,7 +186,7 @@ export class Feed implements WatchedFeed {
     return this.#source.read(entries);
   }
 
-  /** The state that it told of counts no more, and the next one is not there yet. */
+  /** Pauses the feed because its state is no longer valid and the next one is not ready. */
   #pause(): void {
     if (this.#replica !== undefined) {
       this.#replica.record(undefined);
@@ -217,12 +219,13 @@ export class Feed implements WatchedFeed {
     this.#recent.raise(committed);
   }
 
-  /** Tells live watchers of each write up to here. */
+  /** Sends each write up to this sequence number to the live watchers. */
   #notifyUpTo(committed: number): void {
     for (let sequence = this.#position + 1; sequence <= committed; sequence++) {
       const write = this.#recent.write(sequence);
       if (write === undefined) {
-        // No entry has this sequence, as after a takeover: live watchers scan across it.
+        // No entry has this sequence number, for example after an election. Live watchers scan
+        // across it.
         this.#begin();
         this.turn();
         return;
@@ -242,8 +245,8 @@ export class Feed implements WatchedFeed {
 }
 
 /**
- * The newest sequence that stands there, at least `committed`. The newest that the replica has ever
- * seen may be of a write that a takeover has dropped, and never come to be committed.
+ * Returns the highest sequence number in the replica, at least `committed`. The highest number it
+ * has ever seen may belong to a write that an election discarded, which will never commit.
  */
 function newestIn(replica: Replica, committed: number): number {
   const above = replica.above(committed, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);

@@ -1,6 +1,6 @@
 /**
- * One who watches a group: what it has been told, and what waits to be read. It keeps a bounded
- * amount: who reads too slowly is told later what has changed by then.
+ * One watcher of a group: its position and its unread events. The buffer is limited, so a watcher
+ * that reads too slowly later receives only the net changes.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
@@ -9,35 +9,40 @@ import type { Entry } from "../../entries/entry.ts";
 import type { ReadEntry } from "../../entries/sealed-value.ts";
 import { BEGUN } from "./token.ts";
 
-/** What may wait to be read, of live events: so many entries, and UTF-16 units of their values. */
+/**
+ * Limits on unread live events: the number of entries, and their values' size in UTF-16 code units.
+ */
 const WAITING_MAX = { entries: 1_000, units: 1024 * 1024 };
-/** What is told as one after an absence; where more has changed, everything is told. */
+/**
+ * Limits on the merged event after a gap. If more has changed, the watcher gets a reset and all
+ * keys.
+ */
 const GATHERED_MAX = { entries: 10_000, units: 8 * 1024 * 1024 };
 
-/** A page of what stands above a position. */
+/** One page of the entries above a position. */
 export interface Page {
   readonly entries: readonly Entry[];
-  /** All that is committed up to here has been given. */
+  /** Everything committed up to this sequence number has been returned. */
   readonly position: number;
-  /** It is the last one: from then on the watcher hears of each write. */
+  /** Whether this is the last page, after which the watcher receives each write. */
   readonly live: boolean;
 }
 
-/** What a watcher needs of the feed that tells it. */
+/** What a watcher needs from its feed. */
 export interface Feed {
-  /** Live watchers have been told everything up to here. */
+  /** Live watchers have received everything up to this sequence number. */
   readonly position: number;
-  /** It knows what is committed, and watchers may scan. */
+  /** Whether the feed knows the committed state, so that watchers may scan. */
   readonly started: boolean;
-  /** Removals up to here may be forgotten. */
+  /** Tombstones up to this sequence number may have been dropped. */
   readonly forgotten: number;
-  /** Another one: what was committed before may be gone, and its sequences are given out again. */
+  /** When this changes, committed writes may have been lost and their sequence numbers reused. */
   readonly historyId: string;
   token(sequence: number): string;
   read(entries: Iterable<Entry>): ReadEntry[];
-  /** What is committed at this key. */
+  /** Returns the key's committed entry. */
   committedAt(key: string): Entry | undefined;
-  /** Undefined where the watcher has to wait. */
+  /** Returns undefined if the watcher must wait. */
   scan(position: number, prefix: string): Page | undefined;
   leave(watch: GroupWatch): void;
 }
@@ -45,22 +50,25 @@ export interface Feed {
 export interface GroupWatchOptions {
   readonly feed: Feed;
   readonly prefix: string;
-  /** Only the key that is the prefix. */
+  /** Watch only the key that equals the prefix. */
   readonly exact: boolean;
-  /** Nothing that stands already is told. */
+  /** Skip the existing keys. */
   readonly fromNow: boolean;
-  /** It has been told what was committed up to here. */
+  /** The client has received everything committed up to this sequence number. */
   readonly position: number;
-  /** It knows the state of that time, even if that was nothing; else it is told everything. */
+  /**
+   * Whether the client has the complete state at that position, even an empty one. If not, it gets
+   * all keys.
+   */
   readonly whole: boolean;
-  /** What it knows is of another group. */
+  /** Whether the client's state belongs to another history and must be discarded. */
   readonly reset: boolean;
   readonly requireLeader: boolean;
-  /** How many watches its reader has; undefined: this one. */
+  /** How many watches share the client's buffer limit; 1 by default. */
   readonly watches?: number | undefined;
 }
 
-/** How much is kept for a reader. */
+/** The size of a buffer. */
 interface Size {
   readonly entries: number;
   readonly units: number;
@@ -71,28 +79,28 @@ const NOTHING: Size = { entries: 0, units: 0 };
 export class GroupWatch implements Watch {
   readonly prefix: string;
   readonly requireLeader: boolean;
-  /** Called when there may be more to take, or when it has ended. */
+  /** Called when more events may be available, or when the watch has closed. */
   onWake: () => void = () => {};
   readonly #feed: Feed;
-  /** All that was committed up to here has been read. */
+  /** Everything committed up to this sequence number has been read. */
   #position: number;
-  /** What was removed up to here stood no more when it began with nothing. */
+  /** Keys deleted up to this sequence number were already gone when the initial scan started. */
   #begunAt = 0;
-  /** Its reader has a whole state, which must not be mixed with half of a later one. */
+  /** Whether the client has a complete state, which must not be mixed with part of a later one. */
   #whole: boolean;
   #live = false;
-  /** A gap has begun, and the reader has not been told yet. */
+  /** Set if a gap has started and the client has not been notified yet. */
   #owesGap: boolean;
   #waiting: WatchEvent[] = [];
   #waitingSize = NOTHING;
-  /** Changes that a scan has found for a reader with a whole state. */
+  /** The changes that a scan has collected for a client with a complete state. */
   #gathered: Entry[] = [];
   #gatheredSize = NOTHING;
   #closed = false;
   #historyId: string;
   readonly #waitingMax: Size;
   readonly #exact: boolean;
-  /** Begins where the feed is when it first reads. */
+  /** Set to start at the feed's position at the time of the first read. */
   #fromNow: boolean;
 
   constructor(options: GroupWatchOptions) {
@@ -134,7 +142,7 @@ export class GroupWatch implements Watch {
     return this.#closed;
   }
 
-  /** What there is to tell at once; nothing more comes before it is woken. */
+  /** Returns the events that are available now. No more arrive until `onWake` is called. */
   take(): readonly WatchEvent[] {
     const opensGap = this.#owesGap && INJECTED_BUG !== "gap-unannounced";
     this.#owesGap = false;
@@ -146,7 +154,8 @@ export class GroupWatch implements Watch {
     for (;;) {
       const from = this.#position;
       const events = this.#waiting.length > 0 || this.#live ? this.#takeWaiting() : this.#scan();
-      // A page without a key that it wants: nobody would wake it for the next one.
+      // Keep scanning after a page without matching keys, because nothing would wake the watch for
+      // the next.
       const continues = !this.#live && this.#position > from;
       if (events.length > 0 || !continues) {
         return events;
@@ -162,12 +171,12 @@ export class GroupWatch implements Watch {
     }
   }
 
-  /** The feed has something new: a scan may go on. */
+  /** Signals that the feed has advanced, so a scan can continue. */
   wake(): void {
     this.onWake();
   }
 
-  /** A write was committed that concerns it. */
+  /** Queues a committed write that matches this watch. */
   notify(event: WatchEvent): void {
     const isOther = ({ key }: Entry) => this.#exact && key !== this.prefix;
     if (!this.#live || (event.type === "changes" && event.entries.every(isOther))) {
@@ -181,7 +190,7 @@ export class GroupWatch implements Watch {
     this.onWake();
   }
 
-  /** What has changed since it last read is to be found anew. */
+  /** Switches back to scanning, to find what has changed since the last read. */
   scanAgain(): void {
     if (this.#live) {
       this.#position = this.#readUpTo();
@@ -193,13 +202,13 @@ export class GroupWatch implements Watch {
     this.#gather(undefined);
     if (this.#historyId !== this.#feed.historyId) {
       this.#historyId = this.#feed.historyId;
-      // Who has been told nothing yet has nothing to forget.
+      // A client that has received nothing yet needs no reset.
       this.#waiting = this.#position > 0 ? [this.#reset()] : this.#waiting;
     }
     this.onWake();
   }
 
-  /** Where nothing waits, it has heard all that the feed has told. */
+  /** If no events are queued, the client has read everything that the feed has sent. */
   #readUpTo(): number {
     return this.#waiting.length > 0
       ? this.#position
@@ -235,7 +244,7 @@ export class GroupWatch implements Watch {
     }
     const { position, live } = page;
     const token = feed.token(position);
-    // Who begins with nothing need not hear of what is gone.
+    // A client that starts from nothing does not need deletions.
     const living = isFirst ? page.entries.filter(({ value }) => value !== undefined) : page.entries;
     if (this.#whole) {
       this.#gather(living);
@@ -249,13 +258,13 @@ export class GroupWatch implements Watch {
     this.#position = position;
     const each = living.map((entry) => [entry]);
     const events = live ? this.#caughtUp(token, each) : this.#eventsOf(token, each);
-    // Who breaks off inside the page goes on where it began.
+    // A client that disconnects in the middle of the page resumes at its start.
     return events.map((event, index) =>
       event.type === "changes" && index < events.length - 1 ? { ...event, token: begin } : event,
     );
   }
 
-  /** Keeps these changes too; undefined: forgets all of them. */
+  /** Collects these changes. With undefined, discards all collected changes. */
   #gather(entries: readonly Entry[] | undefined): void {
     if (entries === undefined) {
       this.#gathered = [];

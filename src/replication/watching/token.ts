@@ -1,10 +1,10 @@
-/** Where a watcher is, as a text that any node of the group understands. */
+/** A watcher's position, as a string that every member of the group understands. */
 import type { GroupRecord } from "../../api/group-record.ts";
 import { refusal } from "../../base/errors.ts";
 import { sha256Prefix } from "../../base/hash.ts";
 
 export interface Token {
-  /** Begins like the life of the group: another group has other sequences. */
+  /** A prefix of the group's history ID. Sequence numbers are valid only within one history. */
   readonly historyId: string;
   readonly sequence: number;
 }
@@ -12,34 +12,38 @@ export interface Token {
 const HISTORY_ID_LENGTH = 12;
 const FORM = /^([^.]{1,12})\.(\d{1,16})$/;
 
-/** Of one who was told a part of the first page: as if it came from another group. */
+/**
+ * The token of a watcher that has part of the first page. It matches no history, so it causes a
+ * reset.
+ */
 export const BEGUN = "begun.0";
 
 export function formatToken({ historyId, sequence }: Token): string {
   return `${shorten(historyId)}.${sequence}`;
 }
 
-/** Throws `invalid_request` for what is no token at all. */
+/** Throws `invalid_request` if the string is not a token. */
 export function readToken(text: string): Token {
   const [, historyId, digits] = FORM.exec(text) ?? [];
   if (historyId === undefined || !Number.isSafeInteger(Number(digits))) {
     throw refusal(
       "invalid_request",
-      "That is no token of a watch; send the id of an event as it came, or none for everything.",
+      "This is not a valid watch token; send an event's id unchanged, or omit it to get all " +
+        "keys.",
       { field: "after" },
     );
   }
   return { historyId, sequence: Number(digits) };
 }
 
-/** As it stands in a token. */
+/** Returns the history ID as it appears in a token. */
 export function shorten(historyId: string): string {
   return historyId.replace(/[^\w-]/g, "").slice(0, HISTORY_ID_LENGTH);
 }
 
 /**
- * Which life of the group a watcher's position belongs to. Where committed writes were lost, or a
- * partition has begun anew, sequences are given out a second time.
+ * Returns the ID of the history that a watcher's position belongs to. Sequence numbers are reused
+ * after committed writes were lost or a partition was recreated.
  */
 export function historyIdOf({
   identity,

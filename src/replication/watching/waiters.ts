@@ -1,4 +1,6 @@
-/** Calls that wait until this replica holds something: looked at after each turn that may help. */
+/**
+ * Requests that wait for a condition on this replica. They are checked after each relevant turn.
+ */
 import type { Clock } from "../../base/clock.ts";
 
 interface Wait {
@@ -14,7 +16,7 @@ export class Waiters {
     this.#clock = clock;
   }
 
-  /** Resolves with true as soon as it holds, or with false after this time. */
+  /** Resolves to true as soon as the condition holds, or to false after the timeout. */
   until(holds: () => boolean, timeoutMs: number): Promise<boolean> {
     if (holds()) {
       return Promise.resolve(true);
@@ -33,7 +35,7 @@ export class Waiters {
     });
   }
 
-  /** Something has changed. */
+  /** Checks all waiting conditions after a change. */
   turn(): void {
     if (this.#waits.length > 0) {
       for (const wait of this.#waits.filter(({ isOver }) => isOver())) {

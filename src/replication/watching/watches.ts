@@ -1,6 +1,6 @@
 /**
- * Who watches which keys. What a write costs depends on how many lengths the watched prefixes have
- * and on how many watch its keys, not on how many watch others.
+ * Indexes watches by prefix. The cost of a write depends on the number of distinct prefix lengths
+ * and on the watchers of its own keys, but not on the watchers of other keys.
  */
 import type { WatchEvent } from "../../api/watch.ts";
 import type { Entry } from "../../entries/entry.ts";
@@ -36,9 +36,9 @@ export class Watches {
     }
   }
 
-  /** Tells each of a write's entries to those who watch their keys; `make` makes the event. */
+  /** Sends a write's entries to the watchers of their keys. `make` builds the event. */
   notify(write: readonly Entry[], make: (entries: readonly Entry[]) => WatchEvent): void {
-    // Most writes concern nobody, and cost no object here.
+    // Most writes have no watcher, so allocate nothing for them.
     let wanted: Map<string, Entry[]> | undefined;
     for (const entry of write) {
       const { key } = entry;
@@ -65,7 +65,7 @@ export class Watches {
     }
   }
 
-  /** Those who wait for the feed to begin may go on. */
+  /** Wakes the watches that are waiting for the feed to start. */
   wake(): void {
     this.#each((watch) => watch.wake());
   }

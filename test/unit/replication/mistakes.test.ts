@@ -15,7 +15,7 @@ describe("a follower that is listed under two names", () => {
     const error = await kvErrorOf(() => group.write("key", "1"));
     expect(error).toMatchObject({ code: "not_enough_replicas", outcome: "refused" });
     expect(error.details).toMatchObject({ connected: 1, required: 2 });
-    expect(error.message).toEndWith("list it once in FOLLOWERS.");
+    expect(error.message).toEndWith("list the node only once in FOLLOWERS.");
     expect(error.message).not.toContain("start");
   });
 

@@ -42,7 +42,7 @@ describe("a follower that no leader reaches", () => {
     moved.start({ address: "http://elsewhere" });
     await group.clock.advance(5_000);
     expect(missing).toHaveLength(1);
-    expect(missing[0]).toContain("looks for it at http://follower1");
+    expect(missing[0]).toContain("expects it at http://follower1");
     expect(missing[0]).toContain("ADDRESS is http://elsewhere");
     const { service } = moved;
     expect(service.readLocal("key")?.value).toBe("1");
@@ -69,7 +69,7 @@ describe("a follower that no leader reaches", () => {
     group.leader.stop();
     await group.clock.advance(5_000);
     expect(missing).toEqual([]);
-    expect(group.follower(0).service.warning).toContain("may be old");
+    expect(group.follower(0).service.warning).toContain("may be stale");
   });
 });
 

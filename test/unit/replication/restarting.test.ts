@@ -121,8 +121,8 @@ describe("a node that starts with other settings than its group has", () => {
     const { group, differ } = await startedWith({ writeQuorum: 2 });
     expect(group.leader.service.config().writeQuorum).toBe(1);
     expect(differ).toEqual([
-      "WRITE_QUORUM is 2: that changes nothing, a group keeps the write quorum that it has, 1. " +
-        "Turn it with PATCH /config.",
+      "WRITE_QUORUM is 2, but it is ignored because the group already has a write quorum of 1. " +
+        "Change it with PATCH /config.",
     ]);
   });
 
@@ -132,8 +132,8 @@ describe("a node that starts with other settings than its group has", () => {
     const members = ["http://leader", "http://follower1", "http://follower2"];
     expect(group.leader.service.status().members).toEqual(members);
     expect(differ).toHaveLength(1);
-    expect(differ[0]).toContain("name http://follower3, not in this group");
-    expect(differ[0]).toContain("leave out http://follower2, in this group");
+    expect(differ[0]).toContain("include the non-members http://follower3");
+    expect(differ[0]).toContain("omit the members http://follower2");
     expect(differ[0]).toContain(members.join(", "));
   });
 

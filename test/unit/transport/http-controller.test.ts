@@ -68,7 +68,7 @@ describe("a heartbeat", () => {
   ])("that is answered with %s fails and asks whether that is a controller", async (_, answer) => {
     const error = await failureOf(controller(answer));
     expect(error).not.toBeInstanceOf(KvError);
-    expect(error.message).toContain("does CONTROLLER name a kvnode controller?");
+    expect(error.message).toContain("check that CONTROLLER points to a kvnode controller");
   });
 
   test("that is not answered in time, or at all, fails and says so", async () => {

@@ -185,9 +185,9 @@ describe("a peer that sends rubbish", () => {
   const wrongVersion = new FrameEncoder().encode({ type: "refuse", reason: "" }).slice();
   wrongVersion[0] = 9;
   test.each([
-    ["a text", "hello", "unreadable frame: a text where bytes were expected"],
-    ["no byte", new Uint8Array(), "unreadable frame: cut off"],
-    ["bytes", Uint8Array.of(3, 99), "unreadable frame: of a kind that this node does not know"],
+    ["a text", "hello", "unreadable frame: expected binary data, but received text"],
+    ["no byte", new Uint8Array(), "unreadable frame: truncated"],
+    ["bytes", Uint8Array.of(3, 99), "unreadable frame: unknown message kind"],
     [
       "a frame of another version",
       wrongVersion,

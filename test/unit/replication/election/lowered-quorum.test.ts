@@ -43,8 +43,8 @@ describe("a quorum lowered from 5 to 1, and its leader gone", () => {
       ready: false,
       reason:
         "4 of 5 required followers are connected and synced; start http://leader, or PATCH " +
-        '/config with "force": true and risk writes if this node dies (a quorum of 1 holds when ' +
-        "5 have confirmed it).",
+        '/config with "force": true and risk losing writes if this node fails ' +
+        "(a quorum of 1 takes effect once 5 followers have confirmed it).",
       error: "not_enough_replicas",
     });
     cluster.leader.start();

@@ -81,7 +81,7 @@ describe("of --force-unclean", () => {
     for (const index of [2, 3, 4]) group.follower(index).stop();
     const [first] = group.followers as [MemoryCluster["leader"]];
     const refused = kvErrorOf(() => first.service.promote({ force: false }));
-    expect(await refusalOf(first)).toStartWith("This node is taking over the lead");
+    expect(await refusalOf(first)).toStartWith("This node is being elected leader");
     const { message, details } = await group.outcome(refused);
     expect(message).toContain(FORCE);
     expect(details).toMatchObject({ needed: 1, forceHelps: true });
@@ -107,7 +107,7 @@ describe("of --force-unclean", () => {
       await group.clock.advance(1);
     }
     await promoted;
-    expect([...heard]).toEqual(["This node is taking over the lead; try again in a moment."]);
+    expect([...heard]).toEqual(["This node is being elected leader; try again in a moment."]);
   });
 });
 

@@ -63,11 +63,11 @@ describe("a window of sequences", () => {
 
   test("takes only the next sequence, and gives up only what it holds", () => {
     const window = new SequenceWindow<Held>(5);
-    expect(() => window.add(5, { name: "again" })).toThrow("sequences in order");
-    expect(() => window.add(7, { name: "too far" })).toThrow("sequences in order");
+    expect(() => window.add(5, { name: "again" })).toThrow("added in order");
+    expect(() => window.add(7, { name: "too far" })).toThrow("added in order");
     window.add(6, { name: "six" });
     window.delete(6);
-    expect(() => window.delete(6)).toThrow("a sequence that is held");
+    expect(() => window.delete(6)).toThrow("is in the window");
   });
 
   test("goes on after a burst, whatever the order in which that is forgotten", () => {
