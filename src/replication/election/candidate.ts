@@ -2,7 +2,7 @@
  * Runs an election campaign. The steps appear in this file in order: a pre-vote that changes no
  * state (pre-vote.ts), vote requests once enough members are reachable, the vote count
  * (vote-count.ts), and fetching the entries that the voters have and the candidate lacks
- * (state-merge.ts). The node then becomes leader (roles.ts).
+ * (state-merge.ts). The node then becomes leader (leader-role.ts).
  *
  * A manual campaign (`kvnode promote`) proceeds even if there is a leader, and fails with a list of
  * the missing members. The last leader, or an empty node that bootstraps the group, retries

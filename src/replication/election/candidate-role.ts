@@ -1,0 +1,198 @@
+/**
+ * A node's time as a candidate. It starts a campaign (candidate.ts), acts on the outcome, and
+ * stores the state of a new leader. Once that state is on disk, leader-role.ts takes over.
+ */
+
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { GroupState } from "../group-state.ts";
+import type { PeerLinks } from "../links/peer-links.ts";
+import type { Member } from "../members.ts";
+import { type Campaign, newGroup } from "./campaign.ts";
+import { Candidate, type Outcome } from "./candidate.ts";
+import type { Elected } from "./leader-role.ts";
+import { superseded } from "./refusals.ts";
+import type { SettingsCheck } from "./settings-check.ts";
+import type { Inherited, Victory } from "./state-merge.ts";
+
+export interface CandidateRoleParts {
+  readonly state: GroupState;
+  readonly settingsCheck: SettingsCheck;
+  linksTo(members: readonly Member[], slot: number): PeerLinks;
+  /** Delays this node's next automatic campaign. */
+  backOff(): void;
+  /** Called when an empty node has learned which group it belongs to. */
+  onJoined(): void;
+  /** Called when the new leader's state is stored. */
+  onElected(elected: Elected): void;
+}
+
+export class CandidateRole {
+  readonly #parts: CandidateRoleParts;
+  readonly #state: GroupState;
+  #candidate: Candidate | undefined;
+  #links: PeerLinks | undefined;
+  /** Set from a victory until the end of that turn. */
+  #won: { readonly candidate: Candidate | undefined; readonly victory: Victory } | undefined;
+  /** Set while an operator waits for the outcome of a manual election. */
+  #promotion: PromiseWithResolvers<void> | undefined;
+
+  constructor(parts: CandidateRoleParts) {
+    this.#parts = parts;
+    this.#state = parts.state;
+  }
+
+  /** Set while this node campaigns. */
+  get candidate(): Candidate | undefined {
+    return this.#candidate;
+  }
+
+  /** Set while this node campaigns. */
+  get links(): PeerLinks | undefined {
+    return this.#links;
+  }
+
+  start(campaign: Campaign): void {
+    const links = this.#parts.linksTo(campaign.members, campaign.slot);
+    const candidate = new Candidate({
+      campaign,
+      state: this.#state,
+      links,
+      onOutcome: (outcome) => this.#onOutcome(outcome),
+    });
+    this.#links = links;
+    this.#candidate = candidate;
+    links.start();
+    candidate.start();
+  }
+
+  /** Replaces any current campaign with a manual one, and resolves when this node is leader. */
+  promote(campaign: Campaign): Promise<void> {
+    this.#promotion?.reject(superseded());
+    this.#promotion = Promise.withResolvers<void>();
+    const promoted = this.#promotion.promise;
+    this.stop();
+    this.start(campaign);
+    return promoted;
+  }
+
+  /** Ends the current campaign, if any. */
+  stop(): void {
+    if (this.#candidate !== undefined) {
+      this.#candidate.stop();
+      this.#candidate = undefined;
+      this.#links?.stop();
+      this.#links = undefined;
+    }
+  }
+
+  /** Yields to another leader or candidate. A manual campaign in its pre-vote continues. */
+  yieldToRival(): void {
+    const candidate = this.#candidate;
+    if (candidate !== undefined && !(candidate.manual && !candidate.voting)) {
+      this.#fail(superseded());
+    }
+  }
+
+  /** Makes the merged state this node's own. Called right before the turn is stored. */
+  applyVictory(): void {
+    const won = this.#won;
+    this.#won = undefined;
+    if (won === undefined) {
+      return;
+    }
+    const { epoch, stateMerge, known } = won.victory;
+    // A rival with a higher epoch may have arrived in the same turn.
+    if (this.#candidate === won.candidate && this.#mayLead(epoch)) {
+      this.#state.update({ ...this.#state.record, ...known });
+      this.#inherit(epoch, stateMerge.finish(), false);
+    }
+  }
+
+  #onOutcome(outcome: Outcome): void {
+    const state = this.#state;
+    switch (outcome.step) {
+      case "lead":
+        this.#won = { candidate: this.#candidate, victory: outcome };
+        state.schedule();
+        return;
+      case "bootstrap":
+        this.#bootstrapGroup();
+        return;
+      case "join": {
+        const { identity } = outcome;
+        const slot = identity.members.indexOf(state.options.address);
+        state.update({ ...state.record, identity, slot });
+        this.stop();
+        this.#parts.onJoined();
+        return;
+      }
+      case "fail":
+        this.#fail(outcome.reason);
+        return;
+      case "withdraw":
+        this.stop();
+    }
+  }
+
+  #fail(reason: Error): void {
+    this.#promotion?.reject(reason);
+    this.#promotion = undefined;
+    this.#parts.backOff();
+    this.stop();
+  }
+
+  /** Creates a new, empty group with this node as its leader, because no member has state. */
+  #bootstrapGroup(): void {
+    const state = this.#state;
+    const { record, replica } = state;
+    const created = newGroup(state);
+    if (created === undefined) {
+      return;
+    }
+    const { epoch, sequence } = created;
+    if (state.assigned === undefined) {
+      this.#parts.settingsCheck.skip();
+      state.options.logger.info("group.founded", { epoch, life: created.record.identity?.groupId });
+    }
+    state.update({ ...created.record, promised: Math.max(epoch, record.promised) });
+    this.#inherit(epoch, { replica, sequence, inherited: 0, change: { entries: [] } }, true);
+  }
+
+  /** Stores the initial state of the new epoch. The node becomes leader once it is on disk. */
+  #inherit(epoch: number, inherited: Inherited, bootstrapped: boolean): void {
+    const state = this.#state;
+    const { replica, sequence } = inherited;
+    const commitWatermark = sequence - inherited.inherited;
+    state.stage(state.follower.core.takeChange());
+    state.stage(inherited.change);
+    state.resetFollower({ epoch, replica, watermark: sequence, commitWatermark });
+    state.update({ ...state.record, led: epoch });
+    const candidate = this.#candidate;
+    state.afterwards(() => {
+      // In the meantime the controller may have assigned it again, with other members.
+      if (this.#candidate === candidate && this.#mayLead(epoch)) {
+        this.#becomeLeader({ epoch, inherited, bootstrapped });
+      }
+    });
+  }
+
+  /** Whether this node has seen no higher epoch. */
+  #mayLead(epoch: number): boolean {
+    return this.#state.record.promised === epoch || INJECTED_BUG === "no-fence";
+  }
+
+  #becomeLeader(won: Pick<Elected, "epoch" | "inherited" | "bootstrapped">): void {
+    const { identity } = this.#state.record;
+    const candidate = this.#candidate;
+    const links = this.#links;
+    if (identity === undefined || candidate === undefined || links === undefined) {
+      return;
+    }
+    candidate.stop();
+    this.#candidate = undefined;
+    this.#links = undefined;
+    this.#parts.onElected({ ...won, identity, links, manual: candidate.manual });
+    this.#promotion?.resolve();
+    this.#promotion = undefined;
+  }
+}

@@ -1,0 +1,188 @@
+/** A node's time as leader: it starts a GroupLeader after an election, and steps down again. */
+
+import type { Assignment } from "../../api/assignment.ts";
+import type { GroupIdentity } from "../../api/group-record.ts";
+import { generationOf } from "../../entries/epoch.ts";
+import type { GroupState } from "../group-state.ts";
+import { GroupLeader } from "../leader/group-leader.ts";
+import type { PeerLinks } from "../links/peer-links.ts";
+import { inPlace, type Member } from "../members.ts";
+import type { ElectionTimer } from "./election-timer.ts";
+import type { Inherited } from "./state-merge.ts";
+import { see } from "./votes.ts";
+
+/** What a successful candidate passes on once its new state is stored. */
+export interface Elected {
+  readonly epoch: number;
+  readonly identity: GroupIdentity;
+  readonly inherited: Inherited;
+  /** Whether the node has just created the group. */
+  readonly bootstrapped: boolean;
+  /** Whether an operator started the election. */
+  readonly manual: boolean;
+  /** The candidate's links, which now belong to the leader. */
+  readonly links: PeerLinks;
+}
+
+export interface LeaderRoleParts {
+  readonly state: GroupState;
+  /** Undefined if automatic failover is off. */
+  readonly electionTimer: ElectionTimer | undefined;
+  linksTo(members: readonly Member[], slot: number): PeerLinks;
+  /** Delays this node's next automatic campaign. */
+  backOff(): void;
+}
+
+export class LeaderRole {
+  readonly #parts: LeaderRoleParts;
+  readonly #state: GroupState;
+  #links: PeerLinks | undefined;
+  /** Set from a manual election until the leader first has a quorum. It does not give up before. */
+  #manual = false;
+  #retired = false;
+  #stopped = false;
+  #elections = 0;
+  #deposed = 0;
+
+  constructor(parts: LeaderRoleParts) {
+    this.#parts = parts;
+    this.#state = parts.state;
+  }
+
+  /** Set while this node is the leader. */
+  get links(): PeerLinks | undefined {
+    return this.#links;
+  }
+
+  /** How many times this node has become leader. */
+  get elections(): number {
+    return this.#elections;
+  }
+
+  /** How many times this node was deposed by a higher epoch. */
+  get deposed(): number {
+    return this.#deposed;
+  }
+
+  /** Whether the process is shutting down, so that this node must not lead again. */
+  get retired(): boolean {
+    return this.#retired;
+  }
+
+  start({ epoch, identity, inherited, bootstrapped, manual, links: voterLinks }: Elected): void {
+    const state = this.#state;
+    const { options, quorum } = state;
+    const { slot, incarnation, forcedEpoch } = state.record;
+    this.#manual = manual;
+    const assignment = state.assigned?.assignment;
+    const members = assignment?.members ?? inPlace(identity.members);
+    // Members of earlier generations had to vote, but they do not become followers.
+    const links = assignment === undefined ? voterLinks : this.#parts.linksTo(members, slot);
+    this.#links = links;
+    const leader = new GroupLeader(
+      {
+        ...{ ...inherited, epoch, identity, slot, incarnation, quorum, forcedEpoch, bootstrapped },
+        members: members.map((member) => member.slot),
+        copies: new Map(assignment?.members.map((member) => [member.slot, member.copy])),
+      },
+      { ...options, links, host: state, fenced: (promised) => this.#fenced(promised) },
+    );
+    state.leader = leader;
+    if (links !== voterLinks) {
+      links.start();
+      voterLinks.stop();
+    }
+    const { sequence, inherited: uncommitted } = inherited;
+    options.logger.info("leader.leads", { epoch: generationOf(epoch), sequence, uncommitted });
+    this.#elections += 1;
+    leader.start();
+    if (assignment !== undefined) {
+      applyAssignment(leader, assignment);
+    }
+    options.changed();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#state.leader?.end("stops");
+    this.#links?.stop();
+  }
+
+  /**
+   * With automatic failover, a leader steps down if it has too few followers to write or its disk
+   * has failed. Otherwise the few followers that still reach it would block an election.
+   */
+  checkQuorum(): void {
+    const { electionTimer } = this.#parts;
+    const { leader, storageFailure, options } = this.#state;
+    if (leader === undefined || electionTimer === undefined) {
+      return;
+    }
+    const works = leader.reachesQuorum && storageFailure === undefined;
+    this.#manual &&= !works;
+    if (electionTimer.shouldStepDown(works || this.#manual)) {
+      options.logger.warn("leader.gave_up", { epoch: generationOf(leader.epoch) });
+      this.stepDown();
+    }
+  }
+
+  /** Commits the pending writes and steps down for good, so that a successor is elected at once. */
+  retire(): void {
+    this.#retired = true;
+    this.#state.follower.leave();
+    this.handOver();
+  }
+
+  /** Commits the pending writes, steps down and calls back, unless the leader is deposed first. */
+  handOver(steppedDown?: () => void): void {
+    const { leader } = this.#state;
+    leader?.handOver(() => {
+      if (this.#state.leader === leader && !this.#stopped) {
+        this.stepDown();
+        steppedDown?.();
+      }
+    });
+  }
+
+  /** Becomes a follower without a leader, and fails the requests that are still waiting. */
+  stepDown(): void {
+    const state = this.#state;
+    const { leader, record, options } = state;
+    if (leader === undefined) {
+      return;
+    }
+    const [epoch, promised] = [leader.epoch, record.promised].map(generationOf);
+    if (leader.handsOver) {
+      options.logger.info("leader.handed_over", { epoch, promised });
+    } else if (record.promised > leader.epoch) {
+      options.logger.warn("leader.deposed", { epoch, promised });
+      this.#deposed += 1;
+    }
+    options.changed();
+    leader.end("deposed");
+    state.stage(leader.takeChange());
+    state.resetFollower(leader.holding);
+    if (this.#retired) {
+      state.follower.leave();
+    }
+    state.leader = undefined;
+    this.#links?.stop();
+    this.#links = undefined;
+    this.#parts.backOff();
+    state.schedule();
+  }
+
+  /** A follower has voted in a higher epoch. */
+  #fenced(promised: number): void {
+    this.#state.update(see(this.#state.record, promised));
+    this.stepDown();
+  }
+}
+
+/** Applies the parts of an assignment that can change within the leader's generation. */
+export function applyAssignment(leader: GroupLeader, assignment: Assignment): void {
+  const { learners, retained, earlier } = assignment;
+  leader.setLearners(learners);
+  // A former member may be listed as retained only after the earlier generations are dropped.
+  leader.keepTombstones(retained.length > 0 || earlier.length > 0);
+}

@@ -1,0 +1,35 @@
+/** Warns once if this node's settings differ from the members or write quorum of its group. */
+
+import type { GroupState } from "../group-state.ts";
+import { settingsThatDiffer } from "../members.ts";
+import { movedMembers } from "./campaign.ts";
+
+export class SettingsCheck {
+  readonly #state: GroupState;
+  #done = false;
+
+  constructor(state: GroupState) {
+    this.#state = state;
+  }
+
+  /** Skips the check, because the group was just created from this node's settings. */
+  skip(): void {
+    this.#done = true;
+  }
+
+  /** Called periodically. Compares the settings as soon as the node has the group's state. */
+  run(): void {
+    const { bootstrap, logger } = this.#state.options;
+    const { record, blank, quorum } = this.#state;
+    const { identity } = record;
+    if (this.#done || bootstrap === undefined || identity === undefined || blank) {
+      return;
+    }
+    this.#done = true;
+    const writeQuorum = quorum.target;
+    const moved = movedMembers(this.#state);
+    for (const reason of settingsThatDiffer(bootstrap, { ...identity, writeQuorum }, moved)) {
+      logger.warn("settings.differ", { reason });
+    }
+  }
+}
