@@ -29,13 +29,13 @@ export function inPlace(addresses: readonly string[]): readonly Member[] {
 export function ownSlot(
   members: readonly string[],
   slot: number,
-  addresses: { readonly address: string; readonly dialler: string },
+  addresses: { readonly address: string; readonly dialer: string },
 ): number {
-  const { address, dialler } = addresses;
+  const { address, dialer } = addresses;
   const place = members.indexOf(address);
   // Without ADDRESS, every node advertises the same loopback address.
   const isConfigured =
-    address !== dialler && (!isLoopback(address) || isLoopback(members[slot] ?? ""));
+    address !== dialer && (!isLoopback(address) || isLoopback(members[slot] ?? ""));
   return place >= 0 && isConfigured ? place : slot;
 }
 

@@ -64,8 +64,8 @@ class Relay {
   #connection(): Promise<TcpSocket | undefined> {
     const open = this.#open.find(({ writable }) => writable);
     this.#open.splice(0, open === undefined ? this.#open.length : this.#open.indexOf(open) + 1);
-    const dialling = open ?? connectTo(this.#address, AbortSignal.timeout(DIAL_MS));
-    return Promise.resolve(dialling).catch(() => undefined);
+    const dialing = open ?? connectTo(this.#address, AbortSignal.timeout(DIAL_MS));
+    return Promise.resolve(dialing).catch(() => undefined);
   }
 }
 

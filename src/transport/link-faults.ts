@@ -28,7 +28,7 @@ class Route {
   /** Used only for HTTP requests. On a link, the other node delays its own messages. */
   readonly back = new Direction();
   /** The callers that are waiting to open a connection. */
-  readonly dialling = new Set<() => void>();
+  readonly dialing = new Set<() => void>();
 
   get closed(): boolean {
     return this.outbound.rule.cut || this.back.rule.cut;
@@ -46,18 +46,18 @@ export class LinkFaults {
       route.outbound.follow(rule ?? NO_FAULT);
       route.back.follow(rule?.back ?? NO_FAULT);
       if (route.closed) continue;
-      for (const dial of route.dialling) dial();
-      route.dialling.clear();
+      for (const dial of route.dialing) dial();
+      route.dialing.clear();
     }
   }
 
   /** Resolves when a connection to this address can be opened. Never resolves after an abort. */
   canDial(address: string, signal: AbortSignal): Promise<void> {
-    const { closed, dialling } = this.#routeTo(address);
+    const { closed, dialing } = this.#routeTo(address);
     if (!closed) return Promise.resolve();
     return new Promise((resolve) => {
-      dialling.add(resolve);
-      signal.addEventListener("abort", () => dialling.delete(resolve), { once: true });
+      dialing.add(resolve);
+      signal.addEventListener("abort", () => dialing.delete(resolve), { once: true });
     });
   }
 

@@ -140,11 +140,11 @@ export class WebSocketClient implements Socket {
       this.#wantedBytes = start + length - at;
       return at;
     }
-    this.#heard(bytes[at] ?? 0, partOf(bytes, start, length));
+    this.#onFrame(bytes[at] ?? 0, partOf(bytes, start, length));
     return start + length;
   }
 
-  #heard(first: number, payload: Buffer): void {
+  #onFrame(first: number, payload: Buffer): void {
     const expected = this.#fragments.length === 0 ? OPCODE.binary : OPCODE.continuation;
     if (first === (FINAL | expected)) {
       const whole = expected === OPCODE.binary;

@@ -195,9 +195,9 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
       link.events = events;
       // Links apply faults in their own sockets, so bypass the HTTP detour.
       const dial = () => dialDirectly(address, search.signal);
-      const dialled = faults?.canDial(address, search.signal).then(dial) ?? dial();
+      const dialed = faults?.canDial(address, search.signal).then(dial) ?? dial();
       const fail = (error: Error) => link.gone(whyNoLink(error));
-      dialled.then((connection) => {
+      dialed.then((connection) => {
         if (search.signal.aborted) {
           connection.destroy();
           return;

@@ -251,9 +251,9 @@ export class Acceptor {
   }
 
   /** Returns this node's slot. Without a controller, the sender knows it only by its address. */
-  #slotIn({ identity, slot, copy }: LeadMessage | RequestVoteMessage, dialler: string): number {
+  #slotIn({ identity, slot, copy }: LeadMessage | RequestVoteMessage, dialer: string): number {
     const { address } = this.#state.options;
-    return copy > 0 ? slot : ownSlot(identity.members, slot, { address, dialler });
+    return copy > 0 ? slot : ownSlot(identity.members, slot, { address, dialer });
   }
 
   /** Returns true the first time it is called for a link. */

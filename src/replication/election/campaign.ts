@@ -69,8 +69,8 @@ export function automaticCampaign(state: GroupState, isDue: boolean): Campaign |
   const { address, bootstrap } = state.options;
   const { identity, slot, led, synced } = state.record;
   if (!state.blank) {
-    const stands = identity !== undefined && (led === synced || isDue);
-    return stands ? campaignAmong(state, { members: identity.members, slot }) : undefined;
+    const campaigns = identity !== undefined && (led === synced || isDue);
+    return campaigns ? campaignAmong(state, { members: identity.members, slot }) : undefined;
   }
   if (bootstrap === undefined) {
     return undefined;

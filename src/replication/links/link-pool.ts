@@ -53,7 +53,7 @@ export class PooledConnection implements PeerEvents {
   }
 
   up(): void {
-    this.#tell((subscriber) => subscriber.up());
+    this.#notify((subscriber) => subscriber.up());
   }
 
   message(message: GroupMessage): void {
@@ -65,7 +65,7 @@ export class PooledConnection implements PeerEvents {
   }
 
   down(): void {
-    this.#tell((subscriber) => subscriber.down());
+    this.#notify((subscriber) => subscriber.down());
   }
 
   get wanted(): boolean {
@@ -102,7 +102,7 @@ export class PooledConnection implements PeerEvents {
   }
 
   /** Notifies the subscribers that remain, because one callback may add or remove others. */
-  #tell(what: (subscriber: Subscriber) => void): void {
+  #notify(what: (subscriber: Subscriber) => void): void {
     const { connected } = this.connection;
     for (const subscriber of [...this.#subscribers.values()].flat()) {
       const there = this.#subscribers.get(subscriber.group)?.includes(subscriber) === true;

@@ -186,18 +186,18 @@ export class PeerConnection {
       message: (message) => {
         this.#lastHeardMs = this.#nowMs();
         if (message.type === "hello") {
-          this.#meet(message);
+          this.#onHello(message);
         } else if (message.type === "refuse") {
           this.#link?.close(`refused: ${message.reason}`);
         } else if (this.#greeted) {
-          this.#heard(message);
+          this.#onMessage(message);
         }
       },
       closed: (reason) => this.#closed(reason),
     });
   }
 
-  #meet(peer: HelloMessage): void {
+  #onHello(peer: HelloMessage): void {
     this.#peer = peer;
     this.#options.builds.met(this.address, peer);
     this.#greeted = true;
@@ -227,7 +227,7 @@ export class PeerConnection {
     this.#options.events.up();
   }
 
-  #heard(message: Exclude<PeerMessage, { type: "hello" | "refuse" }>): void {
+  #onMessage(message: Exclude<PeerMessage, { type: "hello" | "refuse" }>): void {
     if (message.type === "pong") {
       this.#answered(message);
     } else if (message.type !== "ping" && message.type !== "leave") {

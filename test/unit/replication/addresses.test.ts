@@ -115,7 +115,7 @@ describe("a member's slot", () => {
     ["is where it was looked for if its address is nobody's", named, ["http://d:5000", a], 1],
     ["is so if all nodes say the same address", named, [a, a], 1],
     ["is so if it knows no better than its own machine", [untold, b, c], [untold, c], 1],
-  ])("%s", (_, members, [address = "", dialler = ""], expected) => {
-    expect(ownSlot(members, 1, { address, dialler })).toBe(expected);
+  ])("%s", (_, members, [address = "", dialer = ""], expected) => {
+    expect(ownSlot(members, 1, { address, dialer })).toBe(expected);
   });
 });

@@ -135,7 +135,9 @@ describe("what may be lost is said", () => {
     group.follower(1).stop();
     await group.outcome(group.follower(0).service.promote({ force: true }));
     expect(lossAt(group.follower(0))).toHaveLength(1);
-    expect(lossAt(group.follower(0))[0]).toContain("only http://leader, http://follower2 held");
+    expect(lossAt(group.follower(0))[0]).toContain(
+      "only on http://leader, http://follower2 are lost",
+    );
     expect(logged).toEqual([...lossAt(group.follower(0))]);
   });
 

@@ -410,7 +410,7 @@ describe("a worker that is found at another one's address", () => {
     one.links.start();
     await clock.advance(100);
     expect(one.connected).toEqual([false]);
-    expect(JSON.stringify(complaints)).toContain("http://w2 leads to w2, not to w3");
+    expect(JSON.stringify(complaints)).toContain("http://w2 points to w2 instead of w3");
   });
 
   test("is so also where it is to learn and the link stands already", async () => {
