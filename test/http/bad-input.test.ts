@@ -319,7 +319,7 @@ describe("malformed HTTP does no harm:", () => {
   });
 
   test.each([
-    ["a text", "hello"],
+    ["a string", "hello"],
     ["no bytes", new Uint8Array(0)],
     ["random bytes", crypto.getRandomValues(new Uint8Array(4096))],
     ["zeros", new Uint8Array(1000)],

@@ -27,9 +27,9 @@ afterAll(() => group.stop());
 describe("a write whose quorum times out", () => {
   const rows = [
     ["PUT", "/kv/canonical", { value: 1 }, 504],
-    ["POST", "/set", { key: "report-000", value: 1 }, 500],
-    ["POST", "/write", { key: "report-001", value: 1 }, 503],
-    ["POST", "/put/report-002", { value: 1 }, 500],
+    ["POST", "/set", { key: "via-set", value: 1 }, 500],
+    ["POST", "/write", { key: "via-write", value: 1 }, 503],
+    ["POST", "/put/via-put", { value: 1 }, 500],
   ] as const;
   for (const [method, path, body, status] of rows) {
     test(`is ${status} indeterminate for ${method} ${path}, and still replicates`, async () => {

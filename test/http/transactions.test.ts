@@ -81,7 +81,7 @@ describe("adding", () => {
   });
 
   test.each([
-    ["a text", "x", 1],
+    ["a string", "x", 1],
     ["a fraction", 1.5, 1],
     ["a number beyond 2^53", Number.MAX_SAFE_INTEGER, 1],
   ])("to %s is refused, and nothing changes", async (_what, value, by) => {

@@ -1,10 +1,10 @@
 /** The OpenAPI tag of each family of compatibility endpoints. */
 
 export const COMPAT_TAGS = {
-  setGet: compatTag("/set, /get", "`POST /set` and `GET /get/{key}`, which report `success`"),
+  setGet: compatTag("/set, /get", "`POST /set` and `GET /get/{key}`"),
   writeRead: compatTag(
     "/write, /read",
-    "`POST /write` and `GET /read?key=`, with integer versions",
+    "`POST /write` and `GET /read?key=`",
   ),
   putAdmin: compatTag(
     "/put, /admin",
