@@ -49,7 +49,7 @@ export function controllerHealth({ service }: ControllerParts) {
         "one HEARTBEAT_TIMEOUT.",
       node: "controller",
       not: {
-        reason: "The controller has been collecting heartbeats for 2s of 6s.",
+        reason: "The controller is still collecting heartbeats after its start (2s of 6s).",
         error: "recovering",
       },
     },

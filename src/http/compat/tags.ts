@@ -2,10 +2,7 @@
 
 export const COMPAT_TAGS = {
   setGet: compatTag("/set, /get", "`POST /set` and `GET /get/{key}`"),
-  writeRead: compatTag(
-    "/write, /read",
-    "`POST /write` and `GET /read?key=`",
-  ),
+  writeRead: compatTag("/write, /read", "`POST /write` and `GET /read?key=`"),
   putAdmin: compatTag(
     "/put, /admin",
     "`PUT /put/{key}`, `POST /admin/set_quorum` and `GET /admin/store`",
