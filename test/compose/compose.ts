@@ -1,6 +1,6 @@
 /**
- * The containers as a person starts them: docker-compose.yml, real ports, real signals. It runs by
- * `npm run test:compose` only; where there is no Docker it says so and skips.
+ * Tests docker-compose.yml as a user runs it, with real ports and signals. Only `npm run
+ * test:compose` runs it, and it is skipped without Docker.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { waitUntil } from "../support/wait-until.ts";
@@ -48,7 +48,7 @@ async function digestOf(node: string): Promise<string> {
   return (await fetch(`${urlOf(node)}/digest`)).text();
 }
 
-/** True once everybody is ready, the leader last. */
+/** True once every node is ready. The leader is checked last. */
 async function everybodyIsReady(): Promise<boolean> {
   const answers = await Promise.all(NODES.map((node) => fetch(`${urlOf(node)}/ready`)));
   return answers.every((answer) => answer.ok);
@@ -98,7 +98,7 @@ describe("six containers of one image", () => {
   });
 
   test(
-    "go on writing with two followers stopped",
+    "keep accepting writes with two followers stopped",
     async () => {
       await onCluster("stop", "follower4", "follower5");
       await putAll("two-stopped-", 50);
@@ -107,7 +107,7 @@ describe("six containers of one image", () => {
   );
 
   test(
-    "refuse clearly, and change nothing, with a third one stopped",
+    "refuse writes with a clear error when a third follower is stopped",
     async () => {
       await onCluster("stop", "follower3");
       const before = await digestOf("leader");
@@ -126,9 +126,9 @@ describe("six containers of one image", () => {
   );
 
   test(
-    "are all equal after the three have started again",
+    "converge after the three followers restart",
     async () => {
-      // The other way round, so that the engine gives them one another's addresses.
+      // Start them in reverse order, so that Docker gives them each other's addresses.
       for (const node of ["follower5", "follower4", "follower3"]) await onCluster("start", node);
       const equal = async () => new Set(await Promise.all(NODES.map(digestOf))).size === 1;
       await waitUntil(equal, { what: "six equal digests", timeoutMs: 30_000 });
@@ -139,7 +139,7 @@ describe("six containers of one image", () => {
     MINUTES,
   );
 
-  test("are reached by their own names again", async () => {
+  test("are reachable by their own names again", async () => {
     const status = (await (await fetch(`${LEADER}/status`)).json()) as {
       followers: { node: string; address: string }[];
     };
@@ -148,9 +148,10 @@ describe("six containers of one image", () => {
   });
 
   test(
-    "have all that was acknowledged after all six were killed at once",
+    "keep every acknowledged write after all six are killed at once",
     async () => {
-      // Not the digest: what was not known as committed gets new versions from the next takeover.
+      // The digest may differ: the next election gives new versions to entries not known to be
+      // committed.
       const { keys } = JSON.parse(await digestOf("leader")) as { keys: number };
       await onCluster("kill");
       await onCluster("start");
@@ -164,13 +165,13 @@ describe("six containers of one image", () => {
   );
 
   test(
-    "stop at the signal, with exit code 0 and within two seconds",
+    "stop on SIGTERM within two seconds, with exit code 0",
     async () => {
       const asked = Date.now();
       await run("docker", "stop", "--time", "10", containerOf("leader"));
       const ended = Date.parse(await inspect(containerOf("leader"), ".State.FinishedAt"));
       expect(ended - asked).toBeLessThan(2_000);
-      // What it said last explains a code that is not 0.
+      // The last log lines explain a nonzero exit code.
       const said = await run("docker", "logs", "--tail", "5", containerOf("leader"));
       expect({ code: await inspect(containerOf("leader"), ".State.ExitCode"), said }).toEqual({
         code: "0",

@@ -1,15 +1,15 @@
-/** Docker and whichever Compose stands beside it, as this test needs them. */
+/** Runs Docker and whichever version of Compose is installed. */
 
 const ROOT = `${import.meta.dir}/../..`;
 
 /** One of this folder's Compose files. */
 export interface Stack {
   readonly file: string;
-  /** Kept apart from a stack that a person has running from the same folder. */
+  /** Separates the test from a stack that the user runs from the same folder. */
   readonly project: string;
 }
 
-/** Runs a command to its end; throws what it said if it fails. */
+/** Runs a command to completion. Throws with its output if it fails. */
 export async function run(...command: string[]): Promise<string> {
   const child = Bun.spawn(command, { cwd: ROOT, stdout: "pipe", stderr: "pipe" });
   const [stdout, stderr, code] = await Promise.all([
@@ -18,7 +18,7 @@ export async function run(...command: string[]): Promise<string> {
     child.exited,
   ]);
   if (code === 0) return stdout.trim();
-  throw new Error(`${command.join(" ")} ended with ${code}: ${(stderr || stdout).trim()}`);
+  throw new Error(`${command.join(" ")} exited with ${code}: ${(stderr || stdout).trim()}`);
 }
 
 async function works(...command: string[]): Promise<boolean> {
@@ -30,7 +30,7 @@ async function works(...command: string[]): Promise<boolean> {
   }
 }
 
-/** `docker compose` (v2), else `docker-compose` (v1), else undefined; an engine must answer. */
+/** `docker compose` (v2), else `docker-compose` (v1). Undefined if no engine responds. */
 async function findCompose(): Promise<readonly string[] | undefined> {
   if (!(await works("docker", "info"))) return undefined;
   if (await works("docker", "compose", "version")) return ["docker", "compose"];
@@ -47,19 +47,19 @@ export function compose(
   return run(...program, "-f", file, "-p", project, ...args);
 }
 
-/** The engine's Compose; ends the tests where there is none. */
+/** Returns the Compose command, or exits the test run if there is none. */
 export async function composeOrSkip(): Promise<readonly string[]> {
   const program = await findCompose();
   if (program !== undefined) return program;
-  console.log("Skipped: no Docker engine with Compose answers here.");
+  console.log("Skipped: no Docker engine with Compose is available.");
   process.exit(0);
 }
 
-/** Containers of a stack that somebody runs would be taken for the test's. */
+/** The containers of a stack that is already running would be mistaken for the test's. */
 export async function refuseOthersContainers(): Promise<void> {
   const others = await run("docker", "ps", "--all", "--quiet", "--filter", "name=^kvstore_");
   if (others === "") return;
-  throw new Error("the containers kvstore_… exist already: first run `docker compose down`");
+  throw new Error("the containers kvstore_… already exist: run `docker compose down` first");
 }
 
 /** One field of a container, as a Go template names it: `.State.ExitCode`. */

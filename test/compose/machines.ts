@@ -1,7 +1,7 @@
 /**
- * The three machines of deploy/compose on this one: each file is a project of its own, and a
- * network that knows their names stands for the one between them. It runs by `npm run test:compose`
- * only; where there is no Docker it says so and skips.
+ * Runs the three machines of deploy/compose on one host. Each file is a separate project, and a
+ * shared Docker network resolves their names. Only `npm run test:compose` runs it, and it is
+ * skipped without Docker.
  */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
@@ -25,7 +25,7 @@ function kvnodeOn(name: string, ...args: string[]): Promise<string> {
   return run("docker", "exec", name, "kvnode", ...args);
 }
 
-/** Resolves when the key is written, however often that has to be tried. */
+/** Retries until the key is written. */
 async function put(name: string, key: string): Promise<void> {
   const written = () =>
     kvnodeOn(name, "put", key, key).then(
@@ -56,11 +56,11 @@ afterAll(async () => {
   await run("docker", "network", "rm", NETWORK);
 }, 2 * MINUTES);
 
-// Below the end above, which needs it: ends run in the order in which they stand.
+// Declared after the hook above, which needs the directory: hooks run in declaration order.
 const directory = temporaryDirectories()();
 
 test(
-  "three machines go on without the one that leads, and are equal when it is back",
+  "three machines keep working without their leader, and converge when it returns",
   async () => {
     for (const name of MACHINES) await put(name, `before-${name}`);
     const lost = await leaderSeenBy("db1");

@@ -1,7 +1,6 @@
 /**
- * The partitioned cluster as a person starts it: docker-compose.partitioned.yml, real ports, real
- * signals, and the demonstration of the report that it follows. It runs by `npm run test:compose`
- * only; where there is no Docker it says so and skips.
+ * Tests docker-compose.partitioned.yml as a user runs it, with real ports and signals. Only `npm
+ * run test:compose` runs it, and it is skipped without Docker.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { runKvnode } from "../support/kvnode-process.ts";
@@ -35,7 +34,7 @@ async function valueAt(worker: string, key: string): Promise<unknown> {
   return ((await (await fetch(`${urlOf(worker)}/kv/${key}`)).json()) as { value: unknown }).value;
 }
 
-/** Writes so many keys, through the workers in turn. */
+/** Writes `count` keys, rotating through the workers. */
 async function putAll(prefix: string, count: number, workers: readonly string[]): Promise<void> {
   const statuses = await Promise.all(
     Array.from({ length: count }, async (_, index) => {
@@ -46,7 +45,7 @@ async function putAll(prefix: string, count: number, workers: readonly string[])
   expect(new Set(statuses)).toEqual(new Set([200]));
 }
 
-/** Writes through these workers, one write after the other, until it is told to stop. */
+/** Writes sequentially through these workers until the returned function is called. */
 function writeOn(prefix: string, workers: readonly string[]): () => Promise<number[]> {
   let going = true;
   const statuses: number[] = [];
@@ -82,7 +81,7 @@ async function everyPartitionIsOk(): Promise<boolean> {
   return partitions.length > 0 && partitions.every(({ state }) => state === "ok");
 }
 
-/** A controller that does not answer yet counts as a no. */
+/** Treats a controller that does not respond yet as false. */
 function holds(condition: () => Promise<boolean>): () => Promise<boolean> {
   return () => condition().catch(() => false);
 }
@@ -103,7 +102,7 @@ describe("a controller and four workers as containers", () => {
   }, 2 * MINUTES);
 
   test(
-    "become healthy, and all partitions are kept",
+    "become healthy, with all partitions assigned",
     async () => {
       await allIsWell("64 partitions that are ok");
       for (const node of ["controller", ...WORKERS]) {
@@ -120,7 +119,7 @@ describe("a controller and four workers as containers", () => {
     2 * MINUTES,
   );
 
-  test("say where a key is kept, and show the page", async () => {
+  test("report where a key is stored, and serve the web page", async () => {
     const map = (await (await fetch(`${CONTROLLER}/map?key=demo-key`)).json()) as {
       primary: string;
       replicas: string[];
@@ -132,7 +131,7 @@ describe("a controller and four workers as containers", () => {
     expect(page.headers.get("content-type")).toStartWith("text/html");
   });
 
-  test("read at every worker what was written at one, and through the controller", async () => {
+  test("serve a write from every worker and through the controller", async () => {
     expect((await put("worker1", "demo-key", "demo-value")).status).toBe(200);
     for (const worker of WORKERS) expect(await valueAt(worker, "demo-key")).toBe("demo-value");
     const via = await fetch(`${CONTROLLER}/via/worker3/kv/demo-key`);
@@ -141,12 +140,12 @@ describe("a controller and four workers as containers", () => {
   });
 
   test(
-    "are checked from outside, where their own addresses lead nowhere",
+    "can be checked from the host, where their own addresses do not resolve",
     async () => {
       const { code, stdout, stderr } = await runKvnode(["check", "--node", CONTROLLER]);
       expect({ code, stderr, stdout }).toMatchObject({ code: 0, stderr: "" });
       expect(stdout).toContain("All 64 partitions are equal in all 192 replicas: 101 keys.");
-      // The controller's name inside the network is no address out here; its port leads there.
+      // The controller's name does not resolve on the host, but its published port works.
       const shown = await runKvnode(["status", "--node", urlOf("worker1")]);
       expect(shown.stdout).toContain("64 partitions: 64 ok");
     },
@@ -154,7 +153,7 @@ describe("a controller and four workers as containers", () => {
   );
 
   test(
-    "go on when a worker is stopped, and bring its copies back elsewhere",
+    "keep working when a worker is stopped, and rebuild its replicas elsewhere",
     async () => {
       const others = WORKERS.filter((worker) => worker !== "worker2");
       const stopWriting = writeOn("meanwhile-", others);
@@ -164,7 +163,7 @@ describe("a controller and four workers as containers", () => {
         what: "worker2 to be down",
         timeoutMs: 30_000,
       });
-      await allIsWell("three copies of everything without worker2");
+      await allIsWell("three replicas of every partition without worker2");
       expect(new Set(await stopWriting())).toEqual(new Set([200]));
       expect(await valueAt("worker1", "demo-key")).toBe("demo-value");
       await putAll("without-", 30, others);
@@ -173,7 +172,7 @@ describe("a controller and four workers as containers", () => {
   );
 
   test(
-    "give a worker that is started again its share, with all that was written meanwhile",
+    "give a restarted worker its share, including the writes that it missed",
     async () => {
       const stopWriting = writeOn("meanwhile-", ["worker1", "worker3", "worker4"]);
       await onCluster("start", "worker2");
@@ -207,7 +206,7 @@ describe("a controller and four workers as containers", () => {
   );
 
   test(
-    "end at the signal with exit code 0, the controller too",
+    "exit with code 0 on SIGTERM, including the controller",
     async () => {
       await onCluster("stop");
       for (const node of ["controller", ...WORKERS]) {

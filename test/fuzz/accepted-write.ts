@@ -1,4 +1,4 @@
-/** What an accepted write must have been: its key and value exactly as they were sent. */
+/** Checks that an accepted write stored its key and value exactly as they were sent. */
 import { gunzipSync } from "node:zlib";
 import { pathOfKey } from "../../src/http/kv/keys.ts";
 import type { RequestCase } from "./arbitrary-requests.ts";
@@ -10,8 +10,8 @@ const DEPTH_MAX = 512;
 const REWRITTEN = /\\|\/(\.|%2e){1,2}(\/|$)/i;
 
 /**
- * Why this proper `PUT /kv/{key}` should not have been accepted, or not like this; undefined if all
- * is well. `held` is what the node answers to a read of that key.
+ * Describes what is wrong with this accepted `PUT /kv/{key}`, or returns undefined. `held` is the
+ * node's response to a read of that key.
  */
 export async function wronglyAccepted(
   request: RequestCase,
@@ -21,25 +21,25 @@ export async function wronglyAccepted(
 ): Promise<string | undefined> {
   const marked = (text: string) => text.replaceAll("~mark~", mark);
   const target = marked(request.target);
-  // A key without the mark may have been overwritten by another request meanwhile.
+  // Another request may have overwritten a key that lacks the marker.
   if (!target.includes(mark) || target.includes("?")) return undefined;
-  // A path with an empty segment passes as the runtime shows it.
+  // A path with an empty segment is accepted in the form that the runtime normalized it to.
   if (target.includes("//") && REWRITTEN.test(target)) return undefined;
   const hasHeader = (pattern: RegExp) => request.headers.some(([name]) => pattern.test(name));
-  // Nodes escape what they send on, so there U+FFFD was meant.
+  // Nodes escape what they forward, so U+FFFD in a forwarded request is intentional.
   if (hasHeader(/^x-kvnode-forwarded$/i) && /[^ -~]/.test(target)) return undefined;
-  if (hasHeader(/^if-(none-)?match$/i)) return "a condition was passed over";
+  if (hasHeader(/^if-(none-)?match$/i)) return "a precondition was ignored";
   let key: string;
   let sent: unknown;
   try {
     key = decodeURIComponent(textOf(Buffer.from(target.slice(PREFIX.length), "latin1")));
     sent = JSON.parse(textOf(unpacked(Buffer.from(marked(request.body ?? ""), "latin1")))).value;
   } catch (error) {
-    return `what can't be read was accepted (${String(error)})`;
+    return `an unparsable request was accepted (${String(error)})`;
   }
   const answered: unknown = JSON.parse(body).key;
-  if (answered !== key) return `${JSON.stringify(key)} was taken for ${JSON.stringify(answered)}`;
-  if (!isKeepable(sent, 0)) return "a value that can't be kept was accepted";
+  if (answered !== key) return `${JSON.stringify(key)} was read as ${JSON.stringify(answered)}`;
+  if (!isKeepable(sent, 0)) return "a value that cannot be stored exactly was accepted";
   const held = JSON.parse(await read(pathOfKey(PREFIX, key))).value;
   if (JSON.stringify(held) === JSON.stringify(sent)) return undefined;
   return `${JSON.stringify(sent)} became ${JSON.stringify(held)}`;

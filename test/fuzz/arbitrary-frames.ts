@@ -1,7 +1,7 @@
 /**
- * What may come along a link: messages in order, messages that know what a real member of the group
- * would know, messages with numbers that nobody may send, bytes that are no message, and what is no
- * proper WebSocket frame. A session is what one link brings, in whatever order.
+ * Generates input for a link: valid messages, messages that use a real member's knowledge, messages
+ * with illegal numbers, bytes that are not messages, and invalid WebSocket frames. A session is
+ * everything that one link delivers, in any order.
  */
 import fc from "fast-check";
 import type { GroupIdentity } from "../../src/api/group-record.ts";
@@ -11,17 +11,17 @@ import { FrameEncoder } from "../../src/transport/frames.ts";
 import { arbitraryMessage, arbitraryMessageOf } from "../support/arbitrary-messages.ts";
 import { OPCODE, type WireFrame } from "./web-socket-bytes.ts";
 
-/** What a member of the group knows, and `here` tells everybody who asks. */
+/** What a member knows about its group, and reports in its `state` message. */
 export interface GroupKnowledge {
   readonly cluster: string;
   readonly epoch: number;
   readonly identity: GroupIdentity;
-  /** About the newest sequence. */
+  /** Approximately the newest sequence number. */
   readonly sequence: number;
 }
 
 export type Step =
-  /** A message in order; `knowing` takes epoch, identity and so on from the group it is sent to. */
+  /** A valid message. With `knowing`, it uses the target group's epoch and identity. */
   | { readonly step: "message"; readonly message: PeerMessage; readonly knowing: boolean }
   /** A message whose bytes were tampered with. */
   | { readonly step: "tampered"; readonly message: PeerMessage; readonly tampering: Tampering }
@@ -87,20 +87,20 @@ const wire: fc.Arbitrary<WireFrame> = fc.oneof(
 
 const bytes = fc.oneof(
   smallBytes,
-  // Of our version, so that more than the first byte is read.
+  // Uses our protocol version, so that the node reads past the first byte.
   fc.tuple(fc.nat(255), smallBytes).map(([kind, rest]) => Uint8Array.of(3, kind, ...rest)),
-  // Bundles, of rubbish or of nothing.
+  // Bundles that are empty or contain garbage.
   smallBytes.map((rest) => Uint8Array.of(3, 255, ...rest)),
 );
 
-/** Steps that a node takes and goes on; it hangs up on one who refuses it. */
+/** Steps after which a node keeps the link open. A `refuse` message would make it disconnect. */
 const orderly: fc.Arbitrary<Step> = fc.record({
   step: fc.constant("message"),
   message: arbitraryMessage.filter(({ type }) => type !== "refuse"),
   knowing: fc.boolean(),
 });
 
-/** Steps after which a node closes the link, mostly. */
+/** Steps after which a node usually closes the link. */
 const disorderly: fc.Arbitrary<Step> = fc.oneof(
   {
     weight: 1,
@@ -119,10 +119,10 @@ const disorderly: fc.Arbitrary<Step> = fc.oneof(
 );
 
 export interface SessionChoices {
-  /** May messages carry the group's own epoch and life? */
+  /** Whether messages may carry the group's real epoch and ID. */
   readonly knowing: boolean;
   readonly greetings: readonly Session["greeting"][];
-  /** Messages with which a session begins, mostly, so that it is listened to. */
+  /** Messages that usually open a session, so that the node processes the rest. */
   readonly opening: readonly fc.Arbitrary<PeerMessage>[];
   readonly stepsMax: number;
   /** Kinds that are left out. */
@@ -131,7 +131,7 @@ export interface SessionChoices {
 
 const OPENING_SHARE = 5;
 
-/** Orderly messages in any order, then perhaps one that is not. */
+/** Valid messages in any order, optionally followed by an invalid one. */
 export function arbitrarySession(choices: SessionChoices): fc.Arbitrary<Session> {
   const { knowing, greetings, stepsMax } = choices;
   const opening = choices.opening.map((first) =>
@@ -154,7 +154,7 @@ export function arbitrarySession(choices: SessionChoices): fc.Arbitrary<Session>
   return fc.record({ greeting: fc.constantFrom(...greetings), steps });
 }
 
-/** A page that is all there is: who takes it follows from there on. */
+/** A page that completes catch-up: the node that accepts it becomes a synced follower. */
 export const wholePage: fc.Arbitrary<PeerMessage> = arbitraryMessageOf("page").map((message) => {
   const { entries } = message.page;
   return {
@@ -165,7 +165,7 @@ export const wholePage: fc.Arbitrary<PeerMessage> = arbitraryMessageOf("page").m
 
 const encoder = new FrameEncoder();
 
-/** The first message of a session, or undefined where it goes without. */
+/** The first message of a session, or undefined if it sends no greeting. */
 export function greetingOf(session: Session, knowledge: GroupKnowledge): WireFrame | undefined {
   if (session.greeting === "none") return undefined;
   const cluster = session.greeting === "ours" ? knowledge.cluster : `not ${knowledge.cluster}`;
@@ -177,7 +177,7 @@ export function greetingOf(session: Session, knowledge: GroupKnowledge): WireFra
   );
 }
 
-/** A step as it goes over the wire. */
+/** Encodes a step for the wire. */
 export function frameOf(step: Step, knowledge: GroupKnowledge): WireFrame {
   switch (step.step) {
     case "message":
@@ -204,14 +204,14 @@ function binary(payload: Uint8Array): WireFrame {
   return { opcode: OPCODE.binary, payload };
 }
 
-/** Everybody knows that there is one group, and what its number is; a few say another. */
+/** Usually uses the number of the only group, and occasionally another one. */
 function inGroup(message: PeerMessage): PeerMessage {
   return "group" in message && message.group % 8 !== 7 ? { ...message, group: 0 } : message;
 }
 
 /**
- * The message as a member of this group would say it: its cluster, identity and epoch, and half of
- * its numbers near those that exist. Whatever the kind of message, the fields have these names.
+ * Rewrites a message as a member of this group would send it: with its cluster, identity and epoch,
+ * and with half of the numbers close to real ones. All message kinds use the same field names.
  */
 function adapt(message: PeerMessage, knowledge: GroupKnowledge): PeerMessage {
   return adaptFields(message, knowledge) as PeerMessage;
@@ -222,7 +222,7 @@ function adaptFields(fields: object, knowledge: GroupKnowledge): object {
   for (const [name, value] of Object.entries(fields)) {
     adapted[name] = adaptValue(name, value, knowledge);
   }
-  // At the quorum's own key stands what every node reads for itself.
+  // Every node parses the value at the quorum key, so it deserves malformed values too.
   if ("key" in fields && String(adapted.value).length === 1) adapted.key = QUORUM_KEY;
   return adapted;
 }

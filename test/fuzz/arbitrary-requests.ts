@@ -1,38 +1,37 @@
 /**
- * What may come to the HTTP port: requests in proper HTTP with any content, and bytes that are
- * hardly HTTP at all. A case is plain data, so that it can be shrunk and printed; `requestBytes`
- * makes bytes of it.
+ * Generates input for the HTTP port: valid requests with any content, and bytes that are barely
+ * HTTP. A case is plain data, so that it can be shrunk and printed; `requestBytes` encodes it.
  *
- * Wherever a key or value may stand there may stand MARK_HERE: it becomes the mark of that request,
- * by which its traces are found again.
+ * Any key or value may contain MARK_HERE. It is replaced by a marker unique to the request, which
+ * identifies the request's effects later.
  */
 import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 
-/** What stands for the mark until it is known. */
+/** The placeholder for a request's marker. */
 export const MARK_HERE = "~mark~";
 
 export interface RequestCase {
   readonly method: string;
-  /** Path and query, as they go over the wire. */
+  /** Path and query, as sent on the wire. */
   readonly target: string;
   readonly headers: readonly (readonly [string, string])[];
-  /** As bytes in Latin-1, so that any byte may stand in it; undefined sends none. */
+  /** Latin-1, so that it can hold any byte. Undefined sends no body. */
   readonly body: string | undefined;
-  /** Sizes of chunks; undefined announces the length instead. */
+  /** Chunk sizes. Undefined sends Content-Length instead. */
   readonly chunks: readonly number[] | undefined;
 }
 
-/** What is done to the bytes of a request before they are sent. */
+/** How a request's bytes are corrupted before they are sent. */
 export type Damage =
   | { readonly kind: "none" }
-  /** Only so much of it, from 0 to 1. */
+  /** Truncates it to this fraction, from 0 to 1. */
   | { readonly kind: "cut"; readonly share: number }
   | { readonly kind: "flip"; readonly bits: readonly number[] }
   | { readonly kind: "insert"; readonly at: number; readonly text: string }
-  /** A line more among the headers. */
+  /** Adds a header line. */
   | { readonly kind: "header"; readonly line: string }
-  /** Sent several times, one behind the other. */
+  /** Pipelines several copies of it. */
   | { readonly kind: "repeat"; readonly times: number };
 
 export interface Sent {
@@ -42,7 +41,7 @@ export interface Sent {
 
 const latin1 = (text: string) => Buffer.from(text, "utf8").toString("latin1");
 
-/** Any text as one segment or parameter, escaped as clients do it. */
+/** Any string as one segment or parameter, escaped as a client would. */
 const escaped = fc
   .oneof(fc.string({ unit: "binary", maxLength: 12 }), fc.constant(MARK_HERE))
   .map((text) => encodeURIComponent(text).replaceAll("~mark~", MARK_HERE));
@@ -126,7 +125,7 @@ const query = fc.oneof(
 );
 const target = fc.tuple(path, query).map(([name, asked]) => `${name}${asked}`);
 
-/** JSON texts that are awkward to keep, or no JSON. */
+/** Strings that are invalid JSON or hard to store exactly. */
 const oddValue = fc.constantFrom(
   ...["1e400", "-1e400", "1e-400", "9007199254740993", "-0", "0.1", "1E5", "01", "+1", ".5", "1."],
   ...['"\\ud800"', '"\\ud83d\\ude00"', '"\\u0000"', '"\\x"', "NaN", "Infinity", "undefined", "'a'"],
@@ -223,7 +222,7 @@ const method = fc.oneof(
   { weight: 1, arbitrary: fc.constantFrom("HEAD", "OPTIONS", "TRACE", "PROPFIND", "QUERY") },
 );
 
-/** Calls that there are, with keys and parameters of any kind. */
+/** Existing endpoints, with arbitrary keys and parameters. */
 const call = fc.oneof(
   ...[
     { weight: 6, method: "PUT", path: `/kv/${MARK_HERE}` },
@@ -308,10 +307,10 @@ const damage: fc.Arbitrary<Damage> = fc.oneof(
   },
 );
 
-/** One connection's worth of bytes. */
+/** The bytes sent on one connection. */
 export const arbitrarySent: fc.Arbitrary<Sent> = fc.record({ request, damage });
 
-/** The bytes of a case, with its mark in place. */
+/** Encodes a case, with its marker filled in. */
 export function requestBytes({ request: asked, damage: how }: Sent, mark: string): Buffer {
   const marked = (text: string) => text.replaceAll(MARK_HERE, mark);
   const payload = asked.body === undefined ? undefined : marked(asked.body);
@@ -329,18 +328,18 @@ export function requestBytes({ request: asked, damage: how }: Sent, mark: string
   return damaged(Buffer.from(`${lines.join("\r\n")}\r\n\r\n${rest}`, "latin1"), how);
 }
 
-/** How many answers a case must have, or undefined where that is the node's to say. */
+/** How many responses a case must get, or undefined if the node may choose. */
 export function answersDue({ request: asked, damage: how }: Sent): number | undefined {
-  // An upgrade, or bytes that are hardly HTTP: the runtime may answer by itself. It also closes a
-  // connection on which a request comes before the one ahead of it is answered.
+  // The runtime may answer an upgrade or invalid HTTP itself. It also closes a connection on which
+  // a request arrives before the previous one is answered.
   const asksForMore = asked.headers.some(([name]) => name === "Upgrade");
   return how.kind === "none" && !asksForMore ? 1 : undefined;
 }
 
-/** Half a request: whatever is missing, nothing of it may be applied. */
+/** Whether the request is truncated. No part of such a request may be applied. */
 export function isHalf({ request: asked, damage: how }: Sent, bytes: Buffer): boolean {
   if (how.kind !== "cut") return false;
-  // A chunked body is whole with its empty chunk; the empty line behind it says nothing more.
+  // A chunked body is complete with its empty chunk; the final empty line adds nothing.
   return asked.chunks === undefined || !bytes.toString("latin1").includes("\r\n0\r\n");
 }
 

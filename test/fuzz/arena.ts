@@ -1,10 +1,9 @@
 /**
- * The nodes that are fuzzed, as real processes, and what must hold of them whatever comes: they
- * live, they answer, they are equal, standing keys stand as they were written, and no mark of a
- * refused write is to be seen.
+ * The real processes under fuzzing, and their invariants: they keep running, respond, converge,
+ * preserve the keys written at the start, and never show the marker of a refused write.
  *
- * A group (a leader, two followers, and a third listed one that this process plays), and a follower
- * without a group, which anybody may lead.
+ * There is one group (a leader, two followers, and a third follower played by this process), and
+ * one follower without a group, which the fuzzer may lead.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,27 +19,27 @@ import {
 import { waitUntil } from "../support/wait-until.ts";
 import { HostileFollower } from "./hostile-follower.ts";
 
-/** What should not have happened; the message says what. */
+/** A violated invariant. */
 export class Finding extends Error {}
 
 export const CLUSTER = "fuzzed";
-/** Values beyond this are refused; small, so that a fuzzed one may well be larger. */
+/** Small, so that fuzzed values often exceed it. */
 export const MAX_VALUE_BYTES = 8 * 1024;
-/** All that a configuration request may have turned. */
+/** Every setting that a configuration request can change. */
 const CONFIG = { writeQuorum: 1, minDelay: "0ms", maxDelay: "0ms" };
 const STANDING_KEYS = 100;
 const STANDING_PREFIX = "standing/";
 const HONEST_KEY = "honest";
-const ANSWER_PATIENCE_MS = 10_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 
 type Dump = Readonly<Record<string, unknown>>;
 export type NodeName = "leader" | "follower1" | "follower2" | "lone";
 
 const GROUP = ["leader", "follower1", "follower2"] as const;
 
-/** A fuzzed write carries one in its key or value: `~000000007919~`. */
+/** The marker in a fuzzed write's key or value: `~000000007919~`. */
 const MARK = /~\d{12}~/g;
-/** Spreads the marks, so that a flipped bit makes none of them another. */
+/** Spreads the markers out, so that a flipped bit cannot turn one into another. */
 const MARK_STEP = 104_395_303;
 const MARKS = 10 ** 12;
 
@@ -50,10 +49,10 @@ export class Arena {
   readonly hostile: HostileFollower;
   readonly #ports: Ports;
   #nodes = new Map<NodeName, GroupNode>();
-  /** The answer to the list of standing keys, which never changes. */
-  #standing = "";
+  /** The listing of the initial keys, which must never change. */
+  #initialKeys = "";
   #marks = 0;
-  /** Marks of writes that were refused: they must be nowhere. */
+  /** Markers of refused writes, which must not appear anywhere. */
   readonly #refused = new Set<string>();
   readonly #ended = new Set<GroupNode>();
   #spoiled = false;
@@ -78,8 +77,8 @@ export class Arena {
   }
 
   /**
-   * Kills a node that has a disk and starts it again, from what it has there or, `blank`, from
-   * nothing. Throws a Finding if it does not start.
+   * Kills a node that has a disk and restarts it, with an empty directory if `blank` is set. Throws
+   * a Finding if it does not start.
    */
   async restart(name: NodeName, options: { readonly blank: boolean }): Promise<void> {
     const before = this.node(name);
@@ -94,7 +93,7 @@ export class Arena {
     if (this.#ended.has(node)) throw new Finding(`${name} did not start: ${node.stderr()}`);
   }
 
-  /** Throws a Finding unless nodes can be killed and start again from what they were told. */
+  /** Throws a Finding unless the nodes can be killed and restarted from what they have stored. */
   async checkRestart(): Promise<void> {
     await this.restart("lone", { blank: false });
     await this.restart("follower1", { blank: false });
@@ -110,12 +109,12 @@ export class Arena {
     return Number(this.node(name).env.PORT);
   }
 
-  /** The next case begins with new nodes. */
+  /** Makes the next case start with new nodes. */
   spoil(): void {
     this.#spoiled = true;
   }
 
-  /** Starts all anew if a node has died of what came before, or does not do as it should. */
+  /** Restarts all nodes if an earlier case has crashed or broken one. */
   async revive(): Promise<void> {
     const died = [...this.#nodes.values()].some((node) => this.#ended.has(node));
     if (!died && !this.#spoiled) return;
@@ -124,7 +123,7 @@ export class Arena {
     await this.#startNodes();
   }
 
-  /** The mark of the next write. */
+  /** The marker for the next write. */
   nextMark(): string {
     this.#marks += 1;
     return `~${String((this.#marks * MARK_STEP) % MARKS).padStart(12, "0")}~`;
@@ -134,20 +133,20 @@ export class Arena {
     this.#refused.add(mark);
   }
 
-  /** Throws a Finding unless every node lives and answers. */
+  /** Throws a Finding unless every node is running and responds. */
   async checkAlive(): Promise<void> {
     await Promise.all([...this.#nodes.keys()].map((name) => this.read(name, "/health")));
   }
 
-  /** Throws a Finding unless the group is equal and holds what it should; then tidies up. */
+  /** Throws a Finding unless the group has converged on the right data. Also cleans up. */
   async checkGroup(): Promise<void> {
     await this.read("lone", "/health");
     await this.#restoreConfig();
-    // Nobody who is not asked may end a leadership: honest writes go on.
+    // Input from a non-member must not depose the leader, so normal writes still succeed.
     await this.#call("leader", "PUT", `/kv/${HONEST_KEY}`, { value: this.#marks });
     const dumps = await Promise.all(GROUP.map((name) => this.read(name, "/dump")));
     const [ownEntries, ...others] = dumps.map((dump): Dump => JSON.parse(dump)) as [Dump];
-    // Before anything is judged: the next case must not find what this one has left.
+    // Clean up before checking, so that the next case does not see this one's leftovers.
     await this.#tidy(ownEntries, others);
     const refused = new Set(this.#refused);
     this.#refused.clear();
@@ -155,13 +154,13 @@ export class Arena {
       checkMarks(GROUP[index] as NodeName, dump, refused);
     });
     [ownEntries, ...others].forEach((entries, index) => {
-      if (standingOf(entries) === this.#standing) return;
-      throw new Finding(`${GROUP[index]} holds other standing keys than were written`);
+      if (initialKeysOf(entries) === this.#initialKeys) return;
+      throw new Finding(`${GROUP[index]} has lost or changed the initial keys`);
     });
     await this.#checkEqual();
   }
 
-  /** The answer to a GET; throws a Finding if there is none, or an error. */
+  /** The response to a GET. Throws a Finding on an error or no response. */
   async read(name: NodeName, path: string): Promise<string> {
     return await this.#call(name, "GET", path);
   }
@@ -181,7 +180,7 @@ export class Arena {
     return sizes;
   }
 
-  /** What the nodes wrote to their logs and errors: a Finding if there is a fault in it. */
+  /** Throws a Finding if a node has logged an internal error. */
   checkLogs(): void {
     for (const [name, node] of this.#nodes) {
       const text = node.stdout() + node.stderr();
@@ -206,7 +205,7 @@ export class Arena {
     const follower = (name: NodeName, port: number) =>
       startNode({
         ...{ ...common, ROLE: "follower", NODE_ID: name, PORT: String(port) },
-        // One in memory, since both kinds are to be had.
+        // One node runs in memory, to cover both storage modes.
         ...(name === "follower2" ? {} : disk(name)),
       });
     this.#nodes = new Map<NodeName, GroupNode>([
@@ -242,10 +241,10 @@ export class Arena {
       await this.#call("leader", "PUT", `/kv/${STANDING_PREFIX}${index}`, { value: index });
     }
     await this.#checkEqual();
-    this.#standing = standingOf(JSON.parse(await this.read("leader", "/dump")));
+    this.#initialKeys = initialKeysOf(JSON.parse(await this.read("leader", "/dump")));
   }
 
-  /** A fuzzed request may well have turned the lab's knobs: that is what they are for. */
+  /** A fuzzed request may legitimately have changed the quorum or the delay. */
   async #restoreConfig(): Promise<void> {
     const held = JSON.parse(await this.read("leader", "/config"));
     if (JSON.stringify(held) !== JSON.stringify(CONFIG)) {
@@ -253,7 +252,7 @@ export class Arena {
     }
   }
 
-  /** Removes what fuzzed writes have left, also what was put into a follower by hand. */
+  /** Removes what fuzzed writes left behind, including entries written directly to a follower. */
   async #tidy(ownEntries: Dump, others: readonly Dump[]): Promise<void> {
     const keys = new Set<string>();
     for (const entries of [ownEntries, ...others]) {
@@ -264,7 +263,7 @@ export class Arena {
     await Promise.all(
       [...keys].map(async (key) => {
         const path = pathOfKey("/kv/", key);
-        // What a follower alone has is below every version: it goes with a written key.
+        // An entry that only a follower has is older than any version, so a write replaces it.
         if (!Object.hasOwn(ownEntries, key)) await this.#call("leader", "PUT", path, { value: 0 });
         await this.#call("leader", "DELETE", path);
       }),
@@ -279,19 +278,19 @@ export class Arena {
           digests = await Promise.all(GROUP.map((name) => this.read(name, "/digest")));
           return digests.every((digest) => digest === digests[0]);
         },
-        { what: "the nodes to be equal", timeoutMs: ANSWER_PATIENCE_MS, intervalMs: 5 },
+        { what: "the nodes to be equal", timeoutMs: RESPONSE_TIMEOUT_MS, intervalMs: 5 },
       );
     } catch {
       throw new Finding(`the nodes differ: ${digests.join(" ")}`);
     }
   }
 
-  /** Why there is no answer: the node's end, if it has ended. */
+  /** Describes the node's exit, if that is why it does not respond. */
   async #endOf(name: NodeName): Promise<string> {
     const node = this.node(name);
     if (!this.#ended.has(node)) return "";
     const { code, stderr, stdout } = await node.finished;
-    return `; it ended with code ${code}: ${stderr}${stdout.slice(-1_000)}`;
+    return `; it exited with code ${code}: ${stderr}${stdout.slice(-1_000)}`;
   }
 
   async #call(name: NodeName, method: string, path: string, body?: unknown): Promise<string> {
@@ -300,17 +299,17 @@ export class Arena {
     try {
       answer = await fetch(this.node(name).url + path, {
         method,
-        signal: AbortSignal.timeout(ANSWER_PATIENCE_MS),
+        signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS),
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });
       text = await answer.text();
     } catch (error) {
-      // Its end is noticed a little later than the end of its connections.
+      // The exit is observed slightly after its connections close.
       await Promise.race([this.node(name).finished, Bun.sleep(500)]);
       const end = await this.#endOf(name);
       throw new Finding(`${name} did not answer ${method} ${path} (${String(error)})${end}`);
     }
-    // The lone follower may hold anything or nothing, as it was told.
+    // The follower without a group holds whatever the fuzzer has sent it.
     const fine = answer.ok || (method === "DELETE" && answer.status === 404);
     if (fine) return text;
     throw new Finding(`${name} answered ${method} ${path} with ${answer.status}: ${text}`);
@@ -324,8 +323,8 @@ function checkMarks(name: NodeName, dump: string, refused: ReadonlySet<string>):
   }
 }
 
-/** The standing keys of a dump with their versions, in one order. */
-function standingOf(dump: Dump): string {
-  const standing = Object.entries(dump).filter(([key]) => key.startsWith(STANDING_PREFIX));
-  return JSON.stringify(standing.sort(([one], [other]) => (one < other ? -1 : 1)));
+/** The initial keys of a dump with their versions, sorted. */
+function initialKeysOf(dump: Dump): string {
+  const initialKeys = Object.entries(dump).filter(([key]) => key.startsWith(STANDING_PREFIX));
+  return JSON.stringify(initialKeys.sort(([one], [other]) => (one < other ? -1 : 1)));
 }

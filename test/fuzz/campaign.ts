@@ -1,4 +1,4 @@
-/** One kind of fuzzing: what is sent, how it is judged, and what is counted on the way. */
+/** One kind of fuzzing: what it sends, what it checks, and what it counts. */
 import fc from "fast-check";
 import type { Arena } from "./arena.ts";
 
@@ -6,11 +6,11 @@ import type { Arena } from "./arena.ts";
 export interface Campaign {
   readonly name: string;
   readonly arbitrary: fc.Arbitrary<unknown>;
-  /** Sends one case; throws if something happened that should not. */
+  /** Sends one case, and throws if an invariant is violated. */
   check(sent: unknown): Promise<void>;
 }
 
-/** Keeps the type of the cases where a campaign is written down. */
+/** Lets a campaign's definition keep the type of its cases. */
 export function campaign<Case>(definition: {
   readonly name: string;
   readonly arbitrary: fc.Arbitrary<Case>;
@@ -20,7 +20,7 @@ export function campaign<Case>(definition: {
   return { name, arbitrary, check: (sent) => check(sent as Case) };
 }
 
-/** What a campaign has sent and what came of it. */
+/** Counts what a campaign has sent, and the results. */
 export class Tally {
   readonly #onChange: () => void;
   readonly #outcomes = new Map<string, number>();
@@ -39,7 +39,7 @@ export class Tally {
     return this.#requests;
   }
 
-  /** How often each kind of answer came, by its name. */
+  /** The number of responses of each kind. */
   get outcomes(): ReadonlyMap<string, number> {
     return this.#outcomes;
   }
@@ -59,7 +59,7 @@ export class Tally {
   }
 }
 
-/** What was found, and what makes it happen again. */
+/** A finding, and how to reproduce it. */
 export interface Failure {
   readonly campaign: string;
   readonly seed: number;
@@ -69,20 +69,20 @@ export interface Failure {
   readonly counterexample: string;
 }
 
-/** Cases that are tried between two looks at how much was sent. */
+/** How many cases run between two checks of the amount sent. */
 const CASES_A_ROUND = 50;
 
 export interface CampaignLimits {
   readonly seed: number;
   /** True when enough was sent. */
   readonly enough: () => boolean;
-  /** A point in `performance.now()` behind which no new case begins. */
+  /** No new case starts after this `performance.now()`. */
   readonly deadlineMs: number;
-  /** Of a shrinking. */
+  /** The time limit for shrinking. */
   readonly shrinkMsMax: number;
 }
 
-/** Runs a campaign until enough was sent or its time is over; returns what it found, if so. */
+/** Runs a campaign until it has sent enough or its time is up. Returns the finding, if any. */
 export async function runCampaign(
   { name, arbitrary, check }: Campaign,
   arena: Arena,
@@ -99,7 +99,7 @@ export async function runCampaign(
   });
   for (let round = 0; !limits.enough(); round++) {
     const leftMs = limits.deadlineMs - performance.now();
-    // However late it is, one case is tried.
+    // At least one case runs, even after the deadline.
     const hurried = leftMs <= 0;
     if (hurried && round > 0) return undefined;
     const seed = (limits.seed + round) | 0;

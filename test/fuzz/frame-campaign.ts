@@ -1,6 +1,6 @@
 /**
- * Frames, at both ends of a link: a stranger who dials the nodes of a group, somebody who knows all
- * that a member knows and leads a follower without a group, and a server that a leader has dialled.
+ * Fuzzes both ends of a link: a non-member that connects to a group's nodes, a fake leader of a
+ * follower without a group, and a fake follower that a real leader connects to.
  */
 import fc from "fast-check";
 import { arbitraryMessageOf } from "../support/arbitrary-messages.ts";
@@ -18,25 +18,25 @@ import { type Campaign, campaign, type Tally } from "./campaign.ts";
 import { dialNode, type RawLink } from "./raw-link.ts";
 import type { WireFrame } from "./web-socket-bytes.ts";
 
-/** A node may wait so long for the rest of a frame before we hang up. */
-const HALF_FRAME_PATIENCE_MS = 20;
-/** Of the group into which the lone follower is led. */
+/** How long a node may wait for the rest of a frame before the fuzzer disconnects. */
+const HALF_FRAME_TIMEOUT_MS = 20;
+/** The identity of the group that the fake leader claims to lead. */
 const OWN_IDENTITY = {
   groupId: "fuzz",
   members: ["http://127.0.0.1:9", "http://127.0.0.1:8", "http://127.0.0.1:7"],
   firstQuorum: 1,
 };
-/** One that has promised a huge epoch takes little more: in between it begins anew. */
-const SESSIONS_A_LIFE = 15;
+/** A follower that has voted for a huge epoch rejects most input, so it is reset this often. */
+const SESSIONS_PER_RESET = 15;
 const NOTHING = { cluster: CLUSTER, epoch: 0, identity: OWN_IDENTITY, sequence: 0 };
 
 /**
- * What nodes still believe too readily: a note is taken from anybody, and one word of a follower
- * ends the epochs that there are.
+ * Messages that are not fuzzed because nodes still trust them too much: one `fenced` from a
+ * follower can exhaust the epochs.
  */
 const NOT_YET = { ofStrangers: [], ofFollowers: ["fenced"] } as const;
 
-/** Strangers at the nodes of the group, on several links at once. */
+/** Non-members that connect to the group's nodes, on several links at once. */
 export function strangers(arena: Arena, tally: Tally): Campaign {
   const session = arbitrarySession({
     knowing: false,
@@ -50,7 +50,7 @@ export function strangers(arena: Arena, tally: Tally): Campaign {
     session,
   });
   return campaign({
-    name: "frames of strangers",
+    name: "frames from non-members",
     arbitrary: fc.array(visit, { minLength: 1, maxLength: 6 }),
     async check(visits) {
       await Promise.all(
@@ -63,11 +63,11 @@ export function strangers(arena: Arena, tally: Tally): Campaign {
   });
 }
 
-/** One who leads the lone follower as a leader would, mostly, and says anything. */
+/** A fake leader that mostly follows the protocol, but sends arbitrary messages. */
 export function insiders(arena: Arena, tally: Tally): Campaign {
   let sessions = 0;
   return campaign({
-    name: "frames of one who leads",
+    name: "frames from a fake leader",
     arbitrary: arbitrarySession({
       knowing: true,
       greetings: ["ours"],
@@ -81,17 +81,17 @@ export function insiders(arena: Arena, tally: Tally): Campaign {
       await visitNode({ arena, node, session: said, knowledge, tally });
       await arena.checkAlive();
       sessions += 1;
-      if (sessions % SESSIONS_A_LIFE !== 0) return;
-      await arena.restart(node, { blank: sessions % (2 * SESSIONS_A_LIFE) === 0 });
+      if (sessions % SESSIONS_PER_RESET !== 0) return;
+      await arena.restart(node, { blank: sessions % (2 * SESSIONS_PER_RESET) === 0 });
     },
   });
 }
 
-/** A follower of a real leader that is none. */
+/** A fake follower of a real leader. */
 export function hostileFollowers(arena: Arena, tally: Tally): Campaign {
   return campaign({
-    name: "frames of a follower",
-    // The leader waits longer and longer before it dials one again that does not greet.
+    name: "frames from a fake follower",
+    // The leader backs off from a follower that does not greet it.
     arbitrary: arbitrarySession({
       knowing: true,
       greetings: [...Array<"ours">(19).fill("ours"), "none"],
@@ -106,9 +106,9 @@ export function hostileFollowers(arena: Arena, tally: Tally): Campaign {
       if (greeting !== undefined) {
         link.send(greeting);
         tally.frame();
-        await link.settle();
+        await link.drain();
       }
-      const knowledge = { ...NOTHING, ...toldBy(link, "lead") };
+      const knowledge = { ...NOTHING, ...reportedBy(link, "lead") };
       await saySteps(link, session, knowledge, tally);
       link.drop();
       await arena.checkGroup();
@@ -125,7 +125,7 @@ async function visitNode(visit: {
 }): Promise<void> {
   const { arena, node, session, knowledge, tally } = visit;
   const link = await dialNode(arena.portOf(node));
-  if (link === undefined) throw new Finding(`${node} takes no more links`);
+  if (link === undefined) throw new Finding(`${node} accepts no more links`);
   const greeting = greetingOf(session, knowledge);
   if (greeting !== undefined) {
     link.send(greeting);
@@ -147,28 +147,29 @@ async function saySteps(
     tally.frame();
     half ||= swallowsWhatFollows(step);
   }
-  if (link.unreadable !== undefined) throw new Finding(`a node said what is ${link.unreadable}`);
-  if (half) await link.settleHalf(HALF_FRAME_PATIENCE_MS);
-  else await link.settle();
+  if (link.unreadable !== undefined)
+    throw new Finding(`a node sent an unreadable message: ${link.unreadable}`);
+  if (half) await link.drainHalfFrame(HALF_FRAME_TIMEOUT_MS);
+  else await link.drain();
   tally.ended(link.closed ? "link closed" : "link kept");
 }
 
-/** What a node tells everybody who asks. */
+/** Asks a node for its state, as any peer may. */
 async function inquire(port: number): Promise<GroupKnowledge> {
   const link = await dialNode(port);
-  if (link === undefined) throw new Finding("a node takes no more links");
+  if (link === undefined) throw new Finding("a node accepts no more links");
   const hello: Session = { greeting: "ours", steps: [] };
   link.send(greetingOf(hello, NOTHING) as WireFrame);
   const question = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
   link.send(frameOf({ step: "message", message: question, knowing: false }, NOTHING));
-  await link.settle();
+  await link.drain();
   link.drop();
-  return { ...NOTHING, ...toldBy(link, "state") };
+  return { ...NOTHING, ...reportedBy(link, "state") };
 }
 
-/** The group as the node has described it on this link, as far as it has. */
-function toldBy(link: RawLink, type: "state" | "lead"): Partial<GroupKnowledge> {
-  const told = link.heard.findLast((message) => message.type === type);
+/** What the node has revealed about its group on this link. */
+function reportedBy(link: RawLink, type: "state" | "lead"): Partial<GroupKnowledge> {
+  const told = link.received.findLast((message) => message.type === type);
   if (told?.type === "lead") return { epoch: told.epoch, identity: told.identity };
   if (told?.type !== "state") return {};
   const { promised, identity, voteState } = told;

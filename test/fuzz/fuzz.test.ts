@@ -1,31 +1,28 @@
-/**
- * A short run of `bun run fuzz`: the same nodes, requests and frames, with another seed each time;
- * and a check that it would find what it looks for.
- */
+/** A short run of `npm run fuzz` with a new seed each time, and tests of the fuzzer's own parts. */
 import { describe, expect, test } from "bun:test";
-import { hasGrown, MemoryRecord } from "./memory-course.ts";
+import { hasGrown, MemoryRecord } from "./memory-trend.ts";
 import { readOptions, UsageError } from "./options.ts";
 import { parseAnswers } from "./raw-answers.ts";
 import { fuzz } from "./run.ts";
 
-/** As much as there is time for: the machine may have more to do. */
+/** Limited by time rather than count, because the machine may be busy. */
 const SHORT = {
   ...{ requests: 1_500, frames: 6_000, settings: 500 },
   ...{ minutes: 4 / 60, laps: 1, shrinkMsMax: 15_000 },
 };
 
-test("nodes that are sent anything live, refuse it in words and stay as they were", async () => {
+test("nodes survive arbitrary input, refuse it with a message and keep their data", async () => {
   const seed = Math.floor(Math.random() * 2 ** 31);
   const result = await fuzz({ ...SHORT, seed }, { progress: () => {} });
   expect({ seed, failures: result.failures }).toEqual({ seed, failures: [] });
   expect(result.outcomes.get("500")).toBeUndefined();
-  // However little time there was, something was sent, and something of it refused.
+  // However short the run, something was sent and something was refused.
   expect(result.requests).toBeGreaterThan(0);
   expect(result.frames).toBeGreaterThan(0);
   expect(result.outcomes.get("400")).toBeGreaterThan(0);
 }, 90_000);
 
-describe("the memory's course", () => {
+describe("memory tracking", () => {
   const record = (...sizes: readonly number[]) => {
     const memory = new MemoryRecord();
     sizes.forEach((rss, lap) => {
@@ -33,23 +30,23 @@ describe("the memory's course", () => {
         memory.add(lap, new Map([["leader", { rss: rss * noise * 1024 ** 2, heap: 0 }]]));
       }
     });
-    return memory.courses().filter(hasGrown);
+    return memory.trends().filter(hasGrown);
   };
 
   test("does not count the warm-up", () => {
     expect(record(50, 300, 290, 310)).toEqual([]);
   });
 
-  test("tells what grows on and on", () => {
+  test("detects continuous growth", () => {
     expect(record(100, 200, 400, 800)).toMatchObject([{ node: "leader", what: "rss" }]);
   });
 });
 
-describe("answers on a raw connection", () => {
+describe("responses on a raw connection", () => {
   const parse = (text: string, head = false) =>
     parseAnswers(Buffer.from(text), head).map(({ status, body }) => [status, body]);
 
-  test("are taken apart one by one, without interim ones", () => {
+  test("are parsed one by one, skipping interim responses", () => {
     const chunked =
       "HTTP/1.1 404 No\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\r\n";
     const sized = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
@@ -60,7 +57,7 @@ describe("answers on a raw connection", () => {
     ]);
   });
 
-  test("count only when they are whole", () => {
+  test("count only when they are complete", () => {
     expect(parse("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n{}")).toEqual([]);
     expect(parse("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n")).toEqual(
       [],
@@ -70,7 +67,7 @@ describe("answers on a raw connection", () => {
 });
 
 describe("the options", () => {
-  test("are read strictly", () => {
+  test("are parsed strictly", () => {
     expect(readOptions(["--requests", "10", "--seed", "3"])).toMatchObject({
       requests: 10,
       seed: 3,

@@ -1,13 +1,10 @@
-/**
- * A server that stands in a leader's list of followers and is none: the leader dials it, and it
- * says whatever it is told to say.
- */
+/** A fake follower: a real leader connects to it, and it sends whatever the fuzzer chooses. */
 import { createServer, type Server, type Socket } from "node:net";
 import { RawLink } from "./raw-link.ts";
 import { openingAnswer } from "./web-socket-bytes.ts";
 
-/** The leader dials again after at most 2 s, whatever was done to it. */
-const DIAL_PATIENCE_MS = 10_000;
+/** The leader's reconnect backoff is at most 2 s. */
+const CONNECT_TIMEOUT_MS = 10_000;
 
 export class HostileFollower {
   readonly #server: Server;
@@ -36,13 +33,13 @@ export class HostileFollower {
     this.#server.close();
   }
 
-  /** Drops the link that waits to be used; the leader dials again. */
+  /** Drops the unused link, which makes the leader reconnect. */
   rest(): void {
     this.#waiting?.drop();
     this.#waiting = undefined;
   }
 
-  /** The next link that the leader opens, before anything was said on it. */
+  /** The next link that the leader opens, before anything is sent on it. */
   async nextLink(): Promise<RawLink> {
     const waiting = this.#waiting;
     this.#waiting = undefined;
@@ -50,8 +47,8 @@ export class HostileFollower {
     return await new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         this.#dialled = () => {};
-        reject(new Error(`the leader has not dialled for ${DIAL_PATIENCE_MS} ms`));
-      }, DIAL_PATIENCE_MS);
+        reject(new Error(`the leader has not connected for ${CONNECT_TIMEOUT_MS} ms`));
+      }, CONNECT_TIMEOUT_MS);
       this.#dialled = (link) => {
         clearTimeout(timer);
         this.#dialled = () => {};

@@ -1,11 +1,11 @@
-/** `bun run fuzz`: sends real nodes what nobody should send them. `--help` says more. */
+/** `npm run fuzz`: sends invalid input to real nodes. See `--help`. */
 import { Presets, SingleBar } from "cli-progress";
 import { type FuzzOptions, readOptions, UsageError } from "./options.ts";
 import { type FuzzResult, fuzz } from "./run.ts";
 
 const EXIT_FOUND = 1;
 const EXIT_USAGE = 2;
-/** Without a terminal a line comes for each of these shares. */
+/** Without a terminal, one line is printed per this fraction of progress. */
 const LINE_EVERY = 0.1;
 const LAPS = 5;
 const SHRINK_MS_MAX = 60_000;
@@ -48,7 +48,7 @@ function describe(result: FuzzResult, options: FuzzOptions, seconds: number): st
   const { requests, frames, settings, outcomes, memory, failures } = result;
   const counts = [...outcomes].sort(([one], [other]) => (one < other ? -1 : 1));
   const answers = counts.map(([outcome, count]) => `  ${outcome}: ${count}`);
-  const courses = memory.map(
+  const trends = memory.map(
     ({ node, what, early, late }) =>
       `  ${node} ${what}: ${megabytes(early)} -> ${megabytes(late)} (${(late / early).toFixed(2)})`,
   );
@@ -61,8 +61,8 @@ function describe(result: FuzzResult, options: FuzzOptions, seconds: number): st
     `${requests} requests, ${frames} frames and ${settings} settings in ${seconds.toFixed(0)} s: ` +
     `${failures.length} findings, ${fives} answers with 500 (--seed ${options.seed})`;
   return [
-    ...["Answers and ends of links:", ...answers],
-    ...["Memory, second lap -> last lap:", ...courses],
+    ...["Responses and link outcomes:", ...answers],
+    ...["Memory, second lap -> last lap:", ...trends],
     ...found,
     verdict,
   ].join("\n");

@@ -1,10 +1,10 @@
-/** The options of `bun run fuzz`, read strictly. */
+/** Parses the options of `npm run fuzz`. */
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 
 export interface FuzzOptions {
   readonly requests: number;
   readonly frames: number;
-  /** Cases of settings. */
+  /** How many sets of settings to try. */
   readonly settings: number;
   readonly seed: number;
   readonly minutes: number;
@@ -17,9 +17,8 @@ export class UsageError extends Error {}
 export function readOptions(args: readonly string[]): FuzzOptions | undefined {
   const command = new Command("bun run fuzz")
     .description(
-      "Sends real nodes what nobody should send them: requests, frames at both ends of a link, " +
-        "and settings. Exits 1 when something happened that should not, and prints the seed and " +
-        "the shrunk case.",
+      "Sends invalid input to real nodes: requests, frames at both ends of a link, and " +
+        "settings. On a finding, it prints the seed and the shrunk case and exits with 1.",
     )
     .allowExcessArguments(false)
     .exitOverride()
@@ -27,8 +26,13 @@ export function readOptions(args: readonly string[]): FuzzOptions | undefined {
     .option("--requests <count>", "requests to send", whole(0, 1e8), 50_000)
     .option("--frames <count>", "frames to send", whole(0, 1e8), 50_000)
     .option("--settings <count>", "settings to read", whole(0, 1e8), 50_000)
-    .option("--seed <number>", "of all that is random", whole(0, 2 ** 31 - 1), randomSeed())
-    .option("--minutes <count>", "ends by then, whatever is left to send", whole(1, 10_000), 10);
+    .option("--seed <number>", "the random seed", whole(0, 2 ** 31 - 1), randomSeed())
+    .option(
+      "--minutes <count>",
+      "stop after this time, even if input is left to send",
+      whole(1, 10_000),
+      10,
+    );
   try {
     command.parse([...args], { from: "user" });
   } catch (error) {
@@ -43,7 +47,7 @@ function whole(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = /^\d{1,10}$/.test(text) ? Number(text) : Number.NaN;
     if (value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`Allowed is a whole number from ${least} to ${most}.`);
+    throw new InvalidArgumentError(`Use a whole number from ${least} to ${most}.`);
   };
 }
 

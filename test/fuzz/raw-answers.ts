@@ -1,4 +1,4 @@
-/** The answers on one connection, whatever was asked: enough HTTP to judge each of them. */
+/** A minimal HTTP response parser, for the responses to arbitrary bytes. */
 import { connect } from "node:net";
 
 export interface RawAnswer {
@@ -10,25 +10,25 @@ export interface RawAnswer {
 
 export interface Exchange {
   readonly answers: readonly RawAnswer[];
-  /** How it ended: all due answers came, the node closed, nothing more came, or nothing at all. */
+  /** Why it ended: all expected responses arrived, the node closed, went quiet, or sent nothing. */
   readonly end: "complete" | "closed" | "quiet" | "silent";
 }
 
 export interface ExchangeOptions {
   readonly port: number;
   readonly bytes: Buffer;
-  /** Answers that must come; undefined where nobody knows: then it ends when nothing more comes. */
+  /** How many responses are expected. If undefined, the exchange ends when the node goes quiet. */
   readonly due: number | undefined;
-  /** The answers have no bodies. */
+  /** The responses have no bodies, as for HEAD. */
   readonly head: boolean;
 }
 
-/** For what must be answered. */
-const ANSWER_PATIENCE_MS = 10_000;
-/** For what may or may not be answered. */
+/** The timeout for a required response. */
+const RESPONSE_TIMEOUT_MS = 10_000;
+/** The timeout for an optional response. */
 const QUIET_MS = 25;
 
-/** Sends the bytes on a connection of their own and takes what comes back. */
+/** Sends the bytes on a new connection and collects the responses. */
 export function exchange({ port, bytes, due, head }: ExchangeOptions): Promise<Exchange> {
   return new Promise((resolve) => {
     let received: Buffer = Buffer.alloc(0);
@@ -37,14 +37,14 @@ export function exchange({ port, bytes, due, head }: ExchangeOptions): Promise<E
     const socket = connect(port, "127.0.0.1", () => socket.write(bytes));
     const finish = (end: Exchange["end"]) => {
       clearTimeout(timer);
-      // A reset leaves no port behind that waits for a minute, as a proper end does.
+      // Unlike a normal close, a reset does not leave the port in TIME_WAIT for a minute.
       socket.resetAndDestroy();
       resolve({ answers, end });
     };
     const wait = () => {
       clearTimeout(timer);
       if (due === undefined) timer = setTimeout(() => finish("quiet"), QUIET_MS);
-      else timer = setTimeout(() => finish("silent"), ANSWER_PATIENCE_MS);
+      else timer = setTimeout(() => finish("silent"), RESPONSE_TIMEOUT_MS);
     };
     wait();
     socket.on("data", (data: Buffer) => {
@@ -58,7 +58,7 @@ export function exchange({ port, bytes, due, head }: ExchangeOptions): Promise<E
   });
 }
 
-/** Every whole answer at the start of the bytes, without interim ones. */
+/** Parses the complete responses at the start of the bytes, skipping interim ones. */
 export function parseAnswers(bytes: Buffer, head: boolean): RawAnswer[] {
   const answers: RawAnswer[] = [];
   let at = 0;
@@ -83,7 +83,7 @@ function splitHeader(line: string): [string, string] {
   return [line.slice(0, colon).toLowerCase(), line.slice(colon + 1).trim()];
 }
 
-/** The body that starts at `start`, and where it ends; undefined while it is not whole. */
+/** The body that starts at `start`, and where it ends. Undefined if it is incomplete. */
 function takeBody(
   bytes: Buffer,
   start: number,

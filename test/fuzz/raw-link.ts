@@ -1,6 +1,6 @@
 /**
- * One end of a link, in bytes: the same for a client that reaches a node's /peer and for a server
- * that a leader has dialled. Whatever is sent, `settle` tells when the node has dealt with it.
+ * One end of a link at the byte level, for a client of a node's /peer and for a server that a
+ * leader connects to. `drain` waits until the node has processed what was sent.
  */
 import { connect, type Socket } from "node:net";
 import type { PeerMessage } from "../../src/replication/messages.ts";
@@ -14,17 +14,17 @@ import {
   WireParser,
 } from "./web-socket-bytes.ts";
 
-/** Longer than any honest answer takes, and far below what would hold up a run. */
-const PATIENCE_MS = 5_000;
-/** Of what a node says, so many messages are kept. */
-const HEARD_MAX = 100;
+/** Longer than any normal response takes, but short enough not to stall a run. */
+const TIMEOUT_MS = 5_000;
+/** How many of the node's messages are kept. */
+const RECEIVED_MAX = 100;
 
 export class RawLink {
   readonly #socket: Socket;
   readonly #masked: boolean;
-  /** What the node has said last; it says nothing that a node can't read. */
-  readonly heard: PeerMessage[] = [];
-  /** Why its words could not be read, if so. */
+  /** The node's latest messages. All that it sends must be decodable. */
+  readonly received: PeerMessage[] = [];
+  /** Why one of its messages could not be decoded. */
   unreadable: string | undefined;
   #open = false;
   #closed = false;
@@ -47,10 +47,10 @@ export class RawLink {
     return this.#closed;
   }
 
-  /** At a server: the client's request is complete. */
+  /** On a server, called when the client's request head is complete. */
   onHead: (head: string) => void = () => {};
 
-  /** What arrives goes in here. */
+  /** Receives the incoming bytes. */
   readonly parser = new WireParser({
     head: (head) => {
       if (!this.#masked) {
@@ -73,31 +73,31 @@ export class RawLink {
 
   /** Resolves when the handshake has succeeded (true) or failed. */
   async opened(): Promise<boolean> {
-    await this.#until(() => this.#open || this.#closed, PATIENCE_MS);
+    await this.#until(() => this.#open || this.#closed, TIMEOUT_MS);
     return this.#open && !this.#closed;
   }
 
   /**
-   * Resolves when the node has dealt with all that was sent: it answers a ping behind it, or it has
-   * closed the link. Throws if it does neither in time.
+   * Resolves when the node has processed everything sent so far: it answers a following ping, or
+   * closes the link. Throws on a timeout.
    */
-  async settle(): Promise<void> {
+  async drain(): Promise<void> {
     if (this.#closed) return;
     this.#pings += 1;
     const wanted = this.#pings;
     this.#socket.write(
       frameBytes({ opcode: OPCODE.ping, payload: Buffer.from("?") }, this.#masked),
     );
-    const settled = await this.#until(() => this.#closed || this.#pongs >= wanted, PATIENCE_MS);
-    if (!settled) throw new Error(`the node said nothing on a link for ${PATIENCE_MS} ms`);
+    const settled = await this.#until(() => this.#closed || this.#pongs >= wanted, TIMEOUT_MS);
+    if (!settled) throw new Error(`the node sent nothing on a link for ${TIMEOUT_MS} ms`);
   }
 
-  /** For a frame that has no end: resolves when the node closes the link, or after a while. */
-  async settleHalf(patienceMs: number): Promise<void> {
-    await this.#until(() => this.#closed, patienceMs);
+  /** For an unfinished frame: resolves when the node closes the link, or after the timeout. */
+  async drainHalfFrame(timeoutMs: number): Promise<void> {
+    await this.#until(() => this.#closed, timeoutMs);
   }
 
-  /** Hangs up without a word. */
+  /** Disconnects without a close frame. */
   drop(): void {
     this.#closed = true;
     this.#socket.resetAndDestroy();
@@ -115,16 +115,16 @@ export class RawLink {
   #heardMessage(payload: Buffer): void {
     try {
       for (const frame of unbundleFrames(payload)) {
-        this.heard.push(decodeFrame(frame));
-        if (this.heard.length > HEARD_MAX) this.heard.shift();
+        this.received.push(decodeFrame(frame));
+        if (this.received.length > RECEIVED_MAX) this.received.shift();
       }
     } catch (error) {
       this.unreadable ??= String(error);
     }
   }
 
-  /** Whether it held in time. */
-  #until(holds: () => boolean, patienceMs: number): Promise<boolean> {
+  /** Resolves to whether the condition became true in time. */
+  #until(holds: () => boolean, timeoutMs: number): Promise<boolean> {
     if (holds()) return Promise.resolve(true);
     return new Promise((resolve) => {
       const end = (held: boolean) => {
@@ -132,7 +132,7 @@ export class RawLink {
         this.#changed = () => {};
         resolve(held);
       };
-      const timer = setTimeout(() => end(false), patienceMs);
+      const timer = setTimeout(() => end(false), timeoutMs);
       this.#changed = () => {
         if (holds()) end(true);
       };
@@ -140,7 +140,7 @@ export class RawLink {
   }
 }
 
-/** Dials a node's /peer; undefined where it does not let us in. */
+/** Connects to a node's /peer. Returns undefined if the node refuses. */
 export async function dialNode(port: number): Promise<RawLink | undefined> {
   const socket = connect(port, "127.0.0.1");
   const link = new RawLink(socket, { client: true });

@@ -1,4 +1,4 @@
-/** A server that is handed the head of each request, and may answer with any bytes. */
+/** A server that receives the head of each request and may respond with any bytes. */
 import { createServer, type Socket } from "node:net";
 
 export interface RawServer {

@@ -1,4 +1,4 @@
-/** Requests, proper and not, at the leader and a follower of a group. */
+/** Sends valid and invalid requests to a group's leader and one follower. */
 import fc from "fast-check";
 import { wronglyAccepted } from "./accepted-write.ts";
 import {
@@ -17,16 +17,16 @@ interface Shot {
   readonly sent: Sent;
 }
 
-/** What a node of the group may answer to anything. */
+/** The status codes that a node may respond with. */
 const STATUSES = [
   ...[200, 204, 304, 400, 403, 404, 405, 409, 412, 413, 422, 503, 504],
-  // The runtime's own, where it is no HTTP or too much of it.
+  // The runtime's own codes for invalid or oversized requests.
   ...[101, 414, 417, 426, 431, 501, 505],
 ];
-/** Of those, what the runtime says by itself to what it can't read, without a body. */
+/** The codes that the runtime sends itself, without a body. */
 const RUNTIME_STATUSES = [400, 413, 414, 417, 426, 431, 501, 505];
 
-/** Volleys of requests, each on a connection of its own. */
+/** Bursts of requests, each on its own connection. */
 export function requests(arena: Arena, tally: Tally): Campaign {
   return campaign({
     name: "requests",
@@ -68,17 +68,17 @@ async function shoot(arena: Arena, tally: Tally, { node, sent }: Shot): Promise<
   if (isHalf(sent, bytes) || isRefused(result)) arena.refused(mark);
 }
 
-/** What is proper HTTP is answered, unless the connection was closed behind a refusal. */
+/** Valid HTTP must get a response, unless the connection was closed after a refusal. */
 function checkAnswered(node: NodeName, { answers, end }: Exchange): void {
-  if (end === "silent") throw new Finding(`${node} did not answer a proper request`);
+  if (end === "silent") throw new Finding(`${node} did not respond to a valid request`);
   if (end === "closed" && answers.length === 0) {
-    throw new Finding(`${node} closed the connection instead of answering a proper request`);
+    throw new Finding(`${node} closed the connection instead of responding to a valid request`);
   }
 }
 
 /**
- * Nothing of it may be seen afterwards: all answers say so, and there is one. What the runtime says
- * without a body may be about the bytes behind a request that the node has taken.
+ * True if there is a response and all responses are refusals, so the request must have no effect. A
+ * runtime error without a body may refer to the bytes after a request that the node accepted.
  */
 function isRefused({ answers, end }: Exchange): boolean {
   return (
@@ -102,9 +102,9 @@ function checkForm(node: NodeName, { status, headers, body }: RawAnswer, proper:
   try {
     parsed = JSON.parse(body);
   } catch {
-    throw new Finding(`${said}: JSON that is none`);
+    throw new Finding(`${said}: invalid JSON`);
   }
   if (status < 400 || status === 503) return;
   const { error, reason } = parsed as { readonly error?: unknown; readonly reason?: unknown };
-  if (typeof (error ?? reason) !== "string") throw new Finding(`${said}: no error is named`);
+  if (typeof (error ?? reason) !== "string") throw new Finding(`${said}: no error code`);
 }

@@ -1,20 +1,20 @@
 /**
- * One whole run: every campaign in turn, several laps of them, so that the memory of the last lap
- * can be held against that of the second.
+ * One full run: several laps of every campaign, so that memory use in the last lap can be compared
+ * with the second.
  */
 import fc from "fast-check";
 import { Arena } from "./arena.ts";
 import { type Campaign, type Failure, runCampaign, Tally } from "./campaign.ts";
 import { hostileFollowers, insiders, strangers } from "./frame-campaign.ts";
-import { hasGrown, type MemoryCourse, MemoryRecord } from "./memory-course.ts";
+import { hasGrown, type MemoryTrend, MemoryRecord } from "./memory-trend.ts";
 import type { FuzzOptions } from "./options.ts";
 import { requests } from "./request-campaign.ts";
 import { arbitrarySettings, refusalOf } from "./settings-property.ts";
 
 export interface RunOptions extends FuzzOptions {
-  /** How often the campaigns take turns. */
+  /** How many times each campaign runs. */
   readonly laps: number;
-  /** For the shrinking of a finding. */
+  /** The time limit for shrinking a finding. */
   readonly shrinkMsMax: number;
 }
 
@@ -24,15 +24,17 @@ export interface FuzzResult {
   readonly frames: number;
   readonly settings: number;
   readonly outcomes: ReadonlyMap<string, number>;
-  readonly memory: readonly MemoryCourse[];
+  readonly memory: readonly MemoryTrend[];
 }
 
 export interface FuzzEvents {
-  /** From 0 to 1, and what is under way. */
+  /** Reports progress from 0 to 1, and the current campaign. */
   progress(share: number, campaign: string): void;
 }
 
-/** Shares of the frames: the leader dials its hostile follower again only after a while. */
+/**
+ * How frames are divided among campaigns. The fake follower gets few, because reconnects are slow.
+ */
 const FRAME_SHARES = [
   { make: strangers, share: 0.45 },
   { make: insiders, share: 0.45 },
@@ -41,7 +43,7 @@ const FRAME_SHARES = [
 
 const MEMORY_EVERY_MS = 250;
 
-/** Sends it all; throws only if the nodes can't even be started. */
+/** Runs all campaigns. Throws only if the nodes cannot be started. */
 export async function fuzz(options: RunOptions, events: FuzzEvents): Promise<FuzzResult> {
   const run = new FuzzRun(options, events);
   return await run.toEnd();
@@ -50,7 +52,7 @@ export async function fuzz(options: RunOptions, events: FuzzEvents): Promise<Fuz
 class FuzzRun {
   readonly #options: RunOptions;
   readonly #events: FuzzEvents;
-  /** Set when the nodes are there. */
+  /** Set once the nodes are running. */
   #deadlineMs = Number.POSITIVE_INFINITY;
   readonly #memory = new MemoryRecord();
   readonly #tally = new Tally(() => this.#moved());
@@ -95,7 +97,7 @@ class FuzzRun {
       steps.push({ campaign: make(arena, tally), done: () => tally.frames >= goal });
     }
     for (const [index, step] of steps.entries()) {
-      // None takes the time of those that come after it.
+      // A campaign must not use up the time of later ones.
       const leftMs = this.#deadlineMs - performance.now();
       const deadlineMs = performance.now() + leftMs / (steps.length - index);
       await this.#run(arena, { ...step, lap, deadlineMs });
@@ -138,7 +140,7 @@ class FuzzRun {
     const { settings, seed } = this.#options;
     const property = fc.property(arbitrarySettings, (given) => {
       this.#settings += 1;
-      this.#tally.ended(refusalOf(given) === undefined ? "setting taken" : "setting refused");
+      this.#tally.ended(refusalOf(given) === undefined ? "setting accepted" : "setting refused");
     });
     const result = fc.check(property, { numRuns: settings, seed });
     if (!result.failed) return;
@@ -157,7 +159,7 @@ class FuzzRun {
   }
 
   #result(): FuzzResult {
-    const memory = this.#memory.courses();
+    const memory = this.#memory.trends();
     for (const course of memory.filter(hasGrown)) {
       const megabytes = (bytes: number) => `${Math.round(bytes / 1024 ** 2)} MiB`;
       const { node, what, early, late } = course;

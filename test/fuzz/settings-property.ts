@@ -1,10 +1,10 @@
-/** Settings: whatever stands in a variable is understood, or refused in one line that names it. */
+/** Any value of a setting is either accepted, or refused in one line that names the setting. */
 import fc from "fast-check";
 import { type ReadSettings, readSettings } from "../../src/config/read-settings.ts";
 import { SettingError } from "../../src/config/setting.ts";
 import { SETTINGS, settingNames } from "../../src/config/table.ts";
 
-/** Variables with their texts. */
+/** Environment variables and their values. */
 export type Texts = Readonly<Record<string, string>>;
 
 export interface SettingsCase {
@@ -12,13 +12,13 @@ export interface SettingsCase {
   readonly flags: Texts;
 }
 
-/** A line longer than this nobody reads. */
+/** A longer error message is too long to read. */
 const LINE_LENGTH_MAX = 700;
 
 const names = settingNames().flatMap((name) => [name, ...SETTINGS[name].aliases]);
 const name = fc.constantFrom(...names, "CONTROLLER", "WORKERS");
 
-/** Texts that some setting takes, and what is nearly such a text. */
+/** Values that some setting accepts, and near misses. */
 const plausible = fc.constantFrom(
   ...["leader", "follower", "controller", "0", "1", "5", "30", "31", "65535", "65536", "-1", "1e3"],
   ...["0.1ms", "2s", "1h", "2 s", "1 fortnight", "1µs", ".5", "5.", "0.01", "1MiB", "64kib", "1.5"],
@@ -47,9 +47,7 @@ export const arbitrarySettings: fc.Arbitrary<SettingsCase> = fc.record({
   ),
 });
 
-/**
- * Reads them: the refusal's line, or undefined where they were understood. Throws what is wrong.
- */
+/** Returns the error line, or undefined if the settings are accepted. Throws on a violation. */
 export function refusalOf({ env, flags }: SettingsCase): string | undefined {
   let read: ReadSettings;
   try {

@@ -1,18 +1,18 @@
-/** Settings of any text, in the reader itself and in whole processes. */
+/** Fuzzes settings, in the parser and in real processes. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { runKvnode } from "../support/kvnode-process.ts";
 import { byTier } from "../support/tier.ts";
 import { arbitrarySettings, checkLine, refusalOf } from "./settings-property.ts";
 
-test("whatever the settings are, they are understood or refused in one line", () => {
+test("any settings are either accepted or refused in one line", () => {
   const property = fc.property(arbitrarySettings, (given) => {
     refusalOf(given);
   });
   fc.assert(property, { numRuns: byTier({ quick: 1_000, all: 5_000 }) });
 });
 
-test("a process that is started with wrong settings says so in one line and ends", async () => {
+test("a process with invalid settings prints one line and exits", async () => {
   const refused = fc
     .sample(arbitrarySettings, 200)
     .filter(({ env, flags }) => {

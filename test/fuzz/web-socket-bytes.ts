@@ -1,17 +1,17 @@
 /**
- * WebSockets as bytes, for what no proper library sends: both ends of the handshake, frames with
- * any bits set, and just enough of a parser to see what a node says.
+ * WebSockets at the byte level, to send what no library would: both sides of the handshake, frames
+ * with arbitrary bits, and a minimal parser for a node's frames.
  */
 import { createHash } from "node:crypto";
 
 export const OPCODE = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const;
 
-/** Any key will do: the nodes' answer to it is not checked. */
+/** Any key works, because the node's accept value is not checked. */
 const CLIENT_KEY = "dGhlIHNhbXBsZSBub25jZQ==";
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const HEAD_END = "\r\n\r\n";
 
-/** A client's request to turn the connection into a link. */
+/** A client's upgrade request. */
 export function openingRequest(path = "/peer"): Buffer {
   return Buffer.from(
     `GET ${path} HTTP/1.1\r\nHost: node\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n` +
@@ -31,15 +31,15 @@ export function openingAnswer(head: string): Buffer {
   );
 }
 
-/** One WebSocket frame; everything beside the payload may be a lie. */
+/** One WebSocket frame. Its header fields may contradict the payload. */
 export interface WireFrame {
   readonly opcode: number;
   readonly payload: Uint8Array;
-  /** Not the last of its message. */
+  /** Not the last frame of its message. */
   readonly unfinished?: boolean;
   /** The three reserved bits, 0 … 7. */
   readonly reserved?: number;
-  /** Bytes that it says to have, where that is not the payload's length. */
+  /** The length in the header, if it differs from the payload's. */
   readonly claimedBytes?: bigint;
 }
 
@@ -67,7 +67,7 @@ export function frameBytes(frame: WireFrame, masked: boolean): Buffer {
   return Buffer.concat([head, Buffer.alloc(masked ? 4 : 0), payload]);
 }
 
-/** Takes a connection's bytes apart into the head of the handshake and then frames. */
+/** Splits a connection's bytes into the handshake head and frames. */
 export class WireParser {
   readonly #handlers: {
     head(head: string): void;
@@ -94,7 +94,7 @@ export class WireParser {
       this.#handlers.head(head);
     }
     while (this.#takeFrame()) {
-      // Every whole frame that is there.
+      // Emits every complete frame in the buffer.
     }
   }
 

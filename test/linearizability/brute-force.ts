@@ -1,7 +1,6 @@
 /**
- * The definition of linearizable, spelled out: try every order of a register's operations, with and
- * without each one of unknown outcome. Slow and obvious, to check the checker; for a handful of
- * operations only.
+ * A brute-force reference for the checker. It tries every order of a register's operations, with
+ * and without each indeterminate one, so it suits only short histories.
  */
 import { byKey, type Operation } from "../../src/linearizability/history.ts";
 
@@ -16,7 +15,7 @@ export function isLinearizableByBruteForce(history: readonly Operation[]): boole
   });
 }
 
-/** Whether what is left can follow, the register holding `value`. */
+/** Whether the remaining operations can follow when the register holds `value`. */
 function someOrder(value: string | undefined, left: readonly Operation[]): boolean {
   if (left.every(({ outcome }) => outcome === "unknown")) return true;
   return left.some((next) => {

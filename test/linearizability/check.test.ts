@@ -1,4 +1,4 @@
-/** The checker itself: known histories, agreement with a slow obvious one, and its speed. */
+/** Tests the checker on known histories, against the brute-force reference, and for speed. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { createSeededRandom, randomBelow } from "../../src/base/random.ts";
@@ -8,7 +8,7 @@ import { byTier } from "../support/tier.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";
 
-/** Shorthands: an operation on key "k" from one moment to another. */
+/** Builds an operation on key "k" with a start and an end time. */
 const operation =
   (kind: Operation["kind"], outcome: OperationOutcome) =>
   (value: string | undefined, invokedAtMs: number, returnedAtMs?: number): Operation => ({
@@ -25,7 +25,7 @@ const refusedRemove = (from: number) => operation("delete", "refused")(undefined
 const ABSENT = undefined;
 
 const GOOD: Record<string, Operation[]> = {
-  "nothing happened": [],
+  "the history is empty": [],
   "an absent key is read as absent": [read(ABSENT, 0, 1)],
   "a write is read": [write("1", 0, 1), read("1", 2, 3)],
   "a read during a write sees the value before it": [write("1", 0, 9), read(ABSENT, 1, 2)],
@@ -64,25 +64,25 @@ const GOOD: Record<string, Operation[]> = {
   ],
   "a refused write is not seen": [refusedWrite("1", 0, 1), read(ABSENT, 2, 3)],
   "a refused delete leaves the value": [write("1", 0, 1), refusedRemove(2), read("1", 4, 5)],
-  "a read that failed says nothing": [write("1", 0, 1), failedRead("7", 2, 3), read("1", 4, 5)],
+  "a failed read is ignored": [write("1", 0, 1), failedRead("7", 2, 3), read("1", 4, 5)],
   "a delete races a write and comes first": [write("1", 0, 9), remove(0, 9), read("1", 10, 11)],
   "a delete races a write and comes last": [write("1", 0, 9), remove(0, 9), read(ABSENT, 10, 11)],
   "deletes of an absent key race": [remove(0, 9), remove(0, 9), read(ABSENT, 10, 11)],
-  "keys know nothing of one another": [
+  "keys are independent": [
     ...[write("1", 0, 1), { ...read(ABSENT, 2, 3), key: "other" }, read("1", 4, 5)],
   ],
 };
 
 const BAD: Record<string, Operation[]> = {
-  "a value is read that nobody wrote": [read("1", 0, 1)],
+  "a read returns a value that was never written": [read("1", 0, 1)],
   "a read is stale": [write("1", 0, 1), write("2", 2, 3), read("1", 4, 5)],
   "a write is lost": [write("1", 0, 1), read(ABSENT, 2, 3)],
   "a write is lost after it was seen": [write("1", 0, 1), read("1", 2, 3), read(ABSENT, 4, 5)],
   "a value is seen before it is written": [read("1", 0, 1), write("1", 2, 3)],
   "a refused write is seen": [refusedWrite("1", 0, 1), read("1", 2, 3)],
-  "a refused write is seen while it is under way": [refusedWrite("1", 0, 9), read("1", 2, 3)],
+  "a refused write is seen while it is in flight": [refusedWrite("1", 0, 9), read("1", 2, 3)],
   "a refused delete takes effect": [write("1", 0, 1), refusedRemove(2), read(ABSENT, 4, 5)],
-  "a dead value comes back": [
+  "an overwritten value comes back": [
     ...[write("1", 0, 1), read("1", 2, 3), write("2", 4, 5), read("2", 6, 7), read("1", 8, 9)],
   ],
   "a deleted value comes back": [write("1", 0, 1), remove(2, 3), read("1", 4, 5)],
@@ -114,7 +114,7 @@ const BAD: Record<string, Operation[]> = {
   ],
 };
 
-describe("a history is linearizable where", () => {
+describe("a history is linearizable when", () => {
   for (const [name, history] of Object.entries(GOOD)) {
     test(name, () => {
       expect(isLinearizableByBruteForce(history)).toBe(true);
@@ -123,7 +123,7 @@ describe("a history is linearizable where", () => {
   }
 });
 
-describe("a history is not linearizable where", () => {
+describe("a history is not linearizable when", () => {
   for (const [name, history] of Object.entries(BAD)) {
     test(name, () => {
       expect(isLinearizableByBruteForce(history)).toBe(false);
@@ -133,7 +133,7 @@ describe("a history is not linearizable where", () => {
 });
 
 describe("the checker", () => {
-  test("names the key and the first answer that does not fit", () => {
+  test("names the key and the first response that does not fit", () => {
     const stale = { ...read("1", 6, 7), key: "wrong", client: 4 };
     const verdict = checkLinearizable([
       ...[write("1", 0, 1), read("1", 2, 3)],
@@ -145,19 +145,19 @@ describe("the checker", () => {
     expect(explanation).toContain("key wrong: no order explains client 4: read 1 [6.000 – 7.000");
   });
 
-  test("says so instead of guessing where its bound on steps is too low", () => {
+  test("reports an unknown result when it reaches its step limit", () => {
     const history = [write("1", 0, 1), read("1", 2, 3)];
     const verdict = checkLinearizable(history, { stepsMax: 1 });
     expect(verdict).toMatchObject({ linearizable: undefined, key: "k" });
     expect(checkLinearizable(history, { stepsMax: 2 }).linearizable).toBe(true);
   });
 
-  test("refuses an answer from before its call", () => {
+  test("rejects a response that precedes its request", () => {
     expect(() => checkLinearizable([write("1", 5, 4)])).toThrow("precedes the invocation");
     expect(() => checkLinearizable([write("1", 5)])).toThrow("the return time is missing");
   });
 
-  test("agrees with every order tried, on small random histories", () => {
+  test("agrees with brute force on small random histories", () => {
     const found = { linearizable: 0, not: 0 };
     const agree = (history: Operation[]) => {
       const expected = isLinearizableByBruteForce(history);
@@ -177,7 +177,7 @@ describe("the checker", () => {
 
 const onKey = (key: string) => (each: Operation) => ({ ...each, key });
 
-/** Anything at all: mostly not linearizable. */
+/** Arbitrary operations, which are rarely linearizable. */
 const anyOperation: fc.Arbitrary<Operation> = fc
   .record({
     kind: fc.constantFrom("write" as const, "read" as const, "read" as const, "delete" as const),
@@ -197,7 +197,7 @@ const anyOperation: fc.Arbitrary<Operation> = fc
     outcome,
   }));
 
-/** What a register did, in half of the cases with one value changed. */
+/** The history of a correct register, with one value changed in half of the cases. */
 const nearlyLinearizable: fc.Arbitrary<Operation[]> = fc
   .record({ seed: fc.nat(), changed: fc.nat(15), value: fc.constantFrom("1", "2", undefined) })
   .map(({ seed, changed, value }) => {
@@ -225,7 +225,7 @@ describe("a long history of a real register", () => {
     }, 30_000);
   }
 
-  test("is found wrong quickly where one read is", () => {
+  test("is rejected quickly when one read is wrong", () => {
     for (let seed = 1; seed <= 5; seed++) {
       const random = createSeededRandom(seed);
       const history = simulateRegister({ random, ...LONG, values: undefined });

@@ -1,9 +1,8 @@
 /**
- * Records a history against real nodes: clients that each write, read (level=linearizable unless
- * told) and delete random keys, one operation after the other. Every written value is unique, so
- * that a read tells which write it saw.
+ * Records a history against real nodes. Each client sequentially writes, reads and deletes random
+ * keys. Every written value is unique, so a read identifies the write that it saw.
  *
- * A request is never sent twice: a copy of a lost write that arrives late would be another write.
+ * A request is never retried, because a late copy of a lost write would be a second write.
  */
 import { Connection } from "../../bench/load/connection.ts";
 import type { Settlement } from "../../bench/load/protocol.ts";
@@ -13,40 +12,40 @@ import { type Question, toOperation } from "../../src/linearizability/answered-c
 import type { Operation } from "../../src/linearizability/history.ts";
 
 export interface RecorderOptions {
-  /** URL of the node to ask this, as `http://127.0.0.1:5000`; asked before each operation. */
+  /** Returns the URL of the node for the next operation, such as `http://127.0.0.1:5000`. */
   readonly targetOf: (kind: Operation["kind"], client: number) => string;
-  /** Of the reads; linearizable unless told. */
+  /** The read level; linearizable by default. */
   readonly level?: "linearizable" | "local";
   readonly clients: number;
-  /** How many operations all clients together make. */
+  /** The total number of operations of all clients. */
   readonly operations: number;
   readonly keys: readonly string[];
   readonly random: Random;
-  /** Without an answer by then the outcome is unknown; longer than the nodes' own time-out. */
+  /** After this time the outcome is unknown. It must exceed the nodes' own timeout. */
   readonly timeoutMs: number;
-  /** Stands in every value, so that those of several recordings on the same keys differ. */
+  /** Included in every value, so that recordings on the same keys write different values. */
   readonly label?: string;
-  /** Called at each operation's end; its client makes the next one when that is done. */
+  /** Called after each operation. The client waits for it before its next operation. */
   readonly answered?: (answered: Answered) => void | Promise<void>;
 }
 
-/** An operation with the answer as it came. */
+/** An operation with its raw response. */
 export interface Answered {
   readonly operation: Operation;
-  /** 0 stands for no answer. */
+  /** 0 means no response. */
   readonly status: number;
   readonly body: string;
 }
 
-/** A recording that is under way. */
+/** A recording in progress. */
 export interface Recording {
   /** Operations that have ended so far. */
   readonly count: number;
-  /** How often each status was answered; 0 stands for no answer. */
+  /** The number of responses with each status; 0 means no response. */
   readonly statuses: ReadonlyMap<number, number>;
-  /** Begins no more operations. */
+  /** Starts no more operations. */
   stop(): void;
-  /** All operations, by their end, once every client has made its last. */
+  /** Resolves to all operations, ordered by end time, once every client has finished. */
   readonly history: Promise<readonly Operation[]>;
 }
 
@@ -104,7 +103,7 @@ export function startRecording(options: RecorderOptions): Recording {
   };
 }
 
-/** One client, with a connection to each node that it has asked. */
+/** One client, with a connection to each node that it has used. */
 class Client {
   readonly id: number;
   readonly #timeoutMs: number;
@@ -133,7 +132,7 @@ class Client {
     return promise;
   }
 
-  /** Gives up a request whose time is over. */
+  /** Abandons a request that has timed out. */
   expire(): void {
     for (const connection of this.#connections.values()) connection.expire(performance.now());
   }
@@ -148,7 +147,7 @@ class Client {
     const { hostname, port } = new URL(target);
     const options = { hostname, port: Number(port), timeoutMs: this.#timeoutMs, keepBodies: true };
     const settled = (asked: Connection, settlement: Settlement) => {
-      // A refusal may have led it to one who leads no more, where it would stay.
+      // A redirect may have led the client to a deposed leader, where it would otherwise stay.
       if (settlement.status >= 500) {
         this.#connections.delete(target);
         asked.close();

@@ -1,6 +1,6 @@
 /**
- * Makes the history of a register that works: each operation takes effect at one moment between
- * its call and its answer, and each unknown one at a moment after its call, or never.
+ * Generates the history of a correct register. Each operation takes effect at one point between its
+ * request and its response; an indeterminate one at any point after its request, or never.
  */
 import { type Random, randomBelow } from "../../src/base/random.ts";
 import type { Operation, OperationOutcome } from "../../src/linearizability/history.ts";
@@ -9,7 +9,7 @@ export interface SimulationOptions {
   readonly random: Random;
   readonly clients: number;
   readonly operations: number;
-  /** How many different values are written; undefined makes each write's its own. */
+  /** How many distinct values are written. Undefined makes every value unique. */
   readonly values: number | undefined;
 }
 
@@ -20,17 +20,17 @@ interface Planned {
 }
 
 const LONGEST_MS = 10;
-/** How long an unknown write may be under way before it takes effect. */
+/** The longest delay before an indeterminate write takes effect. */
 const LATEST_MS = 200;
 
-/** A linearizable history of key "k", by invocation. */
+/** A linearizable history of key "k", ordered by invocation. */
 export function simulateRegister(options: SimulationOptions): Operation[] {
   const { random, clients, operations } = options;
   const freeAtMs = Array.from({ length: clients }, () => random.next() * LONGEST_MS);
   const plans = Array.from({ length: operations }, (_, index) => {
     const client = randomBelow(random, clients);
     const plan = planOne(options, { client, index, startMs: freeAtMs[client] as number });
-    // A client that was not answered goes on all the same.
+    // A client continues even if it got no response.
     const endMs = plan.operation.returnedAtMs ?? (freeAtMs[client] as number) + LONGEST_MS;
     freeAtMs[client] = endMs + random.next();
     return plan;

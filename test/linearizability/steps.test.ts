@@ -1,4 +1,4 @@
-/** The checker for any object: agreement with the slow obvious one for registers, and two keys. */
+/** Tests the general checker against the brute-force reference, and on two keys. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { createSeededRandom } from "../../src/base/random.ts";
@@ -10,7 +10,7 @@ import { type Model, type Step, searchSteps } from "./steps.ts";
 type RegisterCall = Step & Pick<Operation, "kind" | "value">;
 
 const REGISTER: Model<string, RegisterCall> = {
-  /** Absent is the empty text, as `undefined` means that an answer does not fit. */
+  /** An absent key is the empty string, because `undefined` means that a response does not fit. */
   initial: "",
   step: (state, { kind, value }) => {
     if (kind === "read") {
@@ -32,8 +32,8 @@ function toCalls(history: readonly Operation[]): RegisterCall[] {
   }));
 }
 
-describe("the checker for any object", () => {
-  test("agrees with every order tried, on histories of a register with one answer changed", () => {
+describe("the general checker", () => {
+  test("agrees with brute force on register histories with one response changed", () => {
     const found = { yes: 0, no: 0 };
     const histories = fc.record({
       ...{ seed: fc.nat(), changed: fc.nat(15), value: fc.constantFrom("1", "2", undefined) },
@@ -55,7 +55,7 @@ describe("the checker for any object", () => {
     expect(found.no).toBeGreaterThan(100);
   }, 30_000);
 
-  test("says so instead of guessing where its bound on steps is too low", () => {
+  test("reports an unknown result when it reaches its step limit", () => {
     const step = { invokedAtMs: 0, endMs: 9, rank: 0, isRead: false };
     const calls = ["1", "2"].map((value) => ({ ...step, kind: "write" as const, value }));
     expect(searchSteps(calls, REGISTER, 1).found).toBeUndefined();

@@ -1,44 +1,48 @@
 /**
- * Is there an order of calls that explains every answer, for any object that a function describes?
- * For what is more than a register: several keys that change together, conditions, sums.
+ * A linearizability checker for any object that a step function describes. It covers what a
+ * register cannot: multi-key batches, preconditions and counters.
  *
- * The search is that of search.ts without what only a register allows: take a call that may come
- * next, see whether the object could have answered so, go on with the rest, and step back where
- * nothing fits; what led nowhere once is remembered. The function that describes the object is an
- * idea of Porcupine (Athalye, "Porcupine: A fast linearizability checker in Go", 2017).
+ * It is the search of search.ts without the register optimizations: pick a call that may come next,
+ * check that the object could have responded that way, continue, and backtrack when nothing fits.
+ * Dead ends are memoized. The step function is an idea from Porcupine (Athalye, "Porcupine: A fast
+ * linearizability checker in Go", 2017).
  *
- * Three rules spare most branches and lose no order:
- * 1. A read that fits comes at once. One of unknown outcome never comes where it changes nothing.
- * 2. Of equal calls of unknown outcome the first is tried: they can change places.
- * 3. `rank` says what to try first; where versions tell the order the search hardly steps back.
+ * Three rules prune most branches without losing a valid order:
+ * 1. A read that fits is placed at once. An indeterminate call is never placed where it has no
+ *    effect.
+ * 2. Of identical indeterminate calls only the first is tried, because they are interchangeable.
+ * 3. `rank` orders the candidates. When versions reveal the order, the search rarely backtracks.
  */
 
-/** One call, and what is known of when it took effect. */
+/** One call, and the interval in which it took effect. */
 export interface Step {
   readonly invokedAtMs: number;
   /** When it had certainly taken effect; Infinity: it may do so at any time, or never. */
   readonly endMs: number;
-  /** Tried first where it is lowest. */
+  /** Calls with a lower rank are tried first. */
   readonly rank: number;
-  /** It changes nothing, whatever stands. */
+  /** The call never changes the state. */
   readonly isRead: boolean;
 }
 
-/** An object as a function: what it is after this call; undefined: it would not answer so. */
+/**
+ * An object as a function from state and call to the next state; undefined if the call does not
+ * fit.
+ */
 export interface Model<State, Call extends Step> {
   readonly initial: State;
   step(state: State, call: Call): State | undefined;
-  /** Equal states, and only they, have the same text. */
+  /** Two states have the same string if and only if they are equal. */
   textOf(state: State): string;
-  /** Calls with the same text do the same. */
+  /** Calls with the same string have the same effect. */
   nameOf(call: Call): string;
 }
 
 export type StepsResult<Call> =
   | { readonly found: true }
-  /** The longest order found, and what may come next behind it but does not fit. */
+  /** The longest order found, and the calls that could follow it but do not fit. */
   | { readonly found: false; readonly longest: readonly Call[]; readonly stuck: readonly Call[] }
-  /** The bound was reached before the search was over. */
+  /** The step limit was reached before the search finished. */
   | { readonly found: undefined };
 
 interface Place<State> {
@@ -47,7 +51,7 @@ interface Place<State> {
   tried: number;
 }
 
-/** Looks for that order; gives up after `stepsMax` calls tried. */
+/** Searches for a valid order, and gives up after trying `stepsMax` calls. */
 export function searchSteps<State, Call extends Step>(
   calls: readonly Call[],
   model: Model<State, Call>,
@@ -116,7 +120,7 @@ export function searchSteps<State, Call extends Step>(
   return { found: true };
 }
 
-/** Those that no call had to precede which has no place yet. */
+/** The calls that no unplaced call must precede. */
 function availableOf(sorted: readonly Step[], taken: Uint8Array): number[] {
   const available: number[] = [];
   let earliestEndMs = Number.POSITIVE_INFINITY;
@@ -164,7 +168,7 @@ function choicesOf<State, Call extends Step>(
     .map(([index, after]) => [index, after] as const);
 }
 
-/** Which calls have their place, exactly, as a short text. */
+/** Encodes the exact set of placed calls as a short string. */
 function configurationOf(
   taken: Uint8Array,
   available: readonly number[],

@@ -1,4 +1,4 @@
-/** The dependency check of `npm test`, with the real npm and a registry of the test's own. */
+/** Tests the dependency audit with the real npm and a local registry. */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ const PACKAGES = {
 
 type Registry = (request: Request) => Response | Promise<Response>;
 
-/** What the check prints, and its sums. */
+/** Returns the audit's output and counts. */
 async function audit(fetch: Registry, { path = process.env.PATH, timeoutMs = 50_000 } = {}) {
   using registry = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
   const cwd = newDirectory();
@@ -34,7 +34,7 @@ async function audit(fetch: Registry, { path = process.env.PATH, timeoutMs = 50_
   return await Bun.spawn([process.execPath, "-e", code], { cwd, env }).stdout.text();
 }
 
-/** Knows a fault of this severity in what is shipped, and a critical one in the tool. */
+/** A registry that reports this severity for a runtime dependency, and critical for a dev one. */
 function knowing(severity: string): Registry {
   const fault = { title: "A fault", vulnerable_versions: "*" };
   const faults = {
@@ -48,21 +48,21 @@ function knowing(severity: string): Registry {
   };
 }
 
-describe.skipIf(Bun.which("npm") === null)("the dependency check", () => {
-  test("passes with a moderate fault, and with any in a tool of development", async () => {
+describe.skipIf(Bun.which("npm") === null)("the dependency audit", () => {
+  test("passes with a moderate advisory, and with any advisory for a dev dependency", async () => {
     expect(await audit(knowing("moderate"))).toContain('"passed":1,"failed":0');
   });
 
-  test("fails with a high one, and names the package", async () => {
+  test("fails with a high advisory, and names the package", async () => {
     expect(await audit(knowing("high"))).toMatch(/FAILED.*shipped: high.*"failed":1/s);
   });
 
-  test("is skipped where the registry offers none", async () => {
+  test("is skipped if the registry offers no audit", async () => {
     const said = await audit(() => new Response("", { status: 405 }));
     expect(said).toMatch(/skipped: .*HTTP 405.*"failed":0,"skipped":1/s);
   });
 
-  test("is skipped where no answer comes", async () => {
+  test("is skipped if the registry does not respond", async () => {
     const said = await audit(() => new Promise(() => {}), { timeoutMs: 200 });
     expect(said).toContain("skipped: no response within 0.2 s");
   });

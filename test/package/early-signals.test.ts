@@ -1,4 +1,7 @@
-/** What is put before the first instruction of an executable, on tiny ones and on the built one. */
+/**
+ * Tests the code inserted before an executable's entry point, on tiny programs and on the real
+ * build.
+ */
 import { describe, expect, test } from "bun:test";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,7 +15,9 @@ const NOTE = 4;
 const EXECUTABLE = 1;
 const START = 0x400000;
 
-/** With its number in ELF: instructions that end with 7, and how its long jump is read. */
+/**
+ * Per processor: its ELF number, instructions that exit with 7, and a decoder for its long jump.
+ */
 const PROCESSORS = {
   x64: {
     machine: 62,
@@ -30,7 +35,7 @@ const PROCESSORS = {
 
 type Processor = keyof typeof PROCESSORS;
 
-/** A whole executable: its header, one segment, a note, and the few instructions. */
+/** A minimal executable: a header, one segment, a note and a few instructions. */
 function tinyProgram(processor: Processor): Buffer {
   const { machine, program } = PROCESSORS[processor];
   const code = Buffer.from(program.replaceAll(" ", ""), "hex");
@@ -58,7 +63,7 @@ function tinyProgram(processor: Processor): Buffer {
   return file;
 }
 
-/** What the system reads of an executable before it starts it. */
+/** Parses what the kernel reads before it starts an executable. */
 function readExecutable(file: Buffer) {
   const long = (at: number) => Number(file.readBigUInt64LE(at));
   const table = long(32);
@@ -76,13 +81,13 @@ function readExecutable(file: Buffer) {
   return { entry: long(24), segments };
 }
 
-/** Throws where a system could refuse it; gives the address to which its first code jumps on. */
+/** Throws if a kernel could reject the file. Returns the address that its first code jumps to. */
 function check(file: Buffer, processor: Processor): number {
   const { entry, segments } = readExecutable(file);
   let end = 0;
   for (const { offset, address, inFile, end: next, page } of segments) {
     expect(address % page).toBe(offset % page);
-    // In order, and no two on one page.
+    // Segments are in order, and no two share a page.
     expect(Math.floor(address / page)).toBeGreaterThanOrEqual(Math.ceil(end / page));
     expect(offset + inFile).toBeLessThanOrEqual(file.length);
     end = next;
@@ -100,17 +105,20 @@ function written(content: Buffer): string {
   return path;
 }
 
-describe("a program that is to hear early signals", () => {
-  test.each(["x64", "arm64"] as const)("goes on where it began before (%s)", (processor) => {
-    const path = written(tinyProgram(processor));
-    handleEarlySignals(path);
-    expect(check(readFileSync(path), processor)).toBe(START + 176);
-    if (process.platform === "linux" && process.arch === processor) {
-      expect(Bun.spawnSync([path]).exitCode).toBe(7);
-    }
-  });
+describe("an executable patched for early signals", () => {
+  test.each(["x64", "arm64"] as const)(
+    "resumes at its old entry point (%s)",
+    (processor) => {
+      const path = written(tinyProgram(processor));
+      handleEarlySignals(path);
+      expect(check(readFileSync(path), processor)).toBe(START + 176);
+      if (process.platform === "linux" && process.arch === processor) {
+        expect(Bun.spawnSync([path]).exitCode).toBe(7);
+      }
+    },
+  );
 
-  test("stays as it is where it is none that is known", () => {
+  test("is left unchanged if its format is unknown", () => {
     const twice = written(tinyProgram("x64"));
     handleEarlySignals(twice);
     const otherProcessor = tinyProgram("x64");
@@ -126,7 +134,7 @@ describe("a program that is to hear early signals", () => {
 const { KVNODE_BINARY } = process.env;
 
 test.skipIf(KVNODE_BINARY === undefined || process.platform !== "linux")(
-  "the built executable is one",
+  "the built executable is patched",
   () => {
     const file = readFileSync(KVNODE_BINARY ?? "");
     const began = check(file, process.arch as Processor);

@@ -1,4 +1,4 @@
-/** What npm installs in an empty folder: from a git repository, and from a packed file. */
+/** Installs the package with npm into an empty folder, from a git repository and from a tarball. */
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -10,7 +10,7 @@ import { waitUntil } from "../support/wait-until.ts";
 const ROOT = resolve(import.meta.dir, "../..");
 const MINUTES = 60_000;
 
-/** As in a terminal: without what `npm test` tells its children about this package. */
+/** The environment of a terminal, without the variables that `npm test` sets for its children. */
 const ENV = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(npm_|INIT_CWD$|KVNODE_)/.test(name)),
 );
@@ -24,7 +24,7 @@ async function run(cwd: string, ...command: string[]): Promise<void> {
   throw new Error(`${command.join(" ")}: ${(await output).join("\n")}`);
 }
 
-/** The URL of a repository whose one commit holds these sources, whether committed here or not. */
+/** The URL of a repository with one commit that holds the working tree. */
 async function commitSources(): Promise<string> {
   const repository = newDirectory();
   await run(repository, "git", "init", "--quiet");
@@ -35,7 +35,7 @@ async function commitSources(): Promise<string> {
   return `git+file://${repository}`;
 }
 
-/** The path of what `npm pack` makes. */
+/** The path of the tarball from `npm pack`. */
 async function packSources(): Promise<string> {
   const folder = newDirectory();
   await run(ROOT, "npm", "pack", "--pack-destination", folder);
@@ -52,10 +52,10 @@ describe.skipIf(Bun.which("npm") === null || Bun.which("git") === null)("npm ins
     ["a git repository", 80, commitSources, process.execPath],
     ["a packed file", 2, packSources, "node"],
   ])(
-    "from %s brings a command and a client, at most %d packages, and no script to allow",
+    "from %s gives a command and a client, at most %d packages, and no install script",
     async (_, most, prepare, runtime) => {
       const folder = newDirectory();
-      // Strict: it fails where a script waits to be allowed. What the tests run with is at hand.
+      // Strict mode fails if a script needs approval. The packages are already in npm's cache.
       const options = ["--strict-allow-scripts", "--prefer-offline"];
       await run(folder, "npm", "install", ...options, await prepare());
       const list = readFileSync(join(folder, "node_modules/.package-lock.json"), "utf8");
@@ -68,7 +68,7 @@ describe.skipIf(Bun.which("npm") === null || Bun.which("git") === null)("npm ins
   );
 });
 
-/** Starts a cluster with the command that is installed there, uses it, and stops it. */
+/** Starts a cluster with the installed command, uses it, and stops it. */
 async function expectToWork(folder: string, runtime: string): Promise<void> {
   const installed = { command: ["npx", "kvnode"], cwd: folder };
   const [port] = freePorts(2);
@@ -96,7 +96,7 @@ async function expectToWork(folder: string, runtime: string): Promise<void> {
   ] as const) {
     expect(await (await fetch(url + path)).text()).toContain(part);
   }
-  // npx ends at once; what it has started closes its output when it has ended, too.
+  // npx exits at once, but the output closes only when its child has exited too.
   cluster.kill("SIGTERM");
   expect((await cluster.finished).stderr).toContain("all nodes are stopped");
 }

@@ -1,4 +1,4 @@
-/** What the test runner does last, see bunfig.toml. */
+/** Cleans up after the last test. Preloaded by bunfig.toml. */
 import { afterAll } from "bun:test";
 import { endProcesses } from "./kvnode-process.ts";
 

@@ -6,7 +6,7 @@ import type { PeerMessage } from "../../src/replication/messages.ts";
 
 const count = fc.oneof(fc.nat(1_000), fc.maxSafeNat());
 const uint32 = fc.oneof(fc.nat(9), fc.nat(2 ** 32 - 1));
-/** Well-formed, of every plane, and what decoders stumble over: byte order mark, U+FFFD, NUL. */
+/** Well-formed text from every plane, plus what trips decoders: byte order mark, U+FFFD and NUL. */
 const text = fc.oneof(
   fc.string({ unit: "binary", maxLength: 20 }),
   fc.constantFrom("", "\ufeff", "\ufffd", "\u0000", "😀", "ä".repeat(600)),
@@ -15,7 +15,7 @@ const name = fc.oneof(
   fc.string({ unit: "binary", maxLength: 20 }),
   fc.constantFrom("", "\ufeff", "\ufffd", "\u0000", "😀", "ä".repeat(120)),
 );
-/** Half of them with a fraction, as a candidate without memory has it. */
+/** Half of them have a fraction, as a candidate's epoch does. */
 const epoch = fc.oneof(
   count,
   fc.tuple(fc.nat(2 ** 28), fc.nat(2 ** 24 - 1)).map(([whole, part]) => whole + part / 2 ** 24),
@@ -23,7 +23,7 @@ const epoch = fc.oneof(
 const scope = { group: uint32, epoch };
 
 const version = { epoch, sequence: count };
-/** What people write, and now and then the quorum, which stands at the empty key. */
+/** Client entries, and occasionally the quorum entry, which is stored at the empty key. */
 export const arbitraryEntry: fc.Arbitrary<Entry> = fc.oneof(
   {
     weight: 9,
@@ -63,7 +63,7 @@ const voteState = fc.record({
   ...{ watermark: count, commitWatermark: count, sequence: count, quorum, incarnationRecords },
   forcedEpoch: epoch,
 });
-/** 0: of a group that nobody appoints, as most that listen are. */
+/** Usually 0, the replica number in a group without a controller. */
 const copy = fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: count });
 const vouching = { vouched: count, forcedEpoch: epoch };
 

@@ -1,4 +1,4 @@
-/** `kvnode cluster --auto-failover` as a process, as its table and its lines show it. */
+/** Runs `kvnode cluster --auto-failover` and parses its output. */
 import { freePorts } from "./free-port.ts";
 import { type Finished, type KvnodeProcess, type Launch, startKvnode } from "./kvnode-process.ts";
 import { waitUntil } from "./wait-until.ts";
@@ -6,19 +6,21 @@ import { waitUntil } from "./wait-until.ts";
 export interface HealingCluster {
   readonly process: KvnodeProcess;
   readonly port: number;
-  /** Of the port that the command names; the workers' are the next ones. */
+  /** The URL of the cluster's entry port. The nodes use the following ports. */
   readonly url: string;
   /** URL of a node, counted from 1. */
   worker(number: number): string;
   /** The process of a node, by its name. */
   pidOf(node: string): number;
-  /** The name of who led when all were ready. */
+  /** The name of the leader at the time when all nodes were ready. */
   readonly leader: string;
-  /** As Ctrl-C does it. */
+  /** Stops it as Ctrl-C does. */
   stop(): Promise<Finished>;
 }
 
-/** Resolves when it has said that everybody is ready; one port more is for the page of faults. */
+/**
+ * Resolves when it reports that all nodes are ready. It uses one extra port for the faults page.
+ */
 export async function startHealing(
   args: readonly string[],
   { port = freePorts(8)[0] ?? 0, ...launch }: Launch & { readonly port?: number } = {},

@@ -1,6 +1,6 @@
 /**
- * A port of this machine that swallows packets, as a network does that is cut and tells nobody: its
- * process is stopped and its queue of new connections full, so that Linux drops whoever knocks.
+ * A local port that drops packets, like a silent network partition. Its process is stopped and its
+ * accept queue is full, so Linux drops new connection attempts.
  */
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -8,13 +8,13 @@ import { waitUntil } from "./wait-until.ts";
 
 export interface BlackHole {
   readonly address: string;
-  /** Connects of this machine to it that are under way. */
+  /** The number of pending connection attempts to it. */
   halfOpen(): number;
   close(): void;
 }
 
-/** More than any runtime lets wait in a queue. */
-const KNOCKS = 1_000;
+/** More than the accept backlog of any runtime. */
+const CONNECTION_ATTEMPTS = 1_000;
 const LISTENER = `
   const server = require("node:net").createServer();
   server.listen(0, "127.0.0.1", () => console.log(server.address().port));
@@ -35,12 +35,12 @@ export async function openBlackHole(): Promise<BlackHole> {
       .map((line) => line.trim().split(/\s+/))
       .filter(([, , to, state]) => to?.endsWith(remote) && state === SYN_SENT).length;
 
-  const sockets = Array.from({ length: KNOCKS }, () => {
+  const sockets = Array.from({ length: CONNECTION_ATTEMPTS }, () => {
     return connect({ host: "127.0.0.1", port }).on("error", () => {});
   });
   await waitUntil(() => halfOpen() > 0, { what: "a full queue" });
   for (const socket of sockets.filter(({ connecting }) => connecting)) socket.destroy();
-  await waitUntil(() => halfOpen() === 0, { what: "those who knocked in vain to leave" });
+  await waitUntil(() => halfOpen() === 0, { what: "the failed connection attempts to close" });
   return {
     address: `http://127.0.0.1:${port}`,
     halfOpen,

@@ -1,6 +1,6 @@
 /**
- * A real Chromium for the tests of the page: the one that CHROMIUM names, or the system's. Every
- * page is watched: an error of its script, or a request to anybody but its own server, is a fault.
+ * A real Chromium for the page tests: the one that CHROMIUM names, or the system's. A script error,
+ * or a request to any other origin, counts as a fault of the page.
  */
 import { existsSync } from "node:fs";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
@@ -17,8 +17,8 @@ const executablePath = PLACES.find((place) => place !== undefined && existsSync(
 
 if (executablePath === undefined) {
   process.stderr.write(
-    "No Chromium is installed, so the tests of the page are skipped: install one (on Debian " +
-      "`apt install chromium`), or name one by CHROMIUM=/path.\n",
+    "Chromium is not installed, so the page tests are skipped. Install it (on Debian, `apt " +
+      "install chromium`) or set CHROMIUM=/path.\n",
   );
 }
 
@@ -27,7 +27,7 @@ export const hasBrowser = executablePath !== undefined;
 
 /** Starts one; the caller closes it. */
 export function startBrowser(): Promise<Browser> {
-  // The sandbox needs rights that a container's root has not; only our own pages are opened.
+  // The sandbox needs privileges that root in a container lacks. Only our own pages are opened.
   const args = process.getuid?.() === 0 ? ["--no-sandbox"] : [];
   return chromium.launch({ executablePath: executablePath ?? "", args });
 }
@@ -39,7 +39,7 @@ export interface WatchedPage {
   close(): Promise<void>;
 }
 
-/** A refusal by the node is no fault of the page, and the browser reports it like one. */
+/** The browser logs an error response from the node like a page error, but it is not one. */
 const REFUSAL = /^Failed to load resource/;
 
 /** Opens a URL in a window of its own. */
@@ -59,11 +59,11 @@ export async function openPage(
   });
   page.on("pageerror", (error) => faults.push(String(error)));
   page.on("request", (request) => {
-    if (!request.url().startsWith(`${origin}/`)) faults.push(`it asked ${request.url()}`);
+    if (!request.url().startsWith(`${origin}/`)) faults.push(`it requested ${request.url()}`);
   });
   page.on("response", (response) => {
     const isPart = new URL(response.url()).pathname.startsWith("/ui/");
-    if (isPart && response.status() >= 400) faults.push(`${response.url()} is not there`);
+    if (isPart && response.status() >= 400) faults.push(`${response.url()} is missing`);
   });
   await page.goto(url);
   await page.getByRole("main").waitFor();

@@ -1,4 +1,4 @@
-/** One HTTP call and its JSON answer, in one line of a test. */
+/** Sends an HTTP request and parses its JSON response. */
 
 export interface Answer {
   readonly status: number;
@@ -10,8 +10,8 @@ export interface Answer {
 }
 
 /**
- * Calls and reads the answer, but of a stream without an end only the head. A body that is neither
- * text, bytes nor stream is sent as JSON.
+ * Sends a request and reads the response; for an endless stream, only its head. A body that is not
+ * a string, bytes or a stream is sent as JSON.
  */
 export async function call(
   method: string,

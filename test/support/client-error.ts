@@ -1,8 +1,8 @@
-/** The typed error of a client's call, in one line of a test. */
+/** Captures the typed error of a client call. */
 import { expect } from "bun:test";
 import { KvnodeError } from "../../src/client/connect.ts";
 
-/** What a call fails with. */
+/** The error that the call rejects with. */
 export async function errorOf(call: Promise<unknown>): Promise<KvnodeError> {
   const error = await call.then(
     () => undefined,

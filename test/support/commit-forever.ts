@@ -1,7 +1,7 @@
 /**
- * A process that only stores: `bun commit-forever.ts DIRECTORY`. It commits transaction after
- * transaction, each of ten new entries and the record, and prints a transaction's number once it is
- * on disk. It runs until somebody ends it.
+ * A process that only commits: `bun commit-forever.ts DIRECTORY`. Each transaction has ten new
+ * entries and the group record, and its number is printed once it is on disk. It runs until it is
+ * killed.
  */
 import { blankRecord } from "../../src/api/group-record.ts";
 import { openSqliteStorage } from "../../src/storage/sqlite.ts";

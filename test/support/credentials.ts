@@ -1,4 +1,4 @@
-/** An authority, certificates, tokens and a secret in a directory, for nodes that need them. */
+/** A CA, certificates, tokens and a peer secret in a directory, for tests of secured nodes. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
@@ -15,7 +15,7 @@ import {
 
 const DAY_MS = 86_400_000;
 
-/** The tokens that the file has at first; `app` writes keys that begin with `app/`. */
+/** The initial tokens. `app` may write keys that start with `app/`. */
 const HOLDERS = {
   read: { role: "read", prefix: "" },
   write: { role: "write", prefix: "" },
@@ -55,12 +55,12 @@ export class Credentials {
     return { ...this.tls, ...this.access };
   }
 
-  /** The header with that one's token. */
+  /** The header with this holder's token. */
   as(holder: Holder): { authorization: string } {
     return { authorization: `Bearer ${this.tokens[holder]}` };
   }
 
-  /** A certificate of the authority; by default a valid one for this machine. */
+  /** Issues a certificate from the CA; by default a valid one for this machine. */
   issue(order: Partial<CertificateOrder> = {}): KeyPair {
     const { authority } = this;
     const hosts = ["127.0.0.1", "localhost"];
@@ -74,7 +74,7 @@ export class Credentials {
     writeFileSync(this.tls.TLS_KEY, key);
   }
 
-  /** Writes the tokens file anew, with these alone. */
+  /** Rewrites the tokens file with only these holders. */
   admit(names: readonly Holder[]): void {
     const lines = names.map((name) => {
       return formatTokenLine({ name, ...HOLDERS[name], hash: hashOfToken(this.tokens[name]) });

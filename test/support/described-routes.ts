@@ -1,11 +1,11 @@
-/** The rules that the description of an API keeps, whatever node it is of. */
+/** The rules that every node's OpenAPI document must follow. */
 import { expect } from "bun:test";
 import { call } from "./call.ts";
 
-/** Calls that can't fail by a client's fault or the node's state. */
+/** Endpoints that have no error responses. */
 const NEVER_FAIL = new Set(["GET /health"]);
 
-/** Routes that are no calls of the API, or stand for a missing key. */
+/** Routes that are not API endpoints, or that only report a missing key. */
 const NOT_DESCRIBED = new Set([
   ...["GET /swagger", "GET /swagger/json", "GET /swagger/scalar.js"],
   ...["GET /ui/page.js", "GET /ui/page.css", "GET /ui/icon.svg"],
@@ -13,7 +13,7 @@ const NOT_DESCRIBED = new Set([
   ...["PUT /kv", "DELETE /kv", "PUT /kv/", "GET /kv/", "DELETE /kv/", "PATCH /kv/"],
 ]);
 
-/** They answer with a page, of which an example shows nothing. */
+/** These return HTML, which needs no example. */
 const PAGES = new Set(["/", "/stories"]);
 
 export interface Operation {
@@ -30,7 +30,9 @@ interface Described {
   readonly examples?: object;
 }
 
-/** Every route stands in `/swagger/json`, with a summary, answers, examples and its errors. */
+/**
+ * Checks that every route is in `/swagger/json`, with a summary, responses, examples and errors.
+ */
 export async function expectDescribed(
   url: string,
   all: readonly { readonly method: string; readonly path: string }[],

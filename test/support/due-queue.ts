@@ -1,14 +1,14 @@
 /**
- * Calls in the order of their time, then of their insertion: a binary heap, O(log n) in and out.
- * Calls for this moment wait in a plain list instead, since most are for the end of this turn.
+ * Callbacks ordered by time, then by insertion, in a binary heap. Callbacks for the current time
+ * use a plain list instead, because most are for the end of the current turn.
  */
 
 export interface Due {
   readonly atMs: number;
   readonly run: () => void;
-  /** Comes again and again: it keeps nobody from being idle. */
+  /** A repeating callback, which does not prevent the clock from being idle. */
   readonly repeating: boolean;
-  /** It has run or was cancelled; in the queue it is then rubbish. */
+  /** It has run or was canceled, so the queue skips it. */
   done: boolean;
 }
 
@@ -20,10 +20,7 @@ interface Placed {
 export class DueQueue {
   #order = 0;
   readonly #heap: Placed[] = [];
-  /**
-   * The time of the last call that was taken; a new one for it comes behind all others of this
-   * time.
-   */
+  /** The time of the last callback taken. A new one for that time runs after all existing ones. */
   #nowMs = Number.NEGATIVE_INFINITY;
   #turn: Due[] = [];
   #taken = 0;
@@ -36,7 +33,7 @@ export class DueQueue {
     }
   }
 
-  /** Takes out what is due next, if that is by `endMs`. */
+  /** Removes and returns the next callback, if it is due by `endMs`. */
   take(endMs: number): Due | undefined {
     for (;;) {
       const top = this.#heap[0]?.due;

@@ -1,4 +1,4 @@
-/** Reads server-sent events one after the other, as a test asks for them. */
+/** Reads server-sent events one at a time. */
 
 export interface ServerEvent {
   readonly event: string;
@@ -21,7 +21,7 @@ export class EventReader {
     return value;
   }
 
-  /** All events up to the first of that name, which is the last one. */
+  /** Reads events up to and including the first one with this name. */
   async upTo(event: string): Promise<ServerEvent[]> {
     const events: ServerEvent[] = [];
     do {

@@ -1,19 +1,19 @@
-/** Commands for `kvnode prove` that kill, start, freeze and thaw a test's nodes. */
+/** Commands for `kvnode prove` that kill, start, freeze and resume a test's nodes. */
 import { type Group, type GroupNode, startNode } from "./kvnode-process.ts";
 
-/** What can be done to a node, by its id; resolves when it is done. */
-export type Deeds = Readonly<Record<string, (id: string) => unknown>>;
+/** The fault actions. Each takes a node ID and resolves when it is done. */
+export type FaultActions = Readonly<Record<string, (id: string) => unknown>>;
 
 export interface FaultDesk {
   /** `--kill COMMAND --start COMMAND …`. */
   readonly flags: readonly string[];
-  /** What was done so far, as `kill leader`. */
+  /** The actions so far, such as `kill leader`. */
   readonly done: readonly string[];
   stop(): Promise<void>;
 }
 
-/** Serves these deeds to the commands. */
-export function startFaultDesk(deeds: Deeds): FaultDesk {
+/** Starts a server through which the commands trigger these actions. */
+export function startFaultDesk(deeds: FaultActions): FaultDesk {
   const done: string[] = [];
   const server = Bun.serve({
     hostname: "127.0.0.1",
@@ -36,7 +36,7 @@ export function startFaultDesk(deeds: Deeds): FaultDesk {
   };
 }
 
-/** A group whose nodes end and come back one by one. */
+/** A group whose nodes can be stopped and restarted one by one. */
 export function restartable(group: Group) {
   const nodes = new Map([group.leader, ...group.followers].map((node) => [node.id, node]));
   const nodeOf = (id: string): GroupNode => {

@@ -1,4 +1,6 @@
-/** The real clock on the first day that epochs know: groups begin with 1, so tests can name it. */
+/**
+ * The real clock, shifted so that a new group starts in epoch 1 and tests can name its versions.
+ */
 import { type Clock, systemClock } from "../../src/base/clock.ts";
 import { FIRST_EPOCH_MS } from "../../src/entries/epoch.ts";
 

@@ -16,12 +16,12 @@ function ownRange(): readonly [number, number] {
 
 const given = new Set<number>();
 
-/** A port on which nobody listens now and which this test process has not given before. */
+/** An unused port that this test process has not returned before. */
 export function freePort(): number {
   return freePorts(1)[0] as number;
 }
 
-/** `count` free ports that follow one another. */
+/** `count` consecutive free ports. */
 export function freePorts(count: number): readonly number[] {
   for (let attempt = 0; attempt < 200; attempt++) {
     const first = LOWEST + Math.floor(Math.random() * (HIGHEST - LOWEST - count));

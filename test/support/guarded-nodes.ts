@@ -1,4 +1,4 @@
-/** Real nodes with TLS, tokens or a secret, and calls to them as one holder or another. */
+/** Real nodes with TLS, tokens or a peer secret, and requests to them with a chosen token. */
 import { type Answer, answerOf } from "./call.ts";
 import type { Credentials, Holder } from "./credentials.ts";
 import { freePorts } from "./free-port.ts";
@@ -29,7 +29,7 @@ export class GuardedNodes implements AsyncDisposable {
     return "TLS_CERT" in env ? { ...node, url: node.url.replace("http", "https") } : node;
   }
 
-  /** Three nodes that heal themselves, the first leader first; resolves when all are ready. */
+  /** Three nodes with automatic failover, the first leader first. Resolves when all are ready. */
   async group(env: Texts | ((index: number) => Texts) = this.credentials.env) {
     const ports = freePorts(3);
     const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
@@ -76,7 +76,7 @@ export class GuardedNodes implements AsyncDisposable {
     return answerOf(await this.open(node, call, asking));
   }
 
-  /** As `ask`, for an answer that goes on. */
+  /** Like `ask`, for a streaming response. */
   open({ url }: GroupNode, call: string, { as, body, headers }: Asking = {}): Promise<Response> {
     const [method = "", path] = call.split(" ");
     return fetch(url + path, {
@@ -105,5 +105,5 @@ export async function untilLogged(node: GroupNode, text: string): Promise<void> 
     if (node.stdout().includes(text)) return true;
     throw new Error(node.stderr() + node.stdout());
   };
-  await waitUntil(says, { what: `the log to say "${text}"` });
+  await waitUntil(says, { what: `the log to contain "${text}"` });
 }

@@ -1,7 +1,7 @@
-/** What a watcher knows in the end. */
+/** Computes a watcher's final state. */
 import type { WatchEvent } from "../../src/api/watch.ts";
 
-/** What somebody holds who has taken in these events. */
+/** The keys that a watcher holds after applying these events. */
 export function heldAfter(events: readonly WatchEvent[]): Map<string, string> {
   const held = new Map<string, string>();
   for (const event of events) {

@@ -14,13 +14,13 @@ import type { ScriptedWorker } from "./scripted-worker.ts";
 export interface HttpController {
   readonly url: string;
   readonly controller: Controller;
-  /** What it logged at the level error. */
+  /** The lines that it logged at error level. */
   readonly errors: string[];
   readonly routes: readonly { readonly method: string; readonly path: string }[];
   stop(): Promise<void>;
 }
 
-/** As a test wants it: quick to judge, and slow to look by itself. */
+/** Short timeouts and a long check interval, so that the test controls when it decides. */
 export const CONTROLLER_OPTIONS: ControllerOptions = {
   nodeId: "controller",
   cluster: "kvnode",
@@ -33,7 +33,7 @@ export const CONTROLLER_OPTIONS: ControllerOptions = {
   rebalancePartitions: 4,
 };
 
-/** Starts it on a free port; the store is the caller's to close. */
+/** Starts it on a free port. The caller closes the store. */
 export function startHttpController(
   store: ControllerStore,
   options: Partial<ControllerOptions> & { readonly forwardTimeoutMs?: number } = {},
@@ -65,7 +65,7 @@ export function startHttpController(
   return { url, controller, errors, routes: app.routes, stop };
 }
 
-/** Sends a heartbeat of each, so many times, and lets them hear the answers. */
+/** Sends each worker's heartbeat the given number of times, and passes on the responses. */
 export async function beat(url: string, workers: readonly ScriptedWorker[], times = 1) {
   for (let time = 0; time < times; time++) {
     for (const worker of workers) {

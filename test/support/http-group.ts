@@ -1,6 +1,6 @@
 /**
- * A group of real nodes in the test's own process: real HTTP servers, real links between them, the
- * real node. Only the executable's command line is left out.
+ * A group of real nodes in the test's own process, with real HTTP servers and links. Only the
+ * command line is left out.
  */
 
 import { systemRandom } from "../../src/base/random.ts";
@@ -15,7 +15,7 @@ import { waitUntil } from "./wait-until.ts";
 
 export const MAX_VALUE_BYTES = 64 * 1024;
 
-/** For large bodies that are being received. */
+/** The memory limit for request bodies that are being received. */
 export const PENDING_BYTES = 1024 * 1024;
 
 const MEBIBYTE = 1024 * 1024;
@@ -24,9 +24,9 @@ export interface HttpNode {
   readonly id: string;
   readonly url: string;
   readonly port: number;
-  /** What it logged at the level error. */
+  /** The lines that it logged at error level. */
   readonly errors: string[];
-  /** The paths that the app answers, as its routes say them. */
+  /** The app's routes. */
   readonly routes: readonly { readonly method: string; readonly path: string }[];
   stop(): Promise<void>;
 }
@@ -63,7 +63,9 @@ export async function startHttpGroup(options: HttpGroupOptions): Promise<HttpGro
   };
 }
 
-/** Starts one node on a free port; without addresses a follower. It may not be ready yet. */
+/**
+ * Starts one node on a free port, as a follower if it has no addresses. It may not be ready yet.
+ */
 export function startHttpNode(options: {
   readonly id: string;
   readonly addresses: readonly string[] | undefined;
@@ -113,12 +115,12 @@ export function startHttpNode(options: {
   return { id, url, port, errors, routes: app.routes, stop };
 }
 
-/** Resolves when the node's /ready says yes. */
+/** Resolves when the node's /ready succeeds. */
 export async function waitUntilReady({ id, url }: Pick<HttpNode, "id" | "url">): Promise<void> {
   await waitUntil(async () => (await fetch(`${url}/ready`)).ok, { what: `${id} to be ready` });
 }
 
-/** Waits until every node has the leader's digest, and gives it. */
+/** Waits until every node has the leader's digest, and returns it. */
 export async function waitUntilEqual(group: HttpGroup): Promise<string> {
   return await waitUntil(
     async () => {

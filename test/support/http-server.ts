@@ -6,14 +6,14 @@ import type { AcceptLink } from "../../src/replication/links/network.ts";
 import { endServer } from "../../src/serving/process.ts";
 import { createPeerSockets } from "../../src/transport/web-socket-network.ts";
 
-/** What `createApp` and `createControllerApp` give. */
+/** What `createApp` and `createControllerApp` return. */
 interface App {
   fetch(request: Request): Response | Promise<Response>;
 }
 
-/** A server that listens on a free port; its node is put behind it a moment later. */
+/** A server on a free port. Its node is attached afterwards. */
 export class HttpServer {
-  /** What its node logged at the level error. */
+  /** The lines that its node logged at error level. */
   readonly errors: string[] = [];
   readonly logger: Logger = {
     ...silentLogger,
@@ -27,7 +27,7 @@ export class HttpServer {
   readonly #server: ReturnType<typeof listen>;
   app: App | undefined;
 
-  /** `accept` gets the links of other nodes; a controller takes none. */
+  /** `accept` receives links from other nodes; a controller has none. */
   constructor(requestMsMax: number, accept?: AcceptLink) {
     const peers = accept && createPeerSockets(accept);
     this.#server = listen({
@@ -43,13 +43,13 @@ export class HttpServer {
     this.url = `http://127.0.0.1:${this.port}`;
   }
 
-  /** At once, as a process that is killed. */
+  /** Stops at once, like a killed process. */
   async kill(): Promise<void> {
     this.connections.stop();
     await this.#server.stop(true);
   }
 
-  /** As a process that is told to stop. */
+  /** Stops gracefully, like a process that gets SIGTERM. */
   async end(): Promise<void> {
     await endServer(this.#server, this.connections);
   }

@@ -24,12 +24,12 @@ export interface HttpWorker {
   readonly url: string;
   readonly port: number;
   readonly worker: Worker;
-  /** What it logged at the level error. */
+  /** The lines that it logged at error level. */
   readonly errors: string[];
   readonly routes: readonly { readonly method: string; readonly path: string }[];
-  /** At once, as a process that is killed. */
+  /** Stops at once, like a killed process. */
   stop(): Promise<void>;
-  /** As a process that is told to stop. */
+  /** Stops gracefully, like a process that gets SIGTERM. */
   leave(): Promise<void>;
 }
 
@@ -39,9 +39,9 @@ export interface HttpWorkersOptions {
   readonly replicas?: number;
   readonly writeQuorum?: number;
   readonly replicationTimeoutMs?: number;
-  /** What a worker watches at others comes so much later than what it watches at home. */
+  /** Delays the watch events that a worker receives from other workers. */
   readonly watchLateMs?: number;
-  /** These know no `POST /hold`, as in earlier releases. */
+  /** These workers lack `POST /hold`, as in earlier releases. */
   readonly withoutHold?: readonly string[];
 }
 
@@ -51,13 +51,13 @@ export interface HttpCluster {
   stop(): Promise<void>;
 }
 
-/** Starts w1, w2 … in memory, quick to notice who is gone; resolves when all are ready. */
+/** Starts w1, w2 … in memory, with fast failure detection. Resolves when all are ready. */
 export async function startHttpWorkers(options: HttpWorkersOptions): Promise<HttpCluster> {
   const { partitions = 8, replicas = 3, writeQuorum = 2 } = options;
   const shape = { partitions, replicas, writeQuorum };
   const controller = startHttpController(new MemoryControllerStore(), {
     ...shape,
-    // The first placement waits for so many.
+    // The first placement waits for this many workers.
     workers: Array.from({ length: options.workers }, (_, index) => `http://expected:${index + 1}`),
   });
   const { replicationTimeoutMs = 2_000 } = options;
@@ -143,7 +143,7 @@ export function startHttpWorker({
   return { id: given.nodeId, url, port, worker, errors, routes: app.routes, stop, leave };
 }
 
-/** Answers `POST /hold` as whatever else it does not know. */
+/** Answers `POST /hold` like an unknown route. */
 function lackingHold(app: ReturnType<typeof createApp>): Pick<typeof app, "fetch"> {
   const fetch = (request: Request) => {
     const { origin, pathname } = new URL(request.url);
@@ -152,7 +152,7 @@ function lackingHold(app: ReturnType<typeof createApp>): Pick<typeof app, "fetch
   return { fetch };
 }
 
-/** The same, but what it watches at other workers comes so much later, as over a long way. */
+/** Wraps `forward` so that watch events from other workers are delayed, as on a slow link. */
 function watchingLate(forward: ForwardPort, lateMs: number): ForwardPort {
   if (lateMs === 0) return forward;
   return {
@@ -169,7 +169,7 @@ function watchingLate(forward: ForwardPort, lateMs: number): ForwardPort {
   };
 }
 
-/** The workers as they stand to the key: who leads it, who has a copy, who has none. */
+/** The key's primary, a worker with another replica of it, and a worker with none. */
 export function placesOf(cluster: HttpCluster, key: string) {
   const [first] = cluster.workers as [HttpWorker];
   const partition = first.worker.service.partitionOf(key);

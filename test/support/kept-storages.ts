@@ -1,6 +1,6 @@
 /**
- * Storages that survive their nodes, for a group in one process: real files in directories of a
- * file system in memory where there is one, and disks that fail on demand.
+ * Storage that outlives its nodes, for a group in one process. It uses real files, on tmpfs if
+ * available, and can fail on demand.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ export class KeptStorages {
     this.#root = root;
   }
 
-  /** What the node's predecessor has kept; that one must have ended. */
+  /** Opens what the node's previous run stored. That run must have stopped. */
   readonly create = (nodeId: string): Storage => {
     this.#open.get(nodeId)?.close();
     const storage = openSqliteStorage({ directory: join(this.#root, nodeId), nodeId });
@@ -34,7 +34,7 @@ export class KeptStorages {
     };
   };
 
-  /** This node's disk takes nothing until `mend`. */
+  /** Makes this node's disk reject writes until `mend`. */
   fail(nodeId: string): void {
     this.#failing.add(nodeId);
   }
@@ -43,7 +43,7 @@ export class KeptStorages {
     this.#failing.delete(nodeId);
   }
 
-  /** Its directory is gone; the node must have ended. */
+  /** Deletes the node's directory. The node must have stopped. */
   lose(nodeId: string): void {
     this.#open.get(nodeId)?.close();
     this.#open.delete(nodeId);

@@ -1,4 +1,4 @@
-/** Expecting a KvError, whether it is thrown at once or comes from a promise. */
+/** Captures a KvError, whether it is thrown or a promise rejects with it. */
 import { KvError } from "../../src/base/errors.ts";
 
 /** The KvError with which the call fails; anything else fails the test. */

@@ -1,6 +1,6 @@
 /**
- * Real kvnode processes: the compiled executable that KVNODE_BINARY names, else the sources. What
- * tests leave running ends after the last of them; a script ends its processes itself.
+ * Runs real kvnode processes: the executable that KVNODE_BINARY names, or else the sources.
+ * Processes that tests leave running are killed after the last test; a script must stop its own.
  */
 import { resolve } from "node:path";
 import type { Subprocess } from "bun";
@@ -9,22 +9,24 @@ import { waitUntil } from "./wait-until.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 
-/** The words before the arguments; absolute, since tests run in any directory. */
+/** The command that starts kvnode. Paths are absolute, because tests run in any directory. */
 export const KVNODE_COMMAND: readonly string[] = process.env.KVNODE_BINARY
   ? [resolve(process.env.KVNODE_BINARY)]
   : [process.execPath, resolve(ROOT, "src/main.ts")];
 
 export interface Launch {
-  /** The words before the arguments, for another kvnode than the one under test. */
+  /** Runs another command instead of the kvnode under test. */
   readonly command?: readonly string[];
-  /** The whole environment beside PATH and HOME: no setting of the person who tests leaks in. */
+  /**
+   * The whole environment except PATH and HOME, so that the developer's settings do not leak in.
+   */
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: string | Buffer;
   readonly cwd?: string;
 }
 
 export interface Finished {
-  /** The exit code, or 128 + the signal's number as a shell says it. */
+  /** The exit code, or 128 plus the signal number, as in a shell. */
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -36,13 +38,13 @@ export interface KvnodeProcess {
   stdout(): string;
   stderr(): string;
   kill(signal: NodeJS.Signals): void;
-  /** Resolves when it has ended and its output is complete. */
+  /** Resolves when it has exited and its output is complete. */
   readonly finished: Promise<Finished>;
 }
 
 const running = new Set<Subprocess>();
 
-/** Ends every process that is left, at once; the test runner calls it after the last test. */
+/** Kills all remaining processes. The test runner calls it after the last test. */
 export async function endProcesses(): Promise<void> {
   const left = [...running];
   for (const child of left) child.kill("SIGKILL");
@@ -76,7 +78,7 @@ export function startKvnode(args: readonly string[], launch: Launch = {}): Kvnod
   };
 }
 
-/** Runs `kvnode ARGS…` to its end. */
+/** Runs `kvnode ARGS…` to completion. */
 export function runKvnode(args: readonly string[], launch: Launch = {}): Promise<Finished> {
   return startKvnode(args, launch).finished;
 }
@@ -84,18 +86,18 @@ export function runKvnode(args: readonly string[], launch: Launch = {}): Promise
 export interface GroupNode extends KvnodeProcess {
   readonly id: string;
   readonly url: string;
-  /** What it was started with, to start the same node again. */
+  /** Its environment, for restarting the same node. */
   readonly env: Readonly<Record<string, string>>;
 }
 
 export interface Group {
   readonly leader: GroupNode;
   readonly followers: GroupNode[];
-  /** SIGTERM to all, and waits for their end. */
+  /** Sends SIGTERM to all nodes and waits until they exit. */
   stop(): Promise<void>;
 }
 
-/** One leader and its followers as processes of their own; resolves when the leader is ready. */
+/** Starts a leader and its followers as separate processes. Resolves when the leader is ready. */
 export async function startGroup(options: {
   readonly followers: number;
   /** For every node: WRITE_QUORUM, MAX_DELAY … */
@@ -137,7 +139,7 @@ export function startNode(env: Readonly<Record<string, string>>): GroupNode {
   return { ...node, id: env.NODE_ID ?? "", url: `http://127.0.0.1:${env.PORT}`, env };
 }
 
-/** Resolves when the node's /ready says yes; a node that has ended instead fails at once. */
+/** Resolves when the node's /ready succeeds. Fails at once if the node exits. */
 export async function waitUntilReady(node: GroupNode): Promise<void> {
   let ended: Finished | undefined;
   void node.finished.then((end) => {
@@ -146,7 +148,7 @@ export async function waitUntilReady(node: GroupNode): Promise<void> {
   await waitUntil(async () => ended !== undefined || (await fetch(`${node.url}/ready`)).ok, {
     what: `${node.id} to be ready`,
   });
-  if (ended) throw new Error(`${node.id} ended: ${node.stderr()}${node.stdout()}`);
+  if (ended) throw new Error(`${node.id} exited: ${node.stderr()}${node.stdout()}`);
 }
 
 function collect(stream: ReadableStream<Uint8Array>): {

@@ -1,23 +1,23 @@
-/** `kvnode cluster` as a process, with the laboratory that it serves. */
+/** Runs `kvnode cluster` and uses its faults page. */
 import type { LabView, SeenNode } from "../../src/api/lab-view.ts";
 import { freePorts } from "./free-port.ts";
 import { type Finished, startKvnode } from "./kvnode-process.ts";
 import { waitUntil } from "./wait-until.ts";
 
 export interface LabCluster {
-  /** Of the laboratory's page, without a slash at its end. */
+  /** The URL of the faults page, without a trailing slash. */
   readonly url: string;
-  /** Of the first process of each node. */
+  /** The process ID that the node was first started with. */
   pidOf(node: string): number;
-  /** Asks for something, and fails where it is refused. */
+  /** Sends a request, and fails if it is refused. */
   post(path: string, wish?: object): Promise<Record<string, unknown>>;
-  /** How each node is, and what it holds at the key. */
+  /** Each node's state, and its value for the key. */
   see(key?: string): Promise<Readonly<Record<string, SeenNode>>>;
-  /** As Ctrl-C does it. */
+  /** Stops it as Ctrl-C does. */
   stop(): Promise<Finished>;
 }
 
-/** A leader and its followers, by default two, of which one has to confirm a write. */
+/** A leader and its followers; by default two, with a write quorum of one. */
 export function startLabCluster({
   followers = 2,
   flags = ["--write-quorum", "1"],
@@ -28,7 +28,7 @@ export function startLabCluster({
   return startLab(followers + 1, ["--followers", String(followers), ...flags]);
 }
 
-/** A controller and four workers, which misses who is gone within two seconds. */
+/** A controller and four workers, with failure detection within two seconds. */
 export function startPartitionedLab(): Promise<LabCluster> {
   return startLab(5, [
     ...["--partitioned", "--workers", "4", "--partitions", "8"],
@@ -38,7 +38,7 @@ export function startPartitionedLab(): Promise<LabCluster> {
 }
 
 async function startLab(nodes: number, flags: readonly string[]): Promise<LabCluster> {
-  // One more, for the page.
+  // One extra port for the faults page.
   const [port = 0] = freePorts(nodes + 1);
   const cluster = startKvnode(["cluster", "--port", String(port), ...flags]);
   await waitUntil(() => cluster.stdout().includes("Ctrl-C"), {

@@ -1,4 +1,4 @@
-/** What work that is done in steps comes to, with nothing between the steps. */
+/** Runs a generator to completion and returns its result. */
 export function lastOf<T>(steps: Generator<undefined, T>): T {
   for (;;) {
     const step = steps.next();

@@ -1,7 +1,7 @@
-/** The calls about lessons, at the laboratory of a running cluster. */
+/** Requests to the lessons API of a running cluster. */
 import type { LessonRun, LessonsAnswer } from "../../src/api/lessons.ts";
 
-/** A call about lessons, with what it was answered. */
+/** Sends a lessons request and returns the response. */
 export async function askLessons(
   url: string,
   call: "run" | "stop",
@@ -12,7 +12,7 @@ export async function askLessons(
   return { status: reply.status, body: (await reply.json()) as LessonsAnswer };
 }
 
-/** The run, once `isSo` holds for it. */
+/** Waits until `isSo` is true for the lesson's run, and returns the run. */
 export async function runUntil(url: string, isSo: (run: LessonRun) => boolean): Promise<LessonRun> {
   let after = "";
   for (;;) {

@@ -1,4 +1,4 @@
-/** For tests of a command that goes on until something ends it: the nodes that it speaks to. */
+/** Nodes for the tests of long-running commands, such as `lock` and `watch`. */
 import { afterAll, beforeAll, setDefaultTimeout } from "bun:test";
 import { freePort } from "./free-port.ts";
 import {
@@ -13,15 +13,15 @@ import {
 
 export interface LongCommand {
   readonly group: Group;
-  /** With it any command asks the group's leader. */
+  /** Points any command at the group's leader. */
   readonly env: Readonly<Record<string, string>>;
   /** Starts the command with these arguments, in that directory. */
   start(args: readonly string[], cwd?: string): KvnodeProcess;
 }
 
-/** A group for a whole test file, and the command there; to be called once, outside of a test. */
+/** Starts a group for the whole test file. Call it once, outside of a test. */
 export function longCommand(name: string, { followers }: { followers: number }): LongCommand {
-  // Each command is a process that starts, and locks have to run out.
+  // Each command starts a process, and some tests wait for locks to expire.
   setDefaultTimeout(60_000);
   let group: Group;
   beforeAll(async () => {
@@ -41,7 +41,7 @@ export function longCommand(name: string, { followers }: { followers: number }):
   };
 }
 
-/** A node without others; resolves when it is ready. */
+/** Starts a single node. Resolves when it is ready. */
 export async function startAlone(env: Readonly<Record<string, string>> = {}): Promise<GroupNode> {
   const settings = { HOST: "127.0.0.1", NODE_ID: "alone", WRITE_QUORUM: "0", ...env };
   const node = startNode({ PORT: String(freePort()), ...settings });

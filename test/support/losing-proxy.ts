@@ -1,4 +1,4 @@
-/** A proxy before a node that loses answers and keeps requests back, as a bad network does. */
+/** A proxy in front of a node that drops responses and delays requests, like a bad network. */
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
@@ -7,15 +7,15 @@ export interface LosingProxy {
   readonly url: string;
   /** Method and path of every request so far. */
   readonly asked: readonly string[];
-  /** Sends on what was kept back, and resolves with the answers that nobody waits for. */
+  /** Forwards the delayed requests, and resolves to their responses. */
   deliver(): Promise<readonly Response[]>;
   stop(): Promise<void>;
 }
 
-/** What becomes of a request: its answer is lost, or it is kept back; else it passes. */
+/** Whether a request's response is dropped or the request is delayed. Undefined lets it pass. */
 export type Fate = "lose-answer" | "keep-back" | undefined;
 
-/** Stands before `node` on a free port; `fateOf` gets method and path, and how many came before. */
+/** Proxies `node` on a free port. `fateOf` gets the method and path, and the request's index. */
 export async function startLosingProxy(
   node: string,
   fateOf: (call: string, before: number) => Fate | Promise<Fate>,
@@ -50,7 +50,7 @@ export async function startLosingProxy(
   };
 }
 
-/** The whole request, to be sent when its time has come. */
+/** Buffers the whole request, to send it later. */
 async function copyOf(node: string, request: IncomingMessage): Promise<() => Promise<Response>> {
   const body = await text(request);
   const { "idempotency-key": key } = request.headers;

@@ -1,6 +1,6 @@
 /**
- * A whole group in one process: the real nodes on the in-memory network, a virtual clock and a
- * seeded random, so that a run of minutes takes a moment and is the same each time.
+ * A whole group in one process: real nodes on the in-memory network, with a virtual clock and
+ * seeded randomness. Minutes pass in a moment, and every run is the same.
  */
 
 import type { WriteAnswer } from "../../src/api/service.ts";
@@ -15,21 +15,21 @@ import { VirtualWorld } from "./virtual-world.ts";
 export interface MemoryClusterOptions {
   readonly followers: number;
   readonly writeQuorum: number;
-  /** Both 0 unless given. */
+  /** Both default to 0. */
   readonly minDelayMs?: number;
   readonly maxDelayMs?: number;
   readonly seed?: number;
   readonly replicationTimeoutMs?: number;
-  /** None unless given: a person promotes. */
+  /** By default there is no automatic failover. */
   readonly failoverMs?: number;
   readonly linkQueueBytes?: number;
-  /** One for each node that starts; memory unless given. */
+  /** Called for each node that starts. The default is in-memory storage. */
   readonly createStorage?: (nodeId: string) => Storage;
-  /** For every node; drops all unless given. */
+  /** Used by every node. The default discards all lines. */
   readonly logger?: Logger;
 }
 
-/** One place in the group; the node that runs there may be replaced. */
+/** One slot of the group. The node in it can be restarted or replaced. */
 export class Member {
   readonly settings: NodeSettings;
   readonly #cluster: MemoryCluster;
@@ -52,7 +52,7 @@ export class Member {
     return this.#running !== undefined;
   }
 
-  /** Starts a node here; it remembers what its storage has kept. */
+  /** Starts a node in this slot, with whatever its storage has kept. */
   start(change: Partial<NodeSettings> = {}): void {
     const { clock, network, nextRandom, createStorage, logger } = this.#cluster;
     const settings = { ...this.settings, ...change };
@@ -69,7 +69,7 @@ export class Member {
     node.start();
   }
 
-  /** Ends it; what it held is gone. */
+  /** Stops the node, discarding its in-memory state. */
   stop(): void {
     const { node, stopListening } = this.#now();
     this.#running = undefined;
@@ -79,7 +79,7 @@ export class Member {
 
   #now() {
     if (this.#running === undefined) {
-      throw new Error(`${this.settings.nodeId} does not run`);
+      throw new Error(`${this.settings.nodeId} is not running`);
     }
     return this.#running;
   }
@@ -120,7 +120,7 @@ export class MemoryCluster extends VirtualWorld {
     });
   }
 
-  /** Starts every node and waits until the leader takes writes and every follower is synced. */
+  /** Starts every node and waits until the leader accepts writes and every follower is synced. */
   async start(): Promise<void> {
     for (const member of [...this.followers, this.leader]) {
       member.start();
@@ -144,7 +144,7 @@ export class MemoryCluster extends VirtualWorld {
     return member;
   }
 
-  /** Nothing gets to or from this follower until `resume`; nobody is told. */
+  /** Silently holds all traffic to and from this follower until `resume`. */
   stall(index: number): void {
     this.network.stall(this.follower(index).settings.address);
   }
@@ -153,7 +153,7 @@ export class MemoryCluster extends VirtualWorld {
     this.network.resume(this.follower(index).settings.address);
   }
 
-  /** Closes the link to this follower; both ends learn of it. */
+  /** Closes the link to this follower. Both ends are notified. */
   cut(index: number): void {
     this.network.cut(this.follower(index).settings.address);
   }
@@ -171,14 +171,14 @@ export class MemoryCluster extends VirtualWorld {
     });
   }
 
-  /** Lets the clock run until every running node holds the same and nothing is under way. */
-  async untilEqual(patienceMs = 30_000): Promise<void> {
+  /** Advances the clock until all running nodes have converged and nothing is in flight. */
+  async untilEqual(timeoutMs = 30_000): Promise<void> {
     await this.untilHolds(() => {
       const { watermark, followers } = this.leader.service.status();
       const level = followers.every(
         (follower) => !follower.connected || follower.watermark === watermark,
       );
       return level && new Set(this.digests()).size === 1;
-    }, patienceMs);
+    }, timeoutMs);
   }
 }

@@ -1,6 +1,6 @@
 /**
  * A partitioned cluster in one process: real workers and the real controller on the in-memory
- * network, a virtual clock and a seeded random, so that minutes take a moment.
+ * network, with a virtual clock and seeded randomness.
  */
 
 import { MemoryControllerStore } from "../../src/api/controller-store.ts";
@@ -24,7 +24,7 @@ export interface MemoryPartitionedOptions {
   readonly seed?: number;
   readonly pendingBytes?: number;
   readonly linkQueueBytes?: number;
-  /** One for each worker that starts; memory unless given. */
+  /** Called for each worker that starts. The default is in-memory storage. */
   readonly createStorage?: (nodeId: string) => Storage;
   readonly logger?: Logger;
 }
@@ -32,14 +32,14 @@ export interface MemoryPartitionedOptions {
 const TIMEOUT_MS = 2_000;
 const FORWARD_TIMEOUT_MS = TIMEOUT_MS + 500;
 
-/** One place in the cluster; the worker that runs there may be replaced. */
+/** One slot of the cluster. The worker in it can be restarted or replaced. */
 export class WorkerPlace {
   readonly settings: WorkerSettings;
   readonly #cluster: MemoryPartitioned;
   #running: { worker: Worker; stopListening(): void } | undefined;
-  /** Calls from and to this worker get there, and no answer comes back. */
+  /** Requests from and to this worker arrive, but their responses are lost. */
   answersLost = false;
-  /** URL at which it was started last. */
+  /** The URL at which it was last started. */
   address: string;
   /** Its heartbeats do not arrive. */
   cutFromController = false;
@@ -60,7 +60,7 @@ export class WorkerPlace {
 
   get worker(): Worker {
     if (this.#running === undefined) {
-      throw new Error(`${this.id} does not run`);
+      throw new Error(`${this.id} is not running`);
     }
     return this.#running.worker;
   }
@@ -88,7 +88,7 @@ export class WorkerPlace {
     worker.start();
   }
 
-  /** Ends it at once; in memory what it held is gone. */
+  /** Stops it at once, discarding its in-memory state. */
   stop(): void {
     const { worker } = this;
     this.#running?.stopListening();
@@ -141,7 +141,7 @@ export class MemoryPartitioned extends VirtualWorld {
 
   get controller(): Controller {
     if (this.#controller === undefined) {
-      throw new Error("the controller does not run");
+      throw new Error("the controller is not running");
     }
     return this.#controller;
   }
@@ -185,7 +185,7 @@ export class MemoryPartitioned extends VirtualWorld {
     return place;
   }
 
-  /** The worker that leads the key's partition, as another worker's map says. */
+  /** The primary of the key's partition, according to another worker's map. */
   primaryOf(key: string): WorkerPlace {
     const place = this.workers.find((one) => one.running) as WorkerPlace;
     const { map } = place.worker;
@@ -193,7 +193,7 @@ export class MemoryPartitioned extends VirtualWorld {
     return this.place(map.primaryOf(partition)?.worker ?? "nobody");
   }
 
-  /** Id of the worker that is to lead the key's partition, as the controller has decided. */
+  /** The ID of the primary that the controller has assigned to the key's partition. */
   controllerSays(key: string): string | undefined {
     const { state } = this.controller;
     const partition = partitionOf(key, state?.identity.partitions ?? 1);
@@ -209,7 +209,7 @@ export class MemoryPartitioned extends VirtualWorld {
     return other;
   }
 
-  /** A key whose partition this worker leads, and that begins so. */
+  /** A key with this prefix in a partition that this worker leads. */
   keyOf(place: WorkerPlace, prefix = "key"): string {
     for (let index = 0; index < 10_000; index++) {
       const key = `${prefix}${index}`;
@@ -232,7 +232,7 @@ export class MemoryPartitioned extends VirtualWorld {
     };
   }
 
-  /** As over HTTP: the other worker's own half answers, and answers may be lost. */
+  /** Like HTTP forwarding: the target's local service responds, and responses may be lost. */
   forwardFor(from: WorkerPlace): ForwardPort {
     const send = async <T>(
       to: string,

@@ -1,4 +1,4 @@
-/** A host name that points to where the test wants: the machine's own resolver can't be told. */
+/** A host name that the test can repoint, which the system resolver does not allow. */
 import { spyOn } from "bun:test";
 import dns from "node:dns";
 

@@ -1,9 +1,9 @@
-/** HTTP as bytes on a socket, for what no proper client sends. */
+/** Sends raw bytes to an HTTP port, for requests that no correct client would send. */
 import { connect } from "node:net";
 
 /**
- * Sends the bytes and resolves with all that comes back until the other end closes, or, with
- * `hangUpAfterMs`, hangs up itself after that time.
+ * Sends the bytes and resolves to all that is received until the server closes. With
+ * `hangUpAfterMs`, the client closes after that time.
  */
 export function sendRaw(
   port: number,
@@ -20,13 +20,13 @@ export function sendRaw(
     socket.on("data", (data) => {
       received += data.toString("latin1");
     });
-    // A reset is an answer too: what came before it counts.
+    // A reset also ends the response; the bytes before it count.
     socket.on("error", () => {});
     socket.on("close", () => resolve(received));
   });
 }
 
-/** The status of a raw answer, or 0 where there was none. */
+/** The status of a raw response, or 0 if there was none. */
 export function statusOf(raw: string): number {
   return Number(/^HTTP\/1\.1 (\d{3})/.exec(raw)?.[1] ?? 0);
 }

@@ -1,7 +1,4 @@
-/**
- * A server that answers as a node in a state that a real one is hard to bring into: for what the
- * commands make of such an answer.
- */
+/** A fake node for states that are hard to produce in a real one, to test how commands react. */
 import type { Server } from "bun";
 
 export interface ScriptedNode {
@@ -11,7 +8,7 @@ export interface ScriptedNode {
   stop(): Promise<void>;
 }
 
-/** A fitting `/status` with these fields. */
+/** A valid `/status` response with these fields. */
 export function statusOf(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
   return {
     node: "n",
@@ -34,7 +31,7 @@ export function statusOf(fields: Readonly<Record<string, unknown>>): Record<stri
   };
 }
 
-/** Serves on a free port what `answer` gives for a method and path, 404 where it gives nothing. */
+/** Serves on a free port what `answer` returns for a method and path, or 404 for undefined. */
 export function startScriptedNode(
   answer: (call: string, url: string) => Response | undefined,
 ): ScriptedNode {

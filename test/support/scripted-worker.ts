@@ -1,6 +1,6 @@
 /**
- * A worker as its controller sees it: heartbeats by a script, without data. It does at once what it
- * is told: it leads what it is appointed for, and reports every member as synced.
+ * A fake worker that sends heartbeats and holds no data. It follows assignments at once: it leads
+ * the partitions assigned to it, and reports every member as synced.
  */
 import type { Assignment, Copy } from "../../src/api/assignment.ts";
 import {
@@ -22,7 +22,7 @@ export class ScriptedWorker {
   stopping = false;
   /** The workers that it reaches on its links. */
   reaches: (worker: string) => boolean = () => true;
-  /** The newest that it has heard, by partition. */
+  /** The newest assignment that it has received for each partition. */
   readonly assignments = new Map<number, Assignment>();
 
   constructor(id: string, options: { address?: string; settings?: Heartbeat["settings"] } = {}) {
@@ -31,7 +31,7 @@ export class ScriptedWorker {
     this.settings = options.settings ?? SETTINGS;
   }
 
-  /** What it says now, all of it. */
+  /** Builds a complete heartbeat. */
   heartbeat(change: Partial<Heartbeat> = {}): Heartbeat {
     return {
       protocol: HEARTBEAT_PROTOCOL,
@@ -49,7 +49,7 @@ export class ScriptedWorker {
     };
   }
 
-  /** Takes an answer in. */
+  /** Applies the controller's response. */
   heard(answer: HeartbeatAnswer): void {
     this.clusterId = answer.cluster.id;
     this.mapVersion = answer.mapVersion;

@@ -11,7 +11,7 @@ export interface SlowClients {
   close(): void;
 }
 
-/** Opens so many connections to a port of this machine; each sends the text that `first` gives. */
+/** Opens `count` connections to a local port. Each sends the string that `first` returns. */
 export async function openSlowClients(
   port: number,
   count: number,

@@ -1,4 +1,4 @@
-/** A real disk that is soon full: a file system in memory, where we may mount one. */
+/** A real file system that fills up quickly: a small tmpfs, if mounting is allowed. */
 import { mkdtempSync, rmdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,12 +8,12 @@ export interface SmallDisk {
   unmount(): void;
 }
 
-/** Mounts a disk of so many KiB; where that is not allowed, the reason. */
+/** Mounts a disk of this size, or returns why it cannot. */
 export function mountSmallDisk(kibibytes: number): SmallDisk | string {
   return mount(`size=${kibibytes}k`);
 }
 
-/** Mounts an empty, read-only disk; where that is not allowed, the reason. */
+/** Mounts an empty, read-only disk, or returns why it cannot. */
 export function mountReadOnly(): SmallDisk | string {
   return mount("size=64k,ro");
 }

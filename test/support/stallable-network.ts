@@ -1,8 +1,7 @@
 /**
- * A network around another one, in which the way to an address can be made to stall: nothing gets
- * through, nothing is lost and nobody is told, as when a process is stopped or a cable is pulled
- * for a while. It can be made narrow: a large message stalls its link, and small ones pass on the
- * others. Or every link to it can be closed, so that both ends learn of it.
+ * Wraps a network to inject faults on the links to an address. A stall silently holds all traffic
+ * without losing it, like a frozen process. A narrow link stalls at its first large message. A cut
+ * closes the links and notifies both ends.
  */
 import type { Clock } from "../../src/base/clock.ts";
 import type { AcceptLink, Link, LinkEvents } from "../../src/replication/links/network.ts";
@@ -14,12 +13,12 @@ const encoder = new FrameEncoder();
 
 interface Way {
   stalled: boolean;
-  /** A link with a larger message delivers nothing any more. */
+  /** A larger message stalls its link. */
   bytesMax: number;
   readonly stuck: Set<StallableEnd>;
-  /** What would have arrived at either end, in order. */
+  /** The deliveries held back at either end, in order. */
   readonly held: (() => unknown)[];
-  /** The dialling ends of its links. */
+  /** The connecting ends of its links. */
   readonly links: Set<Link>;
 }
 
@@ -98,17 +97,17 @@ export class StallableNetwork implements MemoryNetwork {
     this.#clock = clock;
   }
 
-  /** From now on nothing gets to or from this address. */
+  /** Holds all traffic to and from this address. */
   stall(address: string): void {
     this.#way(address).stalled = true;
   }
 
-  /** From now on no message above so many bytes gets to or from this address. */
+  /** Blocks messages above `bytesMax` to and from this address. */
   narrow(address: string, bytesMax: number): void {
     this.#way(address).bytesMax = bytesMax;
   }
 
-  /** What was held arrives, in order, and then all that is new. */
+  /** Delivers the held traffic in order, and stops stalling. */
   resume(address: string): void {
     const way = this.#way(address);
     this.#clock.endOfTurn(() => {

@@ -1,13 +1,13 @@
-/** Directories that are gone when the test file has ended. */
+/** Directories that are removed when the test file ends. */
 import { afterAll } from "bun:test";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** A file system in memory, where the system has one: a test of many fsyncs waits for no disk. */
+/** A tmpfs if the system has one, so that tests with many fsyncs do not wait for a disk. */
 export const FAST_ROOT = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 
-/** Gives a function that makes empty directories; to be called once, outside of a test. */
+/** Returns a function that creates empty directories. Call it once, outside of a test. */
 export function temporaryDirectories(root = tmpdir()): () => string {
   const made: string[] = [];
   afterAll(() => {

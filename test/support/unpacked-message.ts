@@ -1,4 +1,4 @@
-/** A message that was decoded, with the texts of its entries as strings, to be compared. */
+/** Converts the packed entries of a decoded message to strings, for comparison. */
 import type { Entry } from "../../src/entries/entry.ts";
 import { unpacked } from "../../src/entries/packed-entry.ts";
 import type { PeerMessage } from "../../src/replication/messages.ts";

@@ -1,20 +1,18 @@
 /**
- * A Clock whose time moves only when told, so that hours pass in a moment and each run is the same.
+ * A Clock that only advances on request, so that hours pass in a moment and every run is the same.
  *
- * What is due runs in order of time, then of insertion, one after the other; between two of them
- * all promises that can go on do so, as between two turns of the real event loop. `endOfTurn` is
- * due now, behind all that was already due now.
+ * Callbacks run in order of time, then of insertion. Microtasks run between two callbacks, as
+ * between turns of the real event loop. `endOfTurn` runs after everything else that is due now.
  *
- * The promises are drained by the engine itself, from within the loop: no turn of the real event
- * loop passes, so a step costs what its work costs (0.03 µs where no promise waits), and a whole
- * run may be one synchronous call.
+ * The loop drains microtasks through the engine, without a real event loop turn. A step costs only
+ * its own work (0.03 µs with no pending promise), and a whole run can be one synchronous call.
  */
 import { drainMicrotasks } from "bun:jsc";
 import type { Cancel, Clock } from "../../src/base/clock.ts";
 import { FIRST_EPOCH_MS } from "../../src/entries/epoch.ts";
 import { type Due, DueQueue } from "./due-queue.ts";
 
-/** More steps than this without an end are a loop, not work. */
+/** More steps than this indicate an endless loop. */
 const STEPS_MAX = 5_000_000;
 
 export class VirtualClock implements Clock {
@@ -26,7 +24,7 @@ export class VirtualClock implements Clock {
     return this.#nowMs;
   }
 
-  /** Its zero is the first moment at which a group can have begun, so the first epoch is 1. */
+  /** Starts at the time of epoch 1, so the first group's epoch is 1. */
   timeOfDayMs(): number {
     return FIRST_EPOCH_MS + this.#nowMs;
   }
@@ -56,38 +54,38 @@ export class VirtualClock implements Clock {
     this.#schedule(this.#nowMs, run, false);
   }
 
-  /** How many calls wait for their time, those of `every` not counted. */
+  /** The number of pending callbacks, not counting those of `every`. */
   get waiting(): number {
     return this.#waiting;
   }
 
-  /** Lets `ms` pass and runs all that comes due meanwhile. */
+  /** Advances by `ms` and runs the callbacks that come due. */
   async advance(ms: number): Promise<void> {
     this.advanceNow(ms);
   }
 
-  /** Runs all that waits, whenever it is due, until nothing does but what `every` repeats. */
-  async runUntilIdle(patienceMs = 3_600_000): Promise<void> {
-    if (!this.runUntilNow(() => this.#waiting === 0, patienceMs)) {
-      throw new Error(`still not idle after ${patienceMs} virtual ms`);
+  /** Runs all pending callbacks, however far ahead, until only those of `every` remain. */
+  async runUntilIdle(timeoutMs = 3_600_000): Promise<void> {
+    if (!this.runUntilNow(() => this.#waiting === 0, timeoutMs)) {
+      throw new Error(`still not idle after ${timeoutMs} virtual ms`);
     }
   }
 
-  /** Runs step by step until `holds` (true), or until nothing comes due within `patienceMs`. */
-  async runUntil(holds: () => boolean, patienceMs: number): Promise<boolean> {
-    return this.runUntilNow(holds, patienceMs);
+  /** Steps until `holds` is true. Returns false if that takes more than `timeoutMs`. */
+  async runUntil(holds: () => boolean, timeoutMs: number): Promise<boolean> {
+    return this.runUntilNow(holds, timeoutMs);
   }
 
-  /** As `advance`, in this call. */
+  /** The synchronous form of `advance`. */
   advanceNow(ms: number): void {
     const endMs = this.#nowMs + ms;
     this.runUntilNow(() => false, ms);
     this.#nowMs = endMs;
   }
 
-  /** As `runUntil`, in this call. */
-  runUntilNow(holds: () => boolean, patienceMs: number): boolean {
-    const endMs = this.#nowMs + patienceMs;
+  /** The synchronous form of `runUntil`. */
+  runUntilNow(holds: () => boolean, timeoutMs: number): boolean {
+    const endMs = this.#nowMs + timeoutMs;
     drainMicrotasks();
     for (let step = 0; step < STEPS_MAX; step++) {
       if (holds()) {

@@ -1,6 +1,6 @@
 /**
- * What every cluster in one process stands on: a virtual clock, the in-memory network and a seeded
- * random, so that a run of minutes takes a moment and is the same each time.
+ * The base of every in-process cluster: a virtual clock, the in-memory network and seeded
+ * randomness. Minutes pass in a moment, and every run is the same.
  */
 import { createSeededRandom, type Random } from "../../src/base/random.ts";
 import { createMemoryNetwork } from "../../src/transport/memory-network.ts";
@@ -11,32 +11,34 @@ export class VirtualWorld {
   readonly clock = new VirtualClock();
   readonly network = new StallableNetwork(createMemoryNetwork(this.clock), this.clock);
   readonly #random: Random;
-  readonly #patienceMs: number;
+  readonly #timeoutMs: number;
 
-  /** `patienceMs` is how long the world waits for something unless told otherwise. */
-  constructor(patienceMs: number, seed = 1) {
-    this.#patienceMs = patienceMs;
+  /** `timeoutMs` is the default timeout, in virtual time. */
+  constructor(timeoutMs: number, seed = 1) {
+    this.#timeoutMs = timeoutMs;
     this.#random = createSeededRandom(seed);
   }
 
-  /** A source of its own for each node, so that one more draw at one shifts nothing at another. */
+  /**
+   * A separate generator for each node, so that an extra draw at one does not affect the others.
+   */
   readonly nextRandom = () => createSeededRandom(Math.floor(this.#random.next() * 2 ** 32));
 
-  /** Lets the clock run until it holds; fails after `patienceMs` of virtual time. */
-  async untilHolds(holds: () => boolean, patienceMs = this.#patienceMs): Promise<void> {
-    if (!(await this.clock.runUntil(holds, patienceMs)) && !holds()) {
-      throw new Error(`still not so after ${patienceMs} virtual ms: ${holds}`);
+  /** Advances the clock until the condition is true. Fails after `timeoutMs` of virtual time. */
+  async untilHolds(holds: () => boolean, timeoutMs = this.#timeoutMs): Promise<void> {
+    if (!(await this.clock.runUntil(holds, timeoutMs)) && !holds()) {
+      throw new Error(`still false after ${timeoutMs} virtual ms: ${holds}`);
     }
   }
 
-  /** Lets the clock run until the promise has settled, and gives what it settled to. */
-  async outcome<T>(promise: Promise<T>, patienceMs = this.#patienceMs): Promise<T> {
+  /** Advances the clock until the promise settles, and returns its result. */
+  async outcome<T>(promise: Promise<T>, timeoutMs = this.#timeoutMs): Promise<T> {
     let settled = false;
     const end = () => {
       settled = true;
     };
     promise.then(end, end);
-    await this.untilHolds(() => settled, patienceMs);
+    await this.untilHolds(() => settled, timeoutMs);
     return promise;
   }
 }

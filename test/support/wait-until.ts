@@ -1,22 +1,22 @@
-/** Waits for a thing instead of a time. */
+/** Waits for a condition instead of sleeping. */
 
 export interface WaitOptions {
-  /** What is waited for, for the error's sentence. */
+  /** Describes the condition in the timeout error. */
   readonly what: string;
   readonly timeoutMs?: number;
   readonly intervalMs?: number;
 }
 
 /**
- * Asks `probe` again and again until it gives something truthy, and returns that. A probe that
- * throws has not succeeded yet; the error of a time-out ends with its last message.
+ * Polls `probe` until it returns something truthy, and returns that. If the probe throws, polling
+ * continues, and the timeout error includes its last message.
  */
 export async function waitUntil<T>(
   probe: () => T | Promise<T>,
   { what, timeoutMs = 30_000, intervalMs = 20 }: WaitOptions,
 ): Promise<NonNullable<T>> {
   const deadline = performance.now() + timeoutMs;
-  let last = "it never held";
+  let last = "the condition was never true";
   for (;;) {
     try {
       const found = await probe();

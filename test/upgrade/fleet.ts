@@ -1,4 +1,4 @@
-/** Nodes at fixed places, each of which may run one kvnode now and another one later. */
+/** Nodes at fixed addresses, each of which can be restarted with another version of kvnode. */
 import {
   type Finished,
   type KvnodeProcess,
@@ -29,7 +29,7 @@ export class Fleet {
 
   place(id: string): Place {
     const place = this.places.find((one) => one.id === id);
-    if (place === undefined) throw new Error(`there is no place ${id}`);
+    if (place === undefined) throw new Error(`there is no node ${id}`);
     return place;
   }
 
@@ -38,7 +38,7 @@ export class Fleet {
     await Promise.all(this.places.map((place) => this.#ready(place)));
   }
 
-  /** SIGTERM, and another executable in its place; resolves when that is ready. */
+  /** Stops the node with SIGTERM and starts another executable. Resolves when that is ready. */
   async restart(id: string, command: Command): Promise<void> {
     await this.#end(id, "SIGTERM");
     const place = this.place(id);
@@ -46,7 +46,7 @@ export class Fleet {
     await this.#ready(place);
   }
 
-  /** Ends the node there and gives its place to one that does not start. */
+  /** Stops the node and starts an executable that is expected to refuse to start. */
   async startRefused(id: string, command: Command): Promise<Finished> {
     await this.#end(id, "SIGTERM");
     return await runKvnode(["serve"], { env: this.place(id).env, command });

@@ -70,7 +70,7 @@ function clusterOf(kind: Kind): Fleet {
     return { id, url: `http://127.0.0.1:${port}`, env: { ...env, CONTROLLER: url } };
   });
   const env = { ...common, ROLE: "controller", NODE_ID: "controller", PORT: controller };
-  // Without its directory it would begin another cluster.
+  // Without its directory, it would create a new cluster.
   return newFleet([
     { id: "controller", url, env: { ...env, DATA_DIR: newDirectory() } },
     ...places,
@@ -88,14 +88,15 @@ const conditional = (url: string, key: string) =>
 
 describe.each(KINDS)("a group of the first release %s", (kind) => {
   test(
-    "is upgraded node by node, refuses writes only while its leader is away, and loses nothing",
+    "is upgraded node by node, refuses writes only while its leader is down, and loses nothing",
     async () => {
       const fleet = groupOf(kind);
       await fleet.startAll(old);
       const { url } = fleet.place("leader");
       const writer = new Writer(() => url);
       await writer.reaches(200);
-      // The leader first: it refuses what the others can't keep, and names them.
+      // The leader goes first. It refuses writes that the old nodes cannot store, and names those
+      // nodes.
       await writer.excuse(() => fleet.restart("leader", KVNODE_COMMAND));
       await writer.reaches(400);
       const early = await conditional(url, "early");
@@ -107,7 +108,7 @@ describe.each(KINDS)("a group of the first release %s", (kind) => {
       await fleet.restart("follower2", KVNODE_COMMAND);
       await writer.reaches(800);
       await waitUntil(async () => (await conditional(url, "late")).status === 200, {
-        what: "conditions to be taken",
+        what: "preconditions to be accepted",
       });
       await writer.stop();
       await writer.verify(fleet.urls);
@@ -117,7 +118,7 @@ describe.each(KINDS)("a group of the first release %s", (kind) => {
 });
 
 test(
-  "a node goes back as long as nothing new is stored, and then says why not",
+  "a node can be downgraded until a new feature is stored, and then explains why not",
   async () => {
     const fleet = groupOf("on disk");
     await fleet.startAll(old);
@@ -133,7 +134,7 @@ test(
     await writer.stop();
     await writer.verify(fleet.urls);
     await waitUntil(async () => (await conditional(url, "new")).status === 200, {
-      what: "conditions to be taken",
+      what: "preconditions to be accepted",
     });
     await waitUntil(
       async () => (await call("GET", `${fleet.place("follower1").url}/kv/new`)).status === 200,
@@ -178,7 +179,7 @@ describe.each(KINDS)("a partitioned cluster of the first release %s", (kind) => 
       const writer = new Writer(() => asked[count++ % asked.length]!.url);
       await writer.reaches(200);
       for (const { id } of fleet.places) {
-        // Who asks another worker meanwhile is refused nothing.
+        // Requests to the other workers must not be refused in the meantime.
         asked = workers.filter((worker) => worker.id !== id);
         await writer.more(2);
         await fleet.restart(id, KVNODE_COMMAND);
@@ -197,7 +198,7 @@ describe.each(KINDS)("a partitioned cluster of the first release %s", (kind) => 
       await waitUntil(
         async () => (await conditional(workers[0]!.url, "{tag}late")).status === 200,
         {
-          what: "conditions to be taken",
+          what: "preconditions to be accepted",
         },
       );
     },

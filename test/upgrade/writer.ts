@@ -1,4 +1,4 @@
-/** A client that writes as fast as it is answered, through restarts, and knows what it was told. */
+/** A client that writes continuously through restarts, and records each write's outcome. */
 import { expect } from "bun:test";
 import { call } from "../support/call.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -22,7 +22,7 @@ export class Writer {
     this.#ended = this.#run();
   }
 
-  /** Resolves when so many writes were acknowledged in all. */
+  /** Resolves when a total of `count` writes has been acknowledged. */
   async reaches(count: number): Promise<void> {
     await waitUntil(() => this.#count >= count, {
       what: `${count} acknowledged writes`,
@@ -34,7 +34,7 @@ export class Writer {
     return this.reaches(this.#count + count);
   }
 
-  /** Writes that overlap with this may fail: the node that they are sent to is away. */
+  /** Writes that overlap this step may fail, because their node is down. */
   async excuse(step: () => Promise<void>): Promise<void> {
     this.#phase += 1;
     await step();

@@ -1,6 +1,6 @@
 /** Groups whose leader and members a controller appoints: generation after generation. */
 import { describe, expect, test } from "bun:test";
-import { AppointedWorkers, copies } from "../../support/appointed-workers.ts";
+import { AppointedWorkers, copies } from "../../support/assigned-workers.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";

@@ -1,17 +1,17 @@
 /**
- * How the nodes' memory goes over a run. A node may take what it needs at first; afterwards more of
- * the same must not take more of it. So the first lap is left out, and the last is compared with
- * the second: ratios, since what a node needs is the machine's and the runtime's to say.
+ * Tracks the nodes' memory during a run. After a warm-up, more of the same load must not need more
+ * memory, so the last lap is compared with the second. The check uses ratios, because absolute use
+ * depends on the machine and the runtime.
  */
 
 export interface MemorySize {
   /** Resident, in bytes. */
   readonly rss: number;
-  /** Of JavaScript objects, in bytes. */
+  /** The JavaScript heap, in bytes. */
   readonly heap: number;
 }
 
-export interface MemoryCourse {
+export interface MemoryTrend {
   readonly node: string;
   readonly what: "rss" | "heap";
   /** Medians, in bytes, of the lap after the warm-up and of the last. */
@@ -19,7 +19,7 @@ export interface MemoryCourse {
   readonly late: number;
 }
 
-/** What grows less than this in a run is no leak, however small it was before. */
+/** Growth below this is never reported as a leak, however small the baseline. */
 const SLACK_BYTES = 32 * 1024 * 1024;
 
 export class MemoryRecord {
@@ -31,7 +31,7 @@ export class MemoryRecord {
   }
 
   /** One line for each node and kind of memory; empty where there were fewer than three laps. */
-  courses(): MemoryCourse[] {
+  trends(): MemoryTrend[] {
     const laps = [...new Set(this.#samples.map(({ lap }) => lap))].sort((a, b) => a - b);
     const [, second] = laps;
     const last = laps.at(-1);
@@ -55,7 +55,7 @@ export class MemoryRecord {
   }
 }
 
-/** Whether it grew by more than half, and by more than a little. */
-export function hasGrown({ early, late }: MemoryCourse): boolean {
+/** Whether it grew by more than half and by more than SLACK_BYTES. */
+export function hasGrown({ early, late }: MemoryTrend): boolean {
   return late > early * 1.5 && late - early > SLACK_BYTES;
 }

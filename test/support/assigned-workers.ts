@@ -1,5 +1,5 @@
 /**
- * The workers of one partition in one process, appointed by the test in the controller's stead: the
+ * The workers of one partition in one process, with the test acting as the controller. They are
  * real nodes on the in-memory network and a virtual clock.
  */
 
@@ -79,7 +79,7 @@ export class AppointedWorkers extends VirtualWorld {
     running?.node.stop();
   }
 
-  /** Decides anew and tells these workers, or all. */
+  /** Makes a new assignment and sends it to these workers, or to all. */
   assign(
     change: Partial<Assignment> & Pick<Assignment, "generation" | "primary" | "members">,
     told: readonly string[] = [...this.#running.keys()],
@@ -95,7 +95,7 @@ export class AppointedWorkers extends VirtualWorld {
   group(worker: string): Group {
     const group = this.#running.get(worker)?.node.groups.get(PARTITION);
     if (group === undefined) {
-      throw new Error(`${worker} does not run or has no copy`);
+      throw new Error(`${worker} is not running or has no replica`);
     }
     return group;
   }
@@ -108,9 +108,9 @@ export class AppointedWorkers extends VirtualWorld {
     return leader;
   }
 
-  /** Lets the clock run until this worker leads and takes writes. */
-  async untilOpen(worker: string, patienceMs?: number): Promise<void> {
-    await this.untilHolds(() => this.group(worker).leader?.open === true, patienceMs);
+  /** Advances the clock until this worker leads and accepts writes. */
+  async untilOpen(worker: string, timeoutMs?: number): Promise<void> {
+    await this.untilHolds(() => this.group(worker).leader?.open === true, timeoutMs);
   }
 
   valueAt(worker: string, key: string): string | undefined {
@@ -132,7 +132,7 @@ export class AppointedWorkers extends VirtualWorld {
   }
 }
 
-/** A copy at each of these workers: "a" is slot 0, "b" slot 1 … */
+/** A replica at each of these workers: "a" is slot 0, "b" is slot 1, and so on. */
 export function copies(workers: string, copy = 1): readonly Copy[] {
   return [...workers].map((worker) => ({
     worker,
