@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { Arena } from "./arena.ts";
 import { type Campaign, type Failure, runCampaign, Tally } from "./campaign.ts";
 import { hostileFollowers, insiders, strangers } from "./frame-campaign.ts";
-import { hasGrown, type MemoryTrend, MemoryRecord } from "./memory-trend.ts";
+import { hasGrown, MemoryRecord, type MemoryTrend } from "./memory-trend.ts";
 import type { FuzzOptions } from "./options.ts";
 import { requests } from "./request-campaign.ts";
 import { arbitrarySettings, refusalOf } from "./settings-property.ts";

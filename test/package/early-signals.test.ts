@@ -106,17 +106,14 @@ function written(content: Buffer): string {
 }
 
 describe("an executable patched for early signals", () => {
-  test.each(["x64", "arm64"] as const)(
-    "resumes at its old entry point (%s)",
-    (processor) => {
-      const path = written(tinyProgram(processor));
-      handleEarlySignals(path);
-      expect(check(readFileSync(path), processor)).toBe(START + 176);
-      if (process.platform === "linux" && process.arch === processor) {
-        expect(Bun.spawnSync([path]).exitCode).toBe(7);
-      }
-    },
-  );
+  test.each(["x64", "arm64"] as const)("resumes at its old entry point (%s)", (processor) => {
+    const path = written(tinyProgram(processor));
+    handleEarlySignals(path);
+    expect(check(readFileSync(path), processor)).toBe(START + 176);
+    if (process.platform === "linux" && process.arch === processor) {
+      expect(Bun.spawnSync([path]).exitCode).toBe(7);
+    }
+  });
 
   test("is left unchanged if its format is unknown", () => {
     const twice = written(tinyProgram("x64"));
