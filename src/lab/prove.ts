@@ -50,13 +50,13 @@ const COMMANDS = `
 Faults are injected only if you specify how. For a local cluster, pass --lab the
 URL that kvnode cluster prints after "Break it by hand". For any other cluster,
 provide commands. Each runs in a shell (sh -c) without a terminal, as often as
-needed. {node} is replaced by the node's ID, and {host} and {port} by its address.
+needed. {node} is replaced by the node's ID, {host} and {port} by its address.
 These values contain only letters, digits and ._:- so they need no quotes.
 
-Only one node has a fault at a time, and the next fault waits until all nodes are
-up to date. An in-memory node is killed only if the write quorum tolerates losing
-its data. When the leader of a group without a controller is down, this command
-promotes another node. If the nodes use tokens, that requires the admin role.
+Only one node has a fault at a time, and the next fault waits until all nodes
+are up to date. An in-memory node is killed only if the write quorum tolerates
+losing its data. When the leader of a group without a controller is down, this
+command promotes another node. With tokens, that requires the admin role.
 
 The exit code is 1 if a guarantee was violated or a node could not be restored,
 and 4 if the run was inconclusive.`;

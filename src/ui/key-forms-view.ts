@@ -37,8 +37,8 @@ function writeCard(forms: KeyForms): TreeElement {
         field("write-as", "Type", takenAsSelect()),
         field(
           "write-ttl",
-          "TTL",
-          h("input", { ...inputOf("write-ttl", "ttl"), placeholder: "e.g. 30s (optional)" }),
+          "TTL (optional)",
+          h("input", { ...inputOf("write-ttl", "ttl"), placeholder: "e.g. 30s" }),
         ),
       ),
       workerField("write-worker", "Send to", forms, []),

@@ -62,7 +62,7 @@ describe.skipIf(!hasBrowser)("the faults page", () => {
     const lessons = page.getByRole("region", { name: "Lessons" });
     await lessons.getByRole("button", { name: "Replication lag" }).click();
     await lessons.getByRole("button", { name: "The new value" }).click();
-    await lessons.getByText("Not quite. The old value.").waitFor();
+    await lessons.getByText("Not quite. The answer is: The old value.").waitFor();
     await lessons.getByText('"old price", version').waitFor();
     await lessons.getByRole("button", { name: "Run again" }).click();
     await lessons.getByRole("button", { name: "The old value" }).click();

@@ -45,7 +45,10 @@ describe("kvnode prove, with faults", () => {
     await waitUntil(() => desk.done.length > 0, { what: "a frozen node", timeoutMs: 20_000 });
     proving.kill("SIGINT");
     const { code, stdout } = await proving.finished;
-    expect({ code, stdout }).toEqual({ code: 130, stdout: expect.stringContaining("was kept") });
+    expect({ code, stdout }).toEqual({
+      code: 130,
+      stdout: expect.stringContaining("guarantees held"),
+    });
     expect(desk.done).toEqual(["freeze leader", "thaw leader"]);
     expect(await keysAt(group.leader.url)).toEqual([]);
     await Promise.all([desk.stop(), stop()]);
@@ -56,7 +59,10 @@ describe("kvnode prove, with faults", () => {
     const { leader } = await lab.see();
     const options = ["--node", leader?.url ?? "", "--lab", lab.url, "--for", "4s"];
     const { code, stdout, stderr } = await runKvnode(["prove", ...options]);
-    expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining("was kept") });
+    expect({ code, stdout }).toEqual({
+      code: 0,
+      stdout: expect.stringContaining("guarantees held"),
+    });
     expect(stderr).toMatch(/leader (killed|frozen|isolated)/);
     const states = Object.values(await lab.see()).map(({ state }) => state);
     expect(states).toEqual(["running", "running", "running"]);
@@ -68,7 +74,10 @@ describe("kvnode prove, with faults", () => {
     const { controller } = await lab.see();
     const options = ["--node", controller?.url ?? "", "--lab", lab.url, "--for", "4s"];
     const { code, stdout, stderr } = await runKvnode(["prove", ...options]);
-    expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining("was kept") });
+    expect({ code, stdout }).toEqual({
+      code: 0,
+      stdout: expect.stringContaining("guarantees held"),
+    });
     expect(stderr).toMatch(/(worker\d|controller) (killed|frozen|isolated)/);
     const states = Object.values(await lab.see()).map(({ state }) => state);
     expect(states).toEqual(Array(5).fill("running"));
@@ -80,7 +89,10 @@ describe("kvnode prove, with faults", () => {
     const desk = startFaultDesk({ kill: cluster.kill, start: cluster.restart });
     const options = ["--node", cluster.url, "--for", "3s"];
     const { code, stdout } = await runKvnode(["prove", ...options, ...desk.flags]);
-    expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining("was kept") });
+    expect({ code, stdout }).toEqual({
+      code: 0,
+      stdout: expect.stringContaining("guarantees held"),
+    });
     expect(desk.done.length).toBeGreaterThan(1);
     await Promise.all([desk.stop(), cluster.stop()]);
   });

@@ -34,7 +34,7 @@ function ofGroup(state: LabState): Headline {
     return { tone: "bad", title: "Writes are refused.", sentence: reason ?? "" };
   }
   const quorum = `${writeQuorum} of ${state.nodes.length - 1} followers`;
-  const sentence = `The leader is ${leader.name}. A write waits for ${quorum}.`;
+  const sentence = `A write to ${leader.name} waits for ${quorum}.`;
   return { tone: "ok", title: "Healthy.", sentence };
 }
 

@@ -101,7 +101,7 @@ function endView(all: Lessons, { id, choices }: LessonView, run: LessonRun): Chi
   const { answer, explanation, problem, state } = run;
   const predicted = all.predictionOf(id);
   const right = predicted === answer;
-  const verdict = right ? "Correct." : `Not quite. ${choices[answer ?? 0]}.`;
+  const verdict = right ? "Correct." : `Not quite. The answer is: ${choices[answer ?? 0]}.`;
   const busy = isUnderWay(run);
   return [
     answer !== null &&

@@ -65,16 +65,13 @@ export function linksCard(state: LabState, tool: Tool, key: string): TreeElement
         nodes.map((from) => row(from, state, leader)),
       ),
     ),
-    h("p", { class: "hint" }, state.partitioned ? workersHint(leader, key) : groupHint(leader)),
+    h("p", { class: "hint" }, state.partitioned ? workersHint(leader, key) : GROUP_HINT),
   );
 }
 
-function groupHint(leader: NodeView | undefined): string {
-  return (
-    `The row of ${leader?.name ?? "the leader"} carries the writes, and its column carries ` +
-    "the acknowledgments. The other links matter only during an election."
-  );
-}
+const GROUP_HINT =
+  "The leader's row carries the writes, and its column carries the acknowledgments. " +
+  "The other links matter only during an election.";
 
 function workersHint(leader: NodeView | undefined, key: string): string {
   const writes =

@@ -53,7 +53,7 @@ function nodeView(node: NodeView, { state, key, busy }: NodesOptions): TreeEleme
       "p",
       { class: "hint" },
       status === undefined ? SILENT[node.state] : partOf(node, leader),
-      status !== undefined && [" · ", h("a", { href: url, class: "lab-page" }, "open page")],
+      status !== undefined && [" · ", h("a", { href: url, class: "lab-page" }, "console")],
     ),
     heldView(node, state, key),
     h("div", { class: "buttons" }, actionsOf(node, state, busy.has(name))),

@@ -321,7 +321,7 @@ function statesOf({ steps }: StoryRun, nodes: number): NodeState[][] {
 const ROLES = {
   leader: "leader",
   follower: "follower",
-  candidate: "candidate",
+  candidate: "electing",
   controller: "running",
 } as const;
 
