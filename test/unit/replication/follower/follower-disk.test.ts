@@ -7,7 +7,6 @@ import fc from "fast-check";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Follower } from "../../../../src/replication/follower/follower.ts";
-import { byTier } from "../../../support/tier.ts";
 import { DiskModel } from "../disk-model.ts";
 
 const SEQUENCES = 12;
@@ -122,7 +121,7 @@ describe("a follower's disk", () => {
         expect(follower.takeChange()).toBeUndefined();
       }
     });
-    fc.assert(property, { numRuns: byTier({ quick: 100, all: 500 }) });
+    fc.assert(property, { numRuns: 500 });
     expect(changeOvers).toBeGreaterThan(300);
   });
 
