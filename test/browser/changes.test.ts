@@ -1,12 +1,10 @@
 /** The live list of changes on a leader's and a follower's page, in a real browser. */
-import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, expect, test } from "bun:test";
 import type { Browser, Locator } from "playwright-core";
 import { hasBrowser, openPage, startBrowser, type WatchedPage } from "../support/browser.ts";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-setDefaultTimeout(30_000);
 
 let browser: Browser;
 let group: HttpGroup;

@@ -1,12 +1,10 @@
 /** The client in a page served by a node. It connects to that node without an address. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Browser } from "playwright-core";
 import { hasBrowser, openPage, startBrowser } from "../support/browser.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";
-
-setDefaultTimeout(30_000);
 
 let browser: Browser;
 let group: HttpGroup;

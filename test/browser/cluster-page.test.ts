@@ -1,13 +1,5 @@
 /** The controller's page in a real browser, on a real cluster whose workers fail and restart. */
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  describe,
-  expect,
-  setDefaultTimeout,
-  test,
-} from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import {
   hasBrowser,
@@ -23,8 +15,6 @@ import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { type Cluster, startCluster } from "./cluster-processes.ts";
 
-// The tests run a browser and several nodes, and the machine may be busy.
-setDefaultTimeout(60_000);
 const PARTITIONS = 32;
 
 const makeDirectory = temporaryDirectories();

@@ -1,13 +1,5 @@
 /** The page of a group member in a real browser, on real nodes. */
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  describe,
-  expect,
-  setDefaultTimeout,
-  test,
-} from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import {
   hasBrowser,
@@ -21,9 +13,6 @@ import {
 import { call } from "../support/call.ts";
 import { type Group, startGroup } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-// The tests run a browser and several nodes, and the machine may be busy.
-setDefaultTimeout(30_000);
 
 const FOCUSED_TEXT = "document.activeElement.textContent";
 

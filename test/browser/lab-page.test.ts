@@ -1,5 +1,5 @@
 /** The faults page in a real browser, injecting faults into a real cluster. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser } from "playwright-core";
 import {
   hasBrowser,
@@ -10,8 +10,6 @@ import {
   startBrowser,
 } from "../support/browser.ts";
 import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
-
-setDefaultTimeout(60_000);
 
 let browser: Browser;
 let lab: LabCluster;

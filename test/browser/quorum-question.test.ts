@@ -29,5 +29,4 @@ test.skipIf(!hasBrowser)(
     expect(await quorum()).toBe(0);
     expect(faults).toEqual([]);
   },
-  30_000,
 );

@@ -1,21 +1,11 @@
 /** The pages over TLS, with different tokens and against a page from another origin. */
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  describe,
-  expect,
-  setDefaultTimeout,
-  test,
-} from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
 import { hasBrowser, startBrowser } from "../support/browser.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-
-setDefaultTimeout(60_000);
 
 const newDirectory = temporaryDirectories();
 const credentials = new Credentials(newDirectory());

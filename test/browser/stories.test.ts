@@ -1,5 +1,5 @@
 /** The stories page in a real browser. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
 import { type Packed, unpack } from "../../src/ui/stories/packed.ts";
 import type { Classic, Story, StoryRun } from "../../src/ui/stories/story.ts";
@@ -13,8 +13,6 @@ import {
   startBrowser,
 } from "../support/browser.ts";
 import { type Group, startGroup } from "../support/kvnode-process.ts";
-
-setDefaultTimeout(60_000);
 
 const ALL = (told as unknown as readonly Packed[]).map(unpack);
 const STORIES = ALL.filter((each): each is Story => each.withBug !== undefined);

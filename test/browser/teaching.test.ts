@@ -2,13 +2,11 @@
  * Follows the class plan in docs/teaching.md. Every label that it sets in italics must appear on
  * the page used in that part.
  */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import type { Browser, Page } from "playwright-core";
 import { hasBrowser, openPage, startBrowser } from "../support/browser.ts";
 import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
-
-setDefaultTimeout(120_000);
 
 const LESSON = readFileSync(new URL("../../docs/teaching.md", import.meta.url), "utf8");
 

@@ -1,14 +1,11 @@
 /** The client finds the leader, also after the leader is killed and another node is promoted. */
-import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, describe, expect, test } from "bun:test";
 import { connect } from "../../src/client/connect.ts";
 import { call } from "../support/call.ts";
 import { errorOf } from "../support/client-error.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-// A failover takes longer when many tests run at once.
-setDefaultTimeout(60_000);
 
 let running: HttpGroup | HttpCluster;
 afterEach(() => running.stop());

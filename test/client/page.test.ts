@@ -2,15 +2,7 @@
  * Runs the examples in docs/client.md unchanged, as separate processes, against a real group and
  * with the client installed as a package.
  */
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  describe,
-  expect,
-  setDefaultTimeout,
-  test,
-} from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { Subprocess } from "bun";
@@ -25,9 +17,6 @@ import { waitUntil } from "../support/wait-until.ts";
 const ROOT = resolve(import.meta.dir, "../..");
 const PAGE = readFileSync(join(ROOT, "docs/client.md"), "utf8");
 const LINES_MAX = 15;
-
-// Processes start slowly when many tests run at once, and building the types runs the compiler.
-setDefaultTimeout(60_000);
 
 const newDirectory = temporaryDirectories();
 const running = new Set<Subprocess>();
@@ -192,26 +181,23 @@ await kv.put("a", 1, { ttl: "30" }); // wrong: a duration has a unit
 export const isOdd = (error: KvnodeError) => error.code === "odd"; // wrong: there is no such code
 `;
 
-test.if(FULL_SUITE)(
-  "the built client's types catch mistakes in a strict program",
-  async () => {
-    const folder = await installBuilt();
-    writeFileSync(join(folder, "program.mts"), TYPED);
-    const strict = ["--strict", "--noEmit", "--target", "es2022", "--lib", "es2022,dom"];
-    const { stdout } = Bun.spawnSync(
-      [
-        ...[process.execPath, join(ROOT, "node_modules/typescript/bin/tsc")],
-        ...[...strict, "--module", "nodenext", "program.mts"],
-      ],
-      { cwd: folder },
-    );
-    const errors = [...stdout.toString().matchAll(/^(\S+)\((\d+),\d+\): error/gm)];
-    const wrong = TYPED.split("\n").flatMap((line, at) => (line.includes("wrong") ? [at + 1] : []));
-    expect(errors.map(([, file, line]) => [file, Number(line)])).toEqual(
-      wrong.map((line) => ["program.mts", line]),
-    );
-  },
-);
+test.if(FULL_SUITE)("the built client's types catch mistakes in a strict program", async () => {
+  const folder = await installBuilt();
+  writeFileSync(join(folder, "program.mts"), TYPED);
+  const strict = ["--strict", "--noEmit", "--target", "es2022", "--lib", "es2022,dom"];
+  const { stdout } = Bun.spawnSync(
+    [
+      ...[process.execPath, join(ROOT, "node_modules/typescript/bin/tsc")],
+      ...[...strict, "--module", "nodenext", "program.mts"],
+    ],
+    { cwd: folder },
+  );
+  const errors = [...stdout.toString().matchAll(/^(\S+)\((\d+),\d+\): error/gm)];
+  const wrong = TYPED.split("\n").flatMap((line, at) => (line.includes("wrong") ? [at + 1] : []));
+  expect(errors.map(([, file, line]) => [file, Number(line)])).toEqual(
+    wrong.map((line) => ["program.mts", line]),
+  );
+});
 
 test.if(FULL_SUITE).each([
   ["commonjs", ["plain.ts"]],

@@ -1,5 +1,5 @@
 /** Tests the client against real nodes with TLS and tokens, on each installed runtime. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "../../src/client/connect.ts";
@@ -7,8 +7,6 @@ import { errorOf } from "../support/client-error.ts";
 import { Credentials } from "../support/credentials.ts";
 import { GuardedNodes, untilLogged } from "../support/guarded-nodes.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-
-setDefaultTimeout(60_000);
 
 const directory = temporaryDirectories()();
 const credentials = new Credentials(directory);

@@ -164,5 +164,5 @@ describe("watch in a partitioned cluster", () => {
     await untilAllAre(1);
     expect(types).not.toContain("reset");
     await watch.return();
-  }, 30_000);
+  });
 });

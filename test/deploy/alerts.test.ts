@@ -73,19 +73,15 @@ function scenario(
   run: (expectAlerts: Verify) => Promise<void>,
 ): void {
   for (const alert of alerts) tested.add(`Kvnode${alert}`);
-  test.skipIf(!HAS_PROMTOOL || skip)(
-    name,
-    async () => {
-      const seen = new Set<string>();
-      await run(async (phases, expected) => {
-        await expectChecks(phases, [fired(expected.map((alert) => `Kvnode${alert}`))]);
-        for (const alert of expected) seen.add(alert);
-      });
-      expect([...seen].sort()).toEqual(alerts.toSorted());
-      await kill(...started.splice(0));
-    },
-    60_000,
-  );
+  test.skipIf(!HAS_PROMTOOL || skip)(name, async () => {
+    const seen = new Set<string>();
+    await run(async (phases, expected) => {
+      await expectChecks(phases, [fired(expected.map((alert) => `Kvnode${alert}`))]);
+      for (const alert of expected) seen.add(alert);
+    });
+    expect([...seen].sort()).toEqual(alerts.toSorted());
+    await kill(...started.splice(0));
+  });
 }
 
 /** The queries that draw something, among all of the dashboard. */

@@ -69,7 +69,7 @@ describe.skipIf(Bun.which("haproxy") === null || process.platform !== "linux")("
     for (const member of MEMBERS) {
       await waitUntil(async () => (await fetch(`http://${member}/ready`)).ok, { what: member });
     }
-  }, 30_000);
+  });
 
   afterAll(async () => {
     const all = [...proxies, ...nodes.values()];
@@ -91,7 +91,7 @@ describe.skipIf(Bun.which("haproxy") === null || process.platform !== "linux")("
 
   test("reaches a node whose name is only in /etc/hosts", async () => {
     await untilServedBy(await startProxy(CONFIG.replaceAll("db1:", "localhost:")), ["db1"]);
-  }, 30_000);
+  });
 
   test("starts while names do not resolve, and follows them as they appear and move", async () => {
     records.set("db1", hosts.db1);
@@ -99,7 +99,7 @@ describe.skipIf(Bun.which("haproxy") === null || process.platform !== "linux")("
     await untilServedBy(proxy, ["db1"]);
     records.set("db2", hosts.db2).set("db1", hosts.db3);
     await untilServedBy(proxy, ["db2", "db3"]);
-  }, 30_000);
+  });
 
   test("closes streams to a frozen leader, and keeps the others through the failover", async () => {
     for (const [name, host] of Object.entries(hosts)) records.set(name, host);
@@ -129,5 +129,5 @@ describe.skipIf(Bun.which("haproxy") === null || process.platform !== "linux")("
       "got the write",
     ]);
     for (const watcher of watchers) watcher.close();
-  }, 40_000);
+  });
 });

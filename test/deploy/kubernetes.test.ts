@@ -102,7 +102,7 @@ describe.skipIf(!HAS_KUBERNETES)("Kubernetes", () => {
       });
     }
     for (const name of ["a", "b"]) await addMachine(name);
-  }, 90_000);
+  });
   afterAll(() => plane.stop());
 
   test("PodSecurity `restricted` admits the pods, which have requests and a preStop", async () => {
@@ -114,7 +114,7 @@ describe.skipIf(!HAS_KUBERNETES)("Kubernetes", () => {
       expect(program).toBe("sleep");
       expect(Number(seconds)).toBeLessThan(spec.terminationGracePeriodSeconds / 2);
     }
-  }, 60_000);
+  });
 
   test("the third pod waits for a third machine", async () => {
     const machines = async () => (await pods()).flatMap(({ spec }) => spec.nodeName ?? []).sort();
@@ -127,7 +127,7 @@ describe.skipIf(!HAS_KUBERNETES)("Kubernetes", () => {
       timeoutMs: 20_000,
     });
     expect(await machines()).toEqual(["a", "b", "c"]);
-  }, 60_000);
+  });
 
   test("a drain cannot take a second pod down", async () => {
     const evict = async () => {
@@ -170,10 +170,10 @@ describe.skipIf(!HAS_KUBERNETES)("Kubernetes", () => {
     expect(await rollout).toMatchObject({ code: 0, stderr: "" });
     const images = (await pods()).map(({ spec }) => spec.containers[0]?.image);
     expect(images).toEqual(NAMES.map(() => "kvnode:next"));
-  }, 60_000);
+  });
 
   test("the manifest applies over a StatefulSet that has the default update strategy", async () => {
     await apply(MANIFEST.replace(/^ +updateStrategy:.*$/m, ""));
     await apply(MANIFEST);
-  }, 30_000);
+  });
 });

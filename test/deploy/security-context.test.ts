@@ -51,5 +51,4 @@ test.skipIf(BINARY === undefined || !canIsolate)(
       expect(await node.finished).toMatchObject({ code: 0, stderr: "" });
     }
   },
-  30_000,
 );

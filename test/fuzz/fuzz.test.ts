@@ -20,7 +20,7 @@ test("nodes survive arbitrary input, refuse it with a message and keep their dat
   expect(result.requests).toBeGreaterThan(0);
   expect(result.frames).toBeGreaterThan(0);
   expect(result.outcomes.get("400")).toBeGreaterThan(0);
-}, 90_000);
+});
 
 describe("memory tracking", () => {
   const record = (...sizes: readonly number[]) => {

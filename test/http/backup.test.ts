@@ -1,13 +1,11 @@
 /** `GET /backup` is consistent as of one moment, even while clients write. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { PROXIED_HEADER } from "../../src/http/forwarding/proxy.ts";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
 import { byTier } from "../support/tier.ts";
-
-setDefaultTimeout(60_000);
 
 const GROUP_ROUNDS = byTier({ quick: 5, all: 20 });
 const CLUSTER_ROUNDS = byTier({ quick: 6, all: 30 });

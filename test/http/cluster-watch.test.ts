@@ -1,21 +1,10 @@
 /** Watching a whole partitioned cluster through any of its workers. */
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  describe,
-  expect,
-  setDefaultTimeout,
-  test,
-} from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { isDeepStrictEqual as isDeepEqual } from "node:util";
 import { call } from "../support/call.ts";
 import { EventReader, type ServerEvent } from "../support/event-stream.ts";
 import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-/** Whole clusters are slow on a busy machine. */
-setDefaultTimeout(30_000);
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `k${index}`);
 
@@ -224,5 +213,5 @@ describe("when a worker is stopped", () => {
     expect(events.some(({ event }) => event === "reset")).toBe(false);
     expect(heldAfter(events, held)).toEqual(wanted);
     await own.stop();
-  }, 30_000);
+  });
 });

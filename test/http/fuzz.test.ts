@@ -71,4 +71,4 @@ test("no request causes an internal error on the leader or a follower", async ()
     }),
     { numRuns: byTier({ quick: 200, all: 1000 }) },
   );
-}, 30_000);
+});

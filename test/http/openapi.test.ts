@@ -18,8 +18,6 @@ import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 
 const MODULES = resolve(import.meta.dir, "../../node_modules");
-/** For tests that run a compiler, or compile a hundred schemas. */
-const COMPILE_MS = 60_000;
 
 const newDirectory = temporaryDirectories();
 let group: HttpGroup;
@@ -50,20 +48,16 @@ describe.each(Object.entries(NODES))("the document of a %s", (_, url) => {
     expect([...new Set(ids)].filter((id) => /^\w+$/.test(id))).toEqual(ids);
   });
 
-  test(
-    "has examples that fit their schemas",
-    async () => {
-      const api = await ApiDocument.of(url());
-      const wrong = api.operations.flatMap(({ path, parameters = [], requestBody, responses }) => {
-        const bodies = [requestBody, ...Object.values(responses)];
-        return [...parameters, ...bodies.flatMap((body) => Object.values(body?.content ?? {}))]
-          .flatMap((each) => examplesOf(each).flatMap((one) => api.violations(each.schema, one)))
-          .map((violation) => `${path}: ${violation}`);
-      });
-      expect(wrong).toEqual([]);
-    },
-    COMPILE_MS,
-  );
+  test("has examples that fit their schemas", async () => {
+    const api = await ApiDocument.of(url());
+    const wrong = api.operations.flatMap(({ path, parameters = [], requestBody, responses }) => {
+      const bodies = [requestBody, ...Object.values(responses)];
+      return [...parameters, ...bodies.flatMap((body) => Object.values(body?.content ?? {}))]
+        .flatMap((each) => examplesOf(each).flatMap((one) => api.violations(each.schema, one)))
+        .map((violation) => `${path}: ${violation}`);
+    });
+    expect(wrong).toEqual([]);
+  });
 });
 
 test.each([...Object.entries(NODES), ["follower", () => group.followers[0]!.url] as const])(
@@ -82,7 +76,6 @@ test.each([...Object.entries(NODES), ["follower", () => group.followers[0]!.url]
     }
     expect(wrong).toEqual([]);
   },
-  COMPILE_MS,
 );
 
 test("bytes, absent keys, conditions and every kind of operation are described", async () => {
@@ -175,5 +168,4 @@ test.if(FULL_SUITE)(
     await run(folder, join(MODULES, "typescript/bin/tsc"));
     expect(await run(folder, "main.ts")).toBe("hello true {shop}/order/7 void\n".repeat(2));
   },
-  COMPILE_MS,
 );

@@ -23,4 +23,4 @@ test("a follower without a leader ends and refuses watches and blocking reads", 
   }
   expect((await call("GET", `${url}/kv/flag`)).body.value).toBe(1);
   await group.followers[0]!.stop();
-}, 20_000);
+});

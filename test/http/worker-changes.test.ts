@@ -1,5 +1,5 @@
 /** Clients keep writing and reading while workers leave, crash and join. */
-import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { waitUntilReady } from "../support/http-group.ts";
 import {
@@ -9,9 +9,6 @@ import {
   startHttpWorkers,
 } from "../support/http-workers.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-/** Whole clusters are slow on a busy machine. */
-setDefaultTimeout(30_000);
 
 let cluster: HttpCluster;
 let added: HttpWorker[] = [];
@@ -110,5 +107,5 @@ describe("while clients write through another worker", () => {
     await writers.end();
     expect(writers.failures).toEqual([]);
     await expectAllThere(joining.url, writers.acknowledged);
-  }, 30_000);
+  });
 });

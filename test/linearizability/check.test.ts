@@ -172,7 +172,7 @@ describe("the checker", () => {
     });
     expect(found.linearizable).toBeGreaterThan(3_000);
     expect(found.not).toBeGreaterThan(3_000);
-  }, 30_000);
+  });
 });
 
 const onKey = (key: string) => (each: Operation) => ({ ...each, key });
@@ -222,7 +222,7 @@ describe("a long history of a real register", () => {
         expect(checkLinearizable(history)).toEqual({ linearizable: true });
         expect(cpuMsSince(before)).toBeLessThan(LIMIT_MS);
       }
-    }, 30_000);
+    });
   }
 
   test("is rejected quickly when one read is wrong", () => {
@@ -237,5 +237,5 @@ describe("a long history of a real register", () => {
       expect(verdict).toMatchObject({ linearizable: false, culprit });
       expect(cpuMsSince(before)).toBeLessThan(LIMIT_MS);
     }
-  }, 30_000);
+  });
 });

@@ -53,7 +53,7 @@ describe("the general checker", () => {
     );
     expect(found.yes).toBeGreaterThan(500);
     expect(found.no).toBeGreaterThan(100);
-  }, 30_000);
+  });
 
   test("reports an unknown result when it reaches its step limit", () => {
     const step = { invokedAtMs: 0, endMs: 9, rank: 0, isRead: false };

@@ -1,10 +1,8 @@
 /** Tests the dependency audit with the real npm and a local registry. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-
-setDefaultTimeout(60_000);
 
 const newDirectory = temporaryDirectories();
 const SCRIPT = JSON.stringify(join(import.meta.dir, "../../scripts/audit.mjs"));

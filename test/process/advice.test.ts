@@ -1,13 +1,11 @@
 /** What `kvnode status` and refusals advise is followed here, at a group with TLS and tokens. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
 import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
 import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-setDefaultTimeout(30_000);
 
 const makeDirectory = temporaryDirectories(FAST_ROOT);
 const credentials = new Credentials(makeDirectory());

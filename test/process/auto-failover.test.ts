@@ -1,5 +1,5 @@
 /** `kvnode cluster --auto-failover`: no controller, and for its users all as when it had one. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type HealingCluster, startHealing } from "../support/auto-failover.ts";
@@ -8,8 +8,6 @@ import { freePorts } from "../support/free-port.ts";
 import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-setDefaultTimeout(120_000);
 
 const makeDirectory = temporaryDirectories();
 

@@ -1,5 +1,5 @@
 /** Where backup and export write, and how commands end when their output fails. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { call } from "../support/call.ts";
@@ -9,8 +9,6 @@ import { runShell } from "../support/shell.ts";
 import { startStallingNode } from "../support/stalling-node.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-setDefaultTimeout(60_000);
 
 const newDirectory = temporaryDirectories();
 const stalling = startStallingNode();

@@ -1,12 +1,10 @@
 /** Backup and export through one node, with and without a leader. */
-import { afterAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { freePorts } from "../support/free-port.ts";
 import { startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
 import { startHttpWorkers } from "../support/http-workers.ts";
 import { runKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
-
-setDefaultTimeout(60_000);
 
 const stores: { stop(): Promise<void> }[] = [];
 afterAll(() => Promise.all(stores.map((store) => store.stop())));

@@ -1,14 +1,11 @@
 /** `kvnode backup` and `kvnode restore`, from one running store into another. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
 import { KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-
-// Each command is a process, and starts slowly where many run.
-setDefaultTimeout(60_000);
 
 const newDirectory = temporaryDirectories();
 const stores: { stop(): Promise<void> }[] = [];

@@ -58,7 +58,6 @@ test.if(FULL_SUITE)(
     node.kill("SIGTERM");
     await node.finished;
   },
-  60_000,
 );
 
 describe.if(FULL_SUITE)("a node that 2,000 slow clients have come to", () => {
@@ -101,7 +100,7 @@ describe.if(FULL_SUITE)("a node that 2,000 slow clients have come to", () => {
     again.kill("SIGTERM");
     await again.finished;
     await group.stop();
-  }, 60_000);
+  });
 });
 
 describe("more connections than MAX_CONNECTIONS", () => {
@@ -140,7 +139,7 @@ describe("more connections than MAX_CONNECTIONS", () => {
     expect((await call("GET", `${leader.url}/kv?prefix=w`)).body.items).toHaveLength(60);
     writers.close();
     await group.stop();
-  }, 30_000);
+  });
 });
 
 describe("one connection", () => {

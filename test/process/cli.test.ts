@@ -155,7 +155,7 @@ describe("the command line", () => {
       code: 0,
       said: "All 1 node are equal: 0 keys.",
     });
-  }, 60_000);
+  });
 
   test("tells a server that is no kvnode from one", async () => {
     const server = Bun.serve({ port: freePort(), fetch: () => new Response("<html>") });
@@ -437,7 +437,7 @@ describe("kvnode serve", () => {
     await first.finished;
     expect(code).toBe(2);
     expect(stderr).toContain(port);
-  }, 15_000);
+  });
 });
 
 describe("kvnode cluster", () => {

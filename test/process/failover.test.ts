@@ -64,7 +64,7 @@ describe("a leader of a group that heals itself", () => {
     const next = await nextLeader(others);
     await expectAll(next, keys);
     await stop(...others);
-  }, 60_000);
+  });
 
   test("is replaced when it was frozen, and follows when it goes on", async () => {
     const [leader, ...others] = await startThree();
@@ -78,7 +78,7 @@ describe("a leader of a group that heals itself", () => {
       { what: "the old leader to follow", timeoutMs: 20_000 },
     );
     await stop(leader, ...others);
-  }, 60_000);
+  });
 
   test("hands over first when it is told to stop, and no write fails meanwhile", async () => {
     const [leader, ...others] = await startThree();
@@ -102,7 +102,7 @@ describe("a leader of a group that heals itself", () => {
     expect(failures).toEqual([]);
     expect(leader.stderr() + leader.stdout()).toContain("leader.handed_over");
     await stop(...others);
-  }, 60_000);
+  });
 });
 
 describe("any node of a group that heals itself", () => {
@@ -120,7 +120,7 @@ describe("any node of a group that heals itself", () => {
     const removed = await call("DELETE", `${follower.url}/kv/a`);
     expect(removed.body).toMatchObject({ existed: true, node: "node1" });
     await stop(leader, follower, other);
-  }, 60_000);
+  });
 
   test("keeps a write without a leader for REPLICATION_TIMEOUT, then refuses it", async () => {
     const [leader, follower, other] = await startThree();
@@ -130,5 +130,5 @@ describe("any node of a group that heals itself", () => {
     const lone = await call("PUT", `${follower.url}/kv/a`, { value: 1 });
     expect(lone).toMatchObject({ status: 503, body: { error: "recovering", outcome: "refused" } });
     await stop(follower);
-  }, 60_000);
+  });
 });

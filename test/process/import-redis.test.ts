@@ -1,5 +1,5 @@
 /** `kvnode import --from`, from real Redis servers into a real node. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import type { Subprocess } from "bun";
 import { Redis } from "ioredis";
@@ -11,9 +11,6 @@ import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http
 import { runKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-// Each command is a process, and starts slowly on a busy machine.
-setDefaultTimeout(60_000);
 
 const PASSWORD = "p@ss/w0rd";
 const newDirectory = temporaryDirectories();

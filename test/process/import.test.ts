@@ -1,14 +1,11 @@
 /** `kvnode import` of what the real programs print, into a real node. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
 import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-// Each command is a process, and starts slowly on a busy machine.
-setDefaultTimeout(60_000);
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 let group: HttpGroup;

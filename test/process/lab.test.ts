@@ -1,10 +1,8 @@
 /** The laboratory of `kvnode cluster`: what its page asks for happens to real processes. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-setDefaultTimeout(60_000);
 
 let lab: LabCluster;
 

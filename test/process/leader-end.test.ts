@@ -29,7 +29,7 @@ describe("a leader that is told to stop", () => {
     expect((await group.leader.finished).code).toBe(0);
     expect(performance.now() - toldAtMs).toBeLessThan(STOP_MS_MAX);
     await group.stop();
-  }, 20_000);
+  });
 
   test("says indeterminate to a write that can't be finished, and ends in time", async () => {
     const env = { WRITE_QUORUM: "1", REPLICATION_TIMEOUT: "30s" };
@@ -49,7 +49,7 @@ describe("a leader that is told to stop", () => {
     expect(performance.now() - toldAtMs).toBeLessThan(STOP_MS_MAX);
     follower.kill("SIGCONT");
     await group.stop();
-  }, 20_000);
+  });
 });
 
 describe("a leader that is killed", () => {
@@ -75,5 +75,5 @@ describe("a leader that is killed", () => {
     back.kill("SIGTERM");
     expect((await back.finished).code).toBe(0);
     await group.stop();
-  }, 20_000);
+  });
 });

@@ -1,12 +1,9 @@
 /** Lessons on real nodes: each shows what it says, and the cluster is as it was before. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { LessonRun } from "../../src/api/lessons.ts";
 import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
 import { askLessons, runUntil } from "../support/lessons.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-
-// A takeover waits for who is silent, and a write for its quorum.
-setDefaultTimeout(60_000);
 
 const makeDirectory = temporaryDirectories();
 

@@ -29,7 +29,7 @@ describe("a real group's history (N=6, W=3)", () => {
       LOG_LEVEL: "warn",
     };
     group = await startGroup({ followers: 5, env });
-  }, 30_000);
+  });
 
   afterAll(() => group.stop());
 
@@ -72,7 +72,7 @@ describe("a real group's history (N=6, W=3)", () => {
     const unknown = history.filter(({ kind, outcome }) => kind !== "read" && outcome === "unknown");
     expect(unknown).not.toEqual([]);
     expect(recording.statuses.get(500)).toBeUndefined();
-  }, 30_000);
+  });
 
   test("of local reads at a follower is not linearizable, and the checker sees it", async () => {
     await waitUntil(async () => (await fetch(`${group.leader.url}/ready`)).ok, {
@@ -92,7 +92,7 @@ describe("a real group's history (N=6, W=3)", () => {
     });
     const verdict = checkLinearizable(await recording.history);
     expect(verdict).toMatchObject({ linearizable: false, key: "stale" });
-  }, 30_000);
+  });
 });
 
 function progress(recording: Recording, operations: number): Promise<unknown> {

@@ -11,6 +11,7 @@ import {
   startNode,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
+import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const FOLLOWERS = 5;
@@ -71,7 +72,7 @@ describe("the reports' old faults", () => {
       followers: FOLLOWERS,
       env: { WRITE_QUORUM: "3", MIN_DELAY: "0.1ms", MAX_DELAY: "1ms", LOG_LEVEL: "warn" },
     });
-  }, 30_000);
+  });
 
   afterAll(() => group.stop());
 
@@ -84,9 +85,9 @@ describe("the reports' old faults", () => {
     }
     await configure(group, { minDelay: "0.1ms", maxDelay: "1ms" });
     expect(sums.get(1)).toBeLessThan((sums.get(5) ?? 0) * 0.6);
-  }, 30_000);
+  });
 
-  for (const writeQuorum of [0, 1, 2, 3, 4, 5]) {
+  for (const writeQuorum of FULL_SUITE ? [0, 1, 2, 3, 4, 5] : [0, 3]) {
     test(`002: every node is equal after a pause (W=${writeQuorum})`, async () => {
       await configure(group, { writeQuorum });
       const statuses = await load(group, {
@@ -96,7 +97,7 @@ describe("the reports' old faults", () => {
       });
       expect(new Set(statuses)).toEqual(new Set([200]));
       await waitUntilEqual(group);
-    }, 30_000);
+    });
   }
 
   test("002: every node is equal after a pause, also where a follower was slow (W=1)", async () => {
@@ -112,7 +113,7 @@ describe("the reports' old faults", () => {
     slow.kill("SIGCONT");
     expect(new Set(statuses)).toEqual(new Set([200]));
     expect((await waitUntilEqual(group)).digest).toBe(held.body.digest);
-  }, 30_000);
+  });
 
   test("000, 001, 002: writers on one key end equal everywhere (W=1)", async () => {
     await configure(group, { writeQuorum: 1, maxDelay: "5ms" });
@@ -125,7 +126,7 @@ describe("the reports' old faults", () => {
     );
     const found = new Set(reads.map(({ value, version }) => `${version} ${value}`));
     expect(found.size).toBe(1);
-  }, 30_000);
+  });
 
   test("003: versions go on after a follower restarts", async () => {
     await configure(group, { writeQuorum: 3, maxDelay: "1ms" });
@@ -144,7 +145,7 @@ describe("the reports' old faults", () => {
     expect(sequences).toEqual([...sequences].sort((a, b) => a - b));
     const read = await call("GET", `${back.url}/kv/restarted`);
     expect(read.body).toMatchObject({ value: "after", version: after.body.version });
-  }, 30_000);
+  });
 
   test("all: a write that may still be there is never called failed", async () => {
     await configure(group, { writeQuorum: 5 });
@@ -162,7 +163,7 @@ describe("the reports' old faults", () => {
     await waitUntilEqual(group);
     const read = await call("GET", `${stopped.url}/kv/indeterminate`);
     expect(read.body).toMatchObject({ value: "alive", version: answer.body.version });
-  }, 30_000);
+  });
 
   test("all: with too few followers a write is refused and changes nothing", async () => {
     await configure(group, { writeQuorum: 5 });
@@ -185,5 +186,5 @@ describe("the reports' old faults", () => {
     group.followers[2] = startNode(gone.env);
     await waitUntilReady(group.followers[2]);
     await waitUntilEqual(group);
-  }, 30_000);
+  });
 });

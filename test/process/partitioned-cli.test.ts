@@ -1,5 +1,5 @@
 /** The commands at a real partitioned cluster, which `kvnode cluster` has started. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { freePorts } from "../support/free-port.ts";
@@ -8,7 +8,6 @@ import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const MINUTE = 60_000;
-setDefaultTimeout(MINUTE);
 
 /** So that a worker that is gone is missed within a second or two. */
 const FAST = [
@@ -86,7 +85,7 @@ describe("the commands with a partitioned cluster of four", () => {
 
   beforeAll(async () => {
     cluster = await startCluster(["--partitioned", "--partitions", "16"], 5);
-  }, MINUTE);
+  });
 
   afterAll(async () => {
     await cluster.stop();
@@ -100,23 +99,19 @@ describe("the commands with a partitioned cluster of four", () => {
     expect(said).toMatch(/^worker4 +http/m);
   });
 
-  test(
-    "write, read, remove and list through any worker",
-    async () => {
-      for (let key = 0; key < 20; key++) {
-        const at = ["--node", cluster.worker((key % 4) + 1)];
-        expect((await runKvnode(["put", `key${key}`, String(key), ...at])).code).toBe(0);
-      }
-      for (let worker = 1; worker <= 4; worker++) {
-        const got = await runKvnode(["get", "key7", "--node", cluster.worker(worker)]);
-        expect(got).toMatchObject({ code: 0, stdout: "7\n" });
-      }
-      expect((await runKvnode(["delete", "key19", "--node", cluster.worker(3)])).code).toBe(0);
-      const listed = await runKvnode(["list", "--prefix", "key", "--node", cluster.worker(2)]);
-      expect(listed.stdout.match(/^key\d+/gm)).toHaveLength(19);
-    },
-    MINUTE,
-  );
+  test("write, read, remove and list through any worker", async () => {
+    for (let key = 0; key < 20; key++) {
+      const at = ["--node", cluster.worker((key % 4) + 1)];
+      expect((await runKvnode(["put", `key${key}`, String(key), ...at])).code).toBe(0);
+    }
+    for (let worker = 1; worker <= 4; worker++) {
+      const got = await runKvnode(["get", "key7", "--node", cluster.worker(worker)]);
+      expect(got).toMatchObject({ code: 0, stdout: "7\n" });
+    }
+    expect((await runKvnode(["delete", "key19", "--node", cluster.worker(3)])).code).toBe(0);
+    const listed = await runKvnode(["list", "--prefix", "key", "--node", cluster.worker(2)]);
+    expect(listed.stdout.match(/^key\d+/gm)).toHaveLength(19);
+  });
 
   test("status shows the workers, whether the controller or a worker is asked", async () => {
     await everythingIsOk(cluster);
@@ -178,28 +173,24 @@ describe("the commands with a partitioned cluster of four", () => {
     expect(stderr).toMatch(/^kvnode: .*nobody.*\n$/);
   });
 
-  test(
-    "a worker that is killed is missed, and its copies are made again elsewhere",
-    async () => {
-      process.kill(cluster.pidOf("worker2"), "SIGKILL");
-      await waitUntil(
-        async () => {
-          const { workers } = await statusOf(cluster);
-          return workers.find(({ id }) => id === "worker2")?.status === "down";
-        },
-        { what: "worker2 to be down", timeoutMs: 15_000 },
-      );
-      await everythingIsOk(cluster);
-      const put = await runKvnode(["put", "after", "1", "--node", cluster.worker(1)]);
-      expect(put.code).toBe(0);
-      const { code, stdout } = await runKvnode(["check", "--node", cluster.controller]);
-      const sentence = "All 16 partitions are equal in all 48 replicas: 20 keys.";
-      expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(sentence) });
-      expect(stdout).toMatch(/^worker2 +\S+ +0 +0 .* down$/m);
-      expect(cluster.process.stderr()).toContain("NODE_ID=worker2");
-    },
-    2 * MINUTE,
-  );
+  test("a worker that is killed is missed, and its copies are made again elsewhere", async () => {
+    process.kill(cluster.pidOf("worker2"), "SIGKILL");
+    await waitUntil(
+      async () => {
+        const { workers } = await statusOf(cluster);
+        return workers.find(({ id }) => id === "worker2")?.status === "down";
+      },
+      { what: "worker2 to be down", timeoutMs: 15_000 },
+    );
+    await everythingIsOk(cluster);
+    const put = await runKvnode(["put", "after", "1", "--node", cluster.worker(1)]);
+    expect(put.code).toBe(0);
+    const { code, stdout } = await runKvnode(["check", "--node", cluster.controller]);
+    const sentence = "All 16 partitions are equal in all 48 replicas: 20 keys.";
+    expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(sentence) });
+    expect(stdout).toMatch(/^worker2 +\S+ +0 +0 .* down$/m);
+    expect(cluster.process.stderr()).toContain("NODE_ID=worker2");
+  });
 
   test("a drain that has nowhere to go says so, and goes on without who waits for it", async () => {
     const waiting = startKvnode(["drain", "worker3", "--node", cluster.worker(4)]);
@@ -219,78 +210,59 @@ describe("the commands with a partitioned cluster of four", () => {
 });
 
 describe("kvnode cluster --partitioned", () => {
-  test(
-    "ends whole, and leaves no directory of its controller behind",
-    async () => {
-      const ours = () => readdirSync(tmpdir()).filter((name) => name.startsWith("kvnode-cluster-"));
-      const before = new Set(ours());
-      const cluster = await startCluster(
-        ["--partitioned", "--workers", "1", "--partitions", "4"],
-        2,
-      );
-      expect(ours().filter((name) => !before.has(name)).length).toBeGreaterThan(0);
-      expect(cluster.process.stdout()).toContain("write quorum 1,");
-      const pids = [cluster.pidOf("controller"), cluster.pidOf("worker1")];
-      expect(await cluster.stop()).toBe(0);
-      expect(pids.map(isGone)).toEqual([true, true]);
-      expect(ours().filter((name) => !before.has(name))).toEqual([]);
-    },
-    MINUTE,
-  );
+  test("ends whole, and leaves no directory of its controller behind", async () => {
+    const ours = () => readdirSync(tmpdir()).filter((name) => name.startsWith("kvnode-cluster-"));
+    const before = new Set(ours());
+    const cluster = await startCluster(["--partitioned", "--workers", "1", "--partitions", "4"], 2);
+    expect(ours().filter((name) => !before.has(name)).length).toBeGreaterThan(0);
+    expect(cluster.process.stdout()).toContain("write quorum 1,");
+    const pids = [cluster.pidOf("controller"), cluster.pidOf("worker1")];
+    expect(await cluster.stop()).toBe(0);
+    expect(pids.map(isGone)).toEqual([true, true]);
+    expect(ours().filter((name) => !before.has(name))).toEqual([]);
+  });
 
-  test(
-    "has everything again from its directory",
-    async () => {
-      const directory = `${makeDirectory()}/data`;
-      const args = ["--partitioned", "--workers", "2", "--data-dir", directory];
-      // A worker is known by its address too.
-      const [port = 0] = freePorts(3);
-      const first = await startCluster([...args, "--partitions", "4"], 3, port);
-      expect((await runKvnode(["put", "kept", "1", "--node", first.worker(1)])).code).toBe(0);
-      expect(await first.stop()).toBe(0);
-      expect(existsSync(`${directory}/controller`)).toBe(true);
+  test("has everything again from its directory", async () => {
+    const directory = `${makeDirectory()}/data`;
+    const args = ["--partitioned", "--workers", "2", "--data-dir", directory];
+    // A worker is known by its address too.
+    const [port = 0] = freePorts(3);
+    const first = await startCluster([...args, "--partitions", "4"], 3, port);
+    expect((await runKvnode(["put", "kept", "1", "--node", first.worker(1)])).code).toBe(0);
+    expect(await first.stop()).toBe(0);
+    expect(existsSync(`${directory}/controller`)).toBe(true);
 
-      const again = await startCluster(args, 3, port);
-      expect(again.process.stdout()).toContain("4 partitions of 3 copies on 2 workers");
-      const got = await runKvnode(["get", "kept", "--node", again.worker(2)]);
-      expect(got).toMatchObject({ code: 0, stdout: "1\n" });
-      expect(await again.stop()).toBe(0);
-    },
-    2 * MINUTE,
-  );
+    const again = await startCluster(args, 3, port);
+    expect(again.process.stdout()).toContain("4 partitions of 3 copies on 2 workers");
+    const got = await runKvnode(["get", "kept", "--node", again.worker(2)]);
+    expect(got).toMatchObject({ code: 0, stdout: "1\n" });
+    expect(await again.stop()).toBe(0);
+  });
 
-  test(
-    "goes on with its data on other ports",
-    async () => {
-      const args = ["--partitioned", "--workers", "2", "--replicas", "2"];
-      args.push("--data-dir", makeDirectory());
-      const first = await startCluster([...args, "--partitions", "4"], 3);
-      expect((await runKvnode(["put", "kept", "1", "--node", first.worker(1)])).code).toBe(0);
-      expect(await first.stop()).toBe(0);
-      const again = await startCluster(args, 3);
-      const got = await runKvnode(["get", "kept", "--node", again.worker(2)]);
-      expect(got).toMatchObject({ code: 0, stdout: "1\n" });
-      expect(again.process.stderr()).toContain("the data comes from a run on different ports");
-      expect(await again.stop()).toBe(0);
-    },
-    MINUTE,
-  );
+  test("goes on with its data on other ports", async () => {
+    const args = ["--partitioned", "--workers", "2", "--replicas", "2"];
+    args.push("--data-dir", makeDirectory());
+    const first = await startCluster([...args, "--partitions", "4"], 3);
+    expect((await runKvnode(["put", "kept", "1", "--node", first.worker(1)])).code).toBe(0);
+    expect(await first.stop()).toBe(0);
+    const again = await startCluster(args, 3);
+    const got = await runKvnode(["get", "kept", "--node", again.worker(2)]);
+    expect(got).toMatchObject({ code: 0, stdout: "1\n" });
+    expect(again.process.stderr()).toContain("the data comes from a run on different ports");
+    expect(await again.stop()).toBe(0);
+  });
 
-  test(
-    "refuses by name another number of partitions over an existing directory",
-    async () => {
-      const directory = `${makeDirectory()}/data`;
-      const args = ["--partitioned", "--workers", "2", "--data-dir", directory];
-      const first = await startCluster([...args, "--partitions", "4"], 3);
-      await first.stop();
-      const [port = 0] = freePorts(3);
-      const again = await runKvnode([
-        ...["cluster", "--port", String(port), ...args],
-        ...["--partitions", "8"],
-      ]);
-      expect(again.code).not.toBe(0);
-      expect(again.stderr).toMatch(/controller \| kvnode: .*PARTITIONS.*4/);
-    },
-    2 * MINUTE,
-  );
+  test("refuses by name another number of partitions over an existing directory", async () => {
+    const directory = `${makeDirectory()}/data`;
+    const args = ["--partitioned", "--workers", "2", "--data-dir", directory];
+    const first = await startCluster([...args, "--partitions", "4"], 3);
+    await first.stop();
+    const [port = 0] = freePorts(3);
+    const again = await runKvnode([
+      ...["cluster", "--port", String(port), ...args],
+      ...["--partitions", "8"],
+    ]);
+    expect(again.code).not.toBe(0);
+    expect(again.stderr).toMatch(/controller \| kvnode: .*PARTITIONS.*4/);
+  });
 });

@@ -1,11 +1,9 @@
 /** The laboratory of `kvnode cluster --partitioned`: faults of workers and of their controller. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { SeenNode } from "../../src/api/lab-view.ts";
 import { type LabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
 import { askLessons } from "../support/lessons.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-setDefaultTimeout(60_000);
 
 const KEY = "greeting";
 

@@ -128,5 +128,5 @@ describe("a running cluster", () => {
       node.kill("SIGKILL");
       await node.finished;
     }
-  }, 30_000);
+  });
 });

@@ -32,7 +32,7 @@ beforeAll(async () => {
   crew = new Crew({ directory: newDirectory(), settings });
   for (const life of [crew.controller, ...crew.regular]) life.start();
   await placed();
-}, 30_000);
+});
 
 /** What the controller says once all copies are where they should be. */
 async function placed(workers: readonly Life[] = crew.regular): Promise<ClusterStatus> {
@@ -156,7 +156,7 @@ describe("a controller and four workers", () => {
     await traffic.load.everywhere(10_000);
     expect(traffic.failures()).toEqual([]);
     expect(await traffic.end()).toEqual([]);
-  }, 40_000);
+  });
 
   test("go on without their controller, which goes on where it was", async () => {
     const decided = ({ partitions }: ClusterStatus) =>
@@ -180,7 +180,7 @@ describe("a controller and four workers", () => {
     expect(decided(after)).toEqual(before);
     expect(traffic.failures()).toEqual([]);
     expect(await traffic.end()).toEqual([]);
-  }, 30_000);
+  });
 
   test("fail no call when one of them is told to stop, nor when it is back", async () => {
     const leaver = crew.regular[1] as Life;
@@ -193,5 +193,5 @@ describe("a controller and four workers", () => {
     await traffic.load.everywhere(10_000);
     expect(traffic.failures()).toEqual([]);
     expect(await traffic.end()).toEqual([]);
-  }, 30_000);
+  });
 });

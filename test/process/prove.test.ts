@@ -1,5 +1,5 @@
 /** `kvnode prove` against real nodes: what is sound passes, what lies is found. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { startCluster } from "../browser/cluster-processes.ts";
@@ -10,8 +10,6 @@ import { type Group, runKvnode, startGroup, startKvnode } from "../support/kvnod
 import { startLabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-setDefaultTimeout(60_000);
 
 const newDirectory = temporaryDirectories();
 

@@ -1,5 +1,5 @@
 /** `kvnode restore` from pipes, and `--verify`. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync, zstdCompressSync } from "node:zlib";
@@ -9,8 +9,6 @@ import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
 import { runShell } from "../support/shell.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-
-setDefaultTimeout(60_000);
 
 const newDirectory = temporaryDirectories();
 const cwd = newDirectory();

@@ -1,5 +1,5 @@
 /** A start that fails for a passing reason ends with a code after which systemd tries again. */
-import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Credentials } from "../support/credentials.ts";
@@ -7,8 +7,6 @@ import { freePort } from "../support/free-port.ts";
 import { GuardedNodes, untilLogged } from "../support/guarded-nodes.ts";
 import { mountSmallDisk } from "../support/small-disk.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-
-setDefaultTimeout(30_000);
 
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());

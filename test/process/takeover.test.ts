@@ -93,7 +93,7 @@ describe("a leader that was killed", () => {
     expect([refused.status, refused.body.leader]).toEqual([403, first.url]);
     back.kill("SIGTERM");
     await group.stop();
-  }, 60_000);
+  });
 
   test("may be replaced by one with too few followers for writes, who says so", async () => {
     const group = await startSix();
@@ -110,7 +110,7 @@ describe("a leader that was killed", () => {
     expect((await on(second as GroupNode, "put", "after", "1")).code).toBe(0);
     expect((await call("GET", `${third?.url}/ready`)).status).toBe(200);
     await group.stop();
-  }, 60_000);
+  });
 
   test("is not replaced where a write could be lost, unless forced", async () => {
     const group = await startSix();
@@ -135,7 +135,7 @@ describe("a leader that was killed", () => {
       /^kvnode_possible_losses [1-9]/m,
     );
     await group.stop();
-  }, 60_000);
+  });
 
   test("says indeterminate to who waits when it is fenced, and follows", async () => {
     const env = { WRITE_QUORUM: "2", REPLICATION_TIMEOUT: "20s" };
@@ -159,7 +159,7 @@ describe("a leader that was killed", () => {
     });
     expect(await on(second, "check")).toMatchObject({ code: 0 });
     await group.stop();
-  }, 60_000);
+  });
 });
 
 describe("a lower quorum that can't be committed", () => {
@@ -182,7 +182,7 @@ describe("a lower quorum that can't be committed", () => {
     expect([forced.status, forced.body.writeQuorum]).toEqual([200, 1]);
     expect((await call("PUT", `${group.leader.url}/kv/a`, { value: 1 })).status).toBe(200);
     await group.stop();
-  }, 30_000);
+  });
 });
 
 describe("kvnode cluster --data-dir", () => {
@@ -224,5 +224,5 @@ describe("kvnode cluster --data-dir", () => {
     expect((await call("PUT", `${url}/kv/again`, { value: 1 })).status).toBe(200);
     after.cluster.kill("SIGTERM");
     expect((await after.cluster.finished).code).toBe(0);
-  }, 60_000);
+  });
 });

@@ -20,7 +20,7 @@ test("a warm-up leaves nothing in the node, its metrics or its process", async (
   node.kill("SIGTERM");
   expect((await node.finished).code).toBe(0);
   expect(logged(node, "node.warmed")[0]?.writes).toBeGreaterThan(0);
-}, 30_000);
+});
 
 test("a node that is told to stop while it warms up ends without opening its port", async () => {
   await using nodes = new GuardedNodes(credentials);
@@ -29,7 +29,7 @@ test("a node that is told to stop while it warms up ends without opening its por
   node.kill("SIGTERM");
   expect((await node.finished).code).toBe(0);
   expect(logged(node, "node.started")).toEqual([]);
-}, 30_000);
+});
 
 test("a follower warms up too, and is blank afterwards", async () => {
   await using nodes = new GuardedNodes(credentials);
@@ -38,7 +38,7 @@ test("a follower warms up too, and is blank afterwards", async () => {
   expect(logged(node, "node.warmed")[0]?.writes).toBeGreaterThan(0);
   const { body } = await nodes.ask(node, "GET /status", { as: "read" });
   expect(body).toMatchObject({ blank: true, keys: 0 });
-}, 30_000);
+});
 
 test("a local cluster says that its nodes warm up, and can be stopped meanwhile", async () => {
   const line = `cluster --followers 0 --port ${freePorts(2)[0]}`;
@@ -46,4 +46,4 @@ test("a local cluster says that its nodes warm up, and can be stopped meanwhile"
   await waitUntil(() => cluster.stderr().includes("warm up for 60s"), { what: "the note" });
   cluster.kill("SIGTERM");
   expect((await cluster.finished).code).toBe(0);
-}, 30_000);
+});

@@ -93,4 +93,4 @@ test("outside gaps, watchers of bank transfers always see the same total", async
   end.abort();
   await Promise.all(watching);
   for (const each of [cli, ...nodes]) each.kill("SIGKILL");
-}, 60_000);
+});

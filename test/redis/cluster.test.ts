@@ -52,4 +52,4 @@ test("the table shows the ports, and the fault page does not use them", async ()
     cluster.kill("SIGTERM");
     await cluster.finished;
   }
-}, 30_000);
+});

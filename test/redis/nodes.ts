@@ -1,5 +1,5 @@
 /** Starts real nodes with Redis ports, and runs Redis programs against them. */
-import { afterAll, setDefaultTimeout } from "bun:test";
+import { afterAll } from "bun:test";
 import type { ConnectionOptions } from "node:tls";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
@@ -32,7 +32,6 @@ class RedisNodes extends GuardedNodes {
 
 /** Nodes that stop when the test file ends. Call this once, outside any test. */
 export function redisNodes() {
-  setDefaultTimeout(30_000);
   afterAll(() => nodes[Symbol.asyncDispose]());
   const directory = temporaryDirectories(FAST_ROOT);
   const nodes = new RedisNodes(new Credentials(directory()));

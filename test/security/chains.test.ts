@@ -1,5 +1,5 @@
 /** Certificate chains made with openssl. Each either works or gets an accurate error message. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connectTo } from "../../src/base/dial.ts";
@@ -11,8 +11,6 @@ import { Credentials } from "../support/credentials.ts";
 import { GuardedNodes, untilLogged } from "../support/guarded-nodes.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-
-setDefaultTimeout(30_000);
 
 const directory = temporaryDirectories()();
 const CA = "basicConstraints=critical,CA:true";

@@ -1,12 +1,11 @@
 /** `kvnode cluster` with TLS, client certificates, tokens and a secret in its environment. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { Credentials, type Holder } from "../support/credentials.ts";
 import { freePorts } from "../support/free-port.ts";
 import { startKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-setDefaultTimeout(90_000);
 const credentials = new Credentials(temporaryDirectories()());
 const env = { ...credentials.env, TLS_CLIENT_CA: credentials.tls.TLS_CA };
 const ca = credentials.authority.cert;

@@ -1,5 +1,5 @@
 /** The files that `kvnode token` and `kvnode certificates` write. */
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
@@ -7,7 +7,6 @@ import { hashOfToken, parseTokens, TOKENS_HEADING } from "../../src/security/tok
 import { runKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
-setDefaultTimeout(60_000);
 const directory = temporaryDirectories();
 
 function place() {

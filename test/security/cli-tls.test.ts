@@ -1,5 +1,5 @@
 /** The CLI's error messages for TLS and token problems. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Credentials } from "../support/credentials.ts";
@@ -8,7 +8,6 @@ import { runKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-setDefaultTimeout(60_000);
 const directory = temporaryDirectories();
 const cwd = directory();
 const [ours, theirs] = [new Credentials(cwd), new Credentials(directory())];

@@ -10,28 +10,19 @@ import { temporaryDirectories } from "../support/temporary-directory.ts";
 const directory = temporaryDirectories();
 const canRun = Bun.which("bash") !== null && Bun.which("curl") !== null;
 
-test.if(canRun)(
-  "the five-minute guide yields a secured group (needs bash and curl)",
-  async () => {
-    const page = readFileSync(join(import.meta.dir, "../../docs/security.md"), "utf8");
-    const [, block = ""] = /## In five minutes.*?```sh\n(.*?)```/s.exec(page) ?? [];
-    const ports = freePorts(3);
-    const script = block.replace(/\b630([0-2])\b/g, (_, index) => String(ports[index]));
-    const bin = directory();
-    const launcher = `#!/bin/sh\nexec ${KVNODE_COMMAND.map(shellWord).join(" ")} "$@"\n`;
-    writeFileSync(join(bin, "kvnode"), launcher, { mode: 0o755 });
-    const { code, stdout, stderr } = await runKvnode(
-      [`trap 'kill -9 $(jobs -p)' EXIT\n${script}`],
-      {
-        command: ["bash", "-ec"],
-        cwd: directory(),
-        env: { PATH: `${bin}:${process.env.PATH}` },
-      },
-    );
-    expect(code, stdout + stderr).toBe(0);
-    expect(stdout).toMatch(
-      /All 3 nodes are equal.*"value":"hello".*"forbidden".*"unauthenticated"/s,
-    );
-  },
-  90_000,
-);
+test.if(canRun)("the five-minute guide yields a secured group (needs bash and curl)", async () => {
+  const page = readFileSync(join(import.meta.dir, "../../docs/security.md"), "utf8");
+  const [, block = ""] = /## In five minutes.*?```sh\n(.*?)```/s.exec(page) ?? [];
+  const ports = freePorts(3);
+  const script = block.replace(/\b630([0-2])\b/g, (_, index) => String(ports[index]));
+  const bin = directory();
+  const launcher = `#!/bin/sh\nexec ${KVNODE_COMMAND.map(shellWord).join(" ")} "$@"\n`;
+  writeFileSync(join(bin, "kvnode"), launcher, { mode: 0o755 });
+  const { code, stdout, stderr } = await runKvnode([`trap 'kill -9 $(jobs -p)' EXIT\n${script}`], {
+    command: ["bash", "-ec"],
+    cwd: directory(),
+    env: { PATH: `${bin}:${process.env.PATH}` },
+  });
+  expect(code, stdout + stderr).toBe(0);
+  expect(stdout).toMatch(/All 3 nodes are equal.*"value":"hello".*"forbidden".*"unauthenticated"/s);
+});

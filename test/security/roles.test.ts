@@ -1,12 +1,10 @@
 /** Tests every route with every token, on real nodes with TLS, tokens and a secret. */
-import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { RULES, ruleOf, rulesTable } from "../../src/http/access/rules.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-
-setDefaultTimeout(60_000);
 
 const makeDirectory = temporaryDirectories();
 const nodes = new GuardedNodes(new Credentials(makeDirectory()));

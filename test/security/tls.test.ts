@@ -1,5 +1,5 @@
 /** TLS on real nodes: renewal under load, client certificates, and invalid setups. */
-import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
+import { afterEach, beforeEach, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
 import { connectTo } from "../../src/base/dial.ts";
@@ -8,8 +8,6 @@ import { Credentials } from "../support/credentials.ts";
 import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-setDefaultTimeout(60_000);
 
 const makeDirectory = temporaryDirectories();
 const EXPIRED = { notAfter: new Date(Date.now() - 1_000) };

@@ -1,12 +1,10 @@
 /** Tokens on a real node: how clients present them, and reloading the tokens file. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { Credentials } from "../support/credentials.ts";
 import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-
-setDefaultTimeout(60_000);
 
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());

@@ -1,5 +1,5 @@
 /** Nodes for the tests of long-running commands, such as `lock` and `watch`. */
-import { afterAll, beforeAll, setDefaultTimeout } from "bun:test";
+import { afterAll, beforeAll } from "bun:test";
 import { freePort } from "./free-port.ts";
 import {
   type Group,
@@ -21,8 +21,6 @@ export interface LongCommand {
 
 /** Starts a group for the whole test file. Call it once, outside of a test. */
 export function longCommand(name: string, { followers }: { followers: number }): LongCommand {
-  // Each command starts a process, and some tests wait for locks to expire.
-  setDefaultTimeout(60_000);
   let group: Group;
   beforeAll(async () => {
     group = await startGroup({ followers, env: { WRITE_QUORUM: "1" } });

@@ -12,7 +12,7 @@ export function temporaryDirectories(root = tmpdir()): () => string {
   const made: string[] = [];
   afterAll(() => {
     for (const directory of made) rmSync(directory, { recursive: true, force: true });
-  }, 60_000);
+  });
   return () => {
     const directory = mkdtempSync(join(root, "kvnode-test-"));
     made.push(directory);

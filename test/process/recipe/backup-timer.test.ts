@@ -1,5 +1,5 @@
 /** Runs the nightly backup commands from the systemd unit and the documented crontab entry. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { join, resolve } from "node:path";
 import { freePorts } from "../../support/free-port.ts";
@@ -7,8 +7,6 @@ import { type HttpGroup, startHttpGroup } from "../../support/http-group.ts";
 import { runKvnode } from "../../support/kvnode-process.ts";
 import { KVNODE_IN_SHELL } from "../../support/shell.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
-
-setDefaultTimeout(60_000);
 
 const ROOT = resolve(import.meta.dir, "../../..");
 const OLD = [1, 2, 3].map((day) => `kv-2020010${day}T030000Z.kvbackup.zst`);

@@ -63,7 +63,7 @@ describe("the documented three-machine deployment", () => {
       await group.run([`ssh ${name} sudo systemctl start kvnode`]);
       await allReady(group);
     }
-  }, 120_000);
+  });
 
   test("supports a rolling upgrade", async () => {
     const group = await threeMachines();
@@ -75,7 +75,7 @@ describe("the documented three-machine deployment", () => {
       await group.run([line]);
     }
     await expectKeys(group, "db1", keys);
-  }, 120_000);
+  });
 
   test("replaces a machine that lost its disk, even the first member", async () => {
     const group = await threeMachines();
@@ -86,7 +86,7 @@ describe("the documented three-machine deployment", () => {
     const output = await group.run(lines);
     expect(output).toContain("unreachable");
     await expectKeys(group, "db1", ["kept", "after"]);
-  }, 120_000);
+  });
 
   test("restores a controller from a copy of its directory", async () => {
     const workers = ["db1:5000", "db2:5000", "db3:5000"];
@@ -111,7 +111,7 @@ describe("the documented three-machine deployment", () => {
     await put(group, "db3", "without");
     await group.run(after);
     await expectKeys(group, "db3", ["kept", "meanwhile", "without"]);
-  }, 120_000);
+  });
 });
 
 const probe = mountSmallDisk(64);
@@ -155,5 +155,4 @@ test.skipIf(!mounts)(
       small.unmount();
     }
   },
-  120_000,
 );

@@ -1,5 +1,5 @@
 /** Would the torture's programs find what they look for? At a real node, with planted mistakes. */
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { createSeededRandom } from "../../../src/base/random.ts";
 import { Client } from "../../../src/client/client.ts";
 import type { Lock, LockOptions } from "../../../src/client/lock.ts";
@@ -11,8 +11,6 @@ import { waitUntil } from "../../support/wait-until.ts";
 import { Ledger } from "./ledger.ts";
 import { Programs } from "./programs.ts";
 import { Tally } from "./tally.ts";
-
-setDefaultTimeout(60_000);
 
 let node: GroupNode;
 

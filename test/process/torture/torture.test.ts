@@ -41,7 +41,7 @@ test("a group with disks keeps its word: leader dies, all six die, one is promot
   expect(tally.elections).toBeGreaterThanOrEqual(4);
   expect(tally.acknowledged).toBeGreaterThan(100);
   expect(tally.reads).toBeGreaterThan(100);
-}, 60_000);
+});
 
 test("a group in memory keeps its word: its leader and a follower lose their memory", async () => {
   const { found, tally } = await torment(false, [
@@ -49,14 +49,14 @@ test("a group in memory keeps its word: its leader and a follower lose their mem
   ]);
   expect(found).toEqual([]);
   expect(tally.acknowledged).toBeGreaterThan(50);
-}, 60_000);
+});
 
 test("a group in memory that loses all memories at once is found out", async () => {
   // Nobody writes the keys of the first round anew.
   const { found, tally } = await torment(false, [FOLLOWER_RETURNS, ALL_SIX]);
   expect(tally.lost).toBeGreaterThan(0);
   expect(found.join("\n")).toContain("was acknowledged, (absent)");
-}, 60_000);
+});
 
 test("every second round kills the leader, and the same seed plans the same", () => {
   const draw = () => {

@@ -5,9 +5,6 @@ import { SOON_FOUND } from "../transactions/soon-found.ts";
 import { outputOf } from "./play-alone.ts";
 import { SCHEDULES } from "./schedules.ts";
 
-/** Each test starts a process, which may have to wait for the work of others. */
-const TIMEOUT_MS = 60_000;
-
 const WITH_SHORTCUT = Object.entries(SCHEDULES).flatMap(([name, { finds }]) =>
   finds === undefined ? [] : [[name, finds] as const],
 );
@@ -16,16 +13,10 @@ const WITH_SHORTCUT = Object.entries(SCHEDULES).flatMap(([name, { finds }]) =>
 const play = (names: readonly string[], shortcut?: InjectedBug) =>
   outputOf(`${import.meta.dir}/play.ts`, names, shortcut);
 
-test(
-  "without a mistake every schedule keeps every promise",
-  async () => {
-    const output = await play([]);
-    expect(output.trim().split("\n")).toEqual(
-      Object.keys(SCHEDULES).map((name) => `${name}: kept`),
-    );
-  },
-  TIMEOUT_MS,
-);
+test("without a mistake every schedule keeps every promise", async () => {
+  const output = await play([]);
+  expect(output.trim().split("\n")).toEqual(Object.keys(SCHEDULES).map((name) => `${name}: kept`));
+});
 
 /** See transactions/shortcuts.test.ts and partitioned/schedules. */
 const ELSEWHERE: readonly string[] = [...SOON_FOUND, ...Object.keys(CLUSTER_BUGS)];
@@ -37,12 +28,8 @@ test("every shortcut has a schedule that finds it", () => {
   expect(found.toSorted()).toEqual(inGroups.toSorted());
 });
 
-test.each(WITH_SHORTCUT)(
-  "the schedule %s finds its shortcut",
-  async (name, finds) => {
-    expect(await play([name], finds)).toMatch(
-      /^[a-z-]+: (backwards|held|lost|linearizable|equal|batch|calm)$/m,
-    );
-  },
-  TIMEOUT_MS,
-);
+test.each(WITH_SHORTCUT)("the schedule %s finds its shortcut", async (name, finds) => {
+  expect(await play([name], finds)).toMatch(
+    /^[a-z-]+: (backwards|held|lost|linearizable|equal|batch|calm)$/m,
+  );
+});

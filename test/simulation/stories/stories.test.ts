@@ -7,9 +7,6 @@ import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";
 import { gatherStories, STORIES_FILE, textOf } from "./gather.ts";
 
-/** Recording starts many processes, and the machine may be busy. */
-const TIMEOUT_MS = 120_000;
-
 /** This bug loses no write, and without it nothing happens at all, so it has no story. */
 const UNTOLD = ["stands-unasked"];
 
@@ -22,7 +19,7 @@ let stories: readonly Story[];
 beforeAll(async () => {
   all = await gatherStories();
   stories = all.filter((each): each is Story => each.withBug !== undefined);
-}, TIMEOUT_MS);
+});
 
 function runsOf({ withBug, withoutBug }: Story | Classic): readonly StoryRun[] {
   return withBug === undefined ? [withoutBug] : [withBug, withoutBug];

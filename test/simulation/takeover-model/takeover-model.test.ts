@@ -41,9 +41,6 @@ const FOUND_WITHIN: Partial<Record<InjectedBug, number>> = {
   "quorum-early": 100,
 };
 
-/** Each test starts a process, which may have to wait for the work of others. */
-const TIMEOUT_MS = 60_000;
-
 describe("takeover: each shortcut of this level is found", () => {
   const search = async (shortcut: string, runs: number) => {
     const program = Bun.spawn({
@@ -58,5 +55,5 @@ describe("takeover: each shortcut of this level is found", () => {
     expect(output).toMatch(/lost|a dead value is back/);
     expect(await program.exited).toBe(1);
   };
-  test.if(FULL_SUITE).each(Object.entries(FOUND_WITHIN))("%s", search, TIMEOUT_MS);
+  test.if(FULL_SUITE).each(Object.entries(FOUND_WITHIN))("%s", search);
 });

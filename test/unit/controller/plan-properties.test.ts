@@ -47,6 +47,6 @@ describe("plan", () => {
         }),
         { numRuns: byTier({ quick: 25, all: 200 }) },
       );
-    }, 120_000);
+    });
   }
 });

@@ -32,7 +32,7 @@ test("the files at any moment hold all that was committed, and nothing else", ()
     }),
     { numRuns: byTier({ quick: 15, all: 60 }) },
   );
-}, 60_000);
+});
 
 test("a WAL without its end holds the commits before the tear, each of them whole", () => {
   const share = fc.double({ min: 0, max: 1, noNaN: true });
@@ -58,7 +58,7 @@ test("a WAL without its end holds the commits before the tear, each of them whol
     }),
     { numRuns: byTier({ quick: 15, all: 60 }) },
   );
-}, 60_000);
+});
 
 test("a bit that has flipped is found or changes nothing", () => {
   const directory = newDirectory();
@@ -91,7 +91,7 @@ test("a bit that has flipped is found or changes nothing", () => {
     { numRuns: Number(process.env.FLIPS ?? byTier({ quick: 60, all: 300 })) },
   );
   expect(refused).toBeGreaterThan(10);
-}, 60_000);
+});
 
 test("a process that is killed leaves whole transactions, and all it has reported", async () => {
   const directory = newDirectory();
@@ -107,7 +107,7 @@ test("a process that is killed leaves whole transactions, and all it has reporte
       for (let index = 0; index < 10; index++) expect(keys).toContain(`${index}-of-${transaction}`);
     }
   }
-}, 60_000);
+});
 
 /** Kills a committing process that has reported this transaction; gives the last reported. */
 async function commitUntilKilled(directory: string, transaction: number): Promise<number> {

@@ -56,7 +56,7 @@ test("a database that is older than its log is refused, or gets all that the log
     { numRuns: byTier({ quick: 6, all: 20 }) },
   );
   expect(refused).toBeGreaterThan(0);
-}, 60_000);
+});
 
 /** A directory with nothing but the log behind its first commit, and what was there by each. */
 function leaveLog(commits: number): { readonly directory: string; readonly states: Kept[] } {
@@ -161,7 +161,7 @@ test("a record that got to the disk in part is as if it had not been written", (
     storage.close();
   }
   expect(torn).toBeGreaterThan(100);
-}, 60_000);
+});
 
 test("a bit that has flipped in the log is found, or hides no more than the last commit", () => {
   const { directory, states } = leaveLog(6);
@@ -186,4 +186,4 @@ test("a bit that has flipped in the log is found, or hides no more than the last
     { numRuns: 200 },
   );
   expect(refused).toBeGreaterThan(50);
-}, 60_000);
+});

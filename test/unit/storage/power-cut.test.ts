@@ -151,10 +151,10 @@ describe.if(typeof intercepted !== "string")("after failed syncs and a power cut
       const nodes = fc.tuple(fc.constantFrom(...spans), arbitraryWal);
       const kinds = nodes.map(([span, pages]) => nodeStorage(span, pages));
       assertAll(files, arbitraryCommits, kinds);
-    }, 60_000);
+    });
   }
 
   test("of any kind, a controller has all that it had decided", () => {
     assertAll(/^/, arbitraryRecords, arbitraryWal.map(controllerStore));
-  }, 60_000);
+  });
 });

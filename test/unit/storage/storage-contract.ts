@@ -177,6 +177,6 @@ export function describeStorage(name: string, { durable, newPlace }: ContractOpt
         }),
         { numRuns: durable ? byTier({ quick: 20, all: 100 }) : 20 },
       );
-    }, 60_000);
+    });
   });
 }

@@ -289,7 +289,7 @@ describe("a peer that never reads", () => {
     expect(frames * reason.length).toBeLessThanOrEqual(FRAME_BYTES_MAX + 3 * reason.length);
     deaf.destroy();
     await server.stop(true);
-  }, 20_000);
+  });
 });
 
 const DEFLATE = "Sec-WebSocket-Extensions: permessage-deflate";

@@ -1,11 +1,8 @@
 /** Who watches a cluster ends with what stands in it, whatever becomes of its workers. */
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import type { WatchEvent, WatchOptions } from "../../../src/api/watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
-
-/** Whole clusters take their time on a busy machine. */
-setDefaultTimeout(30_000);
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `key${index}`);
 

@@ -46,42 +46,34 @@ test("where no network can be made it says so in one line and is content", async
   expect(await child.exited).toBe(0);
 });
 
-test.skipIf(problem !== undefined)(
-  "a leader that is cut off loses nothing",
-  async () => {
-    const before = ownNetwork();
-    const child = run("--rounds", "1");
-    const text = await new Response(child.stdout).text();
-    expect(text).toContain("1 of 1 rounds");
-    expect(text).toContain(" 0 violations");
-    expect(text).toContain("nodes parted: 1 times");
-    expect(await child.exited).toBe(0);
-    expect(ownNetwork()).toBe(before);
-  },
-  90_000,
-);
+test.skipIf(problem !== undefined)("a leader that is cut off loses nothing", async () => {
+  const before = ownNetwork();
+  const child = run("--rounds", "1");
+  const text = await new Response(child.stdout).text();
+  expect(text).toContain("1 of 1 rounds");
+  expect(text).toContain(" 0 violations");
+  expect(text).toContain("nodes parted: 1 times");
+  expect(await child.exited).toBe(0);
+  expect(ownNetwork()).toBe(before);
+});
 
 for (const signal of ["SIGINT", "SIGKILL"] as const) {
-  test.skipIf(problem !== undefined)(
-    `nothing stays behind after ${signal}`,
-    async () => {
-      const before = ownNetwork();
-      const child = run("--rounds", "9");
-      const errors = child.stderr.getReader();
-      const decoder = new TextDecoder();
-      for (let text = ""; !text.includes("round 1"); ) {
-        const { value, done } = await errors.read();
-        if (done) throw new Error(`it ended by itself: ${text}`);
-        text += decoder.decode(value);
-      }
-      const started = startedBy(child.pid);
-      expect(started.length).toBeGreaterThan(3);
-      child.kill(signal);
-      await child.exited;
-      const isGone = () => !started.some((pid) => existsSync(`/proc/${pid}`));
-      await waitUntil(isGone, { what: "every node to be gone", timeoutMs: 60_000 });
-      expect(ownNetwork()).toBe(before);
-    },
-    120_000,
-  );
+  test.skipIf(problem !== undefined)(`nothing stays behind after ${signal}`, async () => {
+    const before = ownNetwork();
+    const child = run("--rounds", "9");
+    const errors = child.stderr.getReader();
+    const decoder = new TextDecoder();
+    for (let text = ""; !text.includes("round 1"); ) {
+      const { value, done } = await errors.read();
+      if (done) throw new Error(`it ended by itself: ${text}`);
+      text += decoder.decode(value);
+    }
+    const started = startedBy(child.pid);
+    expect(started.length).toBeGreaterThan(3);
+    child.kill(signal);
+    await child.exited;
+    const isGone = () => !started.some((pid) => existsSync(`/proc/${pid}`));
+    await waitUntil(isGone, { what: "every node to be gone", timeoutMs: 60_000 });
+    expect(ownNetwork()).toBe(before);
+  });
 }

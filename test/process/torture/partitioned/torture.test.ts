@@ -52,7 +52,7 @@ test("a cluster keeps its word: two workers die, one leaves, one loses its direc
   expect(tally.generations).toBeGreaterThan(0);
   expect(tally.acknowledged).toBeGreaterThan(100);
   expect(tally.reads).toBeGreaterThan(100);
-}, 60_000);
+});
 
 test("a cluster in which somebody secretly removes keys is found out", async () => {
   const plan = ["the controller is killed"] as const;
@@ -63,7 +63,7 @@ test("a cluster in which somebody secretly removes keys is found out", async () 
   });
   expect(tally.lost).toBeGreaterThan(10);
   expect(found.join("\n")).toContain("was acknowledged, (absent)");
-}, 60_000);
+});
 
 test("everything comes before it comes again, and the same seed plans the same", () => {
   const draw = () => {

@@ -4,9 +4,6 @@ import { CLUSTER_BUGS, type InjectedBug } from "../../../../src/api/injected-bug
 import { outputOf } from "../../schedules/play-alone.ts";
 import { CLUSTER_SCHEDULES } from "./schedules.ts";
 
-/** Each test starts a process, which may have to wait for the work of others. */
-const TIMEOUT_MS = 60_000;
-
 const WITH_SHORTCUT = Object.entries(CLUSTER_SCHEDULES).flatMap(([name, { finds }]) =>
   finds === undefined ? [] : [[name, finds] as const],
 );
@@ -15,16 +12,12 @@ const WITH_SHORTCUT = Object.entries(CLUSTER_SCHEDULES).flatMap(([name, { finds 
 const play = (names: readonly string[], shortcut?: InjectedBug) =>
   outputOf(`${import.meta.dir}/play.ts`, names, shortcut);
 
-test(
-  "without a mistake every schedule of a cluster keeps every promise",
-  async () => {
-    const output = await play([]);
-    expect(output.trim().split("\n")).toEqual(
-      Object.keys(CLUSTER_SCHEDULES).map((name) => `${name}: kept`),
-    );
-  },
-  TIMEOUT_MS,
-);
+test("without a mistake every schedule of a cluster keeps every promise", async () => {
+  const output = await play([]);
+  expect(output.trim().split("\n")).toEqual(
+    Object.keys(CLUSTER_SCHEDULES).map((name) => `${name}: kept`),
+  );
+});
 
 test("every shortcut of a cluster has a schedule that finds it", () => {
   const found: readonly InjectedBug[] = WITH_SHORTCUT.map(([, finds]) => finds);
@@ -32,12 +25,8 @@ test("every shortcut of a cluster has a schedule that finds it", () => {
   expect(names.filter((name) => !found.includes(name))).toEqual([]);
 });
 
-test.each(WITH_SHORTCUT)(
-  "the schedule %s finds its shortcut",
-  async (name, finds) => {
-    expect(await play([name], finds)).toMatch(
-      /^[a-z-]+: (backwards|held|lost|linearizable|placement|generation)$/m,
-    );
-  },
-  TIMEOUT_MS,
-);
+test.each(WITH_SHORTCUT)("the schedule %s finds its shortcut", async (name, finds) => {
+  expect(await play([name], finds)).toMatch(
+    /^[a-z-]+: (backwards|held|lost|linearizable|placement|generation)$/m,
+  );
+});

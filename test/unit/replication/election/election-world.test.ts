@@ -210,16 +210,12 @@ describe("the checks find", () => {
     ],
   ];
 
-  test.each(faults)(
-    "%s",
-    (_, check, sabotage) => {
-      const { result } = explore(3_000, sabotage, { seed: 7, endOnFailure: true });
-      const error = result.errorInstance;
-      expect(error).toBeInstanceOf(Error);
-      expect((error as Error).message).toMatch(check);
-    },
-    60_000,
-  );
+  test.each(faults)("%s", (_, check, sabotage) => {
+    const { result } = explore(3_000, sabotage, { seed: 7, endOnFailure: true });
+    const error = result.errorInstance;
+    expect(error).toBeInstanceOf(Error);
+    expect((error as Error).message).toMatch(check);
+  });
 });
 
 describe("a takeover", () => {
