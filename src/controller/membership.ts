@@ -56,7 +56,7 @@ export function promote(view: View): Step | undefined {
     return undefined;
   }
   const learners = assignment.learners.filter((copy) => !joined.includes(copy));
-  const instead = left.length === 0 ? "" : ` , replacing ${left.map((one) => one.worker).join()}`;
+  const instead = left.length === 0 ? "" : `, replacing ${left.map((one) => one.worker).join()}`;
   return {
     assignment: nextGeneration(view, { members, learners, primary: primary.worker }),
     change: {
