@@ -1,8 +1,7 @@
-/** `bun bench/main.ts disk --quick`: runs a question. What the scripts of package.json call. */
-import type { Runnable } from "./runner/question.ts";
+/** The entry point of the npm scripts, as in `bun bench/main.ts disk --quick`. */
+import type { Runnable } from "./runner/benchmark.ts";
 
-/** Each loads what it needs alone. */
-const QUESTIONS: Record<string, () => Promise<Runnable<unknown>>> = {
+const BENCHMARKS: Record<string, () => Promise<Runnable<unknown>>> = {
   backup: async () => (await import("./backup/backup.ts")).backup,
   disk: async () => (await import("./disk/disk.ts")).disk,
   durability: async () => (await import("./durability/durability.ts")).durability,
@@ -17,10 +16,8 @@ const QUESTIONS: Record<string, () => Promise<Runnable<unknown>>> = {
 };
 
 const [name = "", ...args] = process.argv.slice(2);
-const load = QUESTIONS[name];
+const load = BENCHMARKS[name];
 if (load === undefined) {
-  throw new Error(
-    `there is no question "${name}"; use one of: ${Object.keys(QUESTIONS).join(", ")}`,
-  );
+  throw new Error(`Unknown benchmark "${name}"; use one of: ${Object.keys(BENCHMARKS).join(", ")}`);
 }
 process.exitCode = await (await load()).run(args);

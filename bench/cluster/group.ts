@@ -1,14 +1,7 @@
-/**
- * One leader and its followers, each a process of the executable: they can be killed or stopped,
- * their disks can be removed, and they can come back.
- */
+/** A leader and its followers as real processes, which can be killed, paused and restarted. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { FollowerStatus, NodeStatus } from "../../src/api/status.ts";
-import { toTarget } from "../load/load.ts";
-import type { LoadProcess } from "../load/load-process.ts";
-import type { LoadResult, LoadSpec } from "../load/load-spec.ts";
-import type { LoadWatch } from "../load/run-load.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { freePorts, HOST, startNode } from "./node-process.ts";
 import { Processes } from "./processes.ts";
@@ -21,32 +14,31 @@ const DIGEST_MS_MAX = 60_000;
 export interface GroupOptions {
   readonly followers: number;
   readonly writeQuorum: number;
-  /** Of the simulated network; default: none. */
+  /** The simulated network delay; default: none. */
   readonly minDelayMs?: number;
   readonly maxDelayMs?: number;
-  /** Where each node's log goes, a file a node. */
   readonly logDirectory: string;
-  /** Names them node0, node1, …: for groups whose leader changes. */
+  /** Names the nodes node0, node1, and so on, which suits groups whose leader changes. */
   readonly numbered?: boolean;
-  /** Each node's disk is a directory of its name in here; none: in memory. */
+  /** The parent of the nodes' data directories; undefined for in-memory nodes. */
   readonly dataDirectory?: string | undefined;
-  /** What the nodes run; default: as `nodeCommand` says. */
+  /** Default: the result of `nodeCommand`. */
   readonly executable?: string;
-  /** Default: plain HTTP, open to all. */
   readonly security?: Security | undefined;
-  /** Further settings for the node in a slot. */
+  /** Additional settings for the node in a slot. */
   readonly settingsOf?: (slot: number) => Readonly<Record<string, string>>;
-  /** Further settings for the first leader alone; they override the others. */
+  /** Additional settings for the first leader, which override all others. */
   readonly leaderSettings?: Readonly<Record<string, string>>;
 }
 
-/** Nodes are known by their slot; slot 0 leads first. */
+/** Nodes are identified by slot. Slot 0 is the first leader. */
 export class Group {
   /** URLs, by slot. */
   readonly addresses: readonly string[];
   readonly #options: GroupOptions;
   readonly #ports: readonly number[];
   readonly #processes: Processes;
+  readonly #paused = new Set<number>();
   readonly [Symbol.asyncDispose] = () => this.stop();
 
   private constructor(options: GroupOptions) {
@@ -73,10 +65,6 @@ export class Group {
     return this.addressOf(0);
   }
 
-  get security(): Security | undefined {
-    return this.#options.security;
-  }
-
   get followers(): readonly string[] {
     return this.addresses.slice(1);
   }
@@ -85,81 +73,74 @@ export class Group {
     return this.addresses[slot] ?? "";
   }
 
-  /** Slots whose process runs. */
+  /** The slots whose process is running. */
   get running(): readonly number[] {
     const names = this.#processes.names;
     return this.addresses.flatMap((_, slot) => (names.includes(this.#nameOf(slot)) ? slot : []));
   }
 
-  /** Of those that run, the first leader's first. */
+  /** URLs of the nodes that are running and not paused. */
+  get active(): readonly string[] {
+    return this.running.flatMap((slot) => (this.#paused.has(slot) ? [] : this.addressOf(slot)));
+  }
+
+  /** The IDs of the running processes, in slot order. */
   get processIds(): readonly number[] {
     return this.running.map((slot) => this.#processes.idOf(this.#nameOf(slot)));
   }
 
-  /** Resolves when the node is fit to serve. */
   async ready(slot: number): Promise<void> {
-    await this.#until("a node is ready", async () => {
-      return (await this.#ask(this.addressOf(slot), "/ready")) !== undefined;
+    await this.#until("a node to be ready", async () => {
+      return (await this.#get(this.addressOf(slot), "/ready")) !== undefined;
     });
   }
 
-  /** Resolves when slot 0 leads and every other node is synced with it. */
+  /** Resolves when every follower is synced with the leader in slot 0. */
   async synced(): Promise<void> {
-    await this.#untilFollowers("are synced", ({ connected, synced }) => connected && synced);
+    await this.#untilFollowers("to be synced", ({ connected, synced }) => connected && synced);
   }
 
-  /** Resolves when all nodes hold the same; nothing may be written meanwhile. */
+  /** Waits for replication and throws BenchError if the nodes differ. Stop all writes first. */
   async equal(): Promise<void> {
-    // A digest walks over every key and blocks the node meanwhile, so each node is asked once, when
-    // nothing is under way any more.
-    await this.#untilFollowers("are up to date", ({ connected, lagEntries }) => {
+    // A digest scans every key and blocks the node, so request it only once, after replication has
+    // finished.
+    await this.#untilFollowers("to catch up", ({ connected, lagEntries }) => {
       return connected && lagEntries === 0;
     });
     const digests = new Set<string>();
     for (const node of this.addresses) {
-      digests.add(JSON.stringify(await this.#ask(node, "/digest", DIGEST_MS_MAX)));
+      digests.add(JSON.stringify(await this.#get(node, "/digest", DIGEST_MS_MAX)));
     }
     if (digests.size > 1) throw new BenchError(`The nodes differ: ${[...digests].join(" ")}`);
   }
 
-  /** Throws BenchError with a node's own sentence where one has ended. */
+  /** Throws BenchError if a node has exited. */
   check(): Promise<void> {
     return this.#processes.check();
   }
 
-  /** Loads the leader; throws BenchError where a node has ended. */
-  async load(
-    driver: LoadProcess,
-    load: Omit<LoadSpec, "protocol" | "targets">,
-    watch?: LoadWatch,
-  ): Promise<LoadResult> {
-    const targets = [toTarget(this.leader)];
-    const seen = await driver.run({ protocol: { name: "kvnode" }, targets, ...load }, watch);
-    await this.check();
-    return seen;
-  }
-
-  /** kill -9, all at once; resolves when they have ended. */
+  /** Sends SIGKILL and waits for the nodes to exit. */
   kill(slots: readonly number[]): Promise<void> {
     return this.#processes.kill(slots.map((slot) => this.#nameOf(slot)));
   }
 
-  /** SIGTERM, and waits for their ends. */
+  /** Sends SIGTERM and waits for the nodes to exit. */
   end(slots: readonly number[]): Promise<void> {
     return this.#processes.end(slots.map((slot) => this.#nameOf(slot)));
   }
 
-  /** SIGSTOP: the node keeps its connections and does nothing. */
+  /** Sends SIGSTOP: the node keeps its connections open but does nothing. */
   pause(slot: number): void {
+    this.#paused.add(slot);
     this.#processes.signal(this.#nameOf(slot), "SIGSTOP");
   }
 
-  /** SIGCONT. */
   resume(slot: number): void {
+    this.#paused.delete(slot);
     this.#processes.signal(this.#nameOf(slot), "SIGCONT");
   }
 
-  /** Removes what these nodes, which do not run, had on disk. */
+  /** Removes the data directories of these nodes, which must not be running. */
   async removeDisks(slots: readonly number[]): Promise<void> {
     const { dataDirectory } = this.#options;
     if (dataDirectory === undefined) return;
@@ -168,27 +149,28 @@ export class Group {
     }
   }
 
-  /** Starts these nodes and resolves when each of them answers. */
+  /** Starts these nodes and resolves when all of them respond. */
   async run(slots: readonly number[]): Promise<void> {
-    await this.launch(slots);
-    await this.#until("all nodes answer", async () => {
+    this.launch(slots);
+    await this.#until("all nodes to respond", async () => {
       const answers = await Promise.all(
-        slots.map((slot) => this.#ask(this.addressOf(slot), "/health")),
+        slots.map((slot) => this.#get(this.addressOf(slot), "/health")),
       );
       return answers.every((answer) => answer !== undefined);
     });
   }
 
-  /** Starts these nodes' processes. */
-  async launch(slots: readonly number[]): Promise<void> {
-    const { logDirectory, executable } = this.#options;
+  launch(slots: readonly number[]): void {
     for (const slot of slots) {
-      const settings = this.#settings(slot);
-      this.#processes.add(await startNode(this.#nameOf(slot), settings, logDirectory, executable));
+      startNode(
+        this.#processes,
+        this.#nameOf(slot),
+        this.#settings(slot),
+        this.#options.executable,
+      );
     }
   }
 
-  /** Ends every process. */
   stop(): Promise<void> {
     return this.#processes.stop();
   }
@@ -202,7 +184,7 @@ export class Group {
     const { writeQuorum, minDelayMs = 0, maxDelayMs = 0, dataDirectory } = this.#options;
     const leads = { ROLE: "leader", FOLLOWERS: this.followers.join(",") };
     return {
-      ...this.security?.settings,
+      ...this.#options.security?.settings,
       PORT: String(this.#ports[slot]),
       WRITE_QUORUM: String(writeQuorum),
       MIN_DELAY: `${minDelayMs}ms`,
@@ -213,24 +195,26 @@ export class Group {
     };
   }
 
-  /** Resolves when this is so of every follower, as slot 0 sees them. */
-  #untilFollowers(what: string, so: (follower: FollowerStatus) => boolean): Promise<void> {
+  #untilFollowers(what: string, condition: (follower: FollowerStatus) => boolean): Promise<void> {
     return this.#until(`the followers ${what}`, async () => {
-      const status = await this.#ask(this.leader, "/status?data=false");
+      const status = await this.#get(this.leader, "/status?data=false");
       const { followers = [] } = (status ?? {}) as Partial<NodeStatus>;
-      return followers.filter(so).length === this.#options.followers;
+      return followers.filter(condition).length === this.#options.followers;
     });
   }
 
-  #until(what: string, so: () => Promise<boolean>): Promise<void> {
-    return this.#processes.until(what, so, { msMax: READY_MS_MAX });
+  #until(what: string, condition: () => Promise<boolean>): Promise<void> {
+    return this.#processes.until(what, condition, { msMax: READY_MS_MAX });
   }
 
-  /** The JSON that a node answers with status 200; undefined for everything else. */
-  async #ask(address: string, path: string, timeoutMs = CALL_MS_MAX): Promise<unknown> {
+  /** Returns the JSON of a successful response, and otherwise undefined. */
+  async #get(address: string, path: string, timeoutMs = CALL_MS_MAX): Promise<unknown> {
     try {
       const signal = AbortSignal.timeout(timeoutMs);
-      const response = await fetch(address + path, { ...fetchOptions(this.security), signal });
+      const response = await fetch(address + path, {
+        ...fetchOptions(this.#options.security),
+        signal,
+      });
       return response.ok ? await response.json() : undefined;
     } catch {
       return undefined;

@@ -1,15 +1,15 @@
-/** A cluster under test as seen from outside: turning its knobs, comparing its nodes. */
+/** Configures a running group and compares its nodes, using only the HTTP API. */
 import { durationMs, readDuration } from "../../src/base/duration.ts";
 import { compareDumps, type Differences, type Dump } from "../../src/cli/compare-dumps.ts";
 import { BenchError } from "../runner/bench-error.ts";
 
-/** Each follower against the leader, and how many keys the leader has. */
+/** The leader's key count, and how each follower differs from the leader. */
 export interface Consistency {
   readonly keys: number;
   readonly followers: readonly { readonly follower: string; readonly differences: Differences }[];
 }
 
-export interface Knobs {
+export interface LabSettings {
   readonly writeQuorum: number;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
@@ -20,7 +20,7 @@ const CALL_MS_MAX = 10_000;
 export const EQUAL_MS_MAX = 20_000;
 const POLL_MS = 10;
 
-/** A leader and its followers by their addresses, `http://host:port`. */
+/** Addresses have the form `http://host:port`. */
 export class Lab {
   readonly leader: string;
   readonly followers: readonly string[];
@@ -53,8 +53,7 @@ export class Lab {
     return lab;
   }
 
-  /** The leader's present settings. */
-  async knobs(): Promise<Knobs> {
+  async settings(): Promise<LabSettings> {
     const config = await call(this.leader, "/config");
     return {
       writeQuorum: Number(config.writeQuorum),
@@ -63,15 +62,15 @@ export class Lab {
     };
   }
 
-  /** Changes the settings, and returns when they are in force. */
-  async turn({ writeQuorum, minDelayMs, maxDelayMs }: Knobs): Promise<void> {
+  /** Changes the settings and resolves when they are in effect. */
+  async configure({ writeQuorum, minDelayMs, maxDelayMs }: LabSettings): Promise<void> {
     const patch = (fields: object) =>
       call(this.leader, "/config", { method: "PATCH", body: JSON.stringify(fields) });
     // A quorum change is replicated like a write, so a long delay would make it time out.
     await patch({ minDelay: "0ms", maxDelay: "0ms" });
     try {
       await patch({ writeQuorum });
-      const holds = async () => (await this.knobs()).writeQuorum === writeQuorum;
+      const holds = async () => (await this.settings()).writeQuorum === writeQuorum;
       if (await until(CALL_MS_MAX, holds)) return;
       throw new BenchError(`${this.leader} did not apply write quorum ${writeQuorum}.`);
     } finally {
@@ -79,7 +78,7 @@ export class Lab {
     }
   }
 
-  /** Waits until all nodes hold the same; false if they do not become equal. */
+  /** Waits until all nodes hold the same data; returns false on timeout. */
   async waitUntilEqual(): Promise<boolean> {
     return until(EQUAL_MS_MAX, async () => {
       const nodes = [this.leader, ...this.followers];
@@ -114,7 +113,7 @@ export class Lab {
   }
 }
 
-/** The JSON object that a node answers; throws BenchError with the node's own sentence. */
+/** Returns a node's JSON response; throws BenchError with the node's error message. */
 async function call(
   node: string,
   path: string,
@@ -133,20 +132,23 @@ async function call(
     throw new BenchError(`${node} did not respond to ${path}; check that kvnode is running there.`);
   }
   if (typeof answer !== "object" || answer === null) {
-    throw new BenchError(`${node} does not answer ${path} as a kvnode does: check the address.`);
+    throw new BenchError(
+      `The response of ${node} to ${path} is not from kvnode; check the address.`,
+    );
   }
   const fields = answer as Record<string, unknown>;
   if (!response.ok) {
-    const said = typeof fields.message === "string" ? fields.message : `status ${response.status}`;
-    throw new BenchError(`${node} rejected ${path}: ${said}`);
+    const reason =
+      typeof fields.message === "string" ? fields.message : `status ${response.status}`;
+    throw new BenchError(`${node} rejected ${path}: ${reason}`);
   }
   return fields;
 }
 
-/** Asks until it is so; false when the time is over. */
-async function until(timeoutMs: number, so: () => Promise<boolean>): Promise<boolean> {
+/** Polls until the condition holds; returns false on timeout. */
+async function until(timeoutMs: number, condition: () => Promise<boolean>): Promise<boolean> {
   const deadline = performance.now() + timeoutMs;
-  while (!(await so())) {
+  while (!(await condition())) {
     if (performance.now() > deadline) return false;
     await Bun.sleep(POLL_MS);
   }

@@ -1,10 +1,9 @@
-/** What a node says of itself at /metrics. */
+/** Reads a node's Prometheus metrics. */
 import { BenchError } from "../runner/bench-error.ts";
 import { fetchOptions, type Security } from "./security.ts";
 
 const CALL_MS_MAX = 20_000;
 
-/** The samples of one scrape. */
 export class Metrics {
   readonly #samples: readonly (readonly [name: string, value: number])[];
 
@@ -15,23 +14,22 @@ export class Metrics {
     });
   }
 
-  /** Throws BenchError where the node gives no metrics. */
   static async of(address: string, security?: Security): Promise<Metrics> {
     try {
       const signal = AbortSignal.timeout(CALL_MS_MAX);
       const response = await fetch(`${address}/metrics`, { ...fetchOptions(security), signal });
       return new Metrics(await response.text());
     } catch (error) {
-      throw new BenchError(`${address} gives no metrics: ${String(error)}`);
+      throw new BenchError(`Cannot read the metrics of ${address}: ${String(error)}`);
     }
   }
 
-  /** Of all label sets; 0 where there is none. */
+  /** The sum over all label sets; 0 if the metric is missing. */
   sum(name: string): number {
     return this.#values(name).reduce((sum, value) => sum + value, 0);
   }
 
-  /** Of all label sets; 0 where there is none. */
+  /** The maximum over all label sets; 0 if the metric is missing. */
   max(name: string): number {
     return Math.max(0, ...this.#values(name));
   }

@@ -1,14 +1,11 @@
-/**
- * A node of a measurement as a process of the executable, which can be stopped, paused or killed.
- */
+/** Starts kvnode processes and finds free ports for them. */
 import { existsSync } from "node:fs";
-import { mkdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import type { Subprocess } from "bun";
 import { RUNTIME_ENVIRONMENT } from "../../src/base/runtime-environment.ts";
 import { STOP_WITH_STDIN } from "../../src/cli/parent.ts";
 import { SETTINGS, settingNames } from "../../src/config/table.ts";
 import { BenchError } from "../runner/bench-error.ts";
+import type { Processes } from "./processes.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 const EXECUTABLE = join(ROOT, "dist/kvnode");
@@ -20,14 +17,7 @@ export const HOST = "127.0.0.1";
 const PORT_RANGE = process.env.TEST_PORTS ?? "15000-32000";
 const [PORT_LOWEST = 0, PORT_HIGHEST = 0] = PORT_RANGE.split("-").map(Number);
 
-export interface NodeProcess {
-  readonly name: string;
-  readonly process: Subprocess<"pipe", Bun.BunFile, Bun.BunFile>;
-  /** The file of its log. */
-  readonly log: string;
-}
-
-/** The command of a node: what KVNODE_BINARY names, else the built executable, else the sources. */
+/** Uses KVNODE_BINARY if it is set, then the built executable, then the sources. */
 export function nodeCommand(): { words: readonly string[]; name: string } {
   const named = process.env.KVNODE_BINARY;
   if (named) return { words: [resolve(named), "serve"], name: named };
@@ -36,18 +26,13 @@ export function nodeCommand(): { words: readonly string[]; name: string } {
   return { words: [process.execPath, source, "serve"], name: "bun src/main.ts (not compiled)" };
 }
 
-/**
- * Starts a node with these settings and no others; its log goes to NAME.log in the directory. It
- * ends with this process, however that ends. It is a process of `executable`, where one is named.
- */
-export async function startNode(
+/** Starts a node with only these settings. */
+export function startNode(
+  processes: Processes,
   name: string,
   settings: Readonly<Record<string, string>>,
-  logDirectory: string,
   executable?: string,
-): Promise<NodeProcess> {
-  await mkdir(logDirectory, { recursive: true });
-  const log = join(logDirectory, `${name}.log`);
+): void {
   const environment: Record<string, string | undefined> = { ...process.env };
   // A setting in the caller's shell must not change what is measured.
   for (const setting of settingNames()) {
@@ -55,23 +40,21 @@ export async function startNode(
   }
   const own = { HOST, NODE_ID: name, LOG_LEVEL: "warn", LOG_FORMAT: "json" };
   const words = executable === undefined ? nodeCommand().words : [resolve(executable), "serve"];
-  const child = Bun.spawn([...words], {
-    // The node stops when its standard input closes, which the system does also after a SIGKILL.
-    env: { ...RUNTIME_ENVIRONMENT, ...environment, ...own, ...settings, [STOP_WITH_STDIN]: "1" },
-    stdin: "pipe",
-    stdout: Bun.file(log),
-    stderr: Bun.file(`${log}.stderr`),
-    // A group of its own: Ctrl-C reaches the measurement alone, which writes its results and then
-    // stops the nodes.
-    detached: true,
-  });
-  return { name, process: child, log };
+  // The node stops when its standard input closes, even if this process is killed.
+  const all = {
+    ...RUNTIME_ENVIRONMENT,
+    ...environment,
+    ...own,
+    ...settings,
+    [STOP_WITH_STDIN]: "1",
+  };
+  processes.start(name, words, all);
 }
 
-/** Ports given to a cluster that may not listen on them yet. */
+/** Ports that were handed out but may not be in use yet. */
 const given = new Set<number>();
 
-/** Free ports that follow one another; none is given twice. */
+/** Returns consecutive free ports, and never the same port twice. */
 export function freePorts(count: number): number[] {
   for (let attempt = 0; attempt < 200; attempt++) {
     const first = PORT_LOWEST + Math.floor(Math.random() * (PORT_HIGHEST - PORT_LOWEST - count));
@@ -81,7 +64,9 @@ export function freePorts(count: number): number[] {
       return ports;
     }
   }
-  throw new BenchError(`Found no ${count} free ports from ${PORT_LOWEST} to ${PORT_HIGHEST}.`);
+  throw new BenchError(
+    `Cannot find ${count} free ports between ${PORT_LOWEST} and ${PORT_HIGHEST}.`,
+  );
 }
 
 function isFree(port: number): boolean {

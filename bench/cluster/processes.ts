@@ -1,18 +1,23 @@
-/**
- * The processes of one measured system, by their names: watched, killed, and ended with this
- * process, however that ends.
- */
+/** The named processes of one system under test. They are killed when this process exits. */
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
 import { BenchError } from "../runner/bench-error.ts";
-import type { NodeProcess } from "./node-process.ts";
 
 const STOP_MS_MAX = 4_000;
 const POLL_MS = 20;
+/** Makes a child exit with this process, even if this process is killed. */
+const EXIT_WITH_PARENT = Bun.which("setpriv") ? ["setpriv", "--pdeathsig", "KILL", "--"] : [];
 
-export interface Patience {
-  readonly msMax: number;
-  /** Default 20. */
+interface NodeProcess {
+  readonly name: string;
+  readonly process: Bun.Subprocess;
+  readonly log: string;
+}
+
+export interface WaitOptions {
+  readonly msMax?: number;
   readonly everyMs?: number;
-  /** For the error message: the state that was found instead. */
+  /** Describes the current state for the timeout message. */
   readonly instead?: () => string;
 }
 
@@ -29,11 +34,22 @@ export class Processes {
     process.on("exit", this.#killAll);
   }
 
-  add(node: NodeProcess): void {
-    this.#running.set(node.name, node);
+  /** Logs to NAME.log. The child inherits only PATH, so that the shell cannot affect it. */
+  start(name: string, command: readonly string[], environment = {}): void {
+    mkdirSync(this.#logDirectory, { recursive: true });
+    const log = join(this.#logDirectory, `${name}.log`);
+    const child = Bun.spawn([...EXIT_WITH_PARENT, ...command], {
+      env: { PATH: process.env.PATH ?? "", ...environment },
+      stdin: "pipe",
+      stdout: Bun.file(log),
+      stderr: Bun.file(`${log}.stderr`),
+      // Ctrl-C must not reach the child before the results are written.
+      detached: true,
+    });
+    this.#running.set(name, { name, process: child, log });
   }
 
-  /** In the order of their starts. */
+  /** In start order. */
   get names(): readonly string[] {
     return [...this.#running.keys()];
   }
@@ -44,19 +60,18 @@ export class Processes {
     return node.process.pid;
   }
 
-  /** Sends a signal that a process survives. */
   signal(name: string, signal: "SIGSTOP" | "SIGCONT"): void {
     this.#running.get(name)?.process.kill(signal);
   }
 
-  /** kill -9, all at once; resolves when they have ended. */
+  /** Sends SIGKILL to all at once and waits for them to exit. */
   async kill(names: readonly string[]): Promise<void> {
     const nodes = this.#forget(names);
     for (const node of nodes) node.process.kill("SIGKILL");
     await Promise.all(nodes.map((node) => node.process.exited));
   }
 
-  /** SIGTERM, and waits for their ends; kills one that does not. */
+  /** Sends SIGTERM and waits for them to exit; kills those that take too long. */
   async end(names: readonly string[]): Promise<void> {
     const nodes = this.#forget(names);
     for (const node of nodes) node.process.kill("SIGTERM");
@@ -67,33 +82,35 @@ export class Processes {
     clearTimeout(late);
   }
 
-  /** Ends all; nothing of them is needed any more, so that may be sudden. */
   async stop(): Promise<void> {
     await this.kill(this.names);
     process.off("exit", this.#killAll);
   }
 
-  /** Throws BenchError with a process's own sentence where one has ended that should not. */
+  /** Throws BenchError with the process's error message if one has exited unexpectedly. */
   async check(): Promise<void> {
     const ended = [...this.#running.values()].find(
       ({ process: { exitCode, signalCode } }) => exitCode !== null || signalCode !== null,
     );
     if (ended === undefined) return;
     const { name, log } = ended;
-    throw new BenchError(`The node ${name} has ended: ${await lastWords(ended)} Its log: ${log}`);
+    throw new BenchError(`Node ${name} has exited: ${await exitReason(ended)} See ${log}`);
   }
 
-  /** Resolves when it is so; throws BenchError where a process ends first or it takes too long. */
-  async until(what: string, so: () => Promise<boolean>, patience: Patience): Promise<void> {
-    const { msMax, everyMs = POLL_MS, instead } = patience;
+  /** Polls until the condition holds; throws BenchError on timeout or if a process exits. */
+  async until(
+    what: string,
+    condition: () => Promise<boolean>,
+    options: WaitOptions = {},
+  ): Promise<void> {
+    const { msMax = 30_000, everyMs = POLL_MS, instead } = options;
     const deadline = performance.now() + msMax;
-    while (!(await so().catch(() => false))) {
+    while (!(await condition().catch(() => false))) {
       await this.check();
       if (performance.now() > deadline) {
-        const there = instead === undefined ? "" : ` There is ${instead()}.`;
-        throw new BenchError(
-          `Not so in ${msMax / 1000} s: ${what}.${there} See ${this.#logDirectory}.`,
-        );
+        const timeout = `Timed out after ${msMax / 1000} s waiting for ${what}.`;
+        const state = instead === undefined ? "" : ` Current state: ${instead()}.`;
+        throw new BenchError(`${timeout}${state} See ${this.#logDirectory}.`);
       }
       await Bun.sleep(everyMs);
     }
@@ -106,12 +123,11 @@ export class Processes {
   }
 }
 
-async function lastWords(node: NodeProcess): Promise<string> {
-  // A killed process leaves none.
+async function exitReason(node: NodeProcess): Promise<string> {
   if (node.process.signalCode !== null) return `${node.process.signalCode}.`;
   const texts = await Promise.all(
     [`${node.log}.stderr`, node.log].map(async (path) => (await Bun.file(path).text()).trim()),
   );
   const lines = texts.flatMap((text) => text.split("\n")).filter((line) => line !== "");
-  return lines[0] ?? `it said nothing (exit code ${node.process.exitCode}).`;
+  return lines[0] ?? `no output (exit code ${node.process.exitCode}).`;
 }

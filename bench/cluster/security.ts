@@ -1,4 +1,4 @@
-/** TLS, a token and a secret for the nodes of a measurement. */
+/** Creates TLS certificates, a token and a peer secret for the nodes under test. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { issueCertificate } from "../../src/cli/certificates/issue.ts";
@@ -13,15 +13,13 @@ import { HOST } from "./node-process.ts";
 const WEEK_MS = 7 * 86_400_000;
 
 export interface Security {
-  /** For every node. */
   readonly settings: Readonly<Record<string, string>>;
-  /** The authority, as PEM. */
+  /** The CA certificate, as PEM. */
   readonly ca: string;
-  /** It may write all keys. */
+  /** Allows writes to all keys. */
   readonly token: string;
 }
 
-/** Writes its files into the directory. */
 export function createSecurity(directory: string): Security {
   const now = Date.now();
   const validity = { notBefore: new Date(now - WEEK_MS), notAfter: new Date(now + WEEK_MS) };
@@ -44,7 +42,6 @@ export function createSecurity(directory: string): Security {
   return { settings, ca: authority.cert, token };
 }
 
-/** What `fetch` needs at such nodes. */
 export function fetchOptions(security: Security | undefined): BunFetchRequestInit {
   if (security === undefined) return {};
   return { tls: { ca: security.ca }, headers: { authorization: `Bearer ${security.token}` } };

@@ -1,80 +1,173 @@
-/** `bun run bench:disk`: what does durability cost? */
-import { join } from "node:path";
-import { Group } from "../cluster/group.ts";
+/** `npm run bench:disk`: measures the cost of storing data on disk. */
 import { Metrics } from "../cluster/metrics.ts";
-import { nodeCommand } from "../cluster/node-process.ts";
-import { announceEnvironment } from "../runner/environment.ts";
-import { type Figure, figureRows, figuresTable } from "../runner/figures.ts";
-import { common, flag, option, wholeNumber } from "../runner/options.ts";
-import { defineQuestion } from "../runner/question.ts";
-import { measureCatchUp, measureStopped } from "./missing-follower.ts";
-import { measureRestart } from "./restart.ts";
-import { measureThroughput } from "./throughput.ts";
-import { fill, WRITTEN_KEYS } from "./writes.ts";
+import { inPart } from "../runner/figures.ts";
+import { type Chosen, common, flag, integer } from "../runner/options.ts";
+import { defineSuite, failuresOf, ratioFigure } from "../runner/report.ts";
+import type { Series } from "../runner/samples.ts";
+import { type Case, DEFAULT_GROUP, type Session } from "../runner/session.ts";
+import { startKvnode } from "../systems/kvnode.ts";
 
-const PARTS = ["throughput", "stopped", "catch-up", "start"] as const;
-const GROUP = { followers: 5, writeQuorum: 3, numbered: true };
-/** How many runs long the writes without catch-up are: about as long as a catch-up. */
-const CALM_RUNS = 3;
+const MEBIBYTE = 2 ** 20;
+/** The default of LINK_QUEUE_BYTES, which limits what a slow follower can cost the leader. */
+const QUEUE_LIMIT = { digits: 1, atMost: 16 };
+/** The slot of the follower that is paused, emptied or restarted. */
+const SLOT = DEFAULT_GROUP.followers;
+const RESIDENT = "process_resident_memory_bytes";
 
-export const disk = defineQuestion({
+const OPTIONS = {
+  only: common.only(["throughput", "stopped", "catch-up", "start"] as const),
+  keys: integer("--keys <count>", "keys for catch-up and start", [1_000, 1e7], [1e6, 1e5]),
+  pairs: integer("--pairs <count>", "pairs of loads on disk and in memory", [1, 100], [5, 2]),
+  seconds: common.seconds("duration of each load", 5),
+  stopSeconds: integer(
+    "--stop-seconds <count>",
+    "how long a follower is paused",
+    [1, 600],
+    [60, 10],
+  ),
+  quick: flag("--quick", "use fewer keys, pairs and seconds"),
+  disk: common.disk(),
+  out: common.out("output directory", "bench/out/disk"),
+};
+
+type OnDisk = Awaited<ReturnType<typeof startKvnode>>;
+type Part = (session: Session, disk: OnDisk, options: Chosen<typeof OPTIONS>) => Promise<void>;
+
+export const disk = defineSuite({
   command: "bench:disk",
   about:
-    "Measures what a disk costs, with six nodes of its own at write quorum 3 and no delay: " +
-    "writes a second beside memory mode, an empty follower that catches up, a follower that " +
-    "is stopped, and the start with many keys.",
-  options: {
-    only: common.only(PARTS),
-    keys: option("--keys <count>", "keys", wholeNumber(1_000, 1e7), {
-      usual: 1_000_000,
-      quick: 100_000,
-    }),
-    /** Runs on disk and in memory, in turn. */
-    pairs: option("--pairs <count>", "runs on disk and in memory", wholeNumber(1, 100), {
-      usual: 5,
-      quick: 2,
-    }),
-    seconds: common.seconds("of each run", 5),
-    stopSeconds: option("--stop-seconds <count>", "a follower is stopped", wholeNumber(1, 600), {
-      usual: 60,
-      quick: 10,
-    }),
-    quick: flag("--quick", "fewer keys, runs and seconds"),
-    disk: common.disk(),
-    out: common.out("where the figures go", "bench/out/disk"),
-  },
-  endsAtOnce: true,
-  begin(): Figure[] {
-    announceEnvironment(nodeCommand().name);
-    return [];
-  },
-  async measure(figures, { only, keys, pairs, seconds, stopSeconds, ...where }, bench) {
-    const logDirectory = join(where.out, "logs");
-    const dataDirectory = await bench.makeDirectory(where.disk);
-    await using group = await Group.start({ ...GROUP, logDirectory, dataDirectory });
-    const empty = await Metrics.of(group.addressOf(1));
-    if (only.includes("throughput")) {
-      const inMemory = { ...GROUP, logDirectory: join(logDirectory, "memory") };
-      figures.push(...(await measureThroughput(group, inMemory, { pairs, seconds })));
-    }
-    if (only.includes("stopped")) {
-      // Before there are many keys: a replica keeps as many replaced entries as it has keys until
-      // it sweeps them, which would hide what the stopped follower costs.
-      await fillAndSay(group, WRITTEN_KEYS);
-      figures.push(...(await measureStopped(group, stopSeconds)));
-    }
+    "Measures a six-node group on disk: write throughput compared with memory, writes while a " +
+    "follower is paused or catching up, and the start time with many keys.",
+  options: OPTIONS,
+  async measure(session, options) {
+    const { only, keys } = options;
+    await using nodes = await session.deploy("disk", (at) => startKvnode({ ...at, onDisk: true }));
+    const emptyBytes = (await Metrics.of(nodes.group.addressOf(SLOT))).max(RESIDENT);
+    if (only.includes("throughput")) await measureThroughput(session, nodes, options);
+    // Runs before the fill: with many keys, replaced entries awaiting cleanup would hide its cost.
+    if (only.includes("stopped")) await measurePaused(session, nodes, options);
     if (!only.includes("catch-up") && !only.includes("start")) return;
-    await fillAndSay(group, keys);
-    if (only.includes("catch-up")) {
-      figures.push(...(await measureCatchUp(group, keys, CALM_RUNS * seconds)));
-    }
-    if (only.includes("start")) figures.push(...(await measureRestart(group, keys, empty)));
+    const all = writes("disk", nodes, 1);
+    await session.fill({ ...all, point: { ...all.point, keys } });
+    if (only.includes("catch-up")) await measureCatchUp(session, nodes, options);
+    if (only.includes("start")) await measureStart(session, nodes, { keys, emptyBytes });
   },
-  report: (figures) => ({ csv: { figures: figureRows(figures) }, text: figuresTable(figures) }),
+  analyze: (series) => ({
+    figures: [
+      ...series.flatMap(figuresOf),
+      inPart("all")("failed writes", failuresOf(series), "", { atMost: 0 }),
+    ],
+  }),
 });
 
-async function fillAndSay(group: Group, keys: number): Promise<void> {
+function writes(system: string, deployment: OnDisk, connections: number): Case {
+  return { system, deployment, point: { workload: "writes", connections } };
+}
+
+function figuresOf(series: Series) {
+  const { part, point, system } = series;
+  if (part !== "throughput")
+    return ratioFigure(series, "p99Ms", part === "catch-up" ? { atMost: 2 } : {});
+  const atLeast = point.includes("100") ? 20_000 : 8_000;
+  return system === "disk"
+    ? [inPart(part)(point, series.median("perSecond"), "/s", { atLeast })]
+    : [];
+}
+
+const measureThroughput: Part = async (session, disk, { pairs, seconds }) => {
+  await using memory = await session.deploy("memory", startKvnode);
+  const cases = [20, 100].flatMap((connections) => [
+    writes("memory", memory, connections),
+    { ...writes("disk", disk, connections), baseline: "memory" },
+  ]);
+  await session.rounds("throughput", cases, { rounds: pairs, seconds, warmUpSeconds: 4 });
+  const metrics = await Metrics.of(disk.group.leader);
+  const perCommit = (name: string) =>
+    metrics.sum(name) / metrics.sum("kvnode_storage_commit_seconds_count");
+  const figure = inPart("throughput");
+  const commitMs = 1000 * perCommit("kvnode_storage_commit_seconds_sum");
+  session.results.figures.push(
+    figure("entries per leader commit", perCommit("kvnode_storage_entries_total"), "", {
+      digits: 1,
+    }),
+    figure("duration of a leader commit", commitMs, "ms", { digits: 2 }),
+  );
+};
+
+/** Measures a baseline and then the disturbed case, while it tracks the leader's peak memory. */
+async function compare(
+  session: Session,
+  disturbed: Case & { deployment: OnDisk },
+  seconds: number,
+) {
+  const { system: part, deployment, point } = disturbed;
+  const peaksOf = async (each: Case) => {
+    const scrapes: Metrics[] = [];
+    const scrape = async () => scrapes.push(await Metrics.of(deployment.group.leader));
+    const timer = setInterval(() => scrape().catch(() => {}), 250);
+    await session.measure(each, { part, round: 1, seconds }).finally(() => clearInterval(timer));
+    return (name: string) => Math.max(0, ...scrapes.map((metrics) => metrics.max(name))) / MEBIBYTE;
+  };
+  const before = await peaksOf({ system: "normal", deployment, point });
+  const during = await peaksOf({ ...disturbed, baseline: "normal" });
+  const figure = inPart(part);
+  session.results.figures.push(
+    figure("additional leader memory", during(RESIDENT) - before(RESIDENT), "MiB", QUEUE_LIMIT),
+    figure("largest follower queue", during("kvnode_follower_queue_bytes"), "MiB", QUEUE_LIMIT),
+  );
+}
+
+const measurePaused: Part = async (session, deployment, { stopSeconds }) => {
+  const { group } = deployment;
+  const setUp = async () => {
+    group.pause(SLOT);
+    return { [Symbol.dispose]: () => group.resume(SLOT) };
+  };
+  const paused = { ...writes("stopped", deployment, 100), deployment, setUp };
+  await session.fill(paused);
+  await compare(session, paused, stopSeconds);
+  await time(session, "stopped", "time until all replicas are equal", () => group.equal());
+};
+
+const measureCatchUp: Part = async (session, deployment, { seconds }) => {
+  const { group } = deployment;
+  await group.kill([SLOT]);
+  await group.removeDisks([SLOT]);
+  const task = () =>
+    time(session, "catch-up", "time until an empty follower is synced", async () => {
+      group.launch([SLOT]);
+      await group.synced();
+    });
+  // With 20 connections, the leader has CPU time to spare.
+  await compare(session, { ...writes("catch-up", deployment, 20), deployment, task }, 3 * seconds);
+  await group.equal();
+};
+
+async function measureStart(
+  session: Session,
+  { group }: OnDisk,
+  { keys, emptyBytes }: { keys: number; emptyBytes: number },
+): Promise<void> {
+  const restart = async (slots: readonly number[]) => {
+    await group.run(slots);
+    await group.ready(slots[0] ?? 0);
+  };
+  await group.end([SLOT]);
+  await time(session, "start", "time until one node is ready", () => restart([SLOT]));
+  const bytes = (await Metrics.of(group.addressOf(SLOT))).max(RESIDENT) - emptyBytes;
+  const all = group.running;
+  await group.kill(all);
+  await time(session, "start", "time until the group is ready after kill -9", () => restart(all));
+  const missing = Math.max(0, keys - (await Metrics.of(group.leader)).max("kvnode_keys"));
+  session.results.figures.push(
+    inPart("start")("resident memory per key", bytes / keys, "bytes"),
+    inPart("start")("missing keys", missing, "", { atMost: 0 }),
+  );
+}
+
+async function time({ results }: Session, part: string, name: string, work: () => Promise<void>) {
   const startedAt = performance.now();
-  await fill(group.addressOf(0), keys);
-  console.error(`wrote ${keys} keys in ${Math.round((performance.now() - startedAt) / 1000)} s`);
+  await work();
+  const seconds = (performance.now() - startedAt) / 1000;
+  results.figures.push(inPart(part)(name, seconds, "s", { digits: 2 }));
 }

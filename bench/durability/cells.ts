@@ -1,12 +1,9 @@
-/**
- * What the experiments have found: a cell for each mode, quorum and number of lost nodes, as tables
- * and as a page.
- */
+/** Aggregates the experiments into one cell per mode, write quorum and number of lost nodes. */
 import { max, mean, min, sum } from "simple-statistics";
 import { factLines, markdownTable, type Rows, type Side, terminalTable } from "../runner/tables.ts";
 import { describeDelay, plural } from "../runner/words.ts";
 import { MODES, type Mode, type Outcome } from "./experiment.ts";
-import { expectedLoss, isPromised, type LossModel } from "./theory.ts";
+import { expectedLoss, isGuaranteed, type LossModel } from "./theory.ts";
 
 export interface Setting extends LossModel {
   readonly quorums: readonly number[];
@@ -16,7 +13,6 @@ export interface Setting extends LossModel {
 
 export interface Results {
   readonly setting: Setting;
-  /** What was measured and on what, one line each: name and text. */
   readonly environment: ReadonlyMap<string, string>;
   readonly outcomes: readonly Outcome[];
 }
@@ -26,27 +22,27 @@ export interface Cell {
   readonly writeQuorum: number;
   readonly nodesLost: number;
   readonly runs: number;
-  /** Of all runs. */
+  /** The total over all runs. */
   readonly acknowledged: number;
-  /** Acknowledged writes lost in a run. */
+  /** Acknowledged writes lost per run. */
   readonly lostMean: number;
   readonly lostMin: number;
   readonly lostMax: number;
-  /** What theory says of lostMean. */
+  /** The theoretical value of `lostMean`. */
   readonly expected: number;
-  /** The promise of the guarantees page covers it: nothing may be lost. */
-  readonly promised: boolean;
-  /** Runs in which the takeover was refused as unsafe. */
+  /** Whether kvnode guarantees that nothing is lost in this case. */
+  readonly guaranteed: boolean;
+  /** Runs in which the election was refused as unsafe. */
   readonly refusals: number;
 }
 
 const MODE_TEXTS: Readonly<Record<Mode, string>> = {
-  memory: "Memory mode: lost nodes never come back",
-  "disk-lost": "With DATA_DIR, directories lost too (0 lost: killed, and back with its directory)",
-  "disk-kept": "With DATA_DIR, killed nodes start again with their directories",
+  memory: "In memory: lost nodes never return",
+  "disk-lost": "With DATA_DIR: killed nodes lose their data directories",
+  "disk-kept": "With DATA_DIR: killed nodes restart with their data directories",
 };
 
-/** One cell for each combination that was run, in the order of quorum and nodes lost. */
+/** One cell per combination that was run, sorted by quorum and lost nodes. */
 export function cellsOf({ setting, outcomes }: Results, mode: Mode): Cell[] {
   const groups = Map.groupBy(
     outcomes.filter((outcome) => outcome.mode === mode),
@@ -68,32 +64,36 @@ function toCell(setting: Setting, which: Outcome, runs: readonly Outcome[]): Cel
     acknowledged: sum(runs.map((run) => run.acknowledged)),
     ...{ lostMean: mean(lost), lostMin: min(lost), lostMax: max(lost) },
     expected: expectedLoss(setting, writeQuorum, reallyLost),
-    promised: isPromised(writeQuorum, reallyLost),
+    guaranteed: isGuaranteed(writeQuorum, reallyLost),
     refusals: runs.filter(({ forced }) => forced).length,
   };
 }
 
-/** A node that comes back with its disk has lost nothing. */
+/** A node that restarts with its disk is not lost. */
 function reallyLostOf({ mode, nodesLost }: Outcome): number {
   return mode === "disk-kept" ? 0 : nodesLost;
 }
 
-/** A sentence for each promise that was broken. */
-export function brokenPromises({ outcomes }: Results): string[] {
+/** One sentence per violated guarantee. */
+export function violations({ outcomes }: Results): string[] {
   return outcomes.flatMap((outcome) => {
     const { mode, writeQuorum, nodesLost, repeat, lost, refusedVisible, forced } = outcome;
-    const promised = isPromised(writeQuorum, reallyLostOf(outcome));
+    const guaranteed = isGuaranteed(writeQuorum, reallyLostOf(outcome));
     const where = `${mode}, quorum ${writeQuorum}, ${nodesLost} lost, repeat ${repeat}`;
     return [
-      ...(promised && lost > 0 ? [`${where}: ${lost} acknowledged writes are gone.`] : []),
-      ...(refusedVisible > 0 ? [`${where}: ${refusedVisible} refused writes are there.`] : []),
-      ...(promised && forced ? [`${where}: promote refused although nothing could be lost.`] : []),
-      ...(!promised && !forced ? [`${where}: promote did not refuse although it could lose.`] : []),
+      ...(guaranteed && lost > 0 ? [`${where}: ${lost} acknowledged writes were lost.`] : []),
+      ...(refusedVisible > 0 ? [`${where}: ${refusedVisible} refused writes were applied.`] : []),
+      ...(guaranteed && forced
+        ? [`${where}: promote refused although no write could be lost.`]
+        : []),
+      ...(!guaranteed && !forced
+        ? [`${where}: promote did not refuse although writes could be lost.`]
+        : []),
     ];
   });
 }
 
-/** `durability.csv`: a row for each run. */
+/** `durability.csv`: one row per run. */
 export function runRows({ outcomes }: Results): Rows {
   return [
     [
@@ -108,7 +108,7 @@ export function runRows({ outcomes }: Results): Rows {
   ];
 }
 
-/** `cells.csv`: a row for each square of the picture. */
+/** `cells.csv`: one row per cell of the plot. */
 export function cellRows(results: Results): Rows {
   return [
     [
@@ -118,12 +118,11 @@ export function cellRows(results: Results): Rows {
     ...MODES.flatMap((mode) => cellsOf(results, mode)).map((cell) => [
       ...[cell.mode, cell.writeQuorum, cell.nodesLost, cell.runs, cell.acknowledged],
       ...[cell.lostMean.toFixed(2), cell.lostMin, cell.lostMax, cell.expected.toFixed(2)],
-      ...[String(cell.promised), cell.refusals],
+      ...[String(cell.guaranteed), cell.refusals],
     ]),
   ];
 }
 
-/** One table for each mode, and the verdict. */
 export function describeResults(results: Results): string {
   const tables = MODES.flatMap((mode) => {
     const { head, rows, sides } = tableOf(results, mode);
@@ -133,24 +132,23 @@ export function describeResults(results: Results): string {
   return [...tables, verdict(results)].join("\n\n");
 }
 
-/** What was run, on what, and what came of it, beside the picture. */
 export function summaryMarkdown(results: Results): string {
   const { setting, environment } = results;
   return [
-    "# What survives",
+    "# Durability of acknowledged writes",
     "",
     "![Acknowledged writes lost by write quorum and nodes lost](survival.png)",
     "",
     ...factLines([
-      ["Load", `${setting.writesPerSecond} writes/s, a key each, to 1 leader, 5 followers`],
+      ["Load", `${setting.writesPerSecond} writes/s to distinct keys; 1 leader, 5 followers`],
       ["Simulated network", describeDelay(setting)],
-      ["Runs of each square", String(setting.repeats)],
+      ["Runs per cell", String(setting.repeats)],
       ["Seed", String(setting.seed)],
       ...environment,
     ]),
     "",
-    "Made by `npm run bench:durability -- --out docs/durability`. In each table: acknowledged",
-    "writes lost in a run, mean (least–most), and theory's mean behind it.",
+    "Generated by `npm run bench:durability`. Each cell shows the acknowledged writes lost per",
+    "run: the mean, the range in parentheses, and the theoretical mean.",
     "",
     ...MODES.flatMap((mode) => {
       const { head, rows, sides } = tableOf(results, mode);
@@ -161,22 +159,21 @@ export function summaryMarkdown(results: Results): string {
   ].join("\n");
 }
 
-/** Whether every promise was kept, or which were not. */
 function verdict(results: Results): string {
-  const broken = brokenPromises(results);
+  const broken = violations(results);
   const { outcomes } = results;
   const acknowledged = sum(outcomes.map((run) => run.acknowledged));
   const refusals = outcomes.filter(({ forced }) => forced).length;
-  if (broken.length > 0) return `The promise was BROKEN:\n${broken.join("\n")}`;
+  if (broken.length > 0) return `The guarantee was VIOLATED:\n${broken.join("\n")}`;
   return (
-    `The promise was kept in ${plural(outcomes.length, "run")} with ` +
-    `${plural(acknowledged, "acknowledged write")}: nothing was lost where at most W nodes were; ` +
-    `promote refused in all ${plural(refusals, "run")} in which something could be, and in no ` +
-    "other."
+    `The guarantee held in ${plural(outcomes.length, "run")} with ` +
+    `${plural(acknowledged, "acknowledged write")}: no write was lost when at most W nodes ` +
+    `were lost. Promotion was refused in exactly the ${plural(refusals, "run")} in which ` +
+    "writes could be lost."
   );
 }
 
-/** A row for each quorum, a column for each number of lost nodes. */
+/** One row per quorum and one column per number of lost nodes. */
 function tableOf(results: Results, mode: Mode) {
   const cells = cellsOf(results, mode);
   const columns = [...new Set(cells.map(({ nodesLost }) => nodesLost))].sort((a, b) => a - b);
@@ -188,7 +185,7 @@ function tableOf(results: Results, mode: Mode) {
   };
 }
 
-function describeCell({ lostMean, lostMin, lostMax, expected, promised }: Cell): string {
-  if (promised && lostMax === 0) return "0";
+function describeCell({ lostMean, lostMin, lostMax, expected, guaranteed }: Cell): string {
+  if (guaranteed && lostMax === 0) return "0";
   return `${lostMean.toFixed(1)} (${lostMin}–${lostMax}), ${expected.toFixed(1)}`;
 }

@@ -1,49 +1,42 @@
-/** `bun run bench:durability`: which acknowledged writes survive killed nodes? */
+/** `npm run bench:durability`: counts the acknowledged writes that survive killed nodes. */
 import { join } from "node:path";
 import { createSeededRandom } from "../../src/base/random.ts";
 import { nodeCommand } from "../cluster/node-process.ts";
+import { defineBenchmark } from "../runner/benchmark.ts";
 import { describeEnvironment } from "../runner/environment.ts";
-import { common, flag, numberList, option, wholeNumber } from "../runner/options.ts";
-import { defineQuestion } from "../runner/question.ts";
+import { common, flag, integer, integers } from "../runner/options.ts";
 import { shuffled } from "../runner/shuffled.ts";
 import {
-  brokenPromises,
   cellRows,
   describeResults,
   runRows,
   type Setting,
   summaryMarkdown,
+  violations,
 } from "./cells.ts";
 import { type Case, MODES, type Outcome, runExperiment } from "./experiment.ts";
 import { survivalPlot } from "./survival-plot.ts";
 
 const FOLLOWERS = 5;
-/** Long enough that many entries are on their way to followers when the leader dies. */
+/** Long enough that many entries are still in flight when the leader is killed. */
 const DELAY_MS = { minDelayMs: 20, maxDelayMs: 200 };
-/** Guesses for the progress: a takeover that waits for the dead takes longer. */
-const RUN_MS = { unharmed: 1_500, harmed: 3_500 };
+/** Estimates for the progress bar. An election takes longer if it waits for dead nodes. */
+const RUN_MS = { intact: 1_500, degraded: 3_500 };
 
-export const durability = defineQuestion({
+export const durability = defineBenchmark({
   command: "bench:durability",
   about:
-    "Draws what survives. For each write quorum it loads six nodes, kills the leader and up to " +
-    "five more in the middle of it, promotes one that is left, and counts the acknowledged " +
-    "writes that are gone; in memory, and with disks that are lost or kept.",
+    "For each write quorum, loads six nodes, kills the leader and up to five followers, " +
+    "promotes a survivor, and counts the acknowledged writes that were lost. Runs in " +
+    "memory, with lost disks, and with disks that are kept.",
   options: {
-    quorums: option("--quorums <list>", "write quorums", numberList(0, 5), {
-      usual: [0, 1, 2, 3, 4, 5],
-    }),
-    repeats: option("--repeats <count>", "runs of each", wholeNumber(1, 100), {
-      usual: 3,
-      quick: 1,
-    }),
-    quick: flag("--quick", "one run of each"),
-    writesPerSecond: option("--rate <count>", "writes a second", wholeNumber(10, 20_000), {
-      usual: 1_000,
-    }),
-    groups: option("--groups <count>", "groups that run at once", wholeNumber(1, 32), { usual: 3 }),
-    out: common.out("where it goes", "bench/out/durability"),
-    seed: common.seed("for what is drawn at random"),
+    quorums: integers("--quorums <list>", "write quorums", [0, 5], ["0,1,2,3,4,5"]),
+    repeats: integer("--repeats <count>", "runs per case", [1, 100], [3, 1]),
+    quick: flag("--quick", "run each case once"),
+    writesPerSecond: integer("--rate <count>", "writes per second", [10, 20_000], [1_000]),
+    groups: integer("--groups <count>", "groups to run at the same time", [1, 32], [3]),
+    out: common.out("output directory", "bench/out/durability"),
+    seed: common.seed("random seed"),
   },
   begin: (options) => ({
     setting: { ...options, ...DELAY_MS, followers: FOLLOWERS },
@@ -65,7 +58,7 @@ export const durability = defineQuestion({
         progress.finish(`${outcome.lost} of ${outcome.acknowledged} acknowledged writes lost`);
       }
     };
-    // Several groups at once: most of a run's time is spent waiting for nodes that are dead.
+    // Run several groups at once, because a run mostly waits for dead nodes.
     await Promise.all(Array.from({ length: groups }, work));
   },
   report(found, { out }) {
@@ -75,15 +68,15 @@ export const durability = defineQuestion({
       csv: { durability: runRows(results), cells: cellRows(results) },
       plots: [survivalPlot(results)],
       summary: () => summaryMarkdown(results),
-      text: `${describeResults(results)}\n\nTables and picture: ${out}`,
-      failed: brokenPromises(results).length > 0,
+      text: `${describeResults(results)}\n\nResults: ${out}`,
+      failed: violations(results).length > 0,
     };
   },
 });
 
 function casesOf({ quorums, repeats, followers }: Setting): Case[] {
   return MODES.flatMap((mode) => {
-    // All six may be killed where they come back.
+    // If the nodes restart, all six can be killed.
     const most = mode === "disk-kept" ? followers + 1 : followers;
     return quorums.flatMap((writeQuorum) =>
       Array.from({ length: (most + 1) * repeats }, (_, at) => {
@@ -96,8 +89,8 @@ function casesOf({ quorums, repeats, followers }: Setting): Case[] {
 
 function toStep({ mode, writeQuorum, nodesLost, repeat }: Case) {
   const label = `${mode}, quorum ${writeQuorum}, ${nodesLost} lost, run ${repeat}`;
-  const harmed = nodesLost > 0 && mode !== "disk-kept";
-  return { label, total: 1, expectedMs: harmed ? RUN_MS.harmed : RUN_MS.unharmed };
+  const degraded = nodesLost > 0 && mode !== "disk-kept";
+  return { label, total: 1, expectedMs: degraded ? RUN_MS.degraded : RUN_MS.intact };
 }
 
 function byCase(one: Outcome, other: Outcome): number {

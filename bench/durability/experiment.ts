@@ -1,7 +1,6 @@
 /**
- * One experiment: load, kill -9 the leader in the middle of it together with some followers,
- * promote one of those that are left, and look for every write whose client was told that it is
- * safe.
+ * One experiment: kill the leader and some followers under load, promote a survivor, and check that
+ * it has every acknowledged write.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -13,14 +12,14 @@ import {
   keyFor,
   type PacedWrites,
   startPacedWrites,
-  type ToldOutcomes,
   valueFor,
+  type WriteOutcomes,
 } from "./paced-writes.ts";
 import type { LossModel } from "./theory.ts";
 
 /**
- * What a node has, and what becomes of it: `memory` forgets with the process; `disk-lost` loses the
- * directory too; `disk-kept` is killed and comes back with its directory.
+ * What happens to a killed node: with `memory` and `disk-lost` its data is gone, and with
+ * `disk-kept` it restarts with its data directory.
  */
 export const MODES = ["memory", "disk-lost", "disk-kept"] as const;
 export type Mode = (typeof MODES)[number];
@@ -28,7 +27,7 @@ export type Mode = (typeof MODES)[number];
 export interface Case {
   readonly mode: Mode;
   readonly writeQuorum: number;
-  /** Nodes that are killed, the leader first; in the first two modes they are lost for good. */
+  /** How many nodes are killed, starting with the leader. */
   readonly nodesLost: number;
   /** Counts from 1. */
   readonly repeat: number;
@@ -36,15 +35,14 @@ export interface Case {
 
 export interface Outcome extends Case {
   readonly acknowledged: number;
-  /** Acknowledged, and not at the new leader. */
+  /** Acknowledged, but missing from the new leader. */
   readonly lost: number;
-  /** Indeterminate for their clients. */
   readonly indeterminate: number;
   readonly indeterminateKept: number;
   readonly refused: number;
   /** Refused, but present at the new leader. */
   readonly refusedVisible: number;
-  /** The takeover was refused as unsafe, and forced. */
+  /** The election was refused as unsafe and then forced. */
   readonly forced: boolean;
 }
 
@@ -54,15 +52,13 @@ export interface ExperimentOptions extends LossModel {
 }
 
 /**
- * The leader is killed after this many times the longest delay, and up to one more, so that there
- * are writes of every age.
+ * The leader is killed after two to three times the longest delay, so writes of every age exist.
  */
 const DELAYS_BEFORE_LOSS = 2;
 const CALL_MS_MAX = 20_000;
-/** Writes are answered a little later than theory says. */
+/** Responses arrive a little later than theory predicts. */
 const LATENCY_EXTRA_MS = 60;
 
-/** Runs one case from six fresh nodes to their end. */
 export async function runExperiment(which: Case, options: ExperimentOptions): Promise<Outcome> {
   const { mode, writeQuorum, nodesLost, repeat } = which;
   const { followers, minDelayMs, maxDelayMs } = options;
@@ -82,8 +78,8 @@ export async function runExperiment(which: Case, options: ExperimentOptions): Pr
     connections: connectionsFor(writeQuorum, options),
   });
   await Bun.sleep(maxDelayMs * (DELAYS_BEFORE_LOSS + options.random.next()));
-  const { told, forced } = await loseAndPromote(group, load, which, options.random);
-  return { ...which, ...told, forced };
+  const { outcomes, forced } = await loseAndPromote(group, load, which, options.random);
+  return { ...which, ...outcomes, forced };
 }
 
 async function loseAndPromote(
@@ -95,20 +91,20 @@ async function loseAndPromote(
   const slots = group.running;
   const killed = victims(slots, nodesLost, random);
   const gone = group.kill(killed);
-  // If no node is killed, the takeover itself happens in the middle of the load.
+  // If no node is killed, the election itself happens under load.
   const ended = killed.length > 0 ? load.end() : undefined;
   await gone;
   if (mode === "disk-lost") await group.removeDisks(killed);
   if (mode === "disk-kept") await group.run(killed);
   const candidates = group.running.filter((slot) => slot !== 0);
   const candidate = candidates[randomBelow(random, candidates.length)];
-  if (candidate === undefined) throw new BenchError("Nobody is left to promote.");
+  if (candidate === undefined) throw new BenchError("No node is left to promote.");
   const { forced } = await promote(group.addressOf(candidate));
-  const told = await (ended ?? load.end());
-  return { told: await compare(group.addressOf(candidate), told), forced };
+  const outcomes = await (ended ?? load.end());
+  return { outcomes: await compare(group.addressOf(candidate), outcomes), forced };
 }
 
-/** The leader and some of its followers, drawn at random. */
+/** The leader and some randomly chosen followers. */
 function victims(slots: readonly number[], count: number, random: Random): number[] {
   if (count === 0) return [];
   const followers = slots.filter((slot) => slot !== 0);
@@ -125,52 +121,49 @@ function connectionsFor(writeQuorum: number, model: LossModel): number {
   return Math.ceil((writesPerSecond * latencyMs) / 1000);
 }
 
-/** Compares what the clients were told with what the new leader holds. */
-async function compare(leader: string, told: ToldOutcomes) {
+/** Compares the outcomes that the clients received with the new leader's data. */
+async function compare(leader: string, outcomes: WriteOutcomes) {
   const response = await fetch(`${leader}/dump`, { signal: AbortSignal.timeout(CALL_MS_MAX) });
   const dump = (await response.json()) as Record<string, { value: unknown } | undefined>;
   const isThere = (write: number) => dump[keyFor(write)]?.value === valueFor(write);
   const kept = (writes: readonly number[]) => writes.filter(isThere).length;
   return {
-    acknowledged: told.acknowledged.length,
-    lost: told.acknowledged.length - kept(told.acknowledged),
-    indeterminate: told.indeterminate.length,
-    indeterminateKept: kept(told.indeterminate),
-    refused: told.refused.length,
-    refusedVisible: kept(told.refused),
+    acknowledged: outcomes.acknowledged.length,
+    lost: outcomes.acknowledged.length - kept(outcomes.acknowledged),
+    indeterminate: outcomes.indeterminate.length,
+    indeterminateKept: kept(outcomes.indeterminate),
+    refused: outcomes.refused.length,
+    refusedVisible: kept(outcomes.refused),
   };
 }
 
 const PROMOTE_MS_MAX = 15_000;
 const PROMOTED_MS_MAX = 30_000;
-const AGAIN_AFTER_MS = 100;
+const RETRY_MS = 100;
 
-/**
- * What `kvnode promote` does, with force only where it has to be. Resolves when the node leads;
- * true if it refused to as unsafe and was then forced.
- */
+/** Works like `kvnode promote`, and uses force only if the election is refused as unsafe. */
 async function promote(address: string): Promise<{ readonly forced: boolean }> {
   const deadline = performance.now() + PROMOTED_MS_MAX;
   let force = false;
-  let said = "no answer";
+  let reason = "no response";
   while (performance.now() < deadline) {
-    const answer = await ask(address, force);
+    const answer = await requestPromotion(address, force);
     if (answer.ok) return { forced: force };
-    said = answer.message;
+    reason = answer.message;
     if (answer.missing > 0) force = true;
-    else await Bun.sleep(AGAIN_AFTER_MS);
+    else await Bun.sleep(RETRY_MS);
   }
-  throw new BenchError(`${address} did not become the leader: ${said}`);
+  throw new BenchError(`${address} did not become the leader: ${reason}`);
 }
 
 interface Answer {
   readonly ok: boolean;
   readonly message: string;
-  /** How many nodes an unsafe takeover would leave out; 0 for another refusal. */
+  /** How many votes an unsafe election lacks; 0 for any other error. */
   readonly missing: number;
 }
 
-async function ask(address: string, force: boolean): Promise<Answer> {
+async function requestPromotion(address: string, force: boolean): Promise<Answer> {
   try {
     const response = await fetch(`${address}/admin/promote`, {
       method: "POST",

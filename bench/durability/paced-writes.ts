@@ -1,27 +1,25 @@
 /**
- * Writes at a steady rate, each to a key of its own, and what their clients were told. Unlike the
- * load driver's open loop it sends in small bursts and sleeps in between: its latencies do not
- * matter, and several of them run at once.
+ * Writes distinct keys at a fixed rate and records their outcomes. It sends small bursts and sleeps
+ * in between, because latency does not matter here and several loads run at once.
  */
 import { Client } from "../load/client.ts";
-import { openAll, startSweep, TIMEOUT_MS_DEFAULT } from "../load/load.ts";
-import type { Settlement } from "../load/protocol.ts";
+import { openAll, startSweep } from "../load/load.ts";
+import type { RequestResult } from "../load/protocol.ts";
 import { toRequest } from "../load/request.ts";
 
 const BURST_EVERY_MS = 2;
 
-/** By the number of the write; its key and value are keyFor and valueFor. */
-export interface ToldOutcomes {
+/** The numbers of the writes with each outcome; see `keyFor` and `valueFor`. */
+export interface WriteOutcomes {
   readonly acknowledged: readonly number[];
   readonly refused: readonly number[];
-  /** The client does not know: no answer, or one that says so. */
+  /** There was no response, or the response reported an unknown outcome. */
   readonly indeterminate: readonly number[];
 }
 
-/** A running load. */
 export interface PacedWrites {
-  /** Sends nothing more, and resolves when every write under way has its outcome. */
-  end(): Promise<ToldOutcomes>;
+  /** Stops sending, and resolves when every write in flight has an outcome. */
+  end(): Promise<WriteOutcomes>;
 }
 
 export function keyFor(write: number): string {
@@ -32,25 +30,25 @@ export function valueFor(write: number): string {
   return `value of ${write}`;
 }
 
-/** Connects every client, then begins. There must be enough for the rate times the latency. */
+/** `connections` must be at least the rate times the latency. */
 export async function startPacedWrites(
   leader: string,
   { writesPerSecond, connections }: { writesPerSecond: number; connections: number },
 ): Promise<PacedWrites> {
-  const options = { timeoutMs: TIMEOUT_MS_DEFAULT, keepBodies: true, followLeader: false };
+  const options = { keepBodies: true, followLeader: false };
   const clients = Array.from({ length: connections }, () => new Client(leader, options));
   await openAll(clients);
   const sweep = startSweep(clients, () => {});
-  const told = { acknowledged: [], refused: [], indeterminate: [] } as {
-    [Outcome in keyof ToldOutcomes]: number[];
+  const outcomes = { acknowledged: [], refused: [], indeterminate: [] } as {
+    [Outcome in keyof WriteOutcomes]: number[];
   };
   const idle = [...clients];
   const writes: Promise<void>[] = [];
   const write = async (client: Client, number: number) => {
     const json = JSON.stringify({ value: valueFor(number) });
     const path = `/kv/${keyFor(number)}`;
-    const outcome = await client.ask(toRequest({ method: "PUT", path, host: client.host, json }));
-    told[toldBy(outcome)].push(number);
+    const outcome = await client.send(toRequest({ method: "PUT", path, host: client.host, json }));
+    outcomes[classify(outcome)].push(number);
     idle.push(client);
   };
   const startedAtMs = performance.now();
@@ -68,12 +66,12 @@ export async function startPacedWrites(
       await Promise.all(writes);
       sweep.stop();
       for (const client of clients) client.close();
-      return told;
+      return outcomes;
     },
   };
 }
 
-function toldBy({ status, body }: Settlement): keyof ToldOutcomes {
+function classify({ status, body }: RequestResult): keyof WriteOutcomes {
   if (status === 200) return "acknowledged";
   return body.includes('"outcome":"refused"') ? "refused" : "indeterminate";
 }

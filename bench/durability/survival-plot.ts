@@ -1,4 +1,4 @@
-/** The promise as a picture: for each quorum and number of lost nodes, what was lost. */
+/** Plots the lost writes for each write quorum and number of lost nodes. */
 import type { CustomSeriesOption, LineSeriesOption } from "echarts";
 import type { Plot } from "../plot/render.ts";
 import { COLORS, frame, INK, INK_SOFT } from "../plot/style.ts";
@@ -14,15 +14,15 @@ const BELOW = 70;
 
 const SAFE_COLOR = "#bfe3d6";
 const SAFE_TEXT = "#00553e";
-const LUCKY_COLOR = "#f4ece0";
+const NO_LOSS_COLOR = "#f4ece0";
 const LOSS_COLORS = ["#f9d3b4", "#f2a874", "#e57c3b", "#d55e00"] as const;
-/** From here on a darker colour and a white number. */
+/** The losses at which the next darker color starts. */
 const LOSS_STEPS = [5, 15, 50] as const;
 
 const PANEL_TEXTS: Readonly<Record<Mode, readonly [string, string]>> = {
-  memory: ["Memory mode", "lost nodes never come back"],
-  "disk-lost": ["With DATA_DIR, disks lost", "the directory is gone too"],
-  "disk-kept": ["With DATA_DIR, disks kept", "killed nodes start again"],
+  memory: ["In memory", "lost nodes never return"],
+  "disk-lost": ["With DATA_DIR, disks lost", "the data directory is deleted"],
+  "disk-kept": ["With DATA_DIR, disks kept", "killed nodes restart"],
 };
 
 interface Panel {
@@ -32,7 +32,6 @@ interface Panel {
   readonly columns: number;
 }
 
-/** Undefined while nothing is measured. */
 export function survivalPlot(results: Results): Plot | undefined {
   const panels = placePanels(results);
   const last = panels.at(-1);
@@ -52,7 +51,7 @@ export function survivalPlot(results: Results): Plot | undefined {
       })),
       xAxis: panels.map(({ mode, columns }, gridIndex) => ({
         ...{ ...xAxis, ...common, gridIndex, max: columns - 0.5, nameGap: 32 },
-        name: mode === "disk-kept" ? "Nodes killed" : "Nodes lost, the leader first",
+        name: mode === "disk-kept" ? "Nodes killed" : "Nodes lost, including the leader",
         axisLine: { show: false },
         axisLabel: { ...xAxis.axisLabel, fontSize: 16, customValues: numbersTo(columns) },
       })),
@@ -63,7 +62,7 @@ export function survivalPlot(results: Results): Plot | undefined {
       })),
       series: panels.flatMap((panel, index) => [
         cellSeries(panel, index),
-        ...(panel.mode === "disk-kept" ? [] : [promiseLine(index, rows)]),
+        ...(panel.mode === "disk-kept" ? [] : [guaranteeLine(index, rows)]),
       ]),
     },
   };
@@ -75,11 +74,11 @@ function texts({ setting, outcomes }: Results): { title: string; subtitle: strin
   return {
     title: "Which acknowledged writes survive?",
     subtitle:
-      `Acknowledged writes lost, mean of ${plural(setting.repeats, "run")}, when up to ` +
-      `${most} of ${setting.followers + 1} nodes are killed at once in the middle of a load of ` +
-      `${count(setting.writesPerSecond)} writes/s (network ${describeDelay(setting)}).\n` +
-      "Theory: left of the line (nodes lost ≤ W) nothing; right of it the small numbers. There " +
-      `promote refused, and was forced. ${plural(runs, "run")} in all.`,
+      `Acknowledged writes lost (mean of ${plural(setting.repeats, "run")}) when up to ` +
+      `${most} of ${setting.followers + 1} nodes are killed at once under a load of ` +
+      `${count(setting.writesPerSecond)} writes/s (delay ${describeDelay(setting)}).\nLeft ` +
+      "of the line (nodes lost ≤ W), no loss is allowed. Right of it, promotion was forced; " +
+      `small numbers show theory. ${plural(runs, "run")} in total.`,
   };
 }
 
@@ -128,14 +127,14 @@ function cellSeries({ cells }: Panel, index: number): CustomSeriesOption {
           {
             type: "text",
             style: {
-              ...{ x, y: cell.promised ? y : y - 7, text: numberOf(cell), fill: ink },
+              ...{ x, y: cell.guaranteed ? y : y - 7, text: numberOf(cell), fill: ink },
               ...{ align: "center", verticalAlign: "middle", fontSize: 20, fontWeight: "bold" },
             },
           },
           {
             type: "text",
             style: {
-              ...{ x, y: y + 14, text: cell.promised ? "" : cell.expected.toFixed(0), fill: ink },
+              ...{ x, y: y + 14, text: cell.guaranteed ? "" : cell.expected.toFixed(0), fill: ink },
               ...{ align: "center", verticalAlign: "middle", fontSize: 13 },
             },
           },
@@ -150,10 +149,10 @@ function numberOf({ lostMean }: Cell): string {
   return lostMean > 0 && lostMean < 1 ? "<1" : count(lostMean);
 }
 
-function lookOf({ promised, lostMean }: Cell): { fill: string; ink: string } {
-  // A broken promise must not be overlooked.
-  if (promised) return lostMean > 0 ? { fill: INK, ink: "#ffffff" } : SAFE_LOOK;
-  if (lostMean === 0) return { fill: LUCKY_COLOR, ink: INK_SOFT };
+function lookOf({ guaranteed, lostMean }: Cell): { fill: string; ink: string } {
+  // A violated guarantee must stand out.
+  if (guaranteed) return lostMean > 0 ? { fill: INK, ink: "#ffffff" } : SAFE_LOOK;
+  if (lostMean === 0) return { fill: NO_LOSS_COLOR, ink: INK_SOFT };
   const step = LOSS_STEPS.filter((from) => lostMean >= from).length;
   return { fill: LOSS_COLORS[step] ?? COLORS[4], ink: step >= 2 ? "#ffffff" : "#6b2d00" };
 }
@@ -161,7 +160,7 @@ function lookOf({ promised, lostMean }: Cell): { fill: string; ink: string } {
 const SAFE_LOOK = { fill: SAFE_COLOR, ink: SAFE_TEXT };
 
 /** The staircase between nodes lost = W and nodes lost = W + 1. */
-function promiseLine(index: number, rows: number): LineSeriesOption {
+function guaranteeLine(index: number, rows: number): LineSeriesOption {
   const steps = Array.from({ length: rows - 1 }, (_, quorum) => [
     [quorum + 0.5, quorum - 0.5],
     [quorum + 0.5, quorum + 0.5],

@@ -1,8 +1,7 @@
 /**
- * What is lost when the leader and some followers vanish in one moment while writes come at a
- * steady rate. The network's delay alone: each write reaches each follower after an independent
- * time, uniform between the shortest and the longest delay, and what is still under way dies with
- * the leader.
+ * Predicts the loss when the leader and some followers fail at once under a steady write rate. The
+ * model has only network delay: each write reaches each follower after an independent, uniformly
+ * distributed time, and writes in flight are lost with the leader.
  */
 
 export interface LossModel {
@@ -12,24 +11,23 @@ export interface LossModel {
   readonly maxDelayMs: number;
 }
 
-/** What the promise says: nothing acknowledged is lost while at most `quorum` nodes are. */
-export function isPromised(quorum: number, nodesLost: number): boolean {
+/** The guarantee: no acknowledged write is lost if at most `quorum` nodes are lost. */
+export function isGuaranteed(quorum: number, nodesLost: number): boolean {
   return nodesLost <= quorum;
 }
 
 /**
- * Acknowledged writes that no surviving node holds, on average, when the leader and `nodesLost` − 1
- * of n followers are gone.
+ * The expected number of acknowledged writes that no surviving node holds, if the leader and
+ * `nodesLost` − 1 of n followers are lost.
  *
- * If each follower has a write with probability F, exactly k have it, and all of them are among the
- * followers that are lost, with probability C(lost, k) · F^k · (1 − F)^(n − k); it was acknowledged
- * if k ≥ quorum. Integrated over the age of the writes (F rises evenly from 0 to 1 over the spread
- * of the delay) each k gives spread · C(lost, k) / C(n, k) / (n + 1); before the shortest delay is
- * over no follower has the write, which only quorum 0 acknowledges. The rate times that is the
- * loss.
+ * Suppose each follower has a write with probability F. Then C(lost, k) · F^k · (1 − F)^(n − k) is
+ * the probability that exactly k followers have it and all of them are lost. It was acknowledged if
+ * k ≥ quorum. F rises linearly from 0 to 1 over the spread of the delay, so integrating over a
+ * write's age gives spread · C(lost, k) / C(n, k) / (n + 1) for each k. Quorum 0 also loses all
+ * writes younger than the shortest delay. The loss is the sum times the write rate.
  */
 export function expectedLoss(model: LossModel, quorum: number, nodesLost: number): number {
-  if (isPromised(quorum, nodesLost)) return 0;
+  if (isGuaranteed(quorum, nodesLost)) return 0;
   const { followers, minDelayMs, maxDelayMs, writesPerSecond } = model;
   const followersLost = nodesLost - 1;
   let windowMs = quorum === 0 ? minDelayMs : 0;

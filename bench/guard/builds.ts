@@ -1,13 +1,10 @@
-/** The two executables that are compared, each built in a directory of its own. */
+/** Builds the two executables to compare, each in its own directory. */
 import { existsSync } from "node:fs";
 import { mkdir, symlink } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import type { Security } from "../cluster/security.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
-import type { GuardOptions } from "./point.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
-/** What an executable is made of. */
 const BUILD_INPUTS = [
   "src",
   "package.json",
@@ -17,11 +14,9 @@ const BUILD_INPUTS = [
 ];
 
 export interface Build {
-  /** For people: `87d4f5e core: …`. */
+  /** The commit and its subject, or the path of the executable. */
   readonly name: string;
   readonly executable: string;
-  /** What its nodes run with; default: none. */
-  readonly security?: Security;
 }
 
 export interface Builds {
@@ -29,13 +24,13 @@ export interface Builds {
   readonly other: Build;
 }
 
-/** Builds what is not given, into this directory, which is the caller's to remove. */
+/** Builds the executables that were not given. The caller removes `directory`. */
 export async function takeBuilds(
-  options: Partial<Pick<GuardOptions, "against" | "executable" | "againstExecutable">>,
+  options: Partial<Record<"against" | "executable" | "againstExecutable", string | undefined>>,
   directory: string,
 ): Promise<Builds> {
   const { executable, againstExecutable } = options;
-  // Checked before the builds, so that a typing error is reported at once.
+  // Check before building, so that a typo is reported immediately.
   for (const file of [executable, againstExecutable]) if (file !== undefined) given(file);
   const revision = againstExecutable === undefined ? await revisionOf(options.against) : undefined;
   const current = await takeCurrent(executable, directory);
@@ -43,7 +38,7 @@ export async function takeBuilds(
   return { current, other: await buildRevision(revision, directory) };
 }
 
-/** The given executable, or else the working tree, built into this directory. */
+/** Returns the given executable, or builds the working tree. */
 export async function takeCurrent(
   executable: string | undefined,
   directory: string,
@@ -53,12 +48,12 @@ export async function takeCurrent(
 
 function given(executable: string): Build {
   if (!existsSync(executable)) {
-    throw new BenchError(`There is no executable "${executable}".`, EXIT_USAGE);
+    throw new BenchError(`The executable "${executable}" does not exist.`, EXIT_USAGE);
   }
   return { name: executable, executable: resolve(executable) };
 }
 
-/** The commit to compare with; without a name: the last release, or else what came before this. */
+/** Defaults to the last release, and otherwise to the commit before the current changes. */
 async function revisionOf(named: string | undefined): Promise<string> {
   const revision = named ?? (await lastRelease()) ?? ((await isChanged()) ? "HEAD" : "HEAD~1");
   const found = await git(["rev-parse", "--verify", "--quiet", `${revision}^{commit}`]);
@@ -97,9 +92,7 @@ async function buildRevision(revision: string, directory: string): Promise<Build
   return { name: await nameOf(revision), executable };
 }
 
-/**
- * Installs the packages that the revision names, or links those of this tree if they are the same.
- */
+/** Installs the revision's packages, or links this tree's if the lock file is the same. */
 async function installPackages(revision: string, tree: string): Promise<void> {
   if ((await git(["diff", "--quiet", revision, "--", "package-lock.json"])).code === 0) {
     await symlink(join(ROOT, "node_modules"), join(tree, "node_modules"));
@@ -107,7 +100,7 @@ async function installPackages(revision: string, tree: string): Promise<void> {
   }
   const flags = ["--frozen-lockfile", "--production", "--ignore-scripts"];
   const { code, text } = await run([process.execPath, "install", ...flags], tree);
-  if (code !== 0) throw new BenchError(`The packages of ${revision} can't be installed: ${text}`);
+  if (code !== 0) throw new BenchError(`Cannot install the packages of ${revision}: ${text}`);
 }
 
 async function build(tree: string, executable: string): Promise<void> {
@@ -133,7 +126,7 @@ function git(args: readonly string[]): Promise<{ code: number; text: string }> {
   return run(["git", ...args], ROOT);
 }
 
-/** Its output, or where it failed its errors. It gets Ctrl-C as this process does, and ends. */
+/** Returns the command's output, or its error output if it failed. */
 async function run(words: readonly string[], cwd: string): Promise<{ code: number; text: string }> {
   const child = Bun.spawn([...words], { cwd, stdin: "ignore", stdout: "pipe", stderr: "pipe" });
   const texts = [new Response(child.stdout).text(), new Response(child.stderr).text()];

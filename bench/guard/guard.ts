@@ -1,90 +1,157 @@
-/** `bun run bench:guard`: is the working tree faster or slower than another build? */
-import { tmpdir } from "node:os";
+/** `npm run bench:guard`: checks whether the working tree is slower than another build. */
+import { NotAllowed, parseTimeout } from "../../src/config/setting.ts";
+import { createSecurity } from "../cluster/security.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
-import { describeEnvironment } from "../runner/environment.ts";
-import { defineQuestion } from "../runner/question.ts";
-import { takeBuilds, takeCurrent } from "./builds.ts";
 import {
-  compare,
-  describeResults,
-  type Pair,
-  pairRows,
-  type Results,
-  ratioRows,
-  summaryMarkdown,
-} from "./comparison.ts";
-import { expectedSteps, measurePairs } from "./pairs.ts";
-import { ratiosPlot } from "./plot.ts";
-import { type GuardOptions, OPTIONS } from "./point.ts";
-import { reportSecurityCost, securedAndPlain } from "./security-cost.ts";
+  asIs,
+  type Chosen,
+  common,
+  flag,
+  integer,
+  option,
+  optional,
+  parseOption,
+} from "../runner/options.ts";
+import { defineSuite } from "../runner/report.ts";
+import type { Case, Session } from "../runner/session.ts";
+import { type KvnodeOptions, startKvnode } from "../systems/kvnode.ts";
+import { SYSTEMS } from "../systems/systems.ts";
+import { type Point, resolvePoint, WORKLOAD_NAMES } from "../workloads.ts";
+import { takeBuilds, takeCurrent } from "./builds.ts";
+import { analyze } from "./verdicts.ts";
 
-type Part = GuardOptions["only"][number];
-type Found = Map<Part, Results & { readonly pairs: Pair[] }>;
+const CONNECTIONS_MAX = 1_000;
+const DEFAULT_POINTS = "writes-20,writes-100,reads-20";
 
-export const guard = defineQuestion({
+/** Parses `writes-20,reads-20`; throws NotAllowed. */
+export function parsePoints(text: string): Point[] {
+  return text.split(",").map((part) => {
+    const [, name, digits] = /^([a-z-]+)-(\d+)$/.exec(part.trim()) ?? [];
+    const workload = WORKLOAD_NAMES.find((each) => each === name);
+    const connections = Number(digits);
+    if (workload && connections >= 1 && connections <= CONNECTIONS_MAX) {
+      return { workload, connections };
+    }
+    throw new NotAllowed(
+      `must be a list such as writes-20,reads-100, with 1 to ${CONNECTIONS_MAX} connections ` +
+        `and these workloads: ${WORKLOAD_NAMES.join(", ")}`,
+    );
+  });
+}
+
+const OPTIONS = {
+  only: common.only(["builds", "security"] as const),
+  against: optional(
+    "--against <revision>",
+    "revision to compare with (default: the last release; otherwise HEAD, or HEAD~1 if the " +
+      "working tree is clean)",
+    asIs,
+  ),
+  againstExecutable: optional("--against-executable <file>", "executable to compare with", asIs),
+  executable: optional("--executable <file>", "executable to use for the working tree", asIs),
+  points: option("--points <list>", "workloads and connection counts", parseOption(parsePoints), {
+    usual: parsePoints(DEFAULT_POINTS),
+    shown: DEFAULT_POINTS,
+  }),
+  resp: flag("--resp", "compare the builds over the Redis protocol instead of HTTP"),
+  pairs: integer("--pairs <count>", "pairs of loads per point, in total", [2, 1_000], [40, 20]),
+  rounds: common.rounds("how often both groups are started", 2, 1),
+  sliceMs: option("--slice <time>", "duration of a load", parseOption(parseTimeout(100, 600_000)), {
+    usual: 1_000,
+    quick: 400,
+    shown: "1s",
+  }),
+  warmUpSeconds: integer("--warm-up <seconds>", "warm-up per workload", [0, 600], [10, 5]),
+  /** True for the default directory; undefined for in-memory nodes. */
+  disk: optional<string | true>(
+    "--disk [directory]",
+    "store data on disk, in this directory",
+    asIs,
+  ),
+  failIfSlower: flag(
+    "--fail-if-slower",
+    "exit with code 1 if any result is slower, or if security costs more than 20%",
+  ),
+  quick: flag("--quick", "use fewer and shorter pairs (about four minutes)"),
+  out: common.out("output directory", "bench/out/guard"),
+};
+
+export type GuardOptions = Chosen<typeof OPTIONS>;
+
+const writesOf = (points: readonly Point[]) => points.filter((each) => each.workload === "writes");
+
+export const guard = defineSuite({
   command: "bench:guard",
   about:
-    "Says whether the working tree is faster or slower than another build: both run at once, " +
-    "six nodes each at write quorum 3, and are loaded in turn, in short slices. Then the same " +
-    "for its writes with TLS, tokens and a secret beside plain ones. About ten minutes.",
+    "Compares the working tree with another build. Runs a group of six nodes for each build and " +
+    "loads them alternately. Then compares writes with and without TLS, tokens and a peer " +
+    "secret. Takes about twelve minutes.",
   options: OPTIONS,
-  check({ against, againstExecutable, only, points }) {
-    if (!only.includes("builds") && !points.some(({ kind }) => kind === "writes")) {
-      throw new BenchError("--only security compares writes: name some in --points.", EXIT_USAGE);
-    }
-    if (against === undefined || againstExecutable === undefined) return;
-    throw new BenchError(
-      "--against and --against-executable both say what to compare with: give one of them.",
-      EXIT_USAGE,
-    );
-  },
-  begin: (): Found => new Map(),
-  async measure(found, options, bench) {
-    const { disk = tmpdir() } = options;
-    const directory = await bench.makeDirectory(disk === true ? tmpdir() : disk);
-    console.error("Building…");
-    const environment = describeEnvironment("as named above");
-    const both = options.only.includes("builds") ? await takeBuilds(options, directory) : undefined;
-    const current = both?.current ?? (await takeCurrent(options.executable, directory));
-    console.error(`current: ${current.name}`);
-    if (both !== undefined) {
-      console.error(`other:   ${both.other.name}`);
-      found.set("builds", { options, builds: both, environment, pairs: [] });
-    }
-    const points = options.points.filter(({ kind }) => kind === "writes");
-    if (options.only.includes("security") && points.length > 0) {
-      const builds = securedAndPlain(current, directory);
-      found.set("security", { options: { ...options, points }, builds, environment, pairs: [] });
-    }
-    const steps = [...found.values()].flatMap((results) => expectedSteps(results.options));
-    const shared = { directory, progress: bench.follow(steps), signal: bench.signal };
-    for (const [part, results] of found) {
-      await measurePairs({ ...results, ...shared, part }, results.pairs);
-    }
-  },
-  report(found, options) {
-    const measured = [...found].filter(([, { pairs }]) => pairs.length > 0);
-    if (measured.length === 0) return undefined;
-    const parts = measured.map(([part, results]) =>
-      part === "builds" ? reportBuilds(results) : reportSecurityCost(results),
-    );
-    return {
-      csv: Object.fromEntries(parts.flatMap(({ csv }) => Object.entries(csv))),
-      plots: measured.map(([part, results]) =>
-        part === "builds" ? ratiosPlot(results) : undefined,
-      ),
-      summary: () => parts.map(({ summary }) => summary).join("\n"),
-      text: [...parts.map(({ text }) => text), `Results: ${options.out}`].join("\n\n"),
-      failed: options.failIfSlower && parts.some(({ missed }) => missed),
+  check({ against, againstExecutable, only, points, resp }) {
+    const reject = (message: string) => {
+      throw new BenchError(message, EXIT_USAGE);
     };
+    if (!only.includes("builds") && writesOf(points).length === 0) {
+      reject("--only security compares writes; add a point such as writes-20 to --points.");
+    }
+    if (against !== undefined && againstExecutable !== undefined) {
+      reject("--against and --against-executable cannot be combined; use only one of them.");
+    }
+    const httpOnly = points.find((each) => !SYSTEMS["kvnode-resp"].supports?.(resolvePoint(each)));
+    if (resp && httpOnly) reject(`The workload ${httpOnly.workload} needs HTTP; remove --resp.`);
   },
+  async measure(session, options) {
+    const directory = await session.makeDirectory();
+    console.error("Building…");
+    const both = options.only.includes("builds") ? await takeBuilds(options, directory) : undefined;
+    const { name, executable } =
+      both?.current ?? (await takeCurrent(options.executable, directory));
+    const builds = `current: ${name}${both ? `; other: ${both.other.name}` : ""}`;
+    session.results.environment.set("Nodes", builds);
+    console.error(builds);
+    if (both !== undefined) {
+      const { resp } = options;
+      const other = { executable: both.other.executable, resp };
+      await comparePair(session, "builds", { other, current: { executable, resp } }, options);
+    }
+    const points = writesOf(options.points);
+    if (!options.only.includes("security") || points.length === 0) return;
+    const secured = { executable, security: createSecurity(directory) };
+    const pair = { plain: { executable }, secured };
+    await comparePair(session, "security", pair, { ...options, points });
+  },
+  analyze,
 });
 
-function reportBuilds(results: Results) {
-  return {
-    csv: { pairs: pairRows(results), ratios: ratioRows(results) },
-    text: describeResults(results),
-    summary: summaryMarkdown(results),
-    missed: compare(results).some(({ seen }) => seen.verdict === "slower"),
-  };
+/**
+ * Compares two configurations; the first is the baseline. The JIT compiler optimizes each process
+ * a little differently, so the pairs are spread over several starts of both groups.
+ */
+async function comparePair(
+  session: Session,
+  part: string,
+  pair: Record<string, KvnodeOptions>,
+  { points, pairs, rounds, sliceMs, warmUpSeconds, disk }: GuardOptions,
+): Promise<void> {
+  const entries = Object.entries(pair);
+  const [first] = Object.keys(pair);
+  const failover = points.some((point) => resolvePoint(point).atFollower);
+  const pairsBefore = (start: number) => Math.floor((pairs * start) / rounds);
+  for (let start = 0; start < rounds; start++) {
+    await using stack = new AsyncDisposableStack();
+    const cases: Case[] = [];
+    for (const [system, own] of start % 2 === 0 ? entries : entries.toReversed()) {
+      const settings = { ...own, failover, onDisk: disk !== undefined };
+      const deployment = await session.deploy(system, (at) => startKvnode({ ...at, ...settings }));
+      stack.use(deployment);
+      const baseline = system === first ? undefined : first;
+      cases.push(...points.map((point) => ({ system, baseline, deployment, point })));
+    }
+    await session.rounds(part, cases, {
+      firstRound: pairsBefore(start) + 1,
+      rounds: pairsBefore(start + 1) - pairsBefore(start),
+      seconds: sliceMs / 1000,
+      warmUpSeconds: warmUpSeconds * new Set(points.map(({ workload }) => workload)).size,
+    });
+  }
 }

@@ -1,79 +1,78 @@
 /**
- * What many paired measurements say of the ratio of two builds.
- *
- * Within a pair both builds ran at nearly the same time, so other load on the machine affected
- * both; hence the logarithm of each pair's ratio, and their mean. Its interval is Student's.
+ * Estimates the ratio of two builds from paired measurements. Both halves of a pair run at nearly
+ * the same time, so other load on the machine affects both. The estimate is the mean of the log
+ * ratios, with a Student's t interval.
  */
 import { mean, sampleStandardDeviation } from "simple-statistics";
 import { studentT } from "./student.ts";
 
-/** What is known of a ratio; `undecided` is no verdict: more pairs would bring one. */
+/** `undecided` means that more pairs are needed. */
 export type Verdict = "faster" | "slower" | "equal" | "undecided";
 
-export interface RatioSeen {
+export interface RatioEstimate {
   readonly pairs: number;
   /** The geometric mean of the pairs' ratios, current / other. */
   readonly ratio: number;
-  /** The 95 % interval of it. */
+  /** The 95% confidence interval. */
   readonly low: number;
   readonly high: number;
   readonly verdict: Verdict;
-  /** Whether the 95 % interval leaves 1 out, on the slower or the faster side. */
+  /** Set if the interval excludes 1. */
   readonly leaning: "faster" | "slower" | undefined;
-  /** How many more pairs would decide it, if they are as those so far; 0 where it is decided. */
+  /** How many more pairs like these would give a verdict; 0 if there is one. */
   readonly morePairs: number;
 }
 
-export interface Judging {
-  /** Whether more is faster (throughput) or slower (latency, processor time). */
+export interface JudgeOptions {
+  /** True for throughput; false for latency and CPU time. */
   readonly moreIsFaster: boolean;
   /** How many ratios are judged in this run. */
   readonly together: number;
 }
 
-/** Less than this is no difference: a ratio between 1/1.03 and 1.03. */
+/** Ratios between 1/1.03 and 1.03 count as equal. */
 export const EQUAL_WITHIN = 0.03;
 const CONFIDENCE = 0.95;
 const PAIRS_MAX = 1_000;
 
-/** Judges the ratios of these pairs; at least one, all above 0. */
-export function judgeRatios(ratios: readonly number[], judging: Judging): RatioSeen {
+/** Needs at least one ratio, and all must be positive. */
+export function judgeRatios(ratios: readonly number[], options: JudgeOptions): RatioEstimate {
   const logs = ratios.map(Math.log);
   const middle = mean(logs);
   const spread = logs.length < 2 ? Number.POSITIVE_INFINITY : sampleStandardDeviation(logs);
   const half = halfWidth(spread, logs.length, CONFIDENCE);
-  const verdict = judge({ middle, spread, pairs: logs.length }, judging);
+  const verdict = judge({ middle, spread, pairs: logs.length }, options);
   return {
     pairs: logs.length,
     ratio: Math.exp(middle),
     low: Math.exp(middle - half),
     high: Math.exp(middle + half),
     verdict,
-    leaning: Math.abs(middle) > half ? sideOf(middle, judging) : undefined,
+    leaning: Math.abs(middle) > half ? sideOf(middle, options) : undefined,
     morePairs:
-      verdict === "undecided" ? pairsToDecide({ middle, spread }, judging) - logs.length : 0,
+      verdict === "undecided" ? pairsToDecide({ middle, spread }, options) - logs.length : 0,
   };
 }
 
-interface Seen {
+interface LogRatios {
   readonly middle: number;
   readonly spread: number;
   readonly pairs: number;
 }
 
 /**
- * Equal: the 95 % interval lies within the ±3 %. Faster or slower: 1 lies outside an interval that
- * is wider by as many ratios as are judged together (Bonferroni), since of twelve 95 % intervals of
- * equal builds every second run would have one that leaves 1 out.
+ * The builds are equal if the 95% interval lies within ±3%. They differ if 1 lies outside an
+ * interval that is widened for the number of comparisons (Bonferroni correction); otherwise, about
+ * half of all runs with twelve comparisons would report a false difference.
  */
-function judge({ middle, spread, pairs }: Seen, judging: Judging): Verdict {
+function judge({ middle, spread, pairs }: LogRatios, options: JudgeOptions): Verdict {
   const half = halfWidth(spread, pairs, CONFIDENCE);
   if (Math.abs(middle) + half <= Math.log(1 + EQUAL_WITHIN)) return "equal";
-  const strict = halfWidth(spread, pairs, 1 - (1 - CONFIDENCE) / judging.together);
-  return Math.abs(middle) > strict ? sideOf(middle, judging) : "undecided";
+  const strict = halfWidth(spread, pairs, 1 - (1 - CONFIDENCE) / options.together);
+  return Math.abs(middle) > strict ? sideOf(middle, options) : "undecided";
 }
 
-function sideOf(middle: number, { moreIsFaster }: Judging): "faster" | "slower" {
+function sideOf(middle: number, { moreIsFaster }: JudgeOptions): "faster" | "slower" {
   return middle > 0 === moreIsFaster ? "faster" : "slower";
 }
 
@@ -81,10 +80,10 @@ function halfWidth(spread: number, pairs: number, confidence: number): number {
   return spread === 0 ? 0 : (studentT(confidence, pairs - 1) * spread) / Math.sqrt(pairs);
 }
 
-/** The smallest number of pairs that decides, with this mean and spread; Infinity above 1,000. */
-function pairsToDecide(seen: Omit<Seen, "pairs">, judging: Judging): number {
+/** The fewest pairs that give a verdict with this mean and spread; Infinity above 1,000. */
+function pairsToDecide(seen: Omit<LogRatios, "pairs">, options: JudgeOptions): number {
   if (!Number.isFinite(seen.spread)) return 2;
-  const decides = (pairs: number) => judge({ ...seen, pairs }, judging) !== "undecided";
+  const decides = (pairs: number) => judge({ ...seen, pairs }, options) !== "undecided";
   let enough = 2;
   while (!decides(enough)) {
     enough *= 2;

@@ -1,13 +1,10 @@
-/** Student's t distribution: how wide an interval is that rests on a few pairs. */
+/** Student's t distribution, for confidence intervals from few samples. */
 import { bisect } from "simple-statistics";
 
 const ITERATIONS_MAX = 200;
 const TOLERANCE = 1e-13;
 
-/**
- * The t below which |T| lies with this probability (0.95: the usual interval), for a whole number
- * of degrees of freedom; Infinity where there are none.
- */
+/** The two-sided critical value for a whole number of degrees of freedom; Infinity for 0. */
 export function studentT(probability: number, freedom: number): number {
   if (freedom < 1) return Number.POSITIVE_INFINITY;
   const missing = (angle: number) => insideAngle(angle, freedom) - probability;

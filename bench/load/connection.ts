@@ -1,38 +1,38 @@
 /**
- * One client of a load: a connection that is kept, with at most one request under way. Every
- * request settles exactly once, whatever the server does: by its answer, or by a failure.
- * A request is never sent twice, since the driver can't know whether the lost one was carried out;
- * only one that was refused because another node leads is sent again, to that node.
+ * A persistent connection with at most one request in flight. Every request completes exactly once,
+ * with a response or a failure. A lost request is never retried, because it may have been applied;
+ * only a request that was rejected with `not_leader` is sent again, to the leader.
  */
 import type { Socket } from "bun";
 import type { Target } from "./load-spec.ts";
 import {
   type Answer,
-  type Dialogue,
+  type Codec,
   type Failure,
   ProtocolError,
-  type Settlement,
+  type RequestResult,
 } from "./protocol.ts";
-import { HttpDialogue } from "./protocols/http-dialogue.ts";
+import { HttpCodec } from "./protocols/http-codec.ts";
 
 export interface ConnectionOptions extends Target {
-  /** From the send to the answer, setting up the connection included. */
-  readonly timeoutMs: number;
-  /** How it speaks; HTTP, in which every status is an answer, unless told. */
-  readonly dialogue?: () => Dialogue;
-  /** Of that HTTP; default no. */
+  /** From sending to the response, including any time to connect; default 5,000. */
+  readonly timeoutMs?: number;
+  /** Default: HTTP, where every status counts as a response. */
+  readonly codec?: () => Codec;
+  /** Keeps response bodies with the default codec; default false. */
   readonly keepBodies?: boolean;
-  /** Speaks TLS, and trusts this authority (PEM). */
+  /** Enables TLS and trusts this CA certificate (PEM). */
   readonly ca?: string | undefined;
-  /** Goes to the leader that a refusal (403 not_leader) names, and stays with it; default yes. */
+  /** Switches to the leader that a `not_leader` response names; default true. */
   readonly followLeader?: boolean;
 }
 
-type Settled = (connection: Connection, settlement: Settlement) => void;
+type OnComplete = (connection: Connection, result: RequestResult) => void;
 
+const TIMEOUT_MS = 5_000;
 const BACKOFF_MS_FIRST = 5;
 const BACKOFF_MS_MAX = 200;
-/** From one node that leads no more to the next, for one request. */
+/** How many `not_leader` responses one request may follow. */
 const HOPS_MAX = 5;
 const NOT_LEADER_STATUS = 403;
 
@@ -54,39 +54,32 @@ const handlers = {
   },
 };
 
-/** One client; `id` counts from 0 within its load. */
 export class Connection {
   readonly id: number;
   readonly #options: ConnectionOptions;
-  readonly #settled: Settled;
+  readonly #completed: OnComplete;
   #socket: Socket<Connection> | undefined;
-  #dialogue: Dialogue;
-  #underWay = false;
+  #codec: Codec;
+  #inFlight = false;
   #deadline = 0;
   #request: Uint8Array | undefined;
   #target: Target;
   #hops = 0;
-  /** What the socket would not take yet. */
+  /** Bytes that the socket has not accepted yet. */
   #unsent: Uint8Array | undefined;
   #backoffMs = BACKOFF_MS_FIRST;
   #opening: Promise<boolean> | undefined;
-  /** Closed by its owner, for good. */
-  #over = false;
+  #closedByOwner = false;
 
-  constructor(id: number, options: ConnectionOptions, settled: Settled) {
+  constructor(id: number, options: ConnectionOptions, completed: OnComplete) {
     this.id = id;
     this.#options = options;
-    this.#settled = settled;
+    this.#completed = completed;
     this.#target = options;
-    this.#dialogue = this.#newDialogue();
+    this.#codec = this.#newCodec();
   }
 
-  /** Whether a request is under way. */
-  get busy(): boolean {
-    return this.#underWay;
-  }
-
-  /** Connects before the first request; false where no server listens. */
+  /** Connects ahead of the first request; returns false if no server is listening. */
   open(): Promise<boolean> {
     if (this.#socket !== undefined) return Promise.resolve(true);
     this.#opening ??= this.#connect().finally(() => {
@@ -103,66 +96,63 @@ export class Connection {
       const socket = await (ca === undefined
         ? Bun.connect<Connection>(plain)
         : connectTls(plain, ca));
-      if (this.#over) {
+      if (this.#closedByOwner) {
         socket.terminate();
         return false;
       }
       socket.setNoDelay(true);
       this.#socket = socket;
       this.#backoffMs = BACKOFF_MS_FIRST;
-      if (this.#dialogue.hello !== undefined) this.#write(socket, this.#dialogue.hello);
+      if (this.#codec.hello !== undefined) this.#write(socket, this.#codec.hello);
       return true;
     } catch {
       return false;
     }
   }
 
-  /** Sends one request; there must be none under way. */
+  /** No other request may be in flight. */
   send(request: Uint8Array, now: number): void {
-    this.#underWay = true;
+    this.#inFlight = true;
     this.#hops = 0;
     this.#request = request;
-    this.#deadline = now + this.#options.timeoutMs;
+    this.#deadline = now + (this.#options.timeoutMs ?? TIMEOUT_MS);
     const socket = this.#socket;
     if (socket === undefined) void this.#openAndSend(request, this.#deadline);
-    else this.#ask(socket, request);
+    else this.#transmit(socket, request);
   }
 
-  /** Gives up the request under way if its time is over; the driver's sweep calls it. */
+  /** Fails the request in flight if it has timed out. Called by the sweep. */
   expire(now: number): void {
-    if (!this.#underWay || now < this.#deadline) return;
+    if (!this.#inFlight || now < this.#deadline) return;
     this.#drop();
     this.#target = this.#options;
-    this.#settle(0, "", "timeout");
+    this.#complete(0, "", "timeout");
   }
 
-  /** Ends the connection; a request under way settles as lost. */
+  /** Closes the connection. A request in flight fails as `lost`. */
   close(): void {
-    this.#over = true;
+    this.#closedByOwner = true;
     this.#drop();
-    if (this.#underWay) this.#settle(0, "", "lost");
+    if (this.#inFlight) this.#complete(0, "", "lost");
   }
 
-  /** @internal The socket's own events. */
+  /** @internal This method and the next two handle socket events. */
   received(socket: Socket<Connection>, chunk: Buffer): void {
     if (socket !== this.#socket) return;
     let answer: Answer | undefined;
     try {
-      answer = this.#dialogue.feed(chunk);
+      answer = this.#codec.feed(chunk);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.#drop();
-      if (this.#underWay) this.#settle(0, error.message, "lost");
+      if (this.#inFlight) this.#complete(0, error.message, "lost");
       return;
     }
-    if (this.#dialogue.takeOutgoing !== undefined) {
-      const outgoing = this.#dialogue.takeOutgoing();
-      if (outgoing !== undefined) this.#write(socket, outgoing);
-    }
+    const outgoing = this.#codec.takeOutgoing?.();
+    if (outgoing !== undefined) this.#write(socket, outgoing);
     if (answer !== undefined) this.#answered(answer);
   }
 
-  /** @internal */
   drained(socket: Socket<Connection>): void {
     const unsent = this.#unsent;
     if (socket !== this.#socket || unsent === undefined) return;
@@ -170,48 +160,45 @@ export class Connection {
     this.#write(socket, unsent);
   }
 
-  /** @internal */
   closed(socket: Socket<Connection>): void {
     if (socket !== this.#socket) return;
-    const answer = this.#dialogue.end?.();
     this.#drop();
-    if (answer !== undefined) this.#answered(answer);
-    else if (this.#underWay) this.#settle(0, "", "lost");
+    if (this.#inFlight) this.#complete(0, "", "lost");
   }
 
-  #newDialogue(): Dialogue {
-    const { dialogue, keepBodies = false } = this.#options;
-    return dialogue?.() ?? new HttpDialogue({ keepBodies });
+  #newCodec(): Codec {
+    const { codec, keepBodies = false } = this.#options;
+    return codec?.() ?? new HttpCodec({ keepBodies });
   }
 
   #answered(answer: Answer): void {
     if (answer.last) this.#drop();
-    // What comes unasked (a 408 for idling) is no answer of ours.
-    if (!this.#underWay) return;
+    // Ignore unsolicited responses, such as a 408 on an idle connection.
+    if (!this.#inFlight) return;
     if (answer.status === NOT_LEADER_STATUS && this.#follow(answer.body)) return;
-    this.#underWay = false;
-    this.#settled(this, answer);
+    this.#inFlight = false;
+    this.#completed(this, answer);
   }
 
   async #openAndSend(request: Uint8Array, deadline: number): Promise<void> {
     const opened = await this.open();
-    // Timed out or closed meanwhile: the request is settled, and another may be under way.
-    if (!this.#underWay || this.#deadline !== deadline) return;
+    // The request timed out or was closed in the meantime, and another may be in flight.
+    if (!this.#inFlight || this.#deadline !== deadline) return;
     const socket = this.#socket;
     if (opened && socket !== undefined) {
-      this.#ask(socket, request);
+      this.#transmit(socket, request);
       return;
     }
-    // The leader is gone: the node where this connection started may know the new one.
+    // The leader is unreachable, but the original target may know the new one.
     this.#target = this.#options;
-    // The back-off belongs to the failure: a dead server costs an error now and then, not a storm.
+    // Delay the failure, so that a dead server does not cause a flood of errors.
     setTimeout(() => {
-      if (this.#underWay && this.#deadline === deadline) this.#settle(0, "", "connect");
+      if (this.#inFlight && this.#deadline === deadline) this.#complete(0, "", "connect");
     }, this.#backoffMs);
     this.#backoffMs = Math.min(this.#backoffMs * 2, BACKOFF_MS_MAX);
   }
 
-  /** Sends the refused request again, to the leader that the refusal names; false without one. */
+  /** Resends a rejected request to the leader that the response names; returns false if none. */
   #follow(body: string): boolean {
     const request = this.#request;
     const target = this.#options.followLeader === false ? undefined : leaderIn(body);
@@ -223,9 +210,9 @@ export class Connection {
     return true;
   }
 
-  #ask(socket: Socket<Connection>, request: Uint8Array): void {
-    const dialogue = this.#dialogue;
-    this.#write(socket, dialogue.prepare === undefined ? request : dialogue.prepare(request));
+  #transmit(socket: Socket<Connection>, request: Uint8Array): void {
+    const codec = this.#codec;
+    this.#write(socket, codec.prepare === undefined ? request : codec.prepare(request));
   }
 
   #write(socket: Socket<Connection>, bytes: Uint8Array): void {
@@ -234,26 +221,26 @@ export class Connection {
       return;
     }
     const written = Math.max(0, socket.write(bytes));
-    // Copied, since other clients may use the same bytes before the rest is sent.
+    // Copy the rest, because other clients may modify the same bytes before they are sent.
     if (written < bytes.byteLength) this.#unsent = bytes.slice(written);
   }
 
-  /** Forgets the socket; the next request sets up another. */
+  /** Discards the socket; the next request opens a new one. */
   #drop(): void {
     const socket = this.#socket;
     this.#socket = undefined;
     this.#unsent = undefined;
-    this.#dialogue = this.#newDialogue();
+    this.#codec = this.#newCodec();
     socket?.terminate();
   }
 
-  #settle(status: number, body: string, failure: Failure | undefined): void {
-    this.#underWay = false;
-    this.#settled(this, { status, body, failure });
+  #complete(status: number, body: string, failure: Failure | undefined): void {
+    this.#inFlight = false;
+    this.#completed(this, { status, body, failure });
   }
 }
 
-/** Resolves after the handshake, so that no request's latency holds it. */
+/** Resolves after the handshake, so that it is not part of a request's latency. */
 function connectTls(plain: Bun.TCPSocketConnectOptions<Connection>, ca: string) {
   return new Promise<Socket<Connection>>((resolve, reject) => {
     const socket = {
@@ -271,7 +258,7 @@ function connectTls(plain: Bun.TCPSocketConnectOptions<Connection>, ca: string) 
   });
 }
 
-/** Where the leader is, as the body of a `not_leader` says it. */
+/** Extracts the leader's address from a `not_leader` response. */
 function leaderIn(body: string): Target | undefined {
   try {
     const { error, leader } = JSON.parse(body) as { error?: unknown; leader?: unknown };

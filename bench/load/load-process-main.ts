@@ -1,13 +1,13 @@
-/** The process of load-process.ts: takes a load, tells its progress, gives its result. */
+/** The driver process (see load-process.ts): runs loads and reports progress and results. */
 import type { FromDriver, ToDriver } from "./load-process.ts";
 import { runLoad } from "./run-load.ts";
 
-/** Telling costs the driver time that is missing in what it measures. */
-const TELL_EVERY_MS = 200;
+/** Progress reports are rare, because they take CPU time from the load. */
+const REPORT_EVERY_MS = 200;
 
 let stop = new AbortController();
 
-function tell(message: FromDriver): void {
+function report(message: FromDriver): void {
   process.send?.(message);
 }
 
@@ -17,22 +17,21 @@ async function take(message: ToDriver): Promise<void> {
     return;
   }
   stop = new AbortController();
-  let toldAt = performance.now();
-  const onProgress = (settled: number) => {
-    if (performance.now() - toldAt < TELL_EVERY_MS) return;
-    toldAt = performance.now();
-    tell({ settled });
+  let reportedAt = performance.now();
+  const onProgress = (completed: number) => {
+    if (performance.now() - reportedAt < REPORT_EVERY_MS) return;
+    reportedAt = performance.now();
+    report({ completed });
   };
   try {
     const result = await runLoad(message.spec, { onProgress, signal: stop.signal });
-    // What this load has left is not to be swept up during the next one.
+    // Collect this load's garbage now, not during the next load.
     Bun.gc(true);
-    tell({ result });
+    report({ result });
   } catch (error) {
-    tell({ error: error instanceof Error ? error.message : String(error) });
+    report({ error: error instanceof Error ? error.message : String(error) });
   }
 }
 
 process.on("message", (message: ToDriver) => void take(message));
-// The process that started this one has ended.
 process.on("disconnect", () => process.exit());

@@ -1,30 +1,27 @@
 /**
- * The load driver in a process of its own, so that who starts it can draw its progress, and so that
- * its processor time is the driver's alone. It takes one load after the other: kept over the rounds
- * of a measurement, its code stays compiled.
+ * Runs the load driver in a separate process, so that its CPU time can be measured alone. The
+ * process is reused for many loads, so that its code stays optimized.
  */
 import { join } from "node:path";
 import type { Subprocess } from "bun";
 import type { LoadResult, LoadSpec } from "./load-spec.ts";
 import type { LoadWatch } from "./run-load.ts";
 
-/** What goes to the process. */
 export type ToDriver = { readonly spec: LoadSpec } | "stop";
 
-/** What it says. */
 export type FromDriver =
-  | { readonly settled: number }
+  | { readonly completed: number }
   | { readonly result: LoadResult }
   | { readonly error: string };
 
 const SCRIPT = join(import.meta.dir, "load-process-main.ts");
 
 interface Run {
-  readonly onProgress: ((settled: number) => void) | undefined;
+  readonly onProgress: ((completed: number) => void) | undefined;
   readonly ended: PromiseWithResolvers<LoadResult>;
 }
 
-/** A load driver's process; starts with the constructor, ends with `stop` or with this process. */
+/** The process starts with the constructor, and exits on `stop` or with its parent. */
 export class LoadProcess {
   readonly #process: Subprocess<"ignore", "inherit", "inherit">;
   readonly [Symbol.asyncDispose] = () => this.stop();
@@ -35,21 +32,16 @@ export class LoadProcess {
       stdin: "ignore",
       stdout: "inherit",
       stderr: "inherit",
-      // Ctrl-C reaches the measurement alone, which ends what it has started.
+      // Ctrl-C must reach only the benchmark, which then stops the driver.
       detached: true,
       ipc: (message: FromDriver) => this.#take(message),
-      onExit: () => this.#run?.ended.reject(new Error("The load driver's process has ended.")),
+      onExit: () => this.#run?.ended.reject(new Error("The load driver has exited.")),
     });
   }
 
-  /** Of the process. */
-  get pid(): number {
-    return this.#process.pid;
-  }
-
-  /** Runs a load to its end, or to the signal; one at a time. */
+  /** Runs one load at a time, until it ends or is aborted. */
   async run(spec: LoadSpec, { onProgress, signal }: LoadWatch = {}): Promise<LoadResult> {
-    if (this.#run !== undefined) throw new Error("The load driver has a load already.");
+    if (this.#run !== undefined) throw new Error("The load driver is already running a load.");
     const ended = Promise.withResolvers<LoadResult>();
     this.#run = { onProgress, ended };
     const stop = () => this.#send("stop");
@@ -64,7 +56,6 @@ export class LoadProcess {
     }
   }
 
-  /** Ends the process, and with it a load under way. */
   async stop(): Promise<void> {
     this.#process.kill();
     await this.#process.exited;
@@ -77,7 +68,7 @@ export class LoadProcess {
   #take(message: FromDriver): void {
     if (this.#run === undefined) return;
     const { ended, onProgress } = this.#run;
-    if ("settled" in message) onProgress?.(message.settled);
+    if ("completed" in message) onProgress?.(message.completed);
     else if ("result" in message) ended.resolve(message.result);
     else ended.reject(new Error(message.error));
   }

@@ -1,4 +1,4 @@
-/** A load as plain data, so that it can be sent to the process that makes it; and what it found. */
+/** A load and its result as plain data, so that both can be passed between processes. */
 import type { Failure } from "./protocol.ts";
 import type { LatencyStatistics } from "./statistics.ts";
 
@@ -7,61 +7,70 @@ export interface Target {
   readonly port: number;
 }
 
-/** The protocol of the server, and what is asked for beside key and value. */
+export interface KvnodeOptions {
+  readonly token?: string | undefined;
+  /** The path of a read; default `/kv/{key}`. */
+  readonly readPath?: string | undefined;
+}
+
 export type ProtocolSpec =
-  /** Conditional writes replace a connection's own key where its last version stands. */
-  | { readonly name: "kvnode"; readonly conditional?: boolean }
-  /** `waitMs` is what WAIT is given; with 0 replicas there is none. */
+  | ({ readonly name: "kvnode"; readonly conditional?: boolean } & KvnodeOptions)
+  /** `replicas` and `waitMs` are the arguments of WAIT. With 0 replicas, no WAIT is sent. */
   | { readonly name: "redis"; readonly replicas: number; readonly waitMs?: number }
-  /** A serializable read is answered by the member that is asked, from what it has. */
-  | {
-      readonly name: "etcd-grpc";
-      readonly serializable?: boolean;
-      readonly conditional?: boolean;
-    }
-  | { readonly name: "etcd-gateway"; readonly serializable?: boolean }
-  | { readonly name: "report-000" }
-  | { readonly name: "report-002" };
+  /** A serializable read is served from the receiving member's own data. */
+  | { readonly name: "etcd-grpc"; readonly serializable?: boolean; readonly conditional?: boolean };
+
+/** A request goes to its key's primary, to all workers in turn, or to any but the primary. */
+export type Route = "direct" | "any" | "forwarded";
 
 export interface WorkloadSpec {
-  /** How many different ones; the bytes of every request are made ahead. */
+  /** The number of distinct keys. The requests for all of them are encoded in advance. */
   readonly keys: number;
+  /** Default `key`. */
+  readonly prefix?: string;
   readonly valueBytes: number;
-  /** Of the requests, 0 (the default) to 1; the others write. */
+  /** Values are JSON documents instead of plain strings. */
+  readonly json?: boolean;
+  readonly ttlSeconds?: number;
+  /** Writes increment a counter instead of setting a value. */
+  readonly increment?: boolean;
+  /** Operations per request: a pipeline over RESP, `POST /batch` over HTTP. Default 1. */
+  readonly pipeline?: number;
+  /** The share of requests that read, from 0 (the default) to 1. */
   readonly readShare?: number;
-  /** Where reads go: to the first target, as writes do (the default), or to all in turn. */
+  /** Reads go to the first target, like writes (the default), or to all targets in turn. */
   readonly reads?: "first" | "spread";
-  /** Writes each key once, in order, and ends. */
+  /** For a partitioned cluster. `primaries` holds the target index of each partition's primary. */
+  readonly routing?: { readonly route: Route; readonly primaries: readonly number[] };
+  /** Writes each key once, in order, and stops. */
   readonly fill?: boolean;
 }
 
 export interface LoadSpec {
   readonly protocol: ProtocolSpec;
-  /** Writes go to the first. */
   readonly targets: readonly Target[];
-  /** Each with a connection of its own to every target that it asks. */
+  /** Enables TLS and trusts this CA certificate (PEM). */
+  readonly ca?: string | undefined;
+  /** Each client has its own connection to every target that it uses. */
   readonly clients: number;
-  /** What is measured, after the warm-up. */
   readonly seconds: number;
-  /** Over the same connections, and not counted; default 0. */
-  readonly warmUpSeconds?: number;
-  /** Ends earlier, after so many. */
-  readonly requests?: number;
+  /** Stops early after this many requests. */
+  readonly requests?: number | undefined;
   readonly timeoutMs?: number;
   readonly workload: WorkloadSpec;
 }
 
 export interface LoadResult {
-  /** Requests that got what they asked for; nothing else is throughput. */
+  /** Successful operations. A pipelined request counts once per operation. */
   readonly served: number;
   readonly servedPerSecond: number;
-  /** Of the served ones. */
+  /** Latencies of the successful requests. */
   readonly writes: LatencyStatistics;
   readonly reads: LatencyStatistics;
   readonly failures: Readonly<Record<Failure, number>>;
-  /** What the first refusal said. */
-  readonly complaint: string | undefined;
+  /** The first error response. */
+  readonly errorText: string | undefined;
   readonly durationMs: number;
-  /** User and system time of the driver's process while it measured. */
+  /** User and system time of the driver. */
   readonly driverCpuSeconds: number;
 }

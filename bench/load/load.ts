@@ -1,67 +1,28 @@
-/** What both loops share: their options, their connections, and the sweep for time-outs. */
-import { Connection, type ConnectionOptions } from "./connection.ts";
+/** Helpers for all loads: their options, opening connections, and the sweep for timeouts. */
+import type { Connection, ConnectionOptions } from "./connection.ts";
 import type { Target } from "./load-spec.ts";
-import type { Dialogue, Settlement } from "./protocol.ts";
 
-export interface LoadOptions extends Target {
-  /** How many requests in all. */
+export interface LoadOptions extends ConnectionOptions {
   readonly requests: number;
-  /** The request with this number, sent by this client; both count from 0. */
+  /** Returns the request with this index for this client; both count from 0. */
   readonly request: (index: number, client: number) => Uint8Array;
-  /** Default 5,000. */
-  readonly timeoutMs?: number;
-  /** How the connections speak; HTTP, in which every status is an answer, unless told. */
-  readonly dialogue?: () => Dialogue;
-  /** Keeps the bodies of the answers, in that HTTP; default no. */
-  readonly keepBodies?: boolean;
-  /** Speaks TLS, and trusts this authority (PEM). */
-  readonly ca?: string | undefined;
-  /** Goes to the leader that a refusal (403 not_leader) names; default yes. */
-  readonly followLeader?: boolean;
-  /** Called some times a second with the number of requests settled so far. */
-  readonly onProgress?: (settled: number) => void;
-  /** Starts nothing more once aborted; what is under way still settles. */
+  /** Called several times per second with the number of completed requests. */
+  readonly onProgress?: (completed: number) => void;
+  /** Stops new requests; those in flight still complete. */
   readonly signal?: AbortSignal;
 }
 
-export const TIMEOUT_MS_DEFAULT = 5_000;
-/** How late a time-out may be noticed. One sweep serves all requests: no timer for each. */
+/** One periodic sweep detects all timeouts, which is cheaper than a timer per request. */
 const SWEEP_MS = 20;
-/** Connections opened at the same time: a server's queue for new ones is short. */
+/** Connections are opened in batches, because a server's accept queue is short. */
 const OPEN_AT_ONCE = 100;
 
-/** The target at a URL. */
 export function toTarget(url: string): Target {
   const { hostname, port } = new URL(url);
   return { hostname, port: Number(port) };
 }
 
-/** The clients of a load, connected before it starts, so that no latency holds a handshake. */
-export async function openConnections(
-  options: LoadOptions & { connections: number },
-  settled: (connection: Connection, settlement: Settlement) => void,
-): Promise<Connection[]> {
-  const connectionOptions = toConnectionOptions(options, options);
-  const connections = Array.from(
-    { length: options.connections },
-    (_, id) => new Connection(id, connectionOptions, settled),
-  );
-  await openAll(connections);
-  return connections;
-}
-
-/** What a load says of its connections. */
-export function toConnectionOptions(
-  options: Omit<LoadOptions, keyof Target>,
-  { hostname, port }: Target,
-): ConnectionOptions {
-  const { timeoutMs = TIMEOUT_MS_DEFAULT, keepBodies = false, followLeader = true } = options;
-  const { dialogue, ca } = options;
-  const how = { hostname, port, timeoutMs, keepBodies, followLeader, ca };
-  return dialogue === undefined ? how : { ...how, dialogue };
-}
-
-/** Opens them; one that can't be had is tried again by its first request, which then fails. */
+/** If a connection cannot be opened, its first request tries again. */
 export async function openAll(connections: readonly Pick<Connection, "open">[]): Promise<void> {
   for (let from = 0; from < connections.length; from += OPEN_AT_ONCE) {
     const some = connections.slice(from, from + OPEN_AT_ONCE);
@@ -69,7 +30,7 @@ export async function openAll(connections: readonly Pick<Connection, "open">[]):
   }
 }
 
-/** Looks for time-outs and tells the progress until it is stopped. */
+/** Expires timed-out requests and calls `onSweep` until it is stopped. */
 export function startSweep(
   connections: readonly Pick<Connection, "expire">[],
   onSweep: () => void,

@@ -1,22 +1,26 @@
 /**
- * How the driver speaks to a kind of server. Bytes of a request are made once and shared by all
- * clients; what belongs to one connection (what has come in so far, the number of a stream) is its
- * Dialogue. A client has at most one request under way, so a read brings at most one answer.
+ * How the driver talks to a server. A Protocol encodes each request once for all clients, and a
+ * Codec holds the state of one connection. A client has at most one request in flight.
  */
 
-/** What a client asks for. A value is text without anything that JSON would escape. */
 export type Operation =
-  | { readonly kind: "put"; readonly key: string; readonly value: string }
-  | { readonly kind: "get"; readonly key: string };
+  | {
+      readonly kind: "put";
+      readonly key: string;
+      readonly value: string;
+      /** The value is a JSON document, which HTTP clients send as an object. */
+      readonly json?: boolean | undefined;
+      readonly ttlSeconds?: number | undefined;
+    }
+  | { readonly kind: "get"; readonly key: string }
+  | { readonly kind: "increment"; readonly key: string };
 
 /**
- * Why a request was not served: no server listened; the connection ended or broke the protocol; no
- * answer in time; fewer replicas confirmed than were asked for; the answer says no, or the key is
- * absent.
+ * Why a request failed: no server was listening; the connection closed or broke the protocol; the
+ * request timed out; too few replicas acknowledged; or the response was an error or a missing key.
  */
 export type Failure = "connect" | "lost" | "timeout" | "short" | "wrong";
 
-/** No failure at all, by kind. */
 export const NO_FAILURES: Readonly<Record<Failure, number>> = {
   connect: 0,
   lost: 0,
@@ -25,44 +29,37 @@ export const NO_FAILURES: Readonly<Record<Failure, number>> = {
   wrong: 0,
 };
 
-/** What an answer says. */
 export interface Answer {
-  /** Of HTTP; in a protocol that has none 200 for what was served, else 0. */
+  /** The HTTP status. Other protocols use 200 for success and 0 otherwise. */
   readonly status: number;
-  /** Empty where bodies are not kept; of a refusal what the server says. */
+  /** The server's message for an error; otherwise empty, unless bodies are kept. */
   readonly body: string;
-  /** The server closes the connection after it. */
+  /** The server closes the connection after this response. */
   readonly last: boolean;
   readonly failure: Failure | undefined;
 }
 
-/** What became of a request: a status with its body, or status 0 with the failure. */
-export type Settlement = Pick<Answer, "status" | "body" | "failure">;
+/** A status with its body, or status 0 with a failure. */
+export type RequestResult = Pick<Answer, "status" | "body" | "failure">;
 
-/** Most answers: one object for all of them. */
+/** Shared by all plain successes, to avoid an allocation per response. */
 export const SERVED: Answer = { status: 200, body: "", last: false, failure: undefined };
 
-/** One connection's half of the talk; a new connection has a new one. */
-export interface Dialogue {
-  /** What is sent before the first request. */
+export interface Codec {
+  /** Bytes to send before the first request. */
   readonly hello?: Uint8Array;
-  /** Gives what is to be written for a request now; it is written before the next call. */
+  /** Returns the bytes to write for a request. They are written before the next call. */
   prepare?(request: Uint8Array): Uint8Array;
-  /** Takes what one read brought; gives the answer that is now whole. Throws a ProtocolError. */
+  /** Consumes received bytes and returns the response once it is complete. Throws ProtocolError. */
   feed(chunk: Buffer): Answer | undefined;
-  /** What must go out although no request is due, once: asked after each `feed`. */
+  /** Returns control messages that must be sent now. Called after each `feed`. */
   takeOutgoing?(): Uint8Array | undefined;
-  /** The server has ended the connection; gives an answer that is whole by that. */
-  end?(): Answer | undefined;
 }
 
-/** A kind of server, as the driver asks it. */
 export interface Protocol {
-  /** The bytes of this request, for any connection; they are kept and never changed by others. */
-  encode(operation: Operation): Uint8Array;
-  /** Begins a connection. */
-  dialogue(): Dialogue;
+  /** Encodes one request for any connection. Only kvnode and Redis support `pipelined`. */
+  encode(operation: Operation, ...pipelined: Operation[]): Uint8Array;
+  codec(): Codec;
 }
 
-/** The bytes of an answer are not of its protocol. */
 export class ProtocolError extends Error {}

@@ -1,19 +1,17 @@
-/** Requests as the bytes that go over the wire. */
+/** Encodes HTTP/1.1 requests. */
 
 export interface RequestParts {
   readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
   /** Path and query, already escaped. */
   readonly path: string;
-  /** The value of the Host header, such as `127.0.0.1:5000`. */
   readonly host: string;
-  /** A JSON text; none sends no body. */
+  /** The JSON body, if any. */
   readonly json?: string;
-  /** The version that has to stand there. */
+  /** The version that the key must have. */
   readonly ifMatch?: string;
   readonly token?: string | undefined;
 }
 
-/** One HTTP/1.1 request; a connection is kept alive unless the server closes it. */
 export function toRequest(parts: RequestParts): Uint8Array {
   const condition = parts.ifMatch === undefined ? "" : `If-Match: "${parts.ifMatch}"\r\n`;
   const bearer = parts.token === undefined ? "" : `Authorization: Bearer ${parts.token}\r\n`;

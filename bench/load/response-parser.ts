@@ -1,56 +1,45 @@
 /**
- * The least of HTTP/1.1 that a load driver needs of an answer: its status, its body, and whether
- * the connection goes on. A library's parser would make a headers object for every answer, and the
- * driver shares its two cores with the nodes that it measures.
- *
- * Answers may come in any pieces: one in several reads, several in one read. Bytes that do not make
- * a whole answer yet are kept and joined with the next read; what is whole is parsed in place.
+ * A minimal HTTP/1.1 response parser: status, body, and whether the connection stays open. A
+ * library would allocate a headers object per response, on cores that the driver shares with the
+ * nodes. Responses may arrive in any pieces; incomplete bytes are kept until the next read.
  */
 import { ProtocolError } from "./protocol.ts";
 
 const CARRIAGE_RETURN = 13;
 const LINE_FEED = 10;
 const COLON = 58;
-const DIGIT_ZERO = 48;
-/** Of the second number in `HTTP/1.1`. */
-const MINOR_VERSION_AT = 7;
 const NAME_LENGTH = "content-length";
 const NAME_ENCODING = "transfer-encoding";
 const NAME_CONNECTION = "connection";
 const HEAD_END = Buffer.from("\r\n\r\n");
-/** A head beyond this is no answer of a server that we want to measure. */
 const HEAD_BYTES_MAX = 64 * 1024;
 
-/** From here on the body says why, or who may be asked instead: it is kept in any case. */
+/** Error bodies are always kept, because they give the reason or the leader's address. */
 const REFUSED_STATUS_FIRST = 400;
 
-/** What a parser hands over, one call an answer, in order. */
+/** Receives the responses in order. */
 export interface AnswerSink {
-  /**
-   * `body` is empty where bodies are not kept, but for a refusal; `last` says that the server
-   * closes after it.
-   */
+  /** `last` means that the server closes the connection after this response. */
   answer(status: number, body: string, last: boolean): void;
 }
 
 interface Head {
   status: number;
-  /** Where the body starts. */
   bodyStart: number;
-  /** Bytes of body; -1 chunked; -2 up to the end of the connection. */
+  /** The body length, CHUNKED or MISSING. */
   bodyBytes: number;
   last: boolean;
 }
 
 const CHUNKED = -1;
-const UNTIL_CLOSE = -2;
+const MISSING = -2;
 
-/** Parses the answers of one connection; `push` throws a ProtocolError. */
+/** Parses the responses of one connection; `push` throws ProtocolError. */
 export class ResponseParser {
   readonly #sink: AnswerSink;
   readonly #keepBodies: boolean;
   #rest: Buffer | undefined;
-  /** The rest is not looked at again before it has grown to this; saves a quadratic search. */
+  /** `#rest` is not parsed again until it has this length, which avoids quadratic work. */
   #needBytes = 0;
   readonly #head: Head = { status: 0, bodyStart: 0, bodyBytes: 0, last: false };
 
@@ -59,7 +48,6 @@ export class ResponseParser {
     this.#keepBodies = options.keepBodies;
   }
 
-  /** Takes what one read brought and hands over every answer that is now whole. */
   push(chunk: Buffer): void {
     let bytes = chunk;
     if (this.#rest !== undefined) {
@@ -83,26 +71,17 @@ export class ResponseParser {
     }
   }
 
-  /** The connection has ended: an answer whose body goes up to the end is whole now. */
-  end(): void {
-    const rest = this.#rest;
-    this.#rest = undefined;
-    if (rest === undefined || !this.#parseHead(rest, 0)) return;
-    if (this.#head.bodyBytes !== UNTIL_CLOSE) return;
-    this.#hand(rest, this.#head.bodyStart, rest.length, true);
-  }
-
-  /** Where the answer at `from` ends, after handing it over; -1 while it is not whole. */
+  /** Delivers the response at `from` and returns its end, or -1 if it is incomplete. */
   #parseOne(bytes: Buffer, from: number): number {
     if (!this.#parseHead(bytes, from)) {
       if (bytes.length - from > HEAD_BYTES_MAX)
-        throw new ProtocolError("the answer's head has no end");
+        throw new ProtocolError("the response headers are too long");
       return -1;
     }
     const { status, bodyStart, bodyBytes, last } = this.#head;
-    // An interim answer (100 Continue) stands before the one that was asked for.
+    // Skip an interim response, such as 100 Continue.
     if (status < 200) return bodyStart;
-    if (bodyBytes === UNTIL_CLOSE) return -1;
+    if (bodyBytes === MISSING) throw new ProtocolError("the response has no length");
     if (bodyBytes === CHUNKED) return this.#parseChunked(bytes, bodyStart, last);
     const end = bodyStart + bodyBytes;
     if (end > bytes.length) {
@@ -126,10 +105,9 @@ export class ResponseParser {
     const head = this.#head;
     head.status = parseStatus(bytes, from);
     head.bodyStart = headEnd + HEAD_END.length;
-    // HTTP/1.0 closes unless it says otherwise.
-    head.last = bytes[from + MINOR_VERSION_AT] === DIGIT_ZERO;
+    head.last = false;
     const empty = head.status < 200 || head.status === 204 || head.status === 304;
-    let length = UNTIL_CLOSE;
+    let length = MISSING;
     let at = skipLine(bytes, from, headEnd);
     while (at < headEnd) {
       const lineEnd = lineEndOf(bytes, at, headEnd);
@@ -138,7 +116,7 @@ export class ResponseParser {
       } else if (nameIs(bytes, at, NAME_ENCODING)) {
         if (headerValue(bytes, at, lineEnd).includes("chunked")) length = CHUNKED;
       } else if (nameIs(bytes, at, NAME_CONNECTION)) {
-        head.last = !keepsAlive(headerValue(bytes, at, lineEnd), head.last);
+        head.last = headerValue(bytes, at, lineEnd).includes("close");
       }
       at = lineEnd + 2;
     }
@@ -153,7 +131,7 @@ export class ResponseParser {
       const lineEnd = bytes.indexOf("\r\n", at, "latin1");
       if (lineEnd < 0) return -1;
       const size = Number.parseInt(bytes.toString("latin1", at, lineEnd), 16);
-      if (!Number.isFinite(size)) throw new ProtocolError("the answer's chunk has no size");
+      if (!Number.isFinite(size)) throw new ProtocolError("a chunk of the response has no size");
       const start = lineEnd + 2;
       if (size === 0) return this.#endChunked(bytes, { start, pieces, last });
       at = start + size + 2;
@@ -183,11 +161,11 @@ export class ResponseParser {
   }
 }
 
-/** The three digits behind `HTTP/1.1 `. */
+/** The three digits after `HTTP/1.1 `. */
 function parseStatus(bytes: Buffer, from: number): number {
   const isHttp = bytes[from] === 72 && bytes[from + 1] === 84 && bytes[from + 4] === 47;
   const status = parseDigits(bytes, from + 9, from + 12);
-  if (!isHttp || status < 100) throw new ProtocolError("the answer is not HTTP");
+  if (!isHttp || status < 100) throw new ProtocolError("the response is not HTTP");
   return status;
 }
 
@@ -215,7 +193,7 @@ function skipLine(bytes: Buffer, from: number, end: number): number {
 function nameIs(bytes: Buffer, at: number, name: string): boolean {
   if (bytes[at + name.length] !== COLON) return false;
   for (let offset = 0; offset < name.length; offset++) {
-    // In ASCII a letter's lower case is the letter with this bit; `-` has it already.
+    // Setting this bit converts an ASCII letter to lower case and leaves `-` unchanged.
     if (((bytes[at + offset] ?? 0) | 32) !== name.charCodeAt(offset)) return false;
   }
   return true;
@@ -223,8 +201,4 @@ function nameIs(bytes: Buffer, at: number, name: string): boolean {
 
 function headerValue(bytes: Buffer, at: number, lineEnd: number): string {
   return bytes.toString("latin1", bytes.indexOf(":", at) + 1, lineEnd).toLowerCase();
-}
-
-function keepsAlive(connection: string, closesByDefault: boolean): boolean {
-  return closesByDefault ? connection.includes("keep-alive") : !connection.includes("close");
 }

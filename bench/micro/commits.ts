@@ -1,4 +1,4 @@
-/** What a commit costs by the number of its entries: in memory, on disk, and the disk alone. */
+/** The cost of a commit by number of entries, in memory and on disk, and of a bare fsync. */
 import {
   closeSync,
   fdatasyncSync,
@@ -21,10 +21,10 @@ const KEYS = 10_000;
 const VALUE = JSON.stringify("x".repeat(100));
 /** What SQLite writes for each page of a small commit. */
 const FRAME_BYTES = 24 + 4_096;
-/** The file is written over and over, as the WAL is. */
+/** The file is overwritten in a cycle, like the WAL. */
 const FRAMES = 2_000;
 
-/** Registers the benches; what they leave on disk is gone when `stop` was called. */
+/** Registers the benchmarks. `stop` removes their files. */
 export function benchCommits(): { stop(): void } {
   const directory = mkdtempSync(join(tmpdir(), "kvnode-bench-"));
   const disk = openSqliteStorage({ directory: join(directory, "data"), nodeId: "bench" });
@@ -32,11 +32,11 @@ export function benchCommits(): { stop(): void } {
   const frames = join(directory, "frames");
   writeFileSync(frames, Buffer.alloc(FRAMES * FRAME_BYTES));
   const file = openSync(frames, "r+");
-  // So that what is measured is one page, and not the rest of the file that is on its way.
+  // Flush the whole file first, so that each measured sync writes only one page.
   fdatasyncSync(file);
   const frame = Buffer.alloc(FRAME_BYTES);
   let written = 0;
-  group("one write and one fsync, as each commit needs", () => {
+  group("the minimum for a commit: one write and one fsync", () => {
     bench("write 4 KiB and fdatasync", () => {
       written += 1;
       writeSync(file, frame, 0, FRAME_BYTES, (written % FRAMES) * FRAME_BYTES);
@@ -60,7 +60,7 @@ export function benchCommits(): { stop(): void } {
   };
 }
 
-/** Commits the next entries of 10,000 keys in random order, with the record. */
+/** Each call commits entries for random keys, together with the group record. */
 function committing(storage: Storage, count: number): () => void {
   let sequence = 0;
   const nextEntry = (): Entry => {

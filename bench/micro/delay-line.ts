@@ -1,4 +1,4 @@
-/** How true the delay line is: the error of each delay of 0.1–1 ms on an idle event loop, in ms. */
+/** Measures the accuracy of the delay line for delays of 0.1–1 ms on an idle event loop. */
 import { quantileSorted } from "simple-statistics";
 import { sharpenSleeps, systemClock } from "../../src/base/clock.ts";
 import { DelayLine } from "../../src/base/delay-line.ts";
@@ -7,13 +7,10 @@ const ITEMS = 5_000;
 const MIN_DELAY_MS = 0.1;
 const SPREAD_MS = 0.9;
 
-/**
- * Holds one item after another, so that nothing but the line itself can be late. Also says which
- * share of a core that took, and which share a second took in which nothing was due.
- */
+/** Holds one item at a time, so only the delay line can be late. Also reports its CPU use. */
 export async function measureDelayLine(): Promise<string> {
   sharpenSleeps();
-  // As in a node: without an open socket the event loop has nothing to wait for, and spins.
+  // Without an open socket, the event loop would spin instead of waiting as it does in a node.
   const server = Bun.serve({ port: 0, fetch: () => new Response() });
   const errorsMs: number[] = [];
   let next = () => {};
@@ -41,12 +38,12 @@ export async function measureDelayLine(): Promise<string> {
   const error = (share: number) => `${quantileSorted(sorted, share).toFixed(4)} ms`;
   return (
     `delay line, ${ITEMS} delays of 0.1–1 ms: error p50 ${error(0.5)}, p99 ${error(0.99)}, ` +
-    `max ${(sorted.at(-1) ?? 0).toFixed(3)} ms; ${(busyShare * 100).toFixed(0)} % of a core ` +
-    `meanwhile, ${(idleShare * 100).toFixed(2)} % while nothing is due`
+    `max ${(sorted.at(-1) ?? 0).toFixed(3)} ms; ${(busyShare * 100).toFixed(0)}% of a core ` +
+    `when busy, ${(idleShare * 100).toFixed(2)}% when idle`
   );
 }
 
-/** Starts to measure; calling the result says the share of a core used since. */
+/** Returns a function that reports the share of a core used since this call. */
 function cpuShare(): () => number {
   const before = process.cpuUsage();
   const startedAtMs = performance.now();

@@ -1,7 +1,4 @@
-/**
- * `bun run bench:micro`: what each part of a write costs alone, and how true the delay line is.
- * A figure here is for finding what is worth mending; what a client sees is `bun run bench`.
- */
+/** `npm run bench:micro`: the cost of each step of a write, for finding what to optimize. */
 import { bench, do_not_optimize, group, run, summary } from "mitata";
 import type { KvService } from "../../src/api/service.ts";
 import { systemClock } from "../../src/base/clock.ts";
@@ -71,7 +68,7 @@ function benchCore(): void {
   const follower = new Follower(() => new Replica());
   follower.takePage(1, { entries: [], from: 0, upTo: 0, reset: true, last: true, needs: 0 });
   let taken = 0;
-  bench("follower takes an entry and acknowledges", () => {
+  bench("follower applies and acknowledges an entry", () => {
     taken += 1;
     const entry = { key: KEYS[taken % KEYS.length] as string, value: VALUE, epoch: 1 };
     follower.takeEntries(1, [{ ...entry, sequence: taken }]);
@@ -137,7 +134,7 @@ function benchRouting(service: KvService): void {
   });
 }
 
-/** A real leader with write quorum 0: a write is answered at the end of the turn. */
+/** A real leader with write quorum 0, which responds to a write at the end of the turn. */
 function startLoneNode(): { readonly service: NodeService; stop(): void } {
   const node = new Node({
     settings: {

@@ -1,11 +1,11 @@
-/** What a replica costs as its keys become more: none of these may grow with them by much. */
+/** Replica operations by key count. None of them should get much slower with more keys. */
 import { bench, do_not_optimize, group } from "mitata";
 import type { Entry } from "../../src/entries/entry.ts";
 import { Replica } from "../../src/entries/replica.ts";
 
 const KEY_COUNTS = [1_000, 10_000, 100_000, 1_000_000];
 const VALUE_BYTES = 100;
-/** Made ahead, so that making them is not measured. */
+/** Created in advance, so that their creation is not measured. */
 const ENTRIES = 4_096;
 const PAGE = 100;
 const PAGE_BUDGET = 16_384;
@@ -13,7 +13,7 @@ const PAGE_BUDGET = 16_384;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** A string of its own, as one that came in a request. */
+/** A newly allocated string, like one parsed from a request. */
 function fresh(text: string): string {
   return decoder.decode(encoder.encode(text));
 }
@@ -22,12 +22,11 @@ function keyAt(at: number): string {
   return fresh(`key-${String(at).padStart(7, "0")}`);
 }
 
-/** Spreads neighbours over all keys; the same in each run. */
+/** Deterministically spreads consecutive numbers over all keys. */
 function scattered(at: number, below: number): number {
   return (Math.imul(at, 0x9e3779b1) >>> 0) % below;
 }
 
-/** A benchmark of a replica in each size. */
 export function benchStore(): void {
   for (const keys of KEY_COUNTS) {
     group(`a replica of ${keys} keys`, () => benchReplica(keys));
@@ -55,25 +54,25 @@ function benchReplica(keys: number): void {
     return turn;
   };
   const pick = (texts: readonly string[], at: number) => texts[at] as string;
-  bench("overwrite, a value as long", () => {
+  bench("overwrite with a value of the same length", () => {
     const at = next();
     put(pick(names, at), pick(values, at));
   });
-  bench("overwrite, a value of another length", () => {
+  bench("overwrite with a value of another length", () => {
     const at = next();
     put(pick(names, at), pick(others, (at * 31 + sequence) % ENTRIES));
   });
-  bench("a new key, and forget it", () => {
+  bench("insert and remove a key", () => {
     const key = `${pick(names, next())}/`;
     put(key, value);
     replica.forget(key);
   });
   bench("get", () => do_not_optimize(replica.get(pick(names, next()))));
-  bench(`list ${PAGE} from any key`, () => {
+  bench(`list ${PAGE} keys from a random key`, () => {
     const after = pick(names, next());
     do_not_optimize(replica.list({ prefix: "", after, limit: PAGE }));
   });
-  bench("a page of catch-up of 16 KiB", () => {
+  bench("read a 16 KiB catch-up page", () => {
     const from = scattered(next(), sequence);
     do_not_optimize(replica.above(from, Number.POSITIVE_INFINITY, PAGE_BUDGET));
   });

@@ -1,4 +1,4 @@
-/** The controller's map as a measurement sees it: who keeps what, and what has moved. */
+/** Queries on the controller's partition map. */
 import { Candidates } from "../../src/api/placement.ts";
 
 export interface MemberPlace {
@@ -10,7 +10,7 @@ export interface MemberPlace {
 
 export interface PartitionPlace {
   readonly partition: number;
-  /** URL. */
+  /** The primary's URL. */
   readonly primary: string | null;
   readonly members: readonly MemberPlace[];
   readonly state: string;
@@ -21,8 +21,8 @@ export interface ClusterMap {
   readonly partitions: readonly PartitionPlace[];
 }
 
-/** `12 worker2` for each replica that counts. */
-export function copiesIn(map: ClusterMap): ReadonlySet<string> {
+/** One string such as `12 worker2` per replica that counts toward a quorum. */
+export function replicasIn(map: ClusterMap): ReadonlySet<string> {
   return new Set(
     map.partitions.flatMap(({ partition, members }) =>
       members.filter(counts).map(({ id }) => `${partition} ${id}`),
@@ -30,43 +30,42 @@ export function copiesIn(map: ClusterMap): ReadonlySet<string> {
   );
 }
 
-/** How many replicas are at a worker that did not have that partition before. */
-export function copiesMoved(before: ClusterMap, after: ClusterMap): number {
-  const old = copiesIn(before);
-  return [...copiesIn(after)].filter((copy) => !old.has(copy)).length;
+/** How many replicas are on a worker that did not have that partition before. */
+export function replicasMoved(before: ClusterMap, after: ClusterMap): number {
+  const old = replicasIn(before);
+  return [...replicasIn(after)].filter((replica) => !old.has(replica)).length;
 }
 
-/** Numbers of the partitions of which this worker is primary. */
 export function primariesOf(map: ClusterMap, address: string): number[] {
   return map.partitions
     .filter(({ primary }) => primary === address)
     .map(({ partition }) => partition);
 }
 
-/** Whether this worker is a synced member of every partition of which it is one, and has some. */
-export function isSyncedEverywhere(map: ClusterMap, id: string, copies: number): boolean {
+/** Whether a worker has at least this many replicas, and all of them are synced. */
+export function isSyncedEverywhere(map: ClusterMap, id: string, replicaCount: number): boolean {
   const own = map.partitions.flatMap(({ members }) => members.filter((each) => each.id === id));
   const synced = own.filter((each) => counts(each) && each.state === "synced");
-  return synced.length === own.length && synced.length >= copies;
+  return synced.length === own.length && synced.length >= replicaCount;
 }
 
-/** Whether these workers, and no others, keep each partition as rendezvous hashing has it. */
+/** Whether each partition is on exactly the workers that rendezvous hashing selects. */
 export function isAsPlanned(map: ClusterMap, ids: readonly string[], replicas: number): boolean {
   const candidates = new Candidates(ids.map((id, slot) => ({ id, slot })));
-  const copies = Math.min(replicas, ids.length);
-  const slots = new Int32Array(copies);
-  const scores = new Float64Array(copies);
+  const replicaCount = Math.min(replicas, ids.length);
+  const slots = new Int32Array(replicaCount);
+  const scores = new Float64Array(replicaCount);
   return (
     map.partitions.length > 0 &&
     map.partitions.every(({ partition, members, state }) => {
-      candidates.best(partition, copies, { slots, scores, at: 0 });
+      candidates.best(partition, replicaCount, { slots, scores, at: 0 });
       const wanted = [...slots].map((slot) => ids[slot]);
       const primary = members.find(({ role }) => role === "primary");
       const present = members.filter(({ role }) => role !== "away");
       return (
-        (state === "ok" || (state === "under-replicated" && copies < replicas)) &&
+        (state === "ok" || (state === "under-replicated" && replicaCount < replicas)) &&
         primary?.id === wanted[0] &&
-        present.length === copies &&
+        present.length === replicaCount &&
         present.every((each) => wanted.includes(each.id) && each.state === "synced")
       );
     })

@@ -1,4 +1,4 @@
-/** A cluster of a measurement: a controller and workers, each a process that can be killed. */
+/** A controller and its workers as real processes. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { freePorts, HOST, startNode } from "../cluster/node-process.ts";
@@ -6,11 +6,10 @@ import { Processes } from "../cluster/processes.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { type ClusterMap, isAsPlanned, statesIn } from "./cluster-map.ts";
 
-const SETTLED_MS_MAX = 180_000;
+const WAIT_MS_MAX = 180_000;
 const POLL_MS = 50;
 const CALL_MS_MAX = 5_000;
 const WORKERS_MAX = 8;
-/** Not beside the results, which may be kept. */
 const LOGS = "bench/out/partitioned/logs";
 
 export interface Heartbeats {
@@ -19,10 +18,8 @@ export interface Heartbeats {
   readonly checkMs: number;
 }
 
-/** The default settings. */
 export const DEFAULT_HEARTBEATS: Heartbeats = { intervalMs: 1000, timeoutMs: 6000, checkMs: 2000 };
 
-/** The cluster that most parts measure. */
 export const FOUR_WORKERS = { workers: 4, partitions: 64, replicas: 3, writeQuorum: 2 };
 
 export interface ClusterOptions {
@@ -30,14 +27,13 @@ export interface ClusterOptions {
   readonly partitions: number;
   readonly replicas: number;
   readonly writeQuorum: number;
-  /** Default: DEFAULT_HEARTBEATS. */
   readonly heartbeats?: Heartbeats;
-  /** Of the controller's database and, where they are durable, the workers'. */
+  /** The parent of the data directories of the controller and of durable workers. */
   readonly directory: string;
   readonly durable: boolean;
 }
 
-/** Workers are named by their number, from 0. */
+/** Workers are identified by their number, starting at 0. */
 export class PartitionedCluster {
   readonly options: ClusterOptions;
   readonly controller: string;
@@ -51,24 +47,22 @@ export class PartitionedCluster {
     this.controller = `http://${HOST}:${this.#ports[WORKERS_MAX]}`;
   }
 
-  /** Resolves when every partition is at the workers that the plan gives it to. */
+  /** Resolves when the cluster is balanced. */
   static async start(options: ClusterOptions): Promise<PartitionedCluster> {
     await using failed = new AsyncDisposableStack();
     const cluster = failed.use(new PartitionedCluster(options));
-    await cluster.#launchController();
-    for (let worker = 0; worker < options.workers; worker++) await cluster.launch(worker);
-    await cluster.settled();
+    cluster.#launchController();
+    for (let worker = 0; worker < options.workers; worker++) cluster.launch(worker);
+    await cluster.waitUntilBalanced();
     failed.move();
     return cluster;
   }
 
-  /** Numbers of the workers whose processes run. */
   get running(): readonly number[] {
     const { names } = this.#processes;
     return this.#ports.flatMap((_, worker) => (names.includes(nameOf(worker)) ? worker : []));
   }
 
-  /** URLs of the workers whose processes run. */
   get addresses(): readonly string[] {
     return this.running.map((worker) => this.addressOf(worker));
   }
@@ -77,8 +71,7 @@ export class PartitionedCluster {
     return `http://${HOST}:${this.#ports[worker]}`;
   }
 
-  /** Starts a worker's process. */
-  async launch(worker: number): Promise<void> {
+  launch(worker: number): void {
     const { durable, directory } = this.options;
     const settings = {
       ...this.#commonSettings(),
@@ -87,20 +80,23 @@ export class PartitionedCluster {
       CONTROLLER: this.controller,
       ...(durable ? { DATA_DIR: join(directory, nameOf(worker)) } : {}),
     };
-    this.#processes.add(await startNode(nameOf(worker), settings, LOGS));
+    startNode(this.#processes, nameOf(worker), settings);
   }
 
-  /** kill -9. */
+  /** Throws BenchError if a process has exited. */
+  check(): Promise<void> {
+    return this.#processes.check();
+  }
+
   kill(worker: number): Promise<void> {
     return this.#processes.kill([nameOf(worker)]);
   }
 
-  /** Removes what a worker, which does not run, had on disk. */
+  /** Removes the data directory of a worker, which must not be running. */
   async removeDisk(worker: number): Promise<void> {
     await rm(join(this.options.directory, nameOf(worker)), { recursive: true, force: true });
   }
 
-  /** Throws BenchError where the controller does not answer. */
   async map(): Promise<ClusterMap> {
     try {
       const signal = AbortSignal.timeout(CALL_MS_MAX);
@@ -108,43 +104,38 @@ export class PartitionedCluster {
       if (!response.ok) throw new Error(`status ${response.status}`);
       return (await response.json()) as ClusterMap;
     } catch (error) {
-      throw new BenchError(`The controller gives no map: ${String(error)}`);
+      throw new BenchError(`Cannot read the map from the controller: ${String(error)}`);
     }
   }
 
-  /**
-   * Resolves when every partition has the members and the primary that the running workers call
-   * for, all of them synced.
-   */
-  async settled(): Promise<void> {
+  /** Resolves when every partition has its planned members and primary, and all are synced. */
+  async waitUntilBalanced(onMap?: (map: ClusterMap) => void): Promise<void> {
     const names = this.running.map(nameOf);
-    await this.until("settled", (map) => isAsPlanned(map, names, this.options.replicas));
+    await this.until("the partitions to be balanced", (map) => {
+      onMap?.(map);
+      return isAsPlanned(map, names, this.options.replicas);
+    });
   }
 
-  /** Resolves with the map when it is so. */
-  async until(what: string, so: (map: ClusterMap) => boolean): Promise<ClusterMap> {
-    let seen: ClusterMap | undefined;
-    const isSo = async () => {
-      seen = await this.map().catch(() => undefined);
-      return seen !== undefined && so(seen);
+  /** Polls the map until the condition holds. */
+  until(what: string, condition: (map: ClusterMap) => boolean | Promise<boolean>): Promise<void> {
+    let state = "no map";
+    const isMet = async () => {
+      const map = await this.map();
+      state = statesIn(map);
+      return await condition(map);
     };
-    await this.untilSo(what, isSo, () => (seen === undefined ? "no map" : statesIn(seen)));
-    return seen ?? (await this.map());
+    const options = { msMax: WAIT_MS_MAX, everyMs: POLL_MS, instead: () => state };
+    return this.#processes.until(what, isMet, options);
   }
 
-  /** Resolves when it is so; `instead` says what is there, should that take too long. */
-  untilSo(what: string, so: () => Promise<boolean>, instead?: () => string): Promise<void> {
-    const patience = { msMax: SETTLED_MS_MAX, everyMs: POLL_MS };
-    return this.#processes.until(what, so, instead ? { ...patience, instead } : patience);
-  }
-
-  /** Ends every process, and removes what they had on disk. */
+  /** Kills all processes and removes their data. */
   async stop(): Promise<void> {
     await this.#processes.stop();
     await rm(this.options.directory, { recursive: true, force: true });
   }
 
-  async #launchController(): Promise<void> {
+  #launchController(): void {
     const { workers, directory, heartbeats = DEFAULT_HEARTBEATS } = this.options;
     const expected = this.#ports.slice(0, workers).map((port) => `${HOST}:${port}`);
     const settings = {
@@ -155,7 +146,7 @@ export class PartitionedCluster {
       CHECK_INTERVAL: `${heartbeats.checkMs}ms`,
       DATA_DIR: join(directory, "controller"),
     };
-    this.#processes.add(await startNode("controller", settings, LOGS));
+    startNode(this.#processes, "controller", settings);
   }
 
   #commonSettings(): Record<string, string> {
@@ -170,7 +161,6 @@ export class PartitionedCluster {
   }
 }
 
-/** A worker's id. */
 export function nameOf(worker: number): string {
   return `worker${worker + 1}`;
 }

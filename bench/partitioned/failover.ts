@@ -1,44 +1,38 @@
-/** A primary is killed under load: how long its partitions take no writes, and what is lost. */
+/** Kills a primary under load, and measures how long its partitions are down and what is lost. */
 import { median, sum } from "simple-statistics";
+import { lineChart } from "../plot/charts.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { type Figure, inPart } from "../runner/figures.ts";
-import type { Rows } from "../runner/tables.ts";
-import { type Heartbeats, PartitionedCluster } from "./cluster.ts";
+import type { Results } from "../runner/report.ts";
+import { toRows } from "../runner/samples.ts";
+import { type FOUR_WORKERS, type Heartbeats, PartitionedCluster } from "./cluster.ts";
 import { primariesOf } from "./cluster-map.ts";
-import { findLost } from "./key-load.ts";
-import {
-  type PartitionTold,
-  startPartitionWriters,
-  unacknowledgedIn,
-} from "./partition-writers.ts";
+import { findLost } from "./keys.ts";
+import { type PartitionLog, startPartitionWriters, unacknowledgedIn } from "./partition-writers.ts";
 
-/** Of load before anything counts: a worker that has just started is slow. */
+/** Unmeasured load, because a worker that has just started is slow. */
 const WARM_UP_MS = 1_500;
-/** Of load before the kill, and after every partition is written again. */
-const CALM_MS = 2_000;
+/** Load before the kill, and after all partitions have recovered. */
+const BASELINE_MS = 2_000;
 const POLL_MS = 20;
-/** A takeover may take so much longer than is wanted before the measurement gives up. */
-const PATIENCE_MS = 20_000;
-export const SLICE_MS = 100;
+/** The benchmark fails if a failover exceeds its target by this much. */
+const GRACE_MS = 20_000;
+const SLICE_MS = 100;
 
-export interface FailoverCase {
+export interface FailoverCase extends Readonly<typeof FOUR_WORKERS> {
   readonly name: string;
-  readonly workers: number;
-  readonly partitions: number;
-  readonly replicas: number;
-  readonly writeQuorum: number;
   readonly heartbeats: Heartbeats;
-  /** Wanted: no partition goes without writes for longer. */
+  /** The target for the longest outage of a partition. */
   readonly boundMs: number;
   readonly rounds: number;
-  /** Between two writes of a partition. */
+  /** The pause between two writes to a partition. */
   readonly pauseMs: number;
 }
 
 export interface FailoverRound {
   readonly case: FailoverCase;
   readonly round: number;
-  /** By partition: the longest time without an acknowledgement, from the kill on. */
+  /** For each partition, the longest time without an acknowledgment after the kill. */
   readonly affectedGapsMs: readonly number[];
   readonly otherGapsMs: readonly number[];
   readonly acknowledged: number;
@@ -47,14 +41,10 @@ export interface FailoverRound {
   readonly timeline: Timeline;
 }
 
-/** Acknowledgements in each slice of 100 ms; the first one begins at `fromMs` from the kill. */
-export interface Timeline {
-  readonly fromMs: number;
-  readonly affected: readonly number[];
-  readonly others: readonly number[];
-}
+/** Acknowledgments per slice; `fromMs` is relative to the kill. */
+type Timeline = readonly { fromMs: number; affected: number; others: number }[];
 
-/** One cluster, whose workers are killed in turn; each comes back before the next one's turn. */
+/** Kills the workers of one cluster in turn. Each is restarted before the next is killed. */
 export async function measureFailover(
   directory: string,
   which: FailoverCase,
@@ -88,20 +78,20 @@ async function runRound(
   const writers = startPartitionWriters({
     ...{ addresses, partitions, pauseMs, prefix: `round-${round}` },
   });
-  await Bun.sleep(WARM_UP_MS + CALM_MS);
+  await Bun.sleep(WARM_UP_MS + BASELINE_MS);
   const killedAtMs = performance.now();
   await cluster.kill(victim);
-  await untilWritten(writers.told, affected, killedAtMs, which);
-  await Bun.sleep(CALM_MS);
-  const told = await writers.end();
+  await untilWritten(writers.logs, affected, killedAtMs, which);
+  await Bun.sleep(BASELINE_MS);
+  const logs = await writers.end();
   const untilMs = performance.now();
-  const keys = told.flatMap((each) => each.keys);
+  const keys = logs.flatMap((each) => each.keys);
   const lost = await findLost(await cluster.map(), keys);
-  await cluster.launch(victim);
-  await cluster.settled();
+  cluster.launch(victim);
+  await cluster.waitUntilBalanced();
 
   const gaps = (of: (partition: number) => boolean) =>
-    told
+    logs
       .filter(({ partition }) => of(partition))
       .map(({ atMs }) => longestGapMs(atMs, killedAtMs, untilMs));
   return {
@@ -111,54 +101,54 @@ async function runRound(
     otherGapsMs: gaps((partition) => !affected.has(partition)),
     acknowledged: keys.length,
     lost: lost.length,
-    unacknowledged: unacknowledgedIn(told),
-    timeline: timelineOf(told, affected, { killedAtMs, untilMs }),
+    unacknowledged: unacknowledgedIn(logs),
+    timeline: timelineOf(logs, affected, { killedAtMs, untilMs }),
   };
 }
 
 async function untilWritten(
-  told: readonly PartitionTold[],
+  logs: readonly PartitionLog[],
   affected: ReadonlySet<number>,
   killedAtMs: number,
   { name, boundMs }: FailoverCase,
 ): Promise<void> {
-  // Acknowledgements that the killed worker had already sent do not count.
-  const settledAtMs = killedAtMs + 10 * POLL_MS;
+  // Ignore acknowledgments that the killed worker had already sent.
+  const countFromMs = killedAtMs + 10 * POLL_MS;
   for (;;) {
-    const waiting = told.filter(({ partition, atMs }) => {
-      return affected.has(partition) && (atMs.at(-1) ?? 0) < settledAtMs;
+    const waiting = logs.filter(({ partition, atMs }) => {
+      return affected.has(partition) && (atMs.at(-1) ?? 0) < countFromMs;
     });
     if (waiting.length === 0) return;
-    if (performance.now() > killedAtMs + boundMs + PATIENCE_MS) {
+    if (performance.now() > killedAtMs + boundMs + GRACE_MS) {
       const which = waiting.map(({ partition }) => partition).join(", ");
-      throw new BenchError(`${name}: nothing is written to partition ${which} any more.`);
+      throw new BenchError(`${name}: these partitions did not recover: ${which}.`);
     }
     await Bun.sleep(POLL_MS);
   }
 }
 
 function timelineOf(
-  told: readonly PartitionTold[],
+  logs: readonly PartitionLog[],
   affected: ReadonlySet<number>,
   { killedAtMs, untilMs }: { killedAtMs: number; untilMs: number },
 ): Timeline {
-  const fromMs = -CALM_MS;
-  const count = Math.floor((untilMs - killedAtMs + CALM_MS) / SLICE_MS);
+  const fromMs = -BASELINE_MS;
+  const count = Math.floor((untilMs - killedAtMs + BASELINE_MS) / SLICE_MS);
   const slices = { fromMs: killedAtMs + fromMs, sliceMs: SLICE_MS, count };
   const of = (isAffected: boolean) => {
-    const those = told.filter(({ partition }) => affected.has(partition) === isAffected);
+    const those = logs.filter(({ partition }) => affected.has(partition) === isAffected);
     return countBySlice(
       those.flatMap(({ atMs }) => atMs),
       slices,
     );
   };
-  return { fromMs, affected: of(true), others: of(false) };
+  const others = of(false);
+  return of(true).map((affected, at) => {
+    return { fromMs: fromMs + at * SLICE_MS, affected, others: others[at] ?? 0 };
+  });
 }
 
-/**
- * The longest time between two acknowledgements of which the later came behind `fromMs`, in ms.
- * Where none came before the end, the time until then counts.
- */
+/** The longest gap between acknowledgments that ends after `fromMs`; `untilMs` ends the last. */
 export function longestGapMs(atMs: readonly number[], fromMs: number, untilMs: number): number {
   let longest = 0;
   let last = Number.NaN;
@@ -170,7 +160,7 @@ export function longestGapMs(atMs: readonly number[], fromMs: number, untilMs: n
   return Math.max(longest, untilMs - (Number.isNaN(last) ? fromMs : last));
 }
 
-/** How many of these moments lie in each of the slices of `sliceMs` from `fromMs` on. */
+/** Counts the times that fall into each slice. */
 export function countBySlice(
   atMs: Iterable<number>,
   slices: { readonly fromMs: number; readonly sliceMs: number; readonly count: number },
@@ -183,66 +173,59 @@ export function countBySlice(
   return counts;
 }
 
-/** What is wanted of each, of all rounds together. */
-export function failoverFigures(rounds: readonly FailoverRound[]): Figure[] {
-  const [first] = rounds;
-  if (first === undefined) return [];
-  const { name, boundMs } = first.case;
-  const affected = rounds.flatMap(({ affectedGapsMs }) => affectedGapsMs);
-  const others = rounds.flatMap(({ otherGapsMs }) => otherGapsMs);
-  const all = (of: (round: FailoverRound) => number) => sum(rounds.map(of));
-  const most = (gapsMs: readonly number[]) => Math.max(...gapsMs) / 1000;
-  const figure = inPart(name);
-  const fine = { digits: 2 };
-  return [
-    figure(
-      "acknowledged writes",
-      all((round) => round.acknowledged),
-    ),
-    figure(
-      "of them lost",
-      all((round) => round.lost),
-      "",
-      { atMost: 0 },
-    ),
-    figure("partitions of killed primaries", affected.length),
-    figure("without writes, median of them", median(affected) / 1000, "s", fine),
-    figure("without writes, most of them", most(affected), "s", {
-      ...fine,
-      atMost: boundMs / 1000,
-    }),
-    ...(others.length === 0
-      ? []
-      : [
-          figure("other partitions, median", median(others) / 1000, "s", fine),
-          figure("other partitions, most", most(others), "s", fine),
-        ]),
-    figure(
-      "writes without a yes",
-      all((round) => round.unacknowledged),
-    ),
-  ];
-}
-
-/** The rows of `failover.csv`, head first. */
-export function failoverRows(rounds: readonly FailoverRound[]): Rows {
-  return [
-    ["case", "round", "killed_primary", "longest_gap_ms"],
-    ...rounds.flatMap(({ case: { name }, round, affectedGapsMs, otherGapsMs }) => [
-      ...affectedGapsMs.map((gap) => [name, round, "yes", gap.toFixed(1)]),
-      ...otherGapsMs.map((gap) => [name, round, "no", gap.toFixed(1)]),
-    ]),
-  ];
-}
-
-/** The rows of `timeline.csv`, head first. */
-export function timelineRows(rounds: readonly FailoverRound[]): Rows {
-  return [
-    ["case", "round", "from_ms", "acknowledged_of_killed_primary", "acknowledged_of_others"],
-    ...rounds.flatMap(({ case: { name }, round, timeline: { fromMs, affected, others } }) =>
-      affected.map((count, slice) => {
-        return [name, round, fromMs + slice * SLICE_MS, count, others[slice] ?? 0];
+/** Adds the figures, CSV files, plot and lost writes of all cases to the results. */
+export function reportFailovers(results: Results, cases: readonly FailoverRound[][]): void {
+  const all = cases.flat();
+  results.figures.push(...cases.flatMap(figuresOf));
+  for (const { case: which, round, lost } of all.filter((each) => each.lost > 0)) {
+    results.errors.push(`${which.name}, round ${round}: ${lost} acknowledged writes were lost.`);
+  }
+  results.csv.failover = toRows(
+    all.flatMap(({ case: { name }, round, affectedGapsMs, otherGapsMs }) =>
+      [...affectedGapsMs, ...otherGapsMs].map((longestGapMs, at) => {
+        return { case: name, round, killedPrimary: at < affectedGapsMs.length, longestGapMs };
       }),
     ),
+  );
+  results.csv.timeline = toRows(
+    all.flatMap(({ case: { name }, round, timeline }) =>
+      timeline.map((slice) => ({ case: name, round, ...slice })),
+    ),
+  );
+  const panels = cases.flatMap(([first]) => {
+    if (first === undefined || first.otherGapsMs.length === 0) return [];
+    const points = first.timeline.flatMap(({ fromMs, affected, others }) => [
+      ["partitions of the killed primary", fromMs / 1000, affected] as const,
+      ["other partitions", fromMs / 1000, others] as const,
+    ]);
+    return [{ yName: `timeout ${first.case.heartbeats.timeoutMs} ms`, points }];
+  });
+  const title = "Writes while a primary is killed";
+  const subtitle = `Acknowledged writes per ${SLICE_MS} ms, by heartbeat timeout (first round).`;
+  const chart = { name: "failover", title, subtitle, xName: "seconds since kill -9", panels };
+  if (panels.length > 0) results.plots.push(lineChart(chart));
+}
+
+function figuresOf(rounds: readonly FailoverRound[]): Figure[] {
+  const [first] = rounds;
+  if (first === undefined) return [];
+  const figure = inPart(first.case.name);
+  const total = (field: "acknowledged" | "lost" | "unacknowledged") =>
+    sum(rounds.map((round) => round[field]));
+  const gaps = (name: string, gapsMs: number[], target = {}) => {
+    if (gapsMs.length === 0) return [];
+    return [
+      figure(`${name}, median`, median(gapsMs) / 1000, "s", { digits: 2 }),
+      figure(`${name}, maximum`, Math.max(...gapsMs) / 1000, "s", { digits: 2, ...target }),
+    ];
+  };
+  const affected = rounds.flatMap(({ affectedGapsMs }) => affectedGapsMs);
+  const others = rounds.flatMap(({ otherGapsMs }) => otherGapsMs);
+  return [
+    figure("acknowledged writes", total("acknowledged")),
+    figure("acknowledged writes lost", total("lost"), "", { atMost: 0 }),
+    figure("failed writes", total("unacknowledged")),
+    ...gaps("outage of affected partitions", affected, { atMost: first.case.boundMs / 1000 }),
+    ...gaps("longest gap in other partitions", others),
   ];
 }

@@ -1,30 +1,24 @@
-/** What a cluster spends while it has no requests. */
-import { join } from "node:path";
+/** Measures the CPU and memory use of an idle cluster. */
 import { Metrics } from "../cluster/metrics.ts";
-import { type Figure, inPart } from "../runner/figures.ts";
+import { inPart } from "../runner/figures.ts";
+import type { Results } from "../runner/report.ts";
 import { FOUR_WORKERS, PartitionedCluster } from "./cluster.ts";
 
 const PARTITIONS = [64, 1024];
-/** After the start, before it counts. */
+/** The time between the start and the measurement. */
 const REST_MS = 3_000;
 const MEBIBYTE = 2 ** 20;
-/** Each worker sends one a second by default, and a few more when something has changed. */
+/** Each worker sends one heartbeat per second by default, and a few more after a change. */
 const HEARTBEATS_PER_SECOND_MAX = 1.25 * FOUR_WORKERS.workers;
 
-/** Four workers, three replicas, in memory, without any key. */
-export async function measureIdle(parent: string, seconds: number): Promise<Figure[]> {
-  const figures: Figure[] = [];
+/** Four workers in memory, with three replicas per partition and no keys. */
+export async function measureIdle(results: Results, directory: string, seconds: number) {
   for (const partitions of PARTITIONS) {
-    const directory = join(parent, String(partitions));
-    figures.push(...(await measureOne({ partitions, directory }, seconds)));
+    results.figures.push(...(await measureOne({ partitions, directory }, seconds)));
   }
-  return figures;
 }
 
-async function measureOne(
-  of: { readonly partitions: number; readonly directory: string },
-  seconds: number,
-): Promise<Figure[]> {
+async function measureOne(of: { partitions: number; directory: string }, seconds: number) {
   const startedAtMs = performance.now();
   await using cluster = await PartitionedCluster.start({ ...FOUR_WORKERS, ...of, durable: false });
   const startMs = performance.now() - startedAtMs;
@@ -45,11 +39,11 @@ async function measureOne(
   const figure = inPart(`idle, ${of.partitions} partitions × ${FOUR_WORKERS.replicas}`);
   const fine = { digits: 2 };
   return [
-    figure("first start to all served", startMs / 1000, "s", fine),
-    figure("processor, a worker, most", 100 * Math.max(...workerCpus), "% of a core", fine),
-    figure("processor, controller", 100 * controllerCpu, "% of a core", fine),
-    figure("memory, a worker, most", Math.max(...workerMemories), "MiB"),
-    figure("memory, controller", controllerMemory, "MiB"),
+    figure("time until all partitions are served", startMs / 1000, "s", fine),
+    figure("CPU of the busiest worker", 100 * Math.max(...workerCpus), "% of a core", fine),
+    figure("CPU of the controller", 100 * controllerCpu, "% of a core", fine),
+    figure("memory of the largest worker", Math.max(...workerMemories), "MiB"),
+    figure("memory of the controller", controllerMemory, "MiB"),
     figure("heartbeats", heartbeats, "/s", { ...fine, atMost: HEARTBEATS_PER_SECOND_MAX }),
   ];
 }

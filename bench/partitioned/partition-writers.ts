@@ -1,7 +1,6 @@
 /**
- * One client for each partition, which writes key after key of it with a short pause, through any
- * worker; after a call that fails it turns to the next worker. It keeps what it was told: when each
- * acknowledgement came, and of which key.
+ * One client per partition, which writes new keys with a short pause and logs each acknowledgment.
+ * After a failure, the client switches to the next worker.
  */
 import { sum } from "simple-statistics";
 import { partitionOf } from "../../src/api/placement.ts";
@@ -10,7 +9,7 @@ import { startSweep } from "../load/load.ts";
 import { toRequest } from "../load/request.ts";
 
 const OK = 200;
-/** A worker that waits for a primary says so after REPLICATION_TIMEOUT; this is behind it. */
+/** Longer than REPLICATION_TIMEOUT, after which a worker reports that there is no primary. */
 const CLIENT = { timeoutMs: 6_000, followLeader: false };
 const VALUE_BYTES = 100;
 
@@ -18,37 +17,32 @@ export interface PartitionWritersOptions {
   readonly addresses: readonly string[];
   readonly partitions: number;
   readonly pauseMs: number;
-  /** Of the keys; another one for each run against the same cluster. */
+  /** The key prefix. Use a new one for each run against the same cluster. */
   readonly prefix: string;
 }
 
-/** What one partition's client was told. */
-export interface PartitionTold {
+export interface PartitionLog {
   readonly partition: number;
   readonly keys: string[];
-  /** When each was acknowledged, by performance.now(). */
+  /** When each key was acknowledged, as `performance.now()`. */
   readonly atMs: number[];
   readonly latencyMs: number[];
-  /** By status, or by what failed. */
-  readonly failures: Map<string, number>;
+  failures: number;
 }
 
-/** Writes of all of them that were not acknowledged. */
-export function unacknowledgedIn(told: readonly PartitionTold[]): number {
-  return sum(told.flatMap(({ failures }) => [...failures.values()]));
+export function unacknowledgedIn(logs: readonly PartitionLog[]): number {
+  return sum(logs.map(({ failures }) => failures));
 }
 
-/** The value that a key is given. */
 export function valueFor(key: string): string {
   return `value of ${key} `.padEnd(VALUE_BYTES, "x");
 }
 
-/** A running load. */
 export interface PartitionWriters {
-  /** By partition, and growing. */
-  readonly told: readonly PartitionTold[];
-  /** Sends nothing more, and resolves when every write under way has its outcome. */
-  end(): Promise<readonly PartitionTold[]>;
+  /** One log per partition, which grows while the load runs. */
+  readonly logs: readonly PartitionLog[];
+  /** Stops sending, and resolves when every write in flight has an outcome. */
+  end(): Promise<readonly PartitionLog[]>;
 }
 
 export function startPartitionWriters(options: PartitionWritersOptions): PartitionWriters {
@@ -56,66 +50,64 @@ export function startPartitionWriters(options: PartitionWritersOptions): Partiti
   const keys = new KeySource(prefix, partitions);
   const clients: Client[] = [];
   let ending = false;
-  const writeTo = async (told: PartitionTold) => {
+  const writeTo = async (log: PartitionLog) => {
     const workers = addresses.map((address) => new Client(address, CLIENT));
     clients.push(...workers);
-    let place = told.partition;
+    let place = log.partition;
     while (!ending) {
       const worker = workers[place % workers.length] as Client;
-      const key = keys.next(told.partition);
+      const key = keys.next(log.partition);
       const json = JSON.stringify({ value: valueFor(key) });
       const sentAtMs = performance.now();
-      const { status, failure, atMs } = await worker.ask(
+      const { status, atMs } = await worker.send(
         toRequest({ method: "PUT", path: `/kv/${key}`, host: worker.host, json }),
       );
       if (status === OK) {
-        told.keys.push(key);
-        told.atMs.push(atMs);
-        told.latencyMs.push(atMs - sentAtMs);
+        log.keys.push(key);
+        log.atMs.push(atMs);
+        log.latencyMs.push(atMs - sentAtMs);
       } else {
-        const what = failure ?? String(status);
-        told.failures.set(what, (told.failures.get(what) ?? 0) + 1);
+        log.failures += 1;
         place += 1;
       }
       if (!ending) await Bun.sleep(pauseMs);
     }
   };
-  const told = Array.from({ length: partitions }, (_, partition): PartitionTold => {
-    return { partition, keys: [], atMs: [], latencyMs: [], failures: new Map() };
+  const logs = Array.from({ length: partitions }, (_, partition): PartitionLog => {
+    return { partition, keys: [], atMs: [], latencyMs: [], failures: 0 };
   });
-  const writing = Promise.all(told.map(writeTo));
+  const writing = Promise.all(logs.map(writeTo));
   const sweep = startSweep(clients, () => {});
   return {
-    told,
+    logs,
     async end() {
       ending = true;
       await writing;
       sweep.stop();
       for (const client of clients) client.close();
-      return told;
+      return logs;
     },
   };
 }
 
-/** Keys that are dealt to the partitions to which they belong, each key once. */
+/** Generates keys for a given partition, and never the same key twice. */
 export class KeySource {
   readonly #prefix: string;
-  readonly #dealt: string[][];
+  readonly #unused: string[][];
   #made = 0;
 
   constructor(prefix: string, partitions: number) {
     this.#prefix = prefix;
-    this.#dealt = Array.from({ length: partitions }, () => []);
+    this.#unused = Array.from({ length: partitions }, () => []);
   }
 
-  /** A key of this partition that it has not given yet. */
   next(partition: number): string {
     for (;;) {
-      const key = this.#dealt[partition]?.pop();
+      const key = this.#unused[partition]?.pop();
       if (key !== undefined) return key;
       const made = `${this.#prefix}-${this.#made}`;
       this.#made += 1;
-      this.#dealt[partitionOf(made, this.#dealt.length)]?.push(made);
+      this.#unused[partitionOf(made, this.#unused.length)]?.push(made);
     }
   }
 }

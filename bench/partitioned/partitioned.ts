@@ -1,150 +1,136 @@
-/** `bun run bench:partitioned`: what does a partitioned cluster do when something happens to it? */
-import { join } from "node:path";
-import { nodeCommand } from "../cluster/node-process.ts";
-import { measurePlacement } from "../placement/placement.ts";
-import { announceEnvironment } from "../runner/environment.ts";
-import { figureRows } from "../runner/figures.ts";
-import { common, extent, flag, option, wholeNumber } from "../runner/options.ts";
-import { defineQuestion, type Growing } from "../runner/question.ts";
-import { awayFigures, awayPlot, measureAway } from "./away.ts";
+/** `npm run bench:partitioned`: measures failover, rebalancing and throughput of a cluster. */
+import { inPart } from "../runner/figures.ts";
+import { type Chosen, common, extent, flag, integer } from "../runner/options.ts";
+import { defineSuite, failuresOf, plotSeries } from "../runner/report.ts";
+import { toRows } from "../runner/samples.ts";
+import type { Session } from "../runner/session.ts";
+import { startPartitioned } from "../systems/kvnode.ts";
+import { measureAway } from "./away.ts";
 import { clusterCases, groupCases } from "./cases.ts";
 import {
   type FailoverCase,
-  failoverFigures,
-  failoverRows,
+  type FailoverRound,
   measureFailover,
-  timelineRows,
+  reportFailovers,
 } from "./failover.ts";
-import { failoverPlot } from "./failover-plot.ts";
-import { measureForwarding } from "./forwarding.ts";
 import { measureIdle } from "./idle.ts";
-import { brokenPromises, describeResults, type Results, summaryMarkdown } from "./page.ts";
-import { measureRebalance, rebalanceFigures, rebalancePlot, rebalanceRows } from "./rebalance.ts";
-import {
-  measureThroughput,
-  throughputFigures,
-  throughputPlot,
-  throughputRows,
-} from "./throughput.ts";
+import { measureRebalance } from "./rebalance.ts";
 
 const PARTS = [
-  ...["failover", "auto-failover", "rebalance", "throughput", "forwarding", "away", "idle"],
-  "placement",
+  "failover",
+  "auto-failover",
+  "rebalance",
+  "throughput",
+  "forwarding",
+  "away",
+  "idle",
 ] as const;
 
-const seconds = wholeNumber(1, 600);
-const rounds = wholeNumber(1, 100);
+const OPTIONS = {
+  only: common.only(PARTS),
+  keys: integer("--keys <count>", "keys for the part away", [1_000, 1e7], [1_000_000, 50_000]),
+  joinKeys: extent(100_000, 10_000),
+  rounds: common.rounds("workers to kill with default heartbeats", 3, 1),
+  shortRounds: integer(
+    "--short-rounds <count>",
+    "workers to kill with fast heartbeats",
+    [1, 100],
+    [5, 1],
+  ),
+  /** The same two counts for the leaders of a single group. */
+  groupRounds: extent(2, 0),
+  groupShortRounds: extent(3, 1),
+  connections: extent([20, 100], [100]),
+  seconds: common.seconds("duration of each load", 3, 1),
+  pairs: extent(2, 1),
+  awaySeconds: integer("--away-seconds <count>", "how long a worker is down", [1, 600], [30, 10]),
+  idleSeconds: integer("--idle-seconds <count>", "how long a cluster is idle", [1, 600], [30, 5]),
+  quick: flag("--quick", "use fewer rounds, keys and seconds (about two minutes)"),
+  disk: common.disk(),
+  out: common.out("output directory", "bench/out/partitioned"),
+};
 
-export const partitioned = defineQuestion({
+type Options = Chosen<typeof OPTIONS>;
+
+export const partitioned = defineSuite({
   command: "bench:partitioned",
   about:
-    "Measures a partitioned cluster of its own, a controller and workers as processes: " +
-    "killed primaries, a worker that joins, writes a second at a key's primary and through " +
-    "any worker, a worker that was away, an idle cluster, the plan of a large one. About " +
-    "eleven minutes.",
-  options: {
-    only: common.only(PARTS),
-    keys: option("--keys <count>", "keys of the part away", wholeNumber(1_000, 1e7), {
-      usual: 1_000_000,
-      quick: 50_000,
-    }),
-    joinKeys: extent(100_000, 10_000),
-    rounds: common.rounds("workers killed with default heartbeats", 3, 1),
-    shortRounds: option("--short-rounds <count>", "workers killed with short ones", rounds, {
-      usual: 5,
-      quick: 1,
-    }),
-    /** The same of one group's leaders. */
-    groupRounds: extent(2, 0),
-    groupShortRounds: extent(3, 1),
-    connections: extent([20, 100], [100]),
-    seconds: common.seconds("of each load", 3, 1),
-    forwardSeconds: extent(2, 1),
-    pairs: extent(2, 1),
-    awaySeconds: option("--away-seconds <count>", "a worker is away", seconds, {
-      usual: 30,
-      quick: 10,
-    }),
-    idleSeconds: option("--idle-seconds <count>", "a cluster is idle", seconds, {
-      usual: 30,
-      quick: 5,
-    }),
-    /** Of the plan that is computed without processes. */
-    planWorkers: extent(1_000, 100),
-    planPartitions: extent(100_000, 10_000),
-    quick: flag("--quick", "fewer rounds, keys and seconds: about two minutes"),
-    disk: common.disk(),
-    out: common.out("where figures and plots go", "bench/out/partitioned"),
-  },
-  endsAtOnce: true,
-  begin: (): Growing<Results> => ({
-    environment: announceEnvironment(nodeCommand().name),
-    ...{ figures: [], failovers: [], throughput: [], placement: [] },
-    ...{ rebalance: undefined, away: undefined },
-  }),
-  async measure(results, options, bench) {
-    const parent = await bench.makeDirectory(options.disk);
-    const { figures } = results;
+    "Measures a partitioned cluster: killed primaries, a worker that joins, direct and " +
+    "forwarded requests, a worker that returns, and an idle cluster. Takes about twelve minutes.",
+  options: OPTIONS,
+  exitsOnSignal: true,
+  async measure(session, options) {
+    const { results } = session;
+    const failovers: FailoverRound[][] = [];
     const kill = async (cases: readonly FailoverCase[], directory: string) => {
-      for (const each of cases) {
-        const kills = await measureFailover(directory, each);
-        results.failovers.push(kills);
-        figures.push(...failoverFigures(kills));
-      }
+      for (const each of cases) failovers.push(await measureFailover(directory, each));
     };
-    const parts: Record<(typeof PARTS)[number], (directory: string) => Promise<unknown>> = {
+    const parts: Record<(typeof PARTS)[number], (directory: string) => Promise<void>> = {
       failover: (directory) => kill(clusterCases(options), directory),
       "auto-failover": (directory) => kill(groupCases(options), directory),
-      async rebalance(directory) {
-        results.rebalance = await measureRebalance(directory, options.joinKeys);
-        figures.push(...rebalanceFigures(results.rebalance));
-      },
-      async throughput(directory) {
-        results.throughput = await measureThroughput(directory, options);
-        figures.push(...throughputFigures(results.throughput));
-      },
-      async forwarding(directory) {
-        const { forwardSeconds, pairs } = options;
-        figures.push(...(await measureForwarding(directory, { seconds: forwardSeconds, pairs })));
-      },
-      async away(directory) {
-        const { keys, awaySeconds } = options;
-        results.away = await measureAway(directory, { keys, seconds: awaySeconds });
-        figures.push(...awayFigures(results.away));
-      },
-      async idle(directory) {
-        figures.push(...(await measureIdle(directory, options.idleSeconds)));
-      },
-      async placement() {
-        results.placement = measurePlacement(options.planWorkers, options.planPartitions);
-      },
+      rebalance: (directory) => measureRebalance(results, directory, options.joinKeys),
+      throughput: () => measureThroughput(session, options),
+      forwarding: () => measureForwarding(session, options),
+      away: (directory) => measureAway(results, directory, options),
+      idle: (directory) => measureIdle(results, directory, options.idleSeconds),
     };
-    for (const part of options.only) await parts[part](join(parent, part));
+    try {
+      for (const part of options.only) await parts[part](await session.makeDirectory());
+    } finally {
+      reportFailovers(results, failovers);
+    }
   },
-  report(results, { out }, bench) {
-    const { figures, failovers, rebalance, throughput, away } = results;
-    const kills = failovers.flat();
-    const broken = brokenPromises(results);
+  analyze(series) {
+    const own = series.filter(({ part }) => part === "throughput");
+    const failed = inPart("throughput and forwarding")("failed requests", failuresOf(series), "", {
+      atMost: 0,
+    });
     return {
-      csv: {
-        figures: figures.length > 0 ? figureRows(figures) : undefined,
-        failover: kills.length > 0 ? failoverRows(kills) : undefined,
-        timeline: kills.length > 0 ? timelineRows(kills) : undefined,
-        rebalance: rebalance && rebalanceRows(rebalance),
-        throughput: throughput.length > 0 ? throughputRows(throughput) : undefined,
-      },
+      figures: series.length > 0 ? [failed] : [],
+      csv: { throughput: toRows(own.flatMap(({ samples }) => samples)) },
       plots: [
-        failoverPlot(failovers),
-        rebalance && rebalancePlot(rebalance),
-        throughputPlot(throughput),
-        away && awayPlot(away),
+        plotSeries(own, { name: "throughput", title: "Write throughput by number of workers" }),
       ],
-      summary: (plots) => summaryMarkdown(results, plots),
-      text:
-        `${describeResults(results)}\n\n` +
-        `Measured in ${bench.seconds} s. Tables and plots: ${out}`,
-      complaint: broken.join("\n"),
-      failed: broken.length > 0,
     };
   },
 });
+
+/** Sends writes to each key's primary ("direct") and to all workers in turn ("any"). */
+async function measureThroughput(session: Session, options: Options): Promise<void> {
+  for (const storage of ["memory", "disk"]) {
+    for (const workers of [1, 2, 4]) {
+      const shape = { workers, durable: storage === "disk" };
+      await using deployment = await session.deploy(`${storage}, workers: ${workers}`, (at) =>
+        startPartitioned({ ...at, ...shape }),
+      );
+      const cases = options.connections.flatMap((connections) =>
+        (["direct", "any"] as const).map((route) => ({
+          deployment,
+          system: `${storage}, ${route}`,
+          baseline: route === "any" ? `${storage}, direct` : undefined,
+          label: `workers: ${workers}, connections: ${connections}`,
+          point: { workload: "writes", connections, route } as const,
+        })),
+      );
+      await session.rounds("throughput", cases, { ...options, rounds: 1, warmUpSeconds: 2 });
+    }
+  }
+}
+
+/** With one connection, no request waits for a CPU, so the difference is the forwarding itself. */
+async function measureForwarding(session: Session, { pairs, seconds }: Options): Promise<void> {
+  await using deployment = await session.deploy("forwarding", (at) =>
+    startPartitioned({ ...at, workers: 4, durable: false }),
+  );
+  const cases = (["writes", "reads"] as const).flatMap((workload) =>
+    [1, 20].flatMap((connections) =>
+      (["direct", "forwarded"] as const).map((route) => ({
+        deployment,
+        system: route,
+        baseline: route === "direct" ? undefined : "direct",
+        point: { workload, connections, route },
+      })),
+    ),
+  );
+  await session.rounds("forwarding", cases, { rounds: pairs, seconds, warmUpSeconds: 4 * seconds });
+}

@@ -1,162 +1,181 @@
-/** `bun run bench:peers`: how does kvnode do beside Redis, etcd and two reports? */
-
-import { join } from "node:path";
-import { nodeCommand } from "../cluster/node-process.ts";
-import { watchStolenTime } from "../cluster/process-use.ts";
+/** `npm run bench:peers`: compares kvnode with Redis and etcd. */
+import { barChart } from "../plot/charts.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
-import { describeEnvironment } from "../runner/environment.ts";
-import { defineQuestion, type Growing } from "../runner/question.ts";
-import { plural } from "../runner/words.ts";
-import { Arena } from "./arena.ts";
-import { measureCold } from "./cold.ts";
-import { BESIDE_REDIS, RELAYS, STARTS, type System } from "./contestants.ts";
-import { coldRows, driverRows, figureRows, measurementRows, memoryRows, ratioRows } from "./csv.ts";
-import { measureLimits } from "./limits.ts";
-import { measureMemory } from "./memory.ts";
-import { installLines, missingOf, NEEDS } from "./packages.ts";
-import { describeResults, summaryMarkdown } from "./page.ts";
-import { BASE, baseConnections, OPTIONS, type PeersOptions, planOf } from "./plan.ts";
-import { PLOTS } from "./plots.ts";
-import { runRounds } from "./rounds.ts";
-import { failuresOf, type Results, type Run } from "./runs.ts";
+import { inPart } from "../runner/figures.ts";
+import { MEMORY_KEYS_MIN, measureMemory } from "../runner/memory.ts";
+import { type Analysis, defineSuite, plotSeries, ratioFigure } from "../runner/report.ts";
+import { type Series, toRows } from "../runner/samples.ts";
+import type { Case, Session } from "../runner/session.ts";
+import type { KvnodeOptions } from "../systems/kvnode.ts";
+import { installLines, isInstalled, SYSTEMS, type SystemName } from "../systems/systems.ts";
+import { resolvePoint } from "../workloads.ts";
+import { baseConnections, OPTIONS, type PeersOptions, partsOf, TARGETS } from "./plan.ts";
 
-const LIMIT_SECONDS = 1;
-/** Not beside the results, which may be kept: each system has a directory of its own in here. */
-const LOGS = "bench/out/peers/logs";
-/** With fewer keys a process's own ups and downs hide what they take. */
-const MEMORY_KEYS_LEAST = 100_000;
+const IN_MEMORY: readonly SystemName[] = ["kvnode-resp", "kvnode-memory", "redis"];
+const COLD_SECONDS = 2;
 
-interface Found extends Growing<Results> {
-  /** Systems that have failed in the middle. */
-  readonly failed: System[];
-}
-
-export const peers = defineQuestion({
+export const peers = defineSuite({
   command: "bench:peers",
   about:
-    "Compares kvnode, in memory and on disk, with Redis (SET and WAIT), etcd and two of the " +
-    "reports, rebuilt. Starts each of them for real from Debian's packages, loads one at a " +
-    "time with the same keys, values and connections, in shuffled rounds, and leaves tables " +
-    "and plots in --out. About thirty-five minutes.",
+    "Compares kvnode, in memory and on disk, with Redis (SET and WAIT) and etcd. Starts all " +
+    "systems and sends each the same workloads, in alternating rounds. Takes about an hour; use " +
+    "--quick, --systems, --loads or --only for less.",
   options: OPTIONS,
   check({ memoryKeys }) {
-    if (memoryKeys === 0 || memoryKeys >= MEMORY_KEYS_LEAST) return;
-    const sentence = `allowed is 0 or a whole number from ${MEMORY_KEYS_LEAST}`;
-    throw new BenchError(`--memory-keys "${memoryKeys}": ${sentence}.`, EXIT_USAGE);
+    if (memoryKeys === 0 || memoryKeys >= MEMORY_KEYS_MIN) return;
+    const rule = `must be 0 or a whole number of at least ${MEMORY_KEYS_MIN}`;
+    throw new BenchError(`--memory-keys "${memoryKeys}": ${rule}.`, EXIT_USAGE);
   },
   async instead({ packages }) {
-    if (packages) console.log(installLines(missingOf(Object.values(NEEDS))));
+    const programs = ["redis-server", "etcd"] as const;
+    if (packages) console.log(installLines(programs.filter((each) => !isInstalled(each))));
     return packages;
   },
-  begin: (): Found => ({
-    environment: describeEnvironment(nodeCommand().name),
-    ...{ missing: [], limits: [], runs: [], memory: [], cold: [], failed: [] },
-  }),
-  async measure(found, options, bench) {
-    const { seconds, warmUpSeconds, memoryKeys: keys } = options;
-    const { signal } = bench;
-    const systems = presentOf(options, found);
-    const directory = await bench.makeDirectory(options.disk);
-    const place = { directory, logDirectory: LOGS };
-    /** Says that a system has failed, here and in the results. */
-    const failed = (system: System, when: string, error: BenchError) => {
-      const line = `${system} is left out from here on (${when}): ${error.message}`;
-      found.failed.push(system);
-      found.missing.push(line);
-      console.error(`${line}\nIts logs: ${join(LOGS, system)}`);
-    };
-    if (options.only.includes("cold") && options.loads.includes("writes")) {
-      await measureCold(systems, {
-        ...{ ...place, signal, failed, connections: baseConnections(options.connections) },
-        ...{ rounds: options.coldRounds, warmSeconds: options.coldWarmUpSeconds },
-        nodeWarmUpSeconds: options.nodeWarmUpSeconds,
-        measured: (start) => found.cold.push(start),
-      });
-    }
-    if (options.only.every((part) => part === "cold")) return;
-    console.error("The driver's own limit.");
-    const connections = options.connections.filter((each) =>
-      BASE.connections.some((known) => known === each),
-    );
-    found.limits = await measureLimits(connections, { seconds: LIMIT_SECONDS, signal });
-    if (keys > 0 && options.only.includes("warm")) {
-      found.memory = await measureMemory(systems, { ...place, keys, signal, failed });
-    }
-    await using arena = new Arena();
-    for (const system of systems) {
-      if (signal.aborted) return;
-      try {
-        await arena.start(system, place);
-        found.environment = new Map(found.environment).set(
-          system,
-          arena.deploymentOf(system).description,
-        );
-      } catch (error) {
-        if (!(error instanceof BenchError)) throw error;
-        failed(system, "start", error);
+  async measure(session, given) {
+    const options = { ...given, systems: given.systems.filter((name) => isUsable(session, name)) };
+    const { only, systems } = options;
+    if (only.includes("cold") && options.loads.includes("writes")) {
+      for (const name of systems) {
+        if (IN_MEMORY.includes(name)) await measureColdStarts(session, name, options);
       }
     }
-    found.environment = new Map(found.environment).set("Order", describeOrder(options));
-    const measured = (run: Run) => {
-      found.runs.push(run);
-      warn(run);
-    };
-    const of = { plan: planOf(options), limits: found.limits, seconds, warmUpSeconds, bench };
-    const stolenShare = watchStolenTime();
-    await runRounds({ arena, ...of, measured, failed });
-    found.environment = new Map(found.environment).set(
-      "Steal time",
-      `the host kept ${(100 * stolenShare()).toFixed(0)} % of the cores’ time in the warm rounds`,
-    );
+    if (only.includes("warm") && options.memoryKeys > 0) await compareMemory(session, options);
+    if (only.some((part) => part !== "cold")) await measureWarm(session, options);
   },
-  report(found, { out }, bench) {
-    if (found.runs.length + found.memory.length + found.cold.length === 0) return undefined;
-    const runs = found.runs.filter(({ contestant }) => !RELAYS.includes(contestant.system));
-    return {
-      csv: {
-        measurements: measurementRows(found),
-        ratios: ratioRows(found),
-        figures: figureRows(found),
-        driver: driverRows(found),
-        memory: memoryRows(found),
-        cold: coldRows(found),
-      },
-      plots: PLOTS.map((toPlot) => toPlot({ ...found, runs })),
-      summary: (plots) => summaryMarkdown(found, plots),
-      text:
-        `${describeResults(found)}\n\nMeasured in ${bench.seconds} s. Tables and plots: ${out}\n` +
-        `Each system's own logs: ${LOGS}`,
-      failed: found.failed.length > 0,
-    };
-  },
+  analyze,
 });
 
-/** Each system whose package is missing is left out, with a line. */
-function presentOf({ systems, only }: PeersOptions, { missing }: Found): System[] {
-  const present = systems.filter((system) => {
-    if (!only.includes("warm") && ![...BESIDE_REDIS, ...RELAYS].includes(system)) return false;
-    const { need } = STARTS[system];
-    if (need === undefined || need.there()) return true;
-    missing.push(`${system} is left out: it needs ${need.packages.join(" and ")}.`);
-    return false;
-  });
-  for (const line of missing) console.error(line);
-  if (missing.length > 0) {
-    console.error("What installs them: bun run bench:peers -- --packages");
+function isUsable({ results }: Session, name: SystemName): boolean {
+  const { program } = SYSTEMS[name];
+  if (isInstalled(program)) return true;
+  const reason = `skipped because ${program} is not installed; see --packages`;
+  console.error(`${name}: ${reason}`);
+  results.environment.set(name, reason);
+  return false;
+}
+
+/** Returns undefined if the system does not start, so that the others are still measured. */
+async function deploy(
+  session: Session,
+  name: SystemName,
+  { followers, label = name, ...own }: { followers: number; label?: string } & KvnodeOptions,
+) {
+  const group = { followers, quorum: Math.ceil(followers / 2) };
+  try {
+    return await session.deploy(label, (at) => SYSTEMS[name].start({ ...at, ...group, ...own }));
+  } catch (error) {
+    if (!(error instanceof BenchError)) throw error;
+    session.results.errors.push(`${label} did not start: ${error.message}`);
+    return undefined;
   }
-  return present;
 }
 
-function describeOrder({ rounds, axisRounds, seed }: PeersOptions): string {
-  return (
-    `${plural(rounds, "round")} at the points that figures are made of, ${axisRounds} at the ` +
-    `others, shuffled by seed ${seed}`
+async function measureWarm(session: Session, options: PeersOptions): Promise<void> {
+  const { only, followers, seconds } = options;
+  await using stack = new AsyncDisposableStack();
+  const running: (Omit<Case, "point"> & { system: SystemName })[] = [];
+  for (const system of options.systems) {
+    if (!only.includes("warm") && /etcd|disk/.test(system)) continue;
+    const deployment = stack.use(await deploy(session, system, { followers }));
+    if (deployment) running.push({ system, deployment, baseline: SYSTEMS[system].baseline });
+  }
+  for (const { part, points, ...rounds } of partsOf(options)) {
+    const cases = points.flatMap((each) =>
+      running
+        .filter(({ system }) => SYSTEMS[system].supports?.(resolvePoint(each.point)) ?? true)
+        .map((system) => ({ ...system, ...each })),
+    );
+    await session.rounds(part, cases, { ...rounds, seconds });
+  }
+}
+
+/**
+ * The machine's speed drifts during the time that a group needs to warm up, so each new group is
+ * compared with a group that is already warm, right after it.
+ */
+async function measureColdStarts(session: Session, name: SystemName, options: PeersOptions) {
+  const { followers, nodeWarmUpSeconds } = options;
+  const baseline = `${name}, warm`;
+  await using warm = await deploy(session, name, { followers, label: baseline });
+  if (warm === undefined) return;
+  const variants = new Map<string, Record<string, string>>([[name, {}]]);
+  if (nodeWarmUpSeconds > 0 && name !== "redis") {
+    variants.set(`${name}, WARM_UP=${nodeWarmUpSeconds}s`, { WARM_UP: `${nodeWarmUpSeconds}s` });
+  }
+  const all = baseConnections(options.connections);
+  for (const connections of all) {
+    const point = { workload: "writes", connections } as const;
+    const reference = { system: baseline, deployment: warm, point };
+    console.error(`cold starts: ${name}, ${connections} connections`);
+    await session.load(reference, { seconds: options.coldWarmUpSeconds / all.length });
+    for (let round = 1; round <= options.coldRounds; round++) {
+      const limits = { part: "cold", round, seconds: COLD_SECONDS };
+      for (const [system, settings] of variants) {
+        await using deployment = await deploy(session, name, {
+          followers,
+          label: system,
+          settings,
+        });
+        if (deployment) await session.measure({ system, baseline, deployment, point }, limits);
+      }
+      await session.measure(reference, limits);
+    }
+  }
+}
+
+async function compareMemory(session: Session, options: PeersOptions): Promise<void> {
+  const { followers, memoryKeys: keys } = options;
+  const rows = [];
+  for (const system of ["kvnode-memory", "redis"] as const) {
+    if (!options.systems.includes(system)) continue;
+    await using deployment = await deploy(session, system, { followers });
+    const point = { workload: "writes", connections: 20, keys } as const;
+    if (deployment) rows.push(await measureMemory(session, { system, deployment, point }));
+  }
+  const { figures, csv, plots } = session.results;
+  const [ours, redis] = rows;
+  if (ours === undefined) return;
+  for (const role of redis ? (["leader", "follower"] as const) : []) {
+    const ratio = ours[`${role}Bytes`] / (redis?.[`${role}Bytes`] ?? Number.NaN);
+    figures.push(inPart("memory per key")(`${role} / Redis`, ratio, "×", { digits: 2, atMost: 2 }));
+  }
+  const points = rows.flatMap(({ system, leaderBytes, followerBytes }) => [
+    [system, "leader", leaderBytes] as const,
+    [system, "follower", followerBytes] as const,
+  ]);
+  const subtitle = `Growth of resident memory for ${keys} keys with 100-byte values.`;
+  const panels = [{ yName: "bytes per key", points }];
+  csv.memory = toRows(rows);
+  plots.push(barChart({ name: "memory", title: "Memory per key", subtitle, panels }));
+}
+
+export function analyze(series: readonly Series[]): Analysis {
+  const of = (part: string) => series.filter((each) => each.part === part);
+  const matching = (pattern: RegExp) => of("workloads").filter(({ point }) => pattern.test(point));
+  const writes = matching(/^writes,/);
+  const first = matching(new RegExp(`,${of("workloads")[0]?.point.split(",")[1]}$`));
+  const axis = (name: string, xName: string) =>
+    plotSeries(of(name), { name, title: `Write throughput by ${xName}`, xName });
+  const cold = of("cold").filter(({ system }) => system.startsWith("kvnode"));
+  const figures = TARGETS.flatMap(([system, point, measure, target]) =>
+    of("workloads")
+      .filter((each) => each.system === system && each.point === point)
+      .flatMap((each) => ratioFigure(each, measure, target)),
   );
-}
-
-function warn(run: Run): void {
-  const failures = failuresOf(run);
-  if (failures === 0) return;
-  const what = JSON.stringify(run.load.failures);
-  console.error(`${run.contestant.name} did not serve ${failures}: ${what}`);
+  return {
+    figures: [
+      ...figures,
+      ...cold.flatMap((each) => ratioFigure(each, "perSecond", { atLeast: 0.8 })),
+    ],
+    csv: { cold: toRows(of("cold").flatMap(({ samples }) => samples)) },
+    plots: [
+      plotSeries(first, { name: "workloads", title: "Throughput by workload" }),
+      plotSeries(matching(/reads|mix/), { name: "reads", title: "Read throughput" }),
+      plotSeries(writes, { name: "latency", title: "Write latency" }, ["p50Ms", "p99Ms"]),
+      plotSeries(writes, { name: "processor", title: "CPU time per write" }, ["nodesMicros"]),
+      axis("throughput", "connections"),
+      axis("quorum", "write quorum"),
+      axis("values", "value size in bytes"),
+    ],
+  };
 }

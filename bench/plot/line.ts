@@ -1,16 +1,16 @@
-/** Lines that carry their name at their right end, in their own colour. */
+/** A line with its name at its right end, in the same color. */
 import type { LineSeriesOption } from "echarts";
 import { textColorOf } from "./style.ts";
 
 export interface Line {
-  /** Empty: not shown. */
+  /** An empty name is not shown. */
   readonly name: string;
   readonly color: string;
-  /** 0 shows the marks alone. */
+  /** 0 draws only the markers. */
   readonly width: number;
   readonly points: readonly (readonly number[])[];
   readonly dashed?: boolean;
-  /** A mark at each point; a filled one, and a bold name, where the line is thick. */
+  /** Draws a marker at each point. A thick line gets filled markers and a bold name. */
   readonly marked?: boolean;
 }
 

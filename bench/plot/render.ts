@@ -1,4 +1,4 @@
-/** Plots as files: an SVG for the web, a PNG for everywhere else. No browser and no display. */
+/** Renders plots as SVG and PNG files, without a browser or a display. */
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { Resvg } from "@resvg/resvg-js";
@@ -6,21 +6,20 @@ import { type EChartsOption, init } from "echarts";
 import { FONT_NAME } from "./style.ts";
 
 export interface Plot {
-  /** The files' name without an ending. */
+  /** The file name without an extension. */
   readonly name: string;
   readonly option: EChartsOption;
   readonly width: number;
   readonly height: number;
 }
 
-/** Pixels of the PNG for each pixel of the plot: sharp on a dense screen. */
+/** PNG pixels per plot pixel, for high-density screens. */
 const PNG_SCALE = 2;
 
 const FONT_FILES = ["400Regular/Arimo_400Regular.ttf", "700Bold/Arimo_700Bold.ttf"].map((file) =>
   Bun.fileURLToPath(import.meta.resolve(`@expo-google-fonts/arimo/${file}`)),
 );
 
-/** The plot as SVG text. */
 export function toSvg(plot: Plot): string {
   const chart = init(null, null, {
     renderer: "svg",
@@ -36,7 +35,6 @@ export function toSvg(plot: Plot): string {
   }
 }
 
-/** The SVG as PNG bytes, with the package's own font. */
 export function toPng(svg: string, width: number): Uint8Array {
   const image = new Resvg(svg, {
     fitTo: { mode: "width", value: width * PNG_SCALE },
@@ -45,7 +43,7 @@ export function toPng(svg: string, width: number): Uint8Array {
   return image.render().asPng();
 }
 
-/** Writes NAME.svg and NAME.png into the directory, which is made where it is missing. */
+/** Writes NAME.svg and NAME.png, and creates the directory if necessary. */
 export async function writePlot(directory: string, plot: Plot): Promise<void> {
   await mkdir(directory, { recursive: true });
   const svg = toSvg(plot);

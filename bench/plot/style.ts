@@ -1,14 +1,14 @@
-/** How every plot of the project looks: its font, its colours, its frame. */
+/** The font, colors and frame that all plots share. */
 import type { EChartsOption } from "echarts";
 
 /**
- * Arimo comes with the package, since a bare machine has no fonts. Its letters are as wide as those
- * of Arial and Helvetica, so the SVG keeps its layout where a browser falls back to one of them.
+ * Arimo is bundled because a minimal system has no fonts. It has the same metrics as Arial and
+ * Helvetica, so an SVG keeps its layout with those fallbacks.
  */
 export const FONT_NAME = "Arimo";
 const FONT_FAMILY = `${FONT_NAME}, Arial, Helvetica, sans-serif`;
 
-/** Okabe and Ito's colours, which people with any kind of colour vision tell apart. */
+/** The Okabe-Ito palette, which is safe for all types of color blindness. */
 export const COLORS = [
   "#0072B2",
   "#E69F00",
@@ -19,39 +19,35 @@ export const COLORS = [
   "#8C6D1F",
 ] as const;
 
-/** Marks that differ without colour, for print and for people who do not see colours. */
+/** Markers that can be distinguished without color. */
 export const SYMBOLS = ["circle", "rect", "triangle", "diamond", "roundRect", "pin"] as const;
 
 export const INK = "#222222";
-/** For what is read second: axis names, subtitles. */
+/** For secondary text, such as subtitles. */
 export const INK_SOFT = "#555555";
 const GRID_COLOR = "#e4e4e4";
 
-/** The colour of the n-th of several series; starts again after the last. */
 export function colorOf(place: number): string {
   return COLORS[Math.max(0, place) % COLORS.length] ?? COLORS[0];
 }
 
-/** The same colour dark enough for text on white. */
+/** Darker variants of the light colors, for text on white. */
 const TEXT_COLORS: Readonly<Record<string, string>> = {
   "#E69F00": "#A87000",
   "#56B4E9": "#2379AD",
 };
 
-/** The colour for a line's direct label. */
 export function textColorOf(color: string): string {
   return TEXT_COLORS[color] ?? color;
 }
 
-/** The mark of the n-th of several series; starts again after the last. */
 export function symbolOf(place: number): string {
   return SYMBOLS[Math.max(0, place) % SYMBOLS.length] ?? SYMBOLS[0];
 }
 
 export interface Frame {
-  /** The question that the plot answers. */
   readonly title: string;
-  /** What was measured, and how; `\n` parts its lines. */
+  /** May contain line breaks. */
   readonly subtitle: string;
   readonly xName: string;
   readonly yName: string;
@@ -59,7 +55,7 @@ export interface Frame {
   readonly right?: number;
 }
 
-/** Title, subtitle, axis names and margins; a plot adds its axes' scales and its series. */
+/** The title, axis names and margins. A plot adds its own scales and series. */
 export function frame(plot: Frame) {
   const subtitleLines = plot.subtitle.split("\n").length;
   return {

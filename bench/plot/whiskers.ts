@@ -1,4 +1,4 @@
-/** Whiskers: the spread of a measured point, as a line with two short bars. */
+/** Error bars. */
 import type { CustomSeriesOption } from "echarts";
 
 export interface Whisker {
@@ -7,7 +7,7 @@ export interface Whisker {
   readonly high: number;
 }
 
-/** Whiskers in one colour; points without a spread get none. */
+/** Points without a spread get no error bar. */
 export function whiskers(
   points: readonly Whisker[],
   look: { color: string; halfWidth?: number; z?: number },
@@ -16,7 +16,7 @@ export function whiskers(
   return {
     type: "custom",
     silent: true,
-    // So that the axis reaches as far as the whiskers do.
+    // Makes the axis include the ends of the error bars.
     encode: { x: 0, y: [1, 2] },
     z: look.z ?? 3,
     data: points

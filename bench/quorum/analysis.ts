@@ -3,7 +3,7 @@ import { createSeededRandom } from "../../src/base/random.ts";
 import type { Lab } from "../cluster/lab.ts";
 import type { Bench } from "../runner/bench.ts";
 import { BenchError } from "../runner/bench-error.ts";
-import type { Growing } from "../runner/question.ts";
+import type { Mutable } from "../runner/benchmark.ts";
 import { count } from "../runner/words.ts";
 import { measureLag } from "./consistency.ts";
 import { milliseconds } from "./format.ts";
@@ -16,7 +16,7 @@ import { type RunOptions, runWrites, toRun } from "./write-run.ts";
 const WARM_UP = { writesMax: 100_000, clients: 20 };
 
 /** Appends each step to `results`, then compares all nodes. Stops early on Ctrl-C. */
-export async function analyse(lab: Lab, results: Growing<Results>, bench: Bench): Promise<void> {
+export async function analyze(lab: Lab, results: Mutable<Results>, bench: Bench): Promise<void> {
   const { setting } = results;
   const { signal } = bench;
   const random = createSeededRandom(setting.seed);
@@ -59,7 +59,7 @@ export async function analyse(lab: Lab, results: Growing<Results>, bench: Bench)
     if (signal.aborted) return;
     const { quorum: writeQuorum, expectedMs } = step;
     const { minDelayMs, maxDelayMs } = step.kind === "writes" ? step : setting;
-    await lab.turn({ writeQuorum, minDelayMs, maxDelayMs });
+    await lab.configure({ writeQuorum, minDelayMs, maxDelayMs });
     const total = step.kind === "writes" ? step.writes : step.reads;
     progress.start({ label: labelOf(step, setting), total, expectedMs });
     await (step.kind === "writes" ? writes(step) : reads(step));
@@ -75,7 +75,7 @@ async function warmUp(
   { minDelayMs, maxDelayMs, quorums, writes }: Setting,
   load: Omit<RunOptions, "onProgress">,
 ): Promise<void> {
-  await lab.turn({ writeQuorum: Math.max(...quorums), minDelayMs, maxDelayMs });
+  await lab.configure({ writeQuorum: Math.max(...quorums), minDelayMs, maxDelayMs });
   const { clients, writesMax } = WARM_UP;
   await runWrites(
     { clients, writes: Math.min(writes * 10, writesMax) },

@@ -1,4 +1,4 @@
-/** Plans the runs. Their order is shuffled so that drift in machine speed favours no quorum. */
+/** Plans the runs. Their order is shuffled so that drift in machine speed favors no quorum. */
 import type { Random } from "../../src/base/random.ts";
 import { shuffled } from "../runner/shuffled.ts";
 import type { Series, Setting } from "./results.ts";

@@ -7,20 +7,20 @@ import { Group } from "../cluster/group.ts";
 import { Lab } from "../cluster/lab.ts";
 import { nodeCommand } from "../cluster/node-process.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
+import { defineBenchmark, type Mutable } from "../runner/benchmark.ts";
 import { describeEnvironment } from "../runner/environment.ts";
 import {
   type Chosen,
   common,
   flag,
-  numberList,
-  option,
+  integer,
+  integers,
   optional,
   parseOption,
   wholeNumber,
 } from "../runner/options.ts";
-import { defineQuestion, type Growing } from "../runner/question.ts";
 import { plural } from "../runner/words.ts";
-import { analyse } from "./analysis.ts";
+import { analyze } from "./analysis.ts";
 import { hasMismatch } from "./consistency.ts";
 import { lagRows, latencyRows, runRows, seriesRows, staleRows } from "./csv.ts";
 import { distributionPlot } from "./plots/distribution.ts";
@@ -39,13 +39,11 @@ const DELAY_TEXT = "simulated delay (default: 0.1ms to 1ms, or the target's curr
 const delay = parseOption(parseDelay(DELAY_MS_MAX));
 
 const OPTIONS = {
-  writes: option("--writes <count>", "writes per run", wholeNumber(1, 1e7), { usual: 10_000 }),
-  keys: option("--keys <count>", "number of distinct keys", wholeNumber(1, 1e6), { usual: 100 }),
-  clients: option("--clients <count>", "concurrent clients", wholeNumber(1, 2_000), { usual: 15 }),
-  quorums: option("--quorums <list>", "write quorums to measure", numberList(0, 30), {
-    usual: [1, 2, 3, 4, 5],
-  }),
-  repeats: option("--repeats <count>", "runs per quorum", wholeNumber(1, 1_000), { usual: 5 }),
+  writes: integer("--writes <count>", "writes per run", [1, 1e7], [10_000]),
+  keys: integer("--keys <count>", "number of distinct keys", [1, 1e6], [100]),
+  clients: integer("--clients <count>", "concurrent clients", [1, 2_000], [15]),
+  quorums: integers("--quorums <list>", "write quorums to measure", [0, 30], ["1,2,3,4,5"]),
+  repeats: integer("--repeats <count>", "runs per quorum", [1, 1_000], [5]),
   staleReads: optional(
     "--stale-reads <count>",
     "follower reads per quorum; 0 skips them (default: 30% of --writes)",
@@ -77,7 +75,7 @@ interface Subject {
   leave(): Promise<void>;
 }
 
-export const quorum = defineQuestion({
+export const quorum = defineBenchmark({
   command: "bench",
   about:
     "Plots mean write latency against the write quorum and checks that the replicas match the " +
@@ -99,13 +97,13 @@ export const quorum = defineQuestion({
       EXIT_USAGE,
     );
   },
-  begin: (): { results?: Growing<Results> } => ({}),
+  begin: (): { results?: Mutable<Results> } => ({}),
   async measure(found, options, bench) {
     const { lab, name, leave } = await takeSubject(options);
     try {
       const followers = lab.followers.length;
       checkQuorums(options.quorums, followers);
-      const held = await lab.knobs();
+      const held = await lab.settings();
       const asked = delaysOf(options);
       found.results = {
         setting: {
@@ -117,7 +115,7 @@ export const quorum = defineQuestion({
         environment: describeEnvironment(name),
         ...{ runs: [], staleReads: [], consistency: undefined },
       };
-      await analyse(lab, found.results, bench);
+      await analyze(lab, found.results, bench);
     } finally {
       await leave();
     }
@@ -170,8 +168,8 @@ async function takeSubject(options: QuorumOptions): Promise<Subject> {
   const { target, followers, quorums, out } = options;
   if (target !== undefined) {
     const lab = await Lab.of(target, followers);
-    const before = await lab.knobs();
-    return { lab, name: `running cluster at ${target}`, leave: () => lab.turn(before) };
+    const before = await lab.settings();
+    return { lab, name: `running cluster at ${target}`, leave: () => lab.configure(before) };
   }
   const group = await Group.start({
     ...{ followers: OWN_FOLLOWERS, writeQuorum: Math.max(...quorums), ...delaysOf(options) },

@@ -16,7 +16,7 @@ import type { RunOptions } from "./write-run.ts";
 
 const CLIENT = { timeoutMs: 5_000, keepBodies: true };
 const NEVER_WOKEN = new Int32Array(new SharedArrayBuffer(4));
-/** Waits are horizon × u^EARLY, which favours short waits, where the share changes fastest. */
+/** Waits are horizon × u^EARLY, which favors short waits, where the share changes fastest. */
 const EARLY = 2;
 
 export interface StaleRunOptions extends RunOptions {
@@ -61,11 +61,11 @@ async function readOnce(
   const waitMs = staleHorizonMs(options) * random.next() ** EARLY;
   const get = toRequest({ method: "GET", path: `${path}?level=local`, host: reader.host });
   const json = `{"value":"stale-${round}"}`;
-  const write = await writer.ask(toRequest({ method: "PUT", path, host: writer.host, json }));
+  const write = await writer.send(toRequest({ method: "PUT", path, host: writer.host, json }));
   if (write.status !== 200) return undefined;
   sleepUntil(write.atMs + waitMs);
   const sentAt = performance.now();
-  const read = await reader.ask(get);
+  const read = await reader.send(get);
   if (read.status !== 200 && read.status !== 404) return undefined;
   const written = versionOf(write.body);
   const seen = versionOf(read.body);

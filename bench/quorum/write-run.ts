@@ -1,9 +1,9 @@
 /** One run of writes: a closed loop of PUT requests, and the statistics of their responses. */
 import { type Random, randomBelow } from "../../src/base/random.ts";
-import { runClosedLoop } from "../load/closed-loop.ts";
 import { toTarget } from "../load/load.ts";
 import type { LoadRecord } from "../load/record.ts";
 import { toRequest } from "../load/request.ts";
+import { runClosedLoop } from "../load/routed-loop.ts";
 import { countStatus, latenciesWithStatus, summarize } from "../load/statistics.ts";
 import type { WriteStep } from "./plan.ts";
 import type { Run } from "./results.ts";

@@ -1,4 +1,4 @@
-/** An error that a person can correct: one sentence that says how, and the exit code. */
+/** An error that the user can fix. It is printed without a stack trace. */
 export class BenchError extends Error {
   readonly exitCode: number;
 
@@ -9,5 +9,5 @@ export class BenchError extends Error {
   }
 }
 
-/** The exit code of a bad option. */
+/** The exit code for an invalid option. */
 export const EXIT_USAGE = 2;

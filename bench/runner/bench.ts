@@ -1,29 +1,28 @@
-/** What the runner gives a question while it measures. */
+/** The context of a running benchmark: its abort signal, directories and progress display. */
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { Progress } from "./progress.ts";
-import { endOnSignals, exitOnSignals } from "./signals.ts";
+import { abortOnSignals, exitOnSignals } from "./signals.ts";
 
 export class Bench {
   /** Aborted by Ctrl-C, SIGTERM and SIGHUP. */
   readonly signal: AbortSignal;
   readonly #command: string;
   readonly #directories: string[] = [];
-  readonly #startedAtMs = performance.now();
   #progress: Progress | undefined;
 
-  constructor(command: string, endsAtOnce: boolean) {
+  constructor(command: string, exitsOnSignal: boolean) {
     this.#command = command;
-    if (endsAtOnce) exitOnSignals(this.#directories);
-    this.signal = endsAtOnce ? new AbortController().signal : endOnSignals();
+    if (exitsOnSignal) exitOnSignals(this.#directories);
+    this.signal = exitsOnSignal ? new AbortController().signal : abortOnSignals();
   }
 
-  /** Whole seconds since the start. */
-  get seconds(): number {
-    return Math.round((performance.now() - this.#startedAtMs) / 1000);
+  /** Separate from the results, which may be committed. */
+  get logDirectory(): string {
+    return `bench/out/${this.#command.replace("bench:", "")}/logs`;
   }
 
-  /** A new directory in `parent` for the nodes' disks, which is removed in the end. */
+  /** Creates a directory in `parent` that is removed when the benchmark ends. */
   async makeDirectory(parent: string): Promise<string> {
     await mkdir(parent, { recursive: true });
     const name = `kvnode-${this.#command.replace("bench:", "")}-`;
@@ -32,8 +31,9 @@ export class Bench {
     return directory;
   }
 
-  /** Shows from now on how far these steps are. */
+  /** Starts a progress display for these steps. */
   follow(steps: readonly { readonly expectedMs: number }[]): Progress {
+    this.#progress?.stop();
     this.#progress = new Progress(steps);
     return this.#progress;
   }

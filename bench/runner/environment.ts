@@ -1,7 +1,6 @@
-/** The machine and the software of a run: a figure means little without them. */
+/** Describes the machine and software of a run. `nodes` names the executable under test. */
 import { arch, cpus, loadavg, platform, release, totalmem } from "node:os";
 
-/** The machine and the runtime, a line each; `nodes` says what the nodes are. */
 export function describeEnvironment(nodes: string): Map<string, string> {
   const processors = cpus();
   const gigabytes = (totalmem() / 2 ** 30).toFixed(1);
@@ -16,11 +15,4 @@ export function describeEnvironment(nodes: string): Map<string, string> {
     ["Load average at the start", `${(loadavg()[0] ?? 0).toFixed(2)} (1 minute)`],
     ["Date", new Date().toISOString()],
   ]);
-}
-
-/** The same, and prints it on standard error. */
-export function announceEnvironment(nodes: string): Map<string, string> {
-  const environment = describeEnvironment(nodes);
-  for (const [name, text] of environment) console.error(`${name}: ${text}`);
-  return environment;
 }

@@ -1,7 +1,6 @@
 /**
- * The options of a question, as data: each has its flag, a parser, and its default values, for a
- * whole run and with `--quick`. The help is made from them. They are read strictly: a typing error
- * must not measure something else.
+ * Benchmark options as data: a flag, a parser, and defaults for a full run and for `--quick`.
+ * Parsing is strict, so that a typo cannot silently change what is measured.
  */
 import { tmpdir } from "node:os";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
@@ -17,20 +16,19 @@ export interface Choice<Value> {
 
 export type Choices = Readonly<Record<string, Choice<unknown>>>;
 
-/** The options that a question gets, by the names of its choices. */
+/** The parsed values of a set of options. */
 export type Chosen<Of extends Choices> = {
   readonly [Name in keyof Of]: Of[Name] extends Choice<infer Value> ? Value : never;
 };
 
 interface Usual<Value> {
   readonly usual: Value;
-  /** Default: as usual. */
+  /** Default: the same as `usual`. */
   readonly quick?: Value;
-  /** The text for the default value in the help; empty: not shown. */
+  /** How the help shows the default; an empty string hides it. */
   readonly shown?: string;
 }
 
-/** An option with a value. */
 export function option<Value>(
   flags: string,
   text: string,
@@ -38,8 +36,8 @@ export function option<Value>(
   { usual, quick = usual, shown }: Usual<NoInfer<Value>>,
 ): Choice<Value> {
   const flag = new Option(flags, text).argParser(parse);
-  const told = shown ?? (Array.isArray(usual) ? usual.join(",") : undefined);
-  return { flag: told === "" ? flag : flag.default(usual, told), usual, quick };
+  const defaultText = shown ?? (Array.isArray(usual) ? usual.join(",") : undefined);
+  return { flag: defaultText === "" ? flag : flag.default(usual, defaultText), usual, quick };
 }
 
 /** An option that is undefined by default. */
@@ -51,56 +49,76 @@ export function optional<Value>(
   return { flag: new Option(flags, text).argParser(parse), usual: undefined, quick: undefined };
 }
 
-/** An option without a value; `--no-…` turns off what is usually on. */
+/** An option without a value. A `--no-…` flag defaults to true. */
 export function flag(flags: string, text: string): Choice<boolean> {
   const usual = flags.startsWith("--no-");
   return { flag: new Option(flags, text), usual, quick: usual };
 }
 
-/** What `--quick` alone changes. */
+type Range = readonly [least: number, most: number];
+type Defaults<Value> = readonly [usual: Value, quick?: Value];
+
+export function integer(flags: string, text: string, range: Range, defaults: Defaults<number>) {
+  const [usual, quick = usual] = defaults;
+  return option(flags, text, wholeNumber(...range), { usual, quick });
+}
+
+/** The defaults are written as on the command line, such as `1,5,15`. */
+export function integers(flags: string, text: string, range: Range, defaults: Defaults<string>) {
+  const [usual, quick = usual] = defaults;
+  const parse = numberList(...range);
+  return option(flags, text, parse, { usual: parse(usual), quick: parse(quick) });
+}
+
+/** An option that selects some of these names; default: all. */
+export function names<Name extends string>(
+  flags: string,
+  text: string,
+  all: readonly Name[],
+  quick: readonly NoInfer<Name>[] = all,
+): Choice<readonly Name[]> {
+  const help = `${text}: ${all.join(", ")}`;
+  return option(flags, help, nameList(all), { usual: all, quick, shown: "all" });
+}
+
+/** A value that has no flag and depends only on `--quick`. */
 export function extent<Value>(usual: Value, quick: NoInfer<Value>): Choice<Value> {
   return { flag: undefined, usual, quick };
 }
 
-/** The options that many questions have. */
+/** Options that several benchmarks share. */
 export const common = {
-  /** The parts of the question to measure; by default all of them. */
   only<Part extends string>(parts: readonly Part[]): Choice<readonly Part[]> {
-    const text = `of ${parts.join(", ")}`;
-    return option("--only <list>", text, nameList(parts), { usual: parts, shown: "all" });
+    return names("--only <list>", "parts to run", parts);
   },
-  /** Of each measured load. */
   seconds(text: string, usual: number, quick = usual): Choice<number> {
     return option("--seconds <count>", text, wholeNumber(1, 600), { usual, quick });
   },
-  /** Of load before the first: the runtime still compiles then, and a new node is slow. */
   warmUpSeconds(text: string, usual: number, quick: number): Choice<number> {
     return option("--warm-up-seconds <count>", text, wholeNumber(0, 600), { usual, quick });
   },
-  /** In each of them everything is measured once. */
   rounds(text: string, usual: number, quick: number): Choice<number> {
     return option("--rounds <count>", text, wholeNumber(1, 100), { usual, quick });
   },
-  /** Directories are made in there, and removed in the end. */
-  disk(text = "where the nodes' disks lie"): Choice<string> {
-    return option("--disk <directory>", text, asIs, { usual: tmpdir() });
+  disk(): Choice<string> {
+    return option("--disk <directory>", "parent directory for the nodes' data", asIs, {
+      usual: tmpdir(),
+    });
   },
   out(text: string, usual: string): Choice<string> {
     return option("--out <directory>", text, asIs, { usual });
   },
-  /** By default another one each time. */
   seed(text: string): Choice<number> {
     const usual = Date.now() % 100_000;
     return option("--seed <number>", text, wholeNumber(0, 2 ** 32 - 1), { usual, shown: "" });
   },
 };
 
-/** A text as it is, such as a directory. */
 export function asIs(text: string): string {
   return text;
 }
 
-/** Reads the arguments; undefined where help was asked for; throws BenchError for a bad one. */
+/** Returns undefined for `--help`; throws BenchError for an invalid argument. */
 export function readOptions<Of extends Choices>(
   { command: name, about, options }: { command: string; about: string; options: Of },
   args: readonly string[],
@@ -127,7 +145,7 @@ export function readOptions<Of extends Choices>(
   return Object.fromEntries(chosen) as Chosen<Of>;
 }
 
-/** Commander's message as one line that names the option, the value and what is allowed. */
+/** Rewrites Commander's message as one line with the option, the value and the rule. */
 function sentenceOf(message: string): string {
   const line = message.replace(/^error: /, "").replaceAll("\n", " ");
   const bad = /^option '(--[a-z-]+)[^']*' argument '(.*)' is invalid\. (.*)$/.exec(line);
@@ -135,7 +153,7 @@ function sentenceOf(message: string): string {
   return sentence.endsWith(".") ? sentence : `${sentence}.`;
 }
 
-/** Turns a parser that throws NotAllowed into one for options, whose error names the option. */
+/** Adapts a parser that throws NotAllowed, so that the error names the option. */
 export function parseOption<Value>(parse: (text: string) => Value): (text: string) => Value {
   return (text) => {
     try {
@@ -147,17 +165,16 @@ export function parseOption<Value>(parse: (text: string) => Value): (text: strin
   };
 }
 
-/** Reads a whole number in this range. */
 export function wholeNumber(least: number, most: number): (text: string) => number {
   return parseOption((text) => {
     const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
     if (value >= least && value <= most) return value;
-    throw new NotAllowed(`allowed is a whole number from ${least} to ${most}`);
+    throw new NotAllowed(`must be a whole number from ${least} to ${most}`);
   });
 }
 
-/** Reads `0,1,5` as numbers in rising order, each once. */
-export function numberList(least: number, most: number): (text: string) => readonly number[] {
+/** Parses `0,1,5` into a sorted list without duplicates. */
+function numberList(least: number, most: number): (text: string) => readonly number[] {
   const parse = wholeNumber(least, most);
   return (text) => {
     const numbers = text.split(",").map((part) => parse(part.trim()));
@@ -165,24 +182,20 @@ export function numberList(least: number, most: number): (text: string) => reado
   };
 }
 
-/** Reads some of these names as `one,other`. */
-export function nameList<Name extends string>(
-  names: readonly Name[],
-): (text: string) => readonly Name[] {
+function nameList<Name extends string>(names: readonly Name[]): (text: string) => readonly Name[] {
   return parseOption((text) =>
     text.split(",").map((part) => {
       const name = names.find((each) => each === part.trim());
-      if (name === undefined) throw new NotAllowed(`allowed is a list of ${names.join(", ")}`);
+      if (name === undefined) throw new NotAllowed(`must be a list of ${names.join(", ")}`);
       return name;
     }),
   );
 }
 
-/** Reads one of these names. */
 export function oneOf<Name extends string>(names: readonly Name[]): (text: string) => Name {
   return parseOption((text) => {
     const name = names.find((each) => each === text);
-    if (name === undefined) throw new NotAllowed(`allowed is ${names.join(" or ")}`);
+    if (name === undefined) throw new NotAllowed(`must be ${names.join(" or ")}`);
     return name;
   });
 }

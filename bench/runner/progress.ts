@@ -1,19 +1,18 @@
-/** How far the analysis is: a bar on a terminal, else a line for each step that is done. */
+/** Shows progress as a bar on a terminal, and otherwise as one line per completed step. */
 import { Presets, SingleBar } from "cli-progress";
 
-/** A step as the progress sees it. */
 export interface ProgressStep {
   readonly label: string;
-  /** What it will count up to. */
+  /** The value that `update` counts up to. */
   readonly total: number;
   readonly expectedMs: number;
 }
 
 const BAR_UNITS = 1_000;
-/** The time left is estimated from the share done so far, once it is at least this. */
+/** The remaining time is estimated once this share is done. */
 const GUESS_FROM = 0.02;
 
-/** Follows the steps of one analysis; call `stop` however it ends. */
+/** Always call `stop`, which restores the cursor. */
 export class Progress {
   readonly #expectedMs: number;
   readonly #bar: SingleBar | undefined;
@@ -26,7 +25,7 @@ export class Progress {
     this.#expectedMs = steps.reduce((sum, step) => sum + step.expectedMs, 0);
     if (!process.stderr.isTTY) return;
     const format = " {bar} {percentage} % | {label} | {rate}/s | {left}";
-    // The measurement handles Ctrl-C itself, since it has results to write.
+    // The benchmark handles Ctrl-C itself, because it has results to write.
     const look = { format, hideCursor: true, barsize: 30, gracefulExit: false };
     this.#bar = new SingleBar(look, Presets.shades_classic);
     this.#bar.start(BAR_UNITS, 0, { label: "starting", rate: "–", left: "" });
@@ -38,7 +37,6 @@ export class Progress {
     this.update(0);
   }
 
-  /** Says how many of the step's total are done. */
   update(done: number): void {
     const step = this.#step;
     if (step === undefined || this.#bar === undefined) return;
@@ -49,7 +47,6 @@ export class Progress {
     this.#bar.update(Math.round(share * BAR_UNITS), payload);
   }
 
-  /** The step is done, and this is what came of it. */
   finish(outcome: string): void {
     const step = this.#step;
     if (step === undefined) return;

@@ -1,15 +1,15 @@
-/** What Ctrl-C, SIGTERM and SIGHUP do. */
+/** Handles Ctrl-C, SIGTERM and SIGHUP. */
 import { rmSync } from "node:fs";
 
-/** 128 and the number of SIGINT, as shells have it. */
+/** 128 + SIGINT, as in shells. */
 export const EXIT_INTERRUPTED = 130;
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 /** A node that was killed just now may still have a file open. */
 const REMOVE_TRIES = 5;
 
-/** Aborted by them; the measurement then ends by itself, and what it has is written. */
-export function endOnSignals(): AbortSignal {
+/** The signals abort the benchmark, which then writes the results that it has. */
+export function abortOnSignals(): AbortSignal {
   const ending = new AbortController();
   for (const signal of SIGNALS) {
     process.on(signal, () => {
@@ -20,7 +20,7 @@ export function endOnSignals(): AbortSignal {
   return ending.signal;
 }
 
-/** They end this process at once; its nodes end with it, and then these directories. */
+/** The signals exit this process immediately, kill its nodes and remove these directories. */
 export function exitOnSignals(directories: readonly string[]): void {
   const remove = () => {
     for (const directory of directories) {
@@ -29,7 +29,7 @@ export function exitOnSignals(directories: readonly string[]): void {
   };
   for (const signal of SIGNALS) {
     process.on(signal, () => {
-      // Behind the listeners that kill the nodes.
+      // Registered late, so that it runs after the listeners that kill the nodes.
       process.on("exit", remove);
       process.exit(EXIT_INTERRUPTED);
     });

@@ -1,11 +1,18 @@
-/** Tables as data, for a terminal and in Markdown. */
-import Table from "cli-table3";
+/** Renders tables for the terminal and as Markdown. */
+import CliTable from "cli-table3";
 
 export type Cell = string | number | boolean;
 export type Rows = readonly (readonly Cell[])[];
+
+export interface Table {
+  readonly title: string;
+  readonly head: readonly string[];
+  readonly rows: Rows;
+}
+
 export type Side = "left" | "right";
 
-/** For a terminal; the sides are those of the columns, or one for all. */
+/** `sides` aligns each column, or all columns at once. */
 export function terminalTable(
   head: readonly string[],
   rows: Rows,
@@ -13,7 +20,7 @@ export function terminalTable(
   look: { readonly ruled?: boolean; readonly widths?: readonly number[] } = {},
 ): string {
   const { ruled = false, widths } = look;
-  const table = new Table({
+  const table = new CliTable({
     head: [...head],
     colAligns: head.map((_, column) =>
       typeof sides === "string" ? sides : sides[column],
@@ -25,7 +32,7 @@ export function terminalTable(
   return table.toString();
 }
 
-/** The lines of a table in Markdown; columns are aligned to the left by default. */
+/** Columns are left-aligned by default. */
 export function markdownTable(
   head: readonly Cell[],
   rows: Rows,
@@ -36,7 +43,7 @@ export function markdownTable(
   return [line(head), line(rule), ...rows.map(line)];
 }
 
-/** A list of facts in Markdown. */
-export function factLines(facts: Iterable<readonly [name: string, text: string]>): string[] {
-  return [...facts].map(([name, text]) => `- ${name}: ${text}`);
+/** A Markdown list of names and values. */
+export function factLines(entries: Iterable<readonly [name: string, text: string]>): string[] {
+  return [...entries].map(([name, text]) => `- ${name}: ${text}`);
 }

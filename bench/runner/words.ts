@@ -1,4 +1,4 @@
-/** Words that tables, plots and pages share. */
+/** Text formats that tables, plots and summaries share. */
 
 /** `0.1–1 ms`, or `none`. */
 export function describeDelay(setting: { minDelayMs: number; maxDelayMs: number }): string {

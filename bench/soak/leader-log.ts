@@ -1,27 +1,26 @@
-/** Reads what the probe and the runtime's log of collections have left of a leader. */
+/** Parses the output of the probe and the garbage collector's log from the leader's stderr. */
 
 export const COLLECTIONS = ["eden", "full"] as const;
-/** Of what is new alone, or of everything. */
+/** An eden collection covers only young objects. */
 export type CollectionKind = (typeof COLLECTIONS)[number];
 
-/** A turn of the event loop, or several, between two ticks of the probe. */
+/** The time between two ticks of the probe: one or more turns of the event loop. */
 export interface Turn {
-  /** When it ended: epoch, in milliseconds. */
+  /** Unix time. */
   readonly endedAtMs: number;
   readonly ms: number;
-  /** How long the thread had a processor. */
-  readonly processorMs: number;
-  /** How long the collector held the thread, and for which collection. */
+  readonly cpuMs: number;
+  /** How long the garbage collector paused the thread. */
   readonly pausedMs: number;
   readonly collection: CollectionKind | undefined;
-  /** Where the profiler found the thread most often; undefined for short turns. */
+  /** The profiler's most frequent stack; undefined for short turns. */
   readonly sampled: string | undefined;
 }
 
 export interface Collection {
   readonly endedAtMs: number;
   readonly kind: CollectionKind;
-  /** The thread stood still, all pauses of this collection together; and the longest of them. */
+  /** The sum of the collection's pauses, and the longest one. */
   readonly pausedMs: number;
   readonly pausedMsMost: number;
 }
@@ -35,14 +34,13 @@ const TICK = /^@([\d.]+) ([\d.]+) ([\d.]+)$|^#(.+)$/;
 const COLLECTION = /=> (Eden|Full)Collection|\bp=([\d.]+)ms|cycle [\d.]+ms (END)/;
 const TOKEN = new RegExp(`${TICK.source}|${COLLECTION.source}`, "gm");
 
-/** What is known of a turn before its tick. */
-const NOTHING: Omit<Turn, "endedAtMs" | "ms" | "processorMs"> = {
+const NOTHING: Omit<Turn, "endedAtMs" | "ms" | "cpuMs"> = {
   pausedMs: 0,
   collection: undefined,
   sampled: undefined,
 };
 
-/** Reads the text of a leader's standard error; unknown lines are skipped. */
+/** Skips unknown lines. */
 export function readLeaderLog(text: string): LeaderLog {
   const turns: Turn[] = [];
   const collections: Collection[] = [];
@@ -53,7 +51,7 @@ export function readLeaderLog(text: string): LeaderLog {
   for (const [, at, gap, processor, sampled, started, pause, end] of text.matchAll(TOKEN)) {
     if (at !== undefined) {
       const endedAtMs = Number(at);
-      turns.push({ endedAtMs, ms: Number(gap), processorMs: Number(processor), ...turn });
+      turns.push({ endedAtMs, ms: Number(gap), cpuMs: Number(processor), ...turn });
       collections.push(...ended.map((each) => ({ ...each, endedAtMs })));
       turn = NOTHING;
       ended = [];
@@ -78,23 +76,22 @@ export function readLeaderLog(text: string): LeaderLog {
 
 export type Cause = "garbage" | "waiting" | "work";
 
-/** Why the loop did not turn for most of the time: collection, no processor, or its own work. */
-export function causeOf({ ms, pausedMs, processorMs }: Turn): Cause {
+/** What took most of the turn: garbage collection, waiting for a CPU, or the node's own work. */
+export function causeOf({ ms, pausedMs, cpuMs }: Turn): Cause {
   if (pausedMs >= ms / 2) return "garbage";
-  return processorMs < ms / 2 ? "waiting" : "work";
+  return cpuMs < ms / 2 ? "waiting" : "work";
 }
 
-/** `collection of garbage (full: the thread stood still for 31.2 ms)` */
 export function describeCause(turn: Turn): string {
-  const { processorMs, pausedMs, collection, sampled } = turn;
+  const { cpuMs, pausedMs, collection, sampled } = turn;
   const ms = (value: number) => `${value.toFixed(1)} ms`;
   const where = sampled === undefined ? "" : `; ${sampled}`;
   switch (causeOf(turn)) {
     case "garbage":
-      return `collection of garbage (${collection}: the thread stood still for ${ms(pausedMs)})`;
+      return `garbage collection (${collection}, paused for ${ms(pausedMs)})`;
     case "waiting":
-      return `no processor (the thread had one for ${ms(processorMs)}${where})`;
+      return `waiting for a CPU (ran for ${ms(cpuMs)}${where})`;
     case "work":
-      return `its own work (${ms(processorMs)} of processor time${where})`;
+      return `own work (${ms(cpuMs)} of CPU time${where})`;
   }
 }

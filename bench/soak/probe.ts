@@ -1,32 +1,31 @@
 /**
- * Preloaded into the leader (BUN_OPTIONS), so that the product itself is what runs: a clock that
- * says on standard error when its event loop did not turn. The runtime's own log of collections
- * (BUN_JSC_logGC) goes to the same place, so what stands between two ticks happened between them.
+ * A timer that logs event loop stalls to stderr. It is preloaded into the leader (BUN_OPTIONS), so
+ * the unmodified executable is measured. The GC log (BUN_JSC_logGC) goes to the same stream, which
+ * orders its entries between the ticks.
  *
- * A line is `@time gap processor`: when the tick came (epoch), how long after the one before it,
- * and how long this thread had a processor meanwhile; all in milliseconds. Where the gap was long,
- * the line before it is `#samples and stack`: where the sampling profiler found the thread most
- * often.
+ * Each tick writes `@time gap cpu` in milliseconds: Unix time, the time since the previous tick,
+ * and the thread's CPU time in between. After a long gap, a `#` line with the profiler's most
+ * frequent stack comes first.
  */
 import * as engine from "bun:jsc";
 import { writeSync } from "node:fs";
 
-/** Short beside the stalls that matter, and seldom enough to cost little. */
+/** Short compared with the stalls that matter, but long enough to cost little. */
 const TICK_MS = 5;
-/** Shorter turns are the usual ones of a loaded loop. */
+/** Shorter turns are normal under load. */
 const NAMED_MS_LEAST = 8;
 const FRAMES_NAMED = 3;
 const STANDARD_ERROR = 2;
 
 interface Profiler {
   startSamplingProfiler(): void;
-  /** Those since the last call. */
+  /** Returns the samples since the last call. */
   samplingProfilerStackTraces(): {
     readonly traces: readonly { readonly frames: readonly { readonly name: string }[] }[];
   };
 }
 
-// The runtime's types misspell the second name.
+// Bun's types misspell the second method's name.
 const profiler = engine as unknown as Profiler;
 const profiled = process.env.KVNODE_SOAK_PROFILE === "1";
 if (profiled) profiler.startSamplingProfiler();
@@ -38,9 +37,9 @@ setInterval(() => {
   const now = performance.now();
   const cpu = threadMs();
   const gap = now - last;
-  // Read at every tick: samples that are not read stay in memory.
+  // Read on every tick, because unread samples stay in memory.
   const work = profiled ? mostSampled() : "";
-  // A thread without a processor did nothing that could be named.
+  // A thread that was waiting for a CPU has no meaningful stack.
   const long = gap >= NAMED_MS_LEAST && cpu - lastCpu >= TICK_MS;
   const named = long && work !== "" ? `#${work}\n` : "";
   const at = (performance.timeOrigin + now).toFixed(1);
@@ -55,7 +54,7 @@ function threadMs(): number {
   return (user + system) / 1000;
 }
 
-/** `12 of 14 samples in filter < add < apply`: the innermost functions that have a name first. */
+/** `12 of 14 samples in filter < add < apply`, with the innermost named function first. */
 function mostSampled(): string {
   const { traces } = profiler.samplingProfilerStackTraces();
   const counts = new Map<string, number>();

@@ -1,152 +1,150 @@
-/** `bun run bench:soak`: how long do the slowest writes take, and does memory stay flat? */
+/** `npm run bench:soak`: measures tail latency, leader stalls and memory during a long load. */
 import { join } from "node:path";
-import { Group } from "../cluster/group.ts";
+import { max, sum } from "simple-statistics";
 import { Lab } from "../cluster/lab.ts";
-import { nodeCommand } from "../cluster/node-process.ts";
+import { lineChart } from "../plot/charts.ts";
 import { BenchError } from "../runner/bench-error.ts";
-import { announceEnvironment } from "../runner/environment.ts";
-import { figureRows, figuresTable, isMet } from "../runner/figures.ts";
-import type { Progress } from "../runner/progress.ts";
-import { defineQuestion, type Growing } from "../runner/question.ts";
-import { readLeaderLog } from "./leader-log.ts";
-import { joinWindows, OPTIONS, SoakLoad } from "./load.ts";
-import { latencyPlot, memoryPlot } from "./plots.ts";
-import {
-  describeStall,
-  figuresOf,
-  memoryRows,
-  type Results,
-  stallRows,
-  summaryMarkdown,
-  windowRows,
-} from "./results.ts";
-import { watchMemory, watchOwnStalls } from "./watch.ts";
+import { type Figure, inPart } from "../runner/figures.ts";
+import { common, flag, integer } from "../runner/options.ts";
+import { type Analysis, defineSuite, failuresOf } from "../runner/report.ts";
+import { type Measure, type Series, toRows } from "../runner/samples.ts";
+import type { Session } from "../runner/session.ts";
+import { readUsage } from "../systems/deployment.ts";
+import { startKvnode } from "../systems/kvnode.ts";
+import { causeOf, describeCause, readLeaderLog } from "./leader-log.ts";
+import { slopeOf } from "./slope.ts";
 
-/** Not beside the results: the leader's is long. */
-const LOGS = "bench/out/soak/logs";
-const PROBE = join(import.meta.dir, "probe.ts");
-const FILL_CONNECTIONS = 100;
-/** The first guess, for the time left only. */
-const WRITES_PER_MS = 25;
-/** Of the driver; shorter ones are the usual turns of a busy loop. */
-const OWN_STALL_MS_LEAST = 10;
+const MEBIBYTE = 2 ** 20;
+/** Memory counts as flat if it grows by at most this percentage per 10,000,000 writes. */
+const FLAT_PERCENT_MAX = 5;
 
-export const soak = defineQuestion({
+export const soak = defineSuite({
   command: "bench:soak",
   about:
-    "Writes for long over a fixed set of keys, at a cluster of its own (1 leader, 5 followers, " +
-    "write quorum 3, in memory): the tail of the latencies, the longest stalls of the leader " +
-    "and their causes, and whether memory stays flat. About seven minutes.",
-  options: OPTIONS,
-  begin: (options): Growing<Results> => ({
-    ...{ options, environment: announceEnvironment(nodeCommand().name) },
-    ...{ windows: [], memory: [], turns: [], collections: [], ownStalls: [] },
-    ...{ equal: undefined, ended: undefined },
-  }),
-  async measure(results, options, bench) {
-    const { signal } = bench;
-    const expectedMs = options.writes / WRITES_PER_MS;
-    const progress = bench.follow([{ expectedMs }]);
-    const group = await Group.start({
-      ...{ followers: 5, writeQuorum: 3, logDirectory: LOGS },
-      leaderSettings: {
-        BUN_OPTIONS: `--preload ${PROBE}`,
-        BUN_JSC_logGC: "1",
-        KVNODE_SOAK_PROFILE: options.profile ? "1" : "0",
-      },
-    });
-    try {
-      const load = new SoakLoad(options, group.leader);
-      await load.fill(FILL_CONNECTIONS, signal);
-      const warm = AbortSignal.any([signal, AbortSignal.timeout(1000 * options.warmUpSeconds)]);
-      if (options.warmUpSeconds > 0) {
-        await load.window({ writes: Number.MAX_SAFE_INTEGER, signal: warm });
-      }
-      load.restart();
-      progress.start({ label: "writes", total: options.writes, expectedMs });
-      await loadInWindows(results, { group, load, progress, signal });
-      progress.finish(`${load.writes.toLocaleString("en-US")} done`);
-      if (!signal.aborted && results.ended === undefined) {
-        results.equal = await new Lab(group.leader, group.followers).waitUntilEqual();
-      }
-      await takeLeaderLog(results, signal);
-    } catch (error) {
-      // If a node has ended, that is the error to report.
-      await group.check();
-      throw error;
-    } finally {
-      await group.stop();
-    }
+    "Overwrites a fixed set of keys in a six-node group for a long time. Reports tail latency, " +
+    "the leader's longest stalls with their causes, and memory growth. Takes about seven minutes.",
+  options: {
+    writes: integer("--writes <count>", "number of writes", [1_000, 1e9], [10_000_000, 300_000]),
+    keys: integer("--keys <count>", "number of keys", [1, 1e6], [100_000]),
+    valueBytes: integer("--value-bytes <count>", "value size", [1, 65_536], [100]),
+    connections: integer("--connections <count>", "number of connections", [1, 1_000], [20]),
+    readPercent: integer("--read-percent <share>", "percentage of reads", [0, 99], [0]),
+    windowSeconds: integer("--window <seconds>", "duration of one sample", [1, 600], [10, 1]),
+    warmUpSeconds: integer("--warm-up <seconds>", "unmeasured load", [0, 600], [10, 5]),
+    quick: flag("--quick", "send 300,000 writes and take a sample every second"),
+    profile: flag("--no-profile", "do not profile stalls, which costs the leader a few percent"),
+    out: common.out("output directory", "bench/out/soak"),
   },
-  report(results, { out }) {
-    if (results.windows.length === 0) return undefined;
-    const figures = figuresOf(results);
-    const promised = figures.filter(({ part, atMost }) => part === "load" && atMost === 0);
-    return {
-      csv: {
-        figures: figureRows(figures),
-        windows: windowRows(results),
-        memory: memoryRows(results),
-        stalls: stallRows(results),
-      },
-      plots: [latencyPlot(results), memoryPlot(results)],
-      summary: (plots) => summaryMarkdown(results, plots),
-      text: `${figuresTable(figures)}\n${describeStall(results)}\n\nTables and plots: ${out}`,
-      complaint: results.ended,
-      // What a busy machine misses does not fail the run.
-      failed: results.ended !== undefined || !promised.every((figure) => isMet(figure)),
+  async measure(session, options) {
+    const { keys, valueBytes, connections, windowSeconds: seconds } = options;
+    const leaderSettings = {
+      BUN_OPTIONS: `--preload ${join(import.meta.dir, "probe.ts")}`,
+      BUN_JSC_logGC: "1",
+      KVNODE_SOAK_PROFILE: options.profile ? "1" : "0",
     };
+    await using deployment = await session.deploy("kvnode", (at) =>
+      startKvnode({ ...at, leaderSettings }),
+    );
+    const readShare = options.readPercent / 100;
+    const point = { workload: "writes", connections, keys, valueBytes, readShare } as const;
+    // Reading /metrics would itself stall the leader.
+    const usage = async () => deployment.processIds().map(readUsage);
+    const each = { system: "kvnode", deployment: { ...deployment, usage }, point };
+    await session.fill(each);
+    if (options.warmUpSeconds > 0) await session.load(each, { seconds: options.warmUpSeconds });
+    const total = Math.round(options.writes / (1 - readShare));
+    const progress = session.bench.follow([{ expectedMs: total }]);
+    const startedAtMs = Date.now();
+    // Each window is a separate load, so that the driver's own memory stays small.
+    for (let round = 1, requests = total; requests > 0; round++) {
+      const sample = await session.measure(each, { part: "soak", round, seconds, requests });
+      const sent = sample.operations + sample.failures;
+      requests -= sent;
+      progress.start({ label: `window ${round}`, total: 1, expectedMs: sent });
+      progress.finish(`${Math.round(sample.perSecond)}/s`);
+    }
+    await recordStalls(session, startedAtMs);
+    const { leader, followers } = deployment.group;
+    if (await new Lab(leader, followers).waitUntilEqual()) return;
+    session.results.errors.push("The replicas differ after the load.");
   },
+  analyze: ([series], { readPercent }) => (series ? analyze(series, 1 - readPercent / 100) : {}),
 });
 
-/**
- * Measures windows until everything is written. If a node ends, what was seen until then is kept.
- */
-async function loadInWindows(
-  results: Growing<Results>,
-  of: { group: Group; load: SoakLoad; progress: Progress; signal: AbortSignal },
-): Promise<void> {
-  const { group, load, progress } = of;
-  const { writes, windowSeconds } = results.options;
-  const memory = watchMemory(group.processIds, () => load.writes);
-  const own = watchOwnStalls(OWN_STALL_MS_LEAST);
-  Object.assign(results, { memory: memory.samples, ownStalls: own.stalls });
-  try {
-    while (load.writes < writes && !of.signal.aborted && results.ended === undefined) {
-      const signal = AbortSignal.any([of.signal, AbortSignal.timeout(1000 * windowSeconds)]);
-      const onProgress = () => progress.update(load.writes);
-      results.windows.push(await load.window({ writes, signal, onProgress }));
-      results.ended = await endOf(group);
-    }
-  } finally {
-    memory.stop();
-    own.stop();
+async function recordStalls({ bench, results }: Session, startedAtMs: number): Promise<void> {
+  const file = Bun.file(join(bench.logDirectory, "kvnode/leader.log.stderr"));
+  const log = readLeaderLog(await file.text());
+  if (log.turns.length === 0) {
+    throw new BenchError("The leader's probe wrote nothing; use a build that reads BUN_OPTIONS.");
   }
+  const underLoad = ({ endedAtMs }: { endedAtMs: number }) => endedAtMs > startedAtMs;
+  const turns = log.turns.filter(underLoad).sort((one, other) => other.ms - one.ms);
+  const collections = log.collections.filter(underLoad);
+  const pausedShare = sum(collections.map(({ pausedMs }) => pausedMs)) / (Date.now() - startedAtMs);
+  const figure = inPart("leader");
+  // The longest stall of each cause.
+  for (const [turn] of Map.groupBy(turns, causeOf).values()) {
+    if (turn) results.figures.push(figure(`stall: ${describeCause(turn)}`, turn.ms, "ms"));
+  }
+  results.figures.push(figure("time paused for GC", 100 * pausedShare, "%", { digits: 2 }));
+  results.csv.stalls = toRows(
+    turns.slice(0, 1_000).map((turn) => {
+      const minute = (turn.endedAtMs - startedAtMs) / 60_000;
+      return { minute, ms: turn.ms, cause: describeCause(turn) };
+    }),
+  );
 }
 
-/** The sentence of a node that has ended; undefined where all run. */
-async function endOf(group: Group): Promise<string | undefined> {
-  try {
-    await group.check();
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof BenchError)) throw error;
-    return error.message;
-  }
-}
-
-/** What the comparison of the nodes costs the leader afterwards is no part of the load. */
-async function takeLeaderLog(results: Growing<Results>, signal: AbortSignal): Promise<void> {
-  const log = readLeaderLog(await Bun.file(join(LOGS, "leader.log.stderr")).text());
-  if (log.turns.length === 0 && !signal.aborted) {
-    throw new BenchError(
-      `The probe in the leader (${nodeCommand().name}) said nothing: does this build take ` +
-        "BUN_OPTIONS?",
-    );
-  }
-  const { startedAtMs, durationMs } = joinWindows(results.windows);
-  const meanwhile = ({ endedAtMs }: { readonly endedAtMs: number }) =>
-    endedAtMs > startedAtMs && endedAtMs <= startedAtMs + durationMs;
-  results.turns = log.turns.filter(meanwhile);
-  results.collections = log.collections.filter(meanwhile);
+function analyze(series: Series, writeShare: number): Analysis {
+  const { samples } = series;
+  const total = (measure: Measure, last: number) =>
+    sum(samples.slice(0, last + 1).map((each) => each[measure]));
+  const memory = samples.map(({ leaderBytes, followerBytes }, at) => {
+    return { writes: writeShare * total("operations", at), nodes: [leaderBytes, followerBytes] };
+  });
+  const over = (name: string, measure: Measure, unit = 1) =>
+    samples.map((each, at) => [name, total("seconds", at) / 60, each[measure] / unit] as const);
+  const figure = inPart("load");
+  const growth = ["leader", "largest follower"].flatMap((name, node): Figure[] => {
+    const percent = slopeOf(memory, node);
+    const target = { digits: 1, atMost: FLAT_PERCENT_MAX };
+    return Number.isNaN(percent)
+      ? []
+      : [figure(`memory growth, ${name}`, percent, "% per 10M writes", target)];
+  });
+  const failures = failuresOf([series]);
+  const chart = {
+    subtitle: "One point per window. Six nodes in memory, write quorum 3.",
+    xName: "minutes under load",
+  };
+  const latency = [
+    {
+      yName: "latency (ms)",
+      points: [...over("p50", "p50Ms"), ...over("p99", "p99Ms"), ...over("p99.9", "p999Ms")],
+    },
+    { yName: "latency (ms)", points: over("maximum", "maxMs") },
+  ];
+  const points = [
+    ...over("leader", "leaderBytes", MEBIBYTE),
+    ...over("largest follower", "followerBytes", MEBIBYTE),
+  ];
+  const resident = [{ yName: "MiB", points }];
+  return {
+    figures: [
+      figure("p99.9, median of the windows", series.median("p999Ms"), "ms", { digits: 2 }),
+      figure("slowest write", max(samples.map(({ maxMs }) => maxMs)), "ms", { digits: 1 }),
+      ...growth,
+    ],
+    csv: {
+      windows: toRows(samples),
+      memory: toRows(
+        memory.map(({ writes, nodes: [leader, follower] }) => ({ writes, leader, follower })),
+      ),
+    },
+    plots: [
+      lineChart({ ...chart, name: "latency", title: "Write latency over time", panels: latency }),
+      lineChart({ ...chart, name: "memory", title: "Resident memory over time", panels: resident }),
+    ],
+    errors: failures > 0 ? [`${failures} requests failed.`] : [],
+  };
 }

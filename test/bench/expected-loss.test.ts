@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { expectedLoss, isPromised, type LossModel } from "../../bench/durability/theory.ts";
+import { expectedLoss, isGuaranteed, type LossModel } from "../../bench/durability/theory.ts";
 import { createSeededRandom } from "../../src/base/random.ts";
 
 const MODEL: LossModel = { followers: 5, writesPerSecond: 1_000, minDelayMs: 20, maxDelayMs: 200 };
@@ -8,7 +8,7 @@ describe("what theory says is lost", () => {
   test("nothing, where the promise holds", () => {
     for (let quorum = 0; quorum <= 5; quorum++) {
       for (let lost = 0; lost <= quorum; lost++) {
-        expect(isPromised(quorum, lost)).toBe(true);
+        expect(isGuaranteed(quorum, lost)).toBe(true);
         expect(expectedLoss(MODEL, quorum, lost)).toBe(0);
       }
     }

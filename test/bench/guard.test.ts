@@ -1,10 +1,12 @@
 import { describe, expect, test } from "bun:test";
 import { mean, sampleStandardDeviation } from "simple-statistics";
-import { guard } from "../../bench/guard/guard.ts";
-import { parsePoints } from "../../bench/guard/point.ts";
+import { guard, parsePoints } from "../../bench/guard/guard.ts";
 import { judgeRatios } from "../../bench/guard/ratio.ts";
 import { studentT } from "../../bench/guard/student.ts";
+import { analyze } from "../../bench/guard/verdicts.ts";
+import { toSeries } from "../../bench/runner/samples.ts";
 import { createSeededRandom, type Random } from "../../src/base/random.ts";
+import { sampleOf } from "./samples.ts";
 
 describe("Student's t is as in the tables", () => {
   test.each([
@@ -107,24 +109,35 @@ describe("the judgement of paired ratios", () => {
   });
 });
 
+test("a slower build fails the command only with --fail-if-slower", () => {
+  const samples = [790, 800, 810, 805].flatMap((perSecond, round) => [
+    sampleOf({ part: "builds", system: "other", round }),
+    sampleOf({ part: "builds", system: "current", baseline: "other", round, perSecond }),
+  ]);
+  expect(analyze(toSeries(samples), { failIfSlower: false }).errors).toEqual([]);
+  expect(analyze(toSeries(samples), { failIfSlower: true }).errors).toEqual([
+    "current is slower: writes, 20 connections, operations per second.",
+  ]);
+});
+
 describe("the guard's options", () => {
   test("points are a kind of load and a number of connections", () => {
     expect(parsePoints("writes-20, reads-100")).toEqual([
-      { kind: "writes", connections: 20 },
-      { kind: "reads", connections: 100 },
+      { workload: "writes", connections: 20 },
+      { workload: "reads", connections: 100 },
     ]);
   });
 
   test.each([
-    ["writes", /--points "writes": allowed is a list such as writes-20/],
-    ["scans-20", /allowed is a list/],
-    ["writes-0", /allowed is a list/],
+    ["writes", /--points "writes": must be a list such as writes-20/],
+    ["scans-20", /must be a list/],
+    ["writes-0", /must be a list/],
   ])("the point %p is refused in one sentence", (points, sentence) => {
     expect(() => guard.read(["--points", points])).toThrow(sentence);
   });
 
   test("two things to compare with are one too many", () => {
     const args = ["--against", "HEAD~3", "--against-executable", "dist/kvnode"];
-    expect(() => guard.read(args)).toThrow(/give one of them/);
+    expect(() => guard.read(args)).toThrow(/use only one of them/);
   });
 });

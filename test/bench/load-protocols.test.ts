@@ -1,15 +1,9 @@
 /** Each protocol's bytes: what is asked, and answers however the network cuts them. */
 import { describe, expect, test } from "bun:test";
-import { type Answer, type Dialogue, SERVED } from "../../bench/load/protocol.ts";
+import { type Answer, type Codec, SERVED } from "../../bench/load/protocol.ts";
 import { kvnodeConditional } from "../../bench/load/protocols/conditional.ts";
 import { etcdGrpc } from "../../bench/load/protocols/etcd-grpc.ts";
 import { outcomeOf, replacement } from "../../bench/load/protocols/etcd-messages.ts";
-import {
-  etcdGateway,
-  KVNODE,
-  REPORT_000,
-  REPORT_002,
-} from "../../bench/load/protocols/http-json.ts";
 import {
   FLAG,
   FRAME,
@@ -17,18 +11,19 @@ import {
   settings,
   windowUpdate,
 } from "../../bench/load/protocols/http2-frames.ts";
+import { kvnode } from "../../bench/load/protocols/kvnode.ts";
 import { redis } from "../../bench/load/protocols/redis.ts";
 
 const PUT = { kind: "put", key: "key-1", value: "abc" } as const;
 const GET = { kind: "get", key: "key-1" } as const;
 
 /** What the dialogue makes of an answer that comes in these pieces. */
-function feedAll(dialogue: Dialogue, pieces: readonly Buffer[]): (Answer | undefined)[] {
-  return pieces.map((piece) => dialogue.feed(piece));
+function feedAll(codec: Codec, pieces: readonly Buffer[]): (Answer | undefined)[] {
+  return pieces.map((piece) => codec.feed(piece));
 }
 
 /** Expects the answer with the last byte and nothing before, cut anywhere and byte by byte. */
-function expectAnswer(begin: () => Dialogue, bytes: Buffer, expected: Answer): void {
+function expectAnswer(begin: () => Codec, bytes: Buffer, expected: Answer): void {
   expect(begin().feed(bytes)).toEqual(expected);
   for (let at = 1; at < bytes.length; at++) {
     const halves = [bytes.subarray(0, at), bytes.subarray(at)];
@@ -46,9 +41,9 @@ const failed = (failure: Answer["failure"], body: string): Answer => {
 describe("Redis", () => {
   const protocol = redis({ replicas: 3, waitMs: 4000 });
   const asked = (operation: typeof PUT | typeof GET) => () => {
-    const dialogue = protocol.dialogue();
-    dialogue.prepare?.(protocol.encode(operation));
-    return dialogue;
+    const codec = protocol.codec();
+    codec.prepare?.(protocol.encode(operation));
+    return codec;
   };
 
   test("is asked to set and to wait in one write", () => {
@@ -80,69 +75,54 @@ describe("Redis", () => {
   });
 
   test("throws at what is not of Redis", () => {
-    expect(() => asked(GET)().feed(Buffer.from("HTTP/1.1 400\r\n"))).toThrow("not of Redis");
-    expect(() => asked(GET)().feed(Buffer.from("+OK\r\n+OK\r\n"))).toThrow("nobody asked for");
+    expect(() => asked(GET)().feed(Buffer.from("HTTP/1.1 400\r\n"))).toThrow("not valid RESP");
+    expect(() => asked(GET)().feed(Buffer.from("+OK\r\n+OK\r\n"))).toThrow("without a request");
+  });
+
+  test("does not mistake the results of pipelined INCRs for the reply to WAIT", () => {
+    const pipelined = redis({ replicas: 3, waitMs: 4000, pipeline: 2 });
+    const incr = { kind: "increment", key: "key-1" } as const;
+    const begin = () => {
+      const codec = pipelined.codec();
+      codec.prepare?.(pipelined.encode(incr, incr));
+      return codec;
+    };
+    expectAnswer(begin, Buffer.from(":1\r\n:2\r\n:3\r\n"), SERVED);
+    const short = failed("short", "WAIT counted 2 of 3 replicas");
+    expectAnswer(begin, Buffer.from(":8\r\n:9\r\n:2\r\n"), short);
   });
 
   test("without replicas sends no WAIT and takes one reply", () => {
     const alone = redis({ replicas: 0, waitMs: 4000 });
     expect(text(alone.encode(PUT))).not.toContain("WAIT");
-    const dialogue = alone.dialogue();
-    dialogue.prepare?.(alone.encode(PUT));
-    expect(dialogue.feed(Buffer.from("+OK\r\n"))).toEqual(SERVED);
+    const codec = alone.codec();
+    codec.prepare?.(alone.encode(PUT));
+    expect(codec.feed(Buffer.from("+OK\r\n"))).toEqual(SERVED);
   });
 });
 
-describe("the servers with JSON", () => {
-  const table = [
-    { name: "kvnode", protocol: KVNODE, put: "PUT /kv/key-1", get: "GET /kv/key-1" },
-    { name: "report 000", protocol: REPORT_000, put: "POST /set", get: "GET /get/key-1" },
-    { name: "report 002", protocol: REPORT_002, put: "PUT /put/key-1", get: "GET /get/key-1" },
-  ];
-  const bodies = ['{"value":"abc"}', '{"key":"key-1","value":"abc"}', '{"value":"abc"}'];
+describe("kvnode over HTTP", () => {
+  const protocol = kvnode();
 
-  for (const [index, { name, protocol, put, get }] of table.entries()) {
-    test(`${name}: is asked in its own words, and only 200 has served`, () => {
-      const request = text(protocol.encode(PUT));
-      expect(request).toStartWith(`${put} HTTP/1.1\r\n`);
-      expect(request).toEndWith(`\r\n\r\n${bodies[index]}`);
-      expect(text(protocol.encode(GET))).toStartWith(`${get} HTTP/1.1\r\n`);
-      const served = Buffer.from("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}");
-      expectAnswer(() => protocol.dialogue(), served, SERVED);
-      const refused = Buffer.from("HTTP/1.1 503 Busy\r\nContent-Length: 4\r\n\r\nbusy");
-      const wrong = { status: 503, body: "busy", last: false, failure: "wrong" } as const;
-      expectAnswer(() => protocol.dialogue(), refused, wrong);
-    });
-  }
-
-  test("a server of HTTP/1.0 closes after its answer", () => {
-    const answer = Buffer.from("HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\n{}");
-    expect(KVNODE.dialogue().feed(answer)?.last).toBe(true);
-    const kept = "HTTP/1.0 200 OK\r\nConnection: keep-alive\r\nContent-Length: 0\r\n\r\n";
-    expect(KVNODE.dialogue().feed(Buffer.from(kept))?.last).toBe(false);
-  });
-
-  test("etcd's gateway: a range that found nothing is wrong, a put needs no more than 200", () => {
-    const protocol = etcdGateway({ serializable: true });
-    const empty = Buffer.from('HTTP/1.1 200 OK\r\nContent-Length: 13\r\n\r\n{"header":{}}');
-    const answerTo = (operation: typeof PUT | typeof GET) => {
-      const dialogue = protocol.dialogue();
-      dialogue.prepare?.(protocol.encode(operation));
-      return dialogue.feed(empty)?.failure;
-    };
-    expect(text(protocol.encode(PUT))).toEndWith('{"key":"a2V5LTE=","value":"YWJj"}');
-    expect(text(protocol.encode(GET))).toEndWith('{"key":"a2V5LTE=","serializable":true}');
-    expect(answerTo(PUT)).toBeUndefined();
-    expect(answerTo(GET)).toBe("wrong");
+  test("encodes writes and reads, and counts only status 200 as success", () => {
+    const request = text(protocol.encode(PUT));
+    expect(request).toStartWith("PUT /kv/key-1 HTTP/1.1\r\n");
+    expect(request).toEndWith('\r\n\r\n{"value":"abc"}');
+    expect(text(protocol.encode(GET))).toStartWith("GET /kv/key-1 HTTP/1.1\r\n");
+    const served = Buffer.from("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}");
+    expectAnswer(() => protocol.codec(), served, SERVED);
+    const refused = Buffer.from("HTTP/1.1 503 Busy\r\nContent-Length: 4\r\n\r\nbusy");
+    const wrong = { status: 503, body: "busy", last: false, failure: "wrong" } as const;
+    expectAnswer(() => protocol.codec(), refused, wrong);
   });
 });
 
 describe("etcd over gRPC", () => {
   const protocol = etcdGrpc({ serializable: false });
   const asked = (operation: typeof PUT | typeof GET) => () => {
-    const dialogue = protocol.dialogue();
-    dialogue.prepare?.(protocol.encode(operation));
-    return dialogue;
+    const codec = protocol.codec();
+    codec.prepare?.(protocol.encode(operation));
+    return codec;
   };
   const header = Buffer.from([0x0a, 4, 1, 2, 3, 4]);
   const message = (...parts: Buffer[]) => {
@@ -167,17 +147,17 @@ describe("etcd over gRPC", () => {
   test("is wrong where nothing was found, or the call ends without a message", () => {
     const absent = failed("wrong", "the key is absent");
     expectAnswer(asked(GET), answer(message(header)), absent);
-    const ended = failed("wrong", "etcd ended the call without an answer");
+    const ended = failed("wrong", "etcd ended the call without a response");
     const trailers = frame(FRAME.headers, FLAG.endHeaders | FLAG.endStream, 3, Buffer.from([0x88]));
     expectAnswer(asked(PUT), trailers, ended);
     expectAnswer(asked(PUT), frame(FRAME.reset, FLAG.none, 3, Buffer.alloc(4)), ended);
   });
 
   test("does not find in one answer what stood in the one before", () => {
-    const dialogue = asked(GET)();
-    expect(dialogue.feed(answer(message(header, found)))).toEqual(SERVED);
-    dialogue.prepare?.(protocol.encode(GET));
-    expect(dialogue.feed(answer(message(header), 5))?.failure).toBe("wrong");
+    const codec = asked(GET)();
+    expect(codec.feed(answer(message(header, found)))).toEqual(SERVED);
+    codec.prepare?.(protocol.encode(GET));
+    expect(codec.feed(answer(message(header), 5))?.failure).toBe("wrong");
   });
 
   test("passes over the greeting's answer and what the server says of itself", () => {
@@ -192,34 +172,34 @@ describe("etcd over gRPC", () => {
 
   test("acknowledges settings at once, and a ping in front of the next request", () => {
     const request = protocol.encode(PUT);
-    const dialogue = protocol.dialogue();
-    const first = Buffer.from(dialogue.prepare?.(request) ?? []);
-    dialogue.feed(settings([3, 250]));
+    const codec = protocol.codec();
+    const first = Buffer.from(codec.prepare?.(request) ?? []);
+    codec.feed(settings([3, 250]));
     const acknowledged = frame(FRAME.settings, FLAG.acknowledged, 0, Buffer.alloc(0));
-    expect(text(dialogue.takeOutgoing?.() ?? Buffer.alloc(0))).toBe(text(acknowledged));
-    dialogue.feed(frame(FRAME.ping, FLAG.none, 0, Buffer.from("12345678")));
-    expect(dialogue.takeOutgoing?.()).toBeUndefined();
-    const second = Buffer.from(dialogue.prepare?.(request) ?? []);
+    expect(text(codec.takeOutgoing?.() ?? Buffer.alloc(0))).toBe(text(acknowledged));
+    codec.feed(frame(FRAME.ping, FLAG.none, 0, Buffer.from("12345678")));
+    expect(codec.takeOutgoing?.()).toBeUndefined();
+    const second = Buffer.from(codec.prepare?.(request) ?? []);
     const ping = frame(FRAME.ping, FLAG.acknowledged, 0, Buffer.from("12345678"));
     expect(text(second.subarray(0, ping.length))).toBe(text(ping));
     expect(second.length).toBe(first.length + ping.length);
     // Head, then type and flags, then the stream: 3 for the first and 5 for the second call.
     expect(first.readUInt32BE(5)).toBe(3);
     expect(second.readUInt32BE(ping.length + 5)).toBe(5);
-    expect(Buffer.from(dialogue.prepare?.(request) ?? []).readUInt32BE(5)).toBe(7);
+    expect(Buffer.from(codec.prepare?.(request) ?? []).readUInt32BE(5)).toBe(7);
   });
 
   test("sends no more than the server's windows take, and the rest when they open", () => {
     const large = protocol.encode({ ...PUT, value: "x".repeat(100_000) });
-    const dialogue = protocol.dialogue();
-    const sent = [Buffer.from(dialogue.prepare?.(large) ?? [])];
+    const codec = protocol.codec();
+    const sent = [Buffer.from(codec.prepare?.(large) ?? [])];
     const dataBytes = () => sent.reduce((sum, bytes) => sum + dataBytesIn(bytes), 0);
     expect(dataBytes()).toBe(3 * 16_384);
-    dialogue.feed(windowUpdate(0, 60_000));
-    expect(dialogue.takeOutgoing?.()).toBeUndefined();
+    codec.feed(windowUpdate(0, 60_000));
+    expect(codec.takeOutgoing?.()).toBeUndefined();
     for (const _ of [1, 2]) {
-      dialogue.feed(windowUpdate(3, 30_000));
-      sent.push(Buffer.from(dialogue.takeOutgoing?.() ?? []));
+      codec.feed(windowUpdate(3, 30_000));
+      sent.push(Buffer.from(codec.takeOutgoing?.() ?? []));
     }
     const body = 100_000 + "key-1".length + 2 + 4 + 5;
     expect(dataBytes()).toBe(body);
@@ -257,7 +237,7 @@ describe("conditional writes", () => {
 
   test("kvnode's ask for the version of the answer before, each connection on its own key", () => {
     const protocol = kvnodeConditional();
-    const [one, other] = [protocol.dialogue(), protocol.dialogue()];
+    const [one, other] = [protocol.codec(), protocol.codec()];
     expect(text(one.prepare?.(value) ?? value)).toStartWith("PUT /kv/own-0 HTTP/1.1\r\n");
     expect(text(other.prepare?.(value) ?? value)).toStartWith("PUT /kv/own-1 HTTP/1.1\r\n");
     const body = '{"key":"own-0","version":"1.42"}';

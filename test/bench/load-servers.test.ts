@@ -4,7 +4,6 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
-import { measureDriverLimit, startFixedAnswers } from "../../bench/load/driver-limit.ts";
 import { LoadProcess } from "../../bench/load/load-process.ts";
 import type { LoadSpec, ProtocolSpec } from "../../bench/load/load-spec.ts";
 import { NO_FAILURES } from "../../bench/load/protocol.ts";
@@ -13,6 +12,7 @@ import { keyOf, valueFor } from "../../bench/load/workload.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
+import { serveFixedAnswers } from "./fixed-answers.ts";
 
 const hostname = "127.0.0.1";
 const directory = temporaryDirectories();
@@ -47,7 +47,7 @@ function load(protocol: ProtocolSpec, port: number, more: Partial<LoadSpec["work
 /** Fills, mixes, and reads what is absent; the counts are known. */
 async function expectKnownCounts(protocol: ProtocolSpec, port: number): Promise<void> {
   const filled = await runLoad(load(protocol, port, { fill: true, valueBytes: 70_000 }));
-  expect(filled).toMatchObject({ served: KEYS, failures: NO_FAILURES, complaint: undefined });
+  expect(filled).toMatchObject({ served: KEYS, failures: NO_FAILURES, errorText: undefined });
   const mixed = await runLoad(load(protocol, port, { readShare: 0.9 }));
   expect(mixed).toMatchObject({ served: 200, failures: NO_FAILURES });
   expect(mixed.writes.count + mixed.reads.count).toBe(200);
@@ -56,7 +56,7 @@ async function expectKnownCounts(protocol: ProtocolSpec, port: number): Promise<
   const many = await runLoad(load(protocol, port, { readShare: 1, keys: 10 * KEYS }));
   expect(many.failures.wrong).toBeGreaterThan(100);
   expect(many.served + many.failures.wrong).toBe(200);
-  expect(many.complaint).toMatch(/absent|^200 .*header/);
+  expect(many.errorText).toMatch(/absent/);
 }
 
 describe.skipIf(!hasRedis)(`Redis${missing("redis-server", hasRedis)}`, () => {
@@ -109,7 +109,7 @@ describe.skipIf(!hasRedis)(`Redis${missing("redis-server", hasRedis)}`, () => {
         requests: 8,
       });
       expect(two).toMatchObject({ served: 0, failures: { ...NO_FAILURES, short: 8 } });
-      expect(two.complaint).toBe("WAIT counted 1 of 2 replicas");
+      expect(two.errorText).toBe("WAIT counted 1 of 2 replicas");
       expect(two.writes.count).toBe(0);
     },
     TIMEOUT_MS,
@@ -139,7 +139,7 @@ describe.skipIf(!hasEtcd)(`etcd${missing("etcd", hasEtcd)}`, () => {
         await expectKnownCounts({ name: "etcd-grpc", serializable }, port);
         await clear(port);
       }
-      await expectKnownCounts({ name: "etcd-gateway" }, port);
+      await expectKnownCounts({ name: "etcd-grpc" }, port);
       const { kvs } = await post(port, "range", { key: btoa(keyOf(3)) });
       const value = atob(kvs?.[0]?.value ?? "");
       expect([valueFor(3, 70_000), valueFor(3, 100)]).toContain(value);
@@ -164,42 +164,27 @@ describe.skipIf(!hasEtcd)(`etcd${missing("etcd", hasEtcd)}`, () => {
 
 describe("the driver's process", () => {
   test("takes one load after the other, tells its progress, and ends", async () => {
-    const server = await startFixedAnswers({ protocol: "redis", valueBytes: 100 });
+    const server = serveFixedAnswers();
     const driver = new LoadProcess();
-    const told: number[] = [];
+    const text: number[] = [];
     const spec = load({ name: "redis", replicas: 3 }, server.port, { readShare: 0.5 });
-    const long = { ...spec, requests: 1e9, seconds: 0.7, warmUpSeconds: 0.3 };
-    const first = await driver.run(long, { onProgress: (settled) => told.push(settled) });
+    const long = { ...spec, requests: 1e9, seconds: 0.7 };
+    const first = await driver.run(long, { onProgress: (completed) => text.push(completed) });
     expect(first.served).toBeGreaterThan(100);
     expect(first.reads.count + first.writes.count).toBe(first.served);
     expect(first.durationMs).toBeGreaterThan(600);
     expect(first.durationMs).toBeLessThan(2_000);
     expect(first.driverCpuSeconds).toBeGreaterThan(0);
-    expect(told.length).toBeGreaterThan(1);
+    expect(text.length).toBeGreaterThan(1);
     const stop = new AbortController();
     const stopped = driver.run({ ...spec, requests: 1e9 }, { signal: stop.signal });
     stop.abort();
     expect((await stopped).durationMs).toBeLessThan(5_000);
-    await server.stop();
+    server.stop(true);
     const refused = await driver.run({ ...spec, requests: 8 });
     expect(refused).toMatchObject({ served: 0, failures: { ...NO_FAILURES, connect: 8 } });
     expect(refused.writes.p50).toBeNaN();
     await driver.stop();
     await expect(driver.run(spec)).rejects.toThrow();
   });
-
-  test(
-    "knows its own limit for both kinds of answers, large values too",
-    async () => {
-      for (const protocol of ["kvnode", "redis"] as const) {
-        const options = { protocol, clients: 4, seconds: 0.3, valueBytes: 70_000, readShare: 0.5 };
-        const limit = await measureDriverLimit(options);
-        expect(limit.perSecond).toBeGreaterThan(100);
-        expect(limit.driverMicrosPerOperation).toBeGreaterThan(0);
-        const hasWrk = protocol === "kvnode" && isInstalled("wrk");
-        expect(limit.wrkPerSecond === undefined).toBe(!hasWrk);
-      }
-    },
-    TIMEOUT_MS,
-  );
 });

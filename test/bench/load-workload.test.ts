@@ -1,14 +1,16 @@
 /** Which request comes when, and where it goes. */
 import { afterEach, describe, expect, test } from "bun:test";
 import type { Operation, Protocol } from "../../bench/load/protocol.ts";
-import { KVNODE } from "../../bench/load/protocols/http-json.ts";
+import { kvnode } from "../../bench/load/protocols/kvnode.ts";
 import { runRoutedLoop } from "../../bench/load/routed-loop.ts";
 import { keyOf, valueFor, Workload } from "../../bench/load/workload.ts";
+
+const KVNODE = kvnode();
 
 /** Requests that say what they ask for. */
 const PLAIN: Protocol = {
   encode: (operation: Operation) => Buffer.from(JSON.stringify(operation)),
-  dialogue: () => KVNODE.dialogue(),
+  codec: () => KVNODE.codec(),
 };
 
 const operationAt = (workload: Workload, index: number) =>
@@ -93,7 +95,7 @@ describe("the loop over several targets", () => {
       targets: seen.map(serve),
       clients: 5,
       requests: 600,
-      dialogue: () => KVNODE.dialogue(),
+      codec: () => KVNODE.codec(),
       request: (index) => workload.request(index),
       route: (index) => workload.target(index),
     });
@@ -103,22 +105,5 @@ describe("the loop over several targets", () => {
     expect([...(seen[1] ?? []), ...(seen[2] ?? [])].every((method) => method === "GET")).toBe(true);
     expect(seen.flat()).toHaveLength(600);
     expect(Math.min(...seen.map((of) => of.length))).toBeGreaterThan(100);
-  });
-
-  test("leaves no rows of its warm-up, and says with which request the rows begin", async () => {
-    const seen: string[] = [];
-    const record = await runRoutedLoop({
-      targets: [serve(seen)],
-      clients: 3,
-      requests: Number.MAX_SAFE_INTEGER,
-      warmUpSeconds: 0.2,
-      seconds: 0.2,
-      request: () => KVNODE.encode({ kind: "get", key: "key" }),
-    });
-    expect(record.firstIndex).toBeGreaterThan(0);
-    expect(record.requests).toBeGreaterThan(0);
-    expect(record.firstIndex + record.requests).toBe(seen.length);
-    expect(record.status.every((status) => status === 200)).toBe(true);
-    expect(record.durationMs).toBeGreaterThan(150);
   });
 });

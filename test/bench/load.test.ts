@@ -1,10 +1,9 @@
 /** The driver is a measuring instrument: these tests hold it against times that are known. */
 import { afterEach, describe, expect, test } from "bun:test";
 import type { Socket, TCPSocketListener } from "bun";
-import { runClosedLoop } from "../../bench/load/closed-loop.ts";
-import { runOpenLoop } from "../../bench/load/open-loop.ts";
 import { NO_FAILURES } from "../../bench/load/protocol.ts";
 import { toRequest } from "../../bench/load/request.ts";
+import { runClosedLoop } from "../../bench/load/routed-loop.ts";
 import { countStatus, summarize } from "../../bench/load/statistics.ts";
 
 const hostname = "127.0.0.1";
@@ -82,13 +81,13 @@ describe("the closed loop", () => {
   });
 
   test("has at most one request of each client under way, and all clients busy", async () => {
-    let underWay = 0;
+    let inFlight = 0;
     let most = 0;
     const port = serve(async () => {
-      underWay += 1;
-      most = Math.max(most, underWay);
+      inFlight += 1;
+      most = Math.max(most, inFlight);
       const response = await answerAfter(3);
-      underWay -= 1;
+      inFlight -= 1;
       return response;
     });
     const perClient = new Map<number, number>();
@@ -219,19 +218,15 @@ describe("a load on a node that does not lead", () => {
       redirected += 1;
       return refused(urlOf(leader));
     });
-    for (const run of [runClosedLoop, runOpenLoop]) {
-      redirected = 0;
-      const load = { clients: 3, connections: 3, ratePerSecond: 2_000 };
-      const requests = { requests: 60, request: get, keepBodies: true };
-      const record = await run({ hostname, port, ...load, ...requests });
-      expect(countStatus(record, 200)).toBe(60);
-      expect([...record.bodies].sort()).toEqual(
-        Array.from({ length: 60 }, (_, index) => `/${index}`).sort(),
-      );
-      // Each client once.
-      expect(redirected).toBeGreaterThan(0);
-      expect(redirected).toBeLessThanOrEqual(3);
-    }
+    const requests = { clients: 3, requests: 60, request: get, keepBodies: true };
+    const record = await runClosedLoop({ hostname, port, ...requests });
+    expect(countStatus(record, 200)).toBe(60);
+    expect([...record.bodies].sort()).toEqual(
+      Array.from({ length: 60 }, (_, index) => `/${index}`).sort(),
+    );
+    // Each client is redirected at most once.
+    expect(redirected).toBeGreaterThan(0);
+    expect(redirected).toBeLessThanOrEqual(3);
   });
 
   test("is refused where it may not follow, or the leader is not known", async () => {
@@ -269,7 +264,7 @@ describe("a load on a node that does not lead", () => {
     const second = serve(() => new Response("new"));
     let leader = first.url.origin;
     const port = serve(() => refused(leader));
-    let settled = 0;
+    let completed = 0;
     const record = await runClosedLoop({
       hostname,
       port,
@@ -281,69 +276,15 @@ describe("a load on a node that does not lead", () => {
           leader = urlOf(second);
           first.stop(true);
         }
-        settled = index;
+        completed = index;
         return get(index);
       },
     });
-    expect(settled).toBe(199);
+    expect(completed).toBe(199);
     const failed = record.failures.lost + record.failures.connect;
     expect(failed).toBeGreaterThan(0);
     expect(failed).toBeLessThan(5);
     expect(record.bodies.filter((body) => body === "old")).toHaveLength(50);
     expect(record.bodies.filter((body) => body === "new")).toHaveLength(150 - failed);
-  });
-});
-
-describe("the open loop", () => {
-  test("keeps its rate and its requests' order in time", async () => {
-    const port = serve(() => new Response("ok"));
-    const record = await runOpenLoop({
-      hostname,
-      port,
-      connections: 4,
-      ratePerSecond: 500,
-      requests: 200,
-      request: get,
-    });
-    expect(countStatus(record, 200)).toBe(200);
-    // The last of 200 is due after 199 intervals of 2 ms.
-    expect(record.durationMs).toBeGreaterThan(398);
-    expect(Math.min(...record.latencyMs)).toBeGreaterThan(0);
-  });
-
-  test("shows a stall of 200 ms to every request that was due while it lasted", async () => {
-    // One connection, so that all wait behind the one that stalls. By theory the one due j
-    // intervals after it waits what is left of the stall: 200 ms - j * 5 ms, from 200 down to 5.
-    const stallMs = 200;
-    const intervalMs = 5;
-    const stalledRow = 40;
-    let stalledForMs = 0;
-    const port = serve(async (path) => {
-      if (path !== `/${stalledRow}`) return new Response("ok");
-      const response = await answerAfter(stallMs);
-      stalledForMs = Number(await response.clone().text());
-      return response;
-    });
-    const record = await runOpenLoop({
-      hostname,
-      port,
-      connections: 1,
-      ratePerSecond: 1000 / intervalMs,
-      requests: 120,
-      request: get,
-    });
-
-    const errorsMs: number[] = [];
-    for (let after = 0; after * intervalMs < stalledForMs; after++) {
-      const latencyMs = record.latencyMs[stalledRow + after] ?? 0;
-      errorsMs.push(latencyMs - (stalledForMs - after * intervalMs));
-    }
-    expect(errorsMs.length).toBeGreaterThanOrEqual(40);
-    expect(Math.min(...errorsMs)).toBeGreaterThan(-0.001);
-    expect(summarize(errorsMs).p50).toBeLessThan(10);
-    // Counted from the send, the same stall would show once and hardly again: the omission.
-    const late = (latenciesMs: Float64Array) => latenciesMs.filter((ms) => ms > 100).length;
-    expect(late(record.latencyMs)).toBeGreaterThanOrEqual(19);
-    expect(late(record.serviceMs)).toBeLessThan(4);
   });
 });

@@ -1,22 +1,22 @@
 /** The pure parts of the partitioned cluster's measurement. */
 import { describe, expect, test } from "bun:test";
+import { targetFor } from "../../bench/load/workload.ts";
 import { clusterCases, groupCases } from "../../bench/partitioned/cases.ts";
 import {
   type ClusterMap,
-  copiesIn,
-  copiesMoved,
   isAsPlanned,
   isSyncedEverywhere,
   type MemberPlace,
   primariesOf,
+  replicasIn,
+  replicasMoved,
   statesIn,
 } from "../../bench/partitioned/cluster-map.ts";
-import { countBySlice, longestGapMs } from "../../bench/partitioned/failover.ts";
-import { targetFor } from "../../bench/partitioned/key-load.ts";
-import { brokenPromises } from "../../bench/partitioned/page.ts";
+import { countBySlice, longestGapMs, reportFailovers } from "../../bench/partitioned/failover.ts";
 import { KeySource } from "../../bench/partitioned/partition-writers.ts";
 import { partitioned } from "../../bench/partitioned/partitioned.ts";
 import { slicesOf } from "../../bench/partitioned/rebalance.ts";
+import { emptyResults } from "../../bench/runner/report.ts";
 import { Candidates, partitionOf } from "../../src/api/placement.ts";
 
 const PARTITIONS = 16;
@@ -110,20 +110,22 @@ describe("the map", () => {
   test("counts as moved each copy that stands where none stood, whatever its role", () => {
     const before = mapOf(FOUR, 3);
     const after = mapOf([...FOUR, "worker5"], 3);
-    const gained = [...copiesIn(after)].filter((copy) => copy.endsWith(" worker5"));
+    const gained = [...replicasIn(after)].filter((replica) => replica.endsWith(" worker5"));
     expect(gained.length).toBeGreaterThan(0);
-    expect(copiesMoved(before, after)).toBe(gained.length);
-    expect(copiesMoved(before, before)).toBe(0);
-    expect(copiesIn(before).size).toBe(3 * PARTITIONS);
+    expect(replicasMoved(before, after)).toBe(gained.length);
+    expect(replicasMoved(before, before)).toBe(0);
+    expect(replicasIn(before).size).toBe(3 * PARTITIONS);
     const learning = changed(before, (members) => [...members, member("worker5", "learner")]);
-    expect(copiesMoved(before, learning)).toBe(0);
+    expect(replicasMoved(before, learning)).toBe(0);
   });
 
   test("says whether a worker is synced everywhere, with as many copies as it should have", () => {
     const map = mapOf(FOUR, 3);
-    const copies = [...copiesIn(map)].filter((copy) => copy.endsWith(" worker1")).length;
-    expect(isSyncedEverywhere(map, "worker1", copies)).toBe(true);
-    expect(isSyncedEverywhere(map, "worker1", copies + 1)).toBe(false);
+    const replicaCount = [...replicasIn(map)].filter((replica) =>
+      replica.endsWith(" worker1"),
+    ).length;
+    expect(isSyncedEverywhere(map, "worker1", replicaCount)).toBe(true);
+    expect(isSyncedEverywhere(map, "worker1", replicaCount + 1)).toBe(false);
     const away = changed(map, (members) =>
       members.map((each) => (each.id === "worker1" ? { ...each, role: "away" } : each)),
     );
@@ -164,7 +166,6 @@ describe("a route", () => {
 
 test("writes of a rebalance lie in slices by their acknowledgement, with what had moved", () => {
   const slices = slicesOf({
-    ...{ keys: 0, copies: 12, moved: 2, tookMs: 600, acknowledged: 3, lost: 0, unacknowledged: 0 },
     writes: [
       { atMs: -10, latencyMs: 1 },
       { atMs: 20, latencyMs: 2 },
@@ -189,7 +190,7 @@ describe("the options", () => {
     const whole = partitioned.read([]);
     const quick = partitioned.read(["--quick", "--keys", "2000"]);
     expect(whole?.keys).toBe(1_000_000);
-    expect(whole?.only).toContain("placement");
+    expect(whole?.only).toContain("rebalance");
     expect(quick?.keys).toBe(2_000);
     expect(quick?.rounds).toBeLessThan(whole?.rounds ?? 0);
   });
@@ -197,7 +198,7 @@ describe("the options", () => {
   test("refuse a part that there is not, by name", () => {
     expect(partitioned.read(["--only", "away,idle"])?.only).toEqual(["away", "idle"]);
     expect(() => partitioned.read(["--only", "sleep"])).toThrow(
-      /--only "sleep": allowed is a list of/,
+      /--only "sleep": must be a list of/,
     );
   });
 });
@@ -207,13 +208,16 @@ test("an acknowledged write that is gone is named, and nothing else is", () => {
   if (which === undefined) throw new Error("a kill is always asked for");
   const kill = (round: number, lost: number) => ({
     ...{ case: which, round, lost, affectedGapsMs: [1], otherGapsMs: [1], acknowledged: 10 },
-    ...{ unacknowledged: 3, timeline: { fromMs: 0, affected: [], others: [] } },
+    ...{ unacknowledged: 3, timeline: [] },
   });
-  const nothing = { environment: new Map(), figures: [], throughput: [], placement: [] };
-  const results = { ...nothing, rebalance: undefined, away: undefined };
-  expect(brokenPromises({ ...results, failovers: [[kill(1, 0)]] })).toEqual([]);
-  expect(brokenPromises({ ...results, failovers: [[kill(1, 0), kill(2, 4)]] })).toEqual([
-    "a worker is killed, 1s/6s/2s, round 2: 4 acknowledged writes are gone.",
+  const errorsOf = (...rounds: ReturnType<typeof kill>[]) => {
+    const results = emptyResults();
+    reportFailovers(results, [rounds]);
+    return results.errors;
+  };
+  expect(errorsOf(kill(1, 0))).toEqual([]);
+  expect(errorsOf(kill(1, 0), kill(2, 4))).toEqual([
+    "a worker is killed, 1s/6s/2s, round 2: 4 acknowledged writes were lost.",
   ]);
 });
 

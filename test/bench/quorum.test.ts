@@ -239,7 +239,7 @@ describe("the quorum analysis", () => {
 describe("a bad option ends with one sentence and exit code 2", () => {
   const table: { args: string[]; says: string }[] = [
     { args: ["--writes", "0"], says: "--writes" },
-    { args: ["--writes", "2.5"], says: "allowed is a whole number from 1" },
+    { args: ["--writes", "2.5"], says: "must be a whole number from 1" },
     { args: ["--writes"], says: "argument missing" },
     { args: ["--quorums", "1,6"], says: "the cluster has 5 followers" },
     { args: ["--quorums", "-1"], says: "whole number" },

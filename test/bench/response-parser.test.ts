@@ -1,20 +1,19 @@
 import { describe, expect, test } from "bun:test";
 import { ResponseParser } from "../../bench/load/response-parser.ts";
 
-interface Seen {
+interface Parsed {
   status: number;
   body: string;
   last: boolean;
 }
 
-function parse(pieces: readonly string[], options: { ended?: boolean } = {}): Seen[] {
-  const seen: Seen[] = [];
+function parse(pieces: readonly string[]): Parsed[] {
+  const seen: Parsed[] = [];
   const sink = {
     answer: (status: number, body: string, last: boolean) => seen.push({ status, body, last }),
   };
   const parser = new ResponseParser(sink, { keepBodies: true });
   for (const piece of pieces) parser.push(Buffer.from(piece, "latin1"));
-  if (options.ended) parser.end();
   return seen;
 }
 
@@ -25,7 +24,7 @@ const CHUNKED =
 const EMPTY = "HTTP/1.1 204 No Content\r\nServer: x\r\n\r\n";
 const CLOSING = "HTTP/1.1 503 Busy\r\nConnection: Close\r\nContent-Length: 0\r\n\r\n";
 
-const table: { name: string; bytes: string; expected: Seen[] }[] = [
+const table: { name: string; bytes: string; expected: Parsed[] }[] = [
   {
     name: "a content-length",
     bytes: PLAIN,
@@ -77,20 +76,16 @@ describe("the driver's parser", () => {
     });
   }
 
-  test("ends a body without a length with its connection", () => {
-    const pieces = ["HTTP/1.0 200 OK\r\n\r\nup to", " the end"];
-    expect(parse(pieces)).toEqual([]);
-    expect(parse(pieces, { ended: true })).toEqual([
-      { status: 200, body: "up to the end", last: true },
-    ]);
+  test("rejects a body without a length", () => {
+    expect(() => parse(["HTTP/1.1 200 OK\r\n\r\nbody"])).toThrow("no length");
   });
 
   test("does not make an answer of one that was cut off", () => {
-    expect(parse([PLAIN.slice(0, -1)], { ended: true })).toEqual([]);
+    expect(parse([PLAIN.slice(0, -1)])).toEqual([]);
   });
 
   test("throws at what is not HTTP", () => {
     expect(() => parse(["SSH-2.0-OpenSSH_9.2\r\n\r\n"])).toThrow("not HTTP");
-    expect(() => parse([`HTTP/1.1 200 OK\r\nX: ${"x".repeat(70_000)}`])).toThrow("no end");
+    expect(() => parse([`HTTP/1.1 200 OK\r\nX: ${"x".repeat(70_000)}`])).toThrow("too long");
   });
 });

@@ -1,8 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { causeOf, describeCause, readLeaderLog } from "../../bench/soak/leader-log.ts";
-import { joinWindows } from "../../bench/soak/load.ts";
+import { type MemorySample, slopeOf } from "../../bench/soak/slope.ts";
 import { soak } from "../../bench/soak/soak.ts";
-import { type MemorySample, slopeOf } from "../../bench/soak/watch.ts";
 
 /** As the runtime prints it, shortened. */
 const FULL_COLLECTION = [
@@ -53,25 +52,23 @@ describe("the leader's log", () => {
 });
 
 describe("the cause of a stall", () => {
-  const turn = { endedAtMs: 0, ms: 40, processorMs: 38, pausedMs: 0, collection: undefined };
+  const turn = { endedAtMs: 0, ms: 40, cpuMs: 38, pausedMs: 0, collection: undefined };
 
   test("is the collector where it held the thread for at least half of the time", () => {
     const collected = { ...turn, pausedMs: 31.2, collection: "full" as const, sampled: undefined };
     expect(causeOf(collected)).toBe("garbage");
-    expect(describeCause(collected)).toBe(
-      "collection of garbage (full: the thread stood still for 31.2 ms)",
-    );
+    expect(describeCause(collected)).toBe("garbage collection (full, paused for 31.2 ms)");
   });
 
   test("is the machine where the thread had no processor for most of it", () => {
-    const waited = { ...turn, processorMs: 3, sampled: undefined };
-    expect(describeCause(waited)).toBe("no processor (the thread had one for 3.0 ms)");
+    const waited = { ...turn, cpuMs: 3, sampled: undefined };
+    expect(describeCause(waited)).toBe("waiting for a CPU (ran for 3.0 ms)");
   });
 
   test("is its own work otherwise, with the place where it was found", () => {
     const worked = { ...turn, sampled: "9 of 10 samples in filter < add" };
     expect(describeCause(worked)).toBe(
-      "its own work (38.0 ms of processor time; 9 of 10 samples in filter < add)",
+      "own work (38.0 ms of CPU time; 9 of 10 samples in filter < add)",
     );
   });
 });
@@ -80,12 +77,12 @@ describe("the slope of memory", () => {
   const sampled = (bytes: (writes: number) => number): MemorySample[] =>
     Array.from({ length: 101 }, (_, at) => {
       const writes = at * 100_000;
-      return { atMs: at * 1000, writes, nodes: [bytes(writes)] };
+      return { writes, nodes: [bytes(writes)] };
     });
 
   test("is the rise in ten million writes, in percent of the mean of the last half", () => {
     // 0.5 bytes a write: 5 MB in ten million, from 100 MB; at 3/4 of them 103.75 MB.
-    const { percent } = slopeOf(
+    const percent = slopeOf(
       sampled((writes) => 1e8 + writes / 2),
       0,
     );
@@ -93,7 +90,7 @@ describe("the slope of memory", () => {
   });
 
   test("does not see how memory grew in the first half", () => {
-    const { percent } = slopeOf(
+    const percent = slopeOf(
       sampled((writes) => Math.min(writes, 5e6)),
       0,
     );
@@ -102,18 +99,7 @@ describe("the slope of memory", () => {
 
   test("is not known after few writes", () => {
     const few = sampled((writes) => writes).slice(0, 10);
-    expect(slopeOf(few, 0).percent).toBeNaN();
-  });
-});
-
-test("windows that are joined have all latencies, and the time between them", () => {
-  const window = (startedAtMs: number, writes: number[]) => ({
-    ...{ startedAtMs, durationMs: 900, failures: 1, readsMs: new Float64Array(0) },
-    writesMs: Float64Array.from(writes),
-  });
-  expect(joinWindows([window(0, [1, 2]), window(1000, [3])])).toEqual({
-    ...{ startedAtMs: 0, durationMs: 1900, failures: 2, readsMs: new Float64Array(0) },
-    writesMs: Float64Array.from([1, 2, 3]),
+    expect(slopeOf(few, 0)).toBeNaN();
   });
 });
 
@@ -129,5 +115,5 @@ test("a quick soak is short, and what is asked for comes first", () => {
     writes: 5_000,
     profile: false,
   });
-  expect(() => soak.read(["--read-percent", "100"])).toThrow(/--read-percent "100": allowed is/);
+  expect(() => soak.read(["--read-percent", "100"])).toThrow(/--read-percent "100": must be/);
 });

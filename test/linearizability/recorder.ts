@@ -5,7 +5,7 @@
  * A request is never retried, because a late copy of a lost write would be a second write.
  */
 import { Connection } from "../../bench/load/connection.ts";
-import type { Settlement } from "../../bench/load/protocol.ts";
+import type { RequestResult } from "../../bench/load/protocol.ts";
 import { toRequest } from "../../bench/load/request.ts";
 import { type Random, randomBelow } from "../../src/base/random.ts";
 import { type Question, toOperation } from "../../src/linearizability/answered-call.ts";
@@ -109,7 +109,7 @@ class Client {
   readonly #timeoutMs: number;
   readonly #level: string;
   readonly #connections = new Map<string, Connection>();
-  #settle: ((settlement: Settlement) => void) | undefined;
+  #settle: ((settlement: RequestResult) => void) | undefined;
 
   constructor(id: number, { timeoutMs, level = "linearizable" }: RecorderOptions) {
     this.id = id;
@@ -118,8 +118,8 @@ class Client {
   }
 
   /** Resolves when the node has answered or the request has failed. */
-  ask(target: string, { key, kind, value }: Question): Promise<Settlement> {
-    const { promise, resolve } = Promise.withResolvers<Settlement>();
+  ask(target: string, { key, kind, value }: Question): Promise<RequestResult> {
+    const { promise, resolve } = Promise.withResolvers<RequestResult>();
     this.#settle = resolve;
     const query = kind === "read" ? `?level=${this.#level}` : "";
     const request = toRequest({
@@ -146,7 +146,7 @@ class Client {
     if (known !== undefined) return known;
     const { hostname, port } = new URL(target);
     const options = { hostname, port: Number(port), timeoutMs: this.#timeoutMs, keepBodies: true };
-    const settled = (asked: Connection, settlement: Settlement) => {
+    const settled = (asked: Connection, settlement: RequestResult) => {
       // A redirect may have led the client to a deposed leader, where it would otherwise stay.
       if (settlement.status >= 500) {
         this.#connections.delete(target);

@@ -1,42 +1,40 @@
 /**
- * Conditional writes: each connection has a key of its own and replaces it only where the version
- * stands that its last answer told. The first write on a connection has no condition. What is asked
- * depends on the answer before, so the bytes of a request are made when it is due, for every server
- * alike.
+ * Conditional writes. Each connection replaces its own key, provided that the key still has the
+ * version from the previous response; its first write is unconditional. These requests cannot be
+ * encoded in advance.
  */
-import type { Answer, Dialogue, Operation, Protocol } from "../protocol.ts";
+import type { Answer, Codec, Operation, Protocol } from "../protocol.ts";
 import { toRequest } from "../request.ts";
-import { callOf, GrpcDialogue } from "./etcd-grpc.ts";
+import { callOf, GrpcCodec } from "./etcd-grpc.ts";
 import { outcomeOf, replacement } from "./etcd-messages.ts";
-import { HttpDialogue } from "./http-dialogue.ts";
+import { HttpCodec } from "./http-codec.ts";
 
-const OK = 200;
 const HOST = "127.0.0.1";
 const TXN_PATH = "/etcdserverpb.KV/Txn";
 const VERSION = /"version":"([^"]+)"/;
 
 /** kvnode's `PUT` with `If-Match`. */
 export function kvnodeConditional(): Protocol {
-  return onOwnKeys((key) => new KvnodeDialogue(key));
+  return onOwnKeys((key) => new KvnodeCodec(key));
 }
 
-/** etcd's transaction over gRPC: compare the key's mod_revision, and put. */
+/** An etcd transaction that compares the key's mod_revision and then puts. */
 export function etcdConditional(): Protocol {
-  return onOwnKeys((key) => new EtcdDialogue(key));
+  return onOwnKeys((key) => new EtcdCodec(key));
 }
 
-function onOwnKeys(begin: (key: string) => Dialogue): Protocol {
+function onOwnKeys(begin: (key: string) => Codec): Protocol {
   let connections = 0;
   return {
     encode: (operation: Operation) =>
       Buffer.from(operation.kind === "put" ? operation.value : operation.key),
-    dialogue: () => begin(`own-${connections++}`),
+    codec: () => begin(`own-${connections++}`),
   };
 }
 
-class KvnodeDialogue implements Dialogue {
+class KvnodeCodec implements Codec {
   readonly #path: string;
-  readonly #http = new HttpDialogue({ keepBodies: true, serves: (status) => status === OK });
+  readonly #http = new HttpCodec({ keepBodies: true, requireOk: true });
   #version: string | undefined;
 
   constructor(key: string) {
@@ -57,9 +55,9 @@ class KvnodeDialogue implements Dialogue {
   }
 }
 
-class EtcdDialogue implements Dialogue {
+class EtcdCodec implements Codec {
   readonly #key: string;
-  readonly #grpc = new GrpcDialogue();
+  readonly #grpc = new GrpcCodec();
   readonly hello = this.#grpc.hello;
   #revision: number | undefined;
 
@@ -80,7 +78,7 @@ class EtcdDialogue implements Dialogue {
     if (succeeded) return answer;
     return {
       status: 0,
-      body: "another revision stands there",
+      body: "the key has another revision",
       last: answer.last,
       failure: "wrong",
     };

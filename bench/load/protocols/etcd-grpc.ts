@@ -1,16 +1,15 @@
 /**
- * etcd over gRPC: unary calls of KV/Put and KV/Range, one at a time on a connection, over HTTP/2
- * without TLS. Answers' headers are not decoded: a message is an answer, a call that ends without
- * one was refused. (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md)
+ * etcd over gRPC: unary KV/Put and KV/Range calls over HTTP/2 without TLS, one at a time per
+ * connection (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md). Response headers are
+ * not decoded: a call succeeds if it returns a message.
  *
- * A request's bytes are made once, and what differs from call to call is stamped into them: the
- * stream's number, and in the room before them the acknowledgement of a ping, which etcd's server
- * sends with nearly every request in order to estimate the bandwidth. So it costs no write of its
- * own.
+ * Each request is encoded once, and the stream ID is patched in for each call. etcd sends a ping
+ * with nearly every request to estimate bandwidth, so the request also has room in front for the
+ * ping's acknowledgment, which saves a write.
  */
 import {
   type Answer,
-  type Dialogue,
+  type Codec,
   type Operation,
   type Protocol,
   ProtocolError,
@@ -24,23 +23,23 @@ const { FLAG, FRAME, FRAME_HEAD_BYTES } = http2;
 const PING_BYTES = FRAME_HEAD_BYTES + 8;
 const PING_ACKNOWLEDGED = http2.frame(FRAME.ping, FLAG.acknowledged, 0, Buffer.alloc(8));
 const SETTINGS_ACKNOWLEDGED = http2.frame(FRAME.settings, FLAG.acknowledged, 0, Buffer.alloc(0));
-/** Before each message: whether it is compressed, and its length. */
+/** Each message starts with a compression flag and its length. */
 const PREFIX_BYTES = 5;
-/** Of an answer's message: enough for what foundSomething looks at. */
+/** How much of a response is kept; enough for `foundSomething`. */
 const LOOKED_AT_BYTES = 128;
-/** Given back to the server's window when so much has come. */
+/** The receive window is replenished after this many bytes. */
 const WINDOW_BYTES_STEP = 2 ** 29;
 
 const RANGE_PATH = "/etcdserverpb.KV/Range";
 const PUT_PATH = "/etcdserverpb.KV/Put";
 
-/** In HPACK's static table. */
+/** Indexes into HPACK's static table. */
 const POST = http2.knownField(3);
 const HTTP = http2.knownField(6);
 const AUTHORITY_NAME = 1;
 const PATH_NAME = 4;
 const CONTENT_TYPE_NAME = 31;
-/** What the first call on a connection has told its server, the newest first. */
+/** The headers that the first call added to the server's dynamic table, newest first. */
 const REMEMBERED = Buffer.concat([64, 63, 62].map(http2.knownField));
 
 const FIRST_HEADERS = Buffer.concat([
@@ -50,7 +49,7 @@ const FIRST_HEADERS = Buffer.concat([
   http2.field("te", "trailers", "remembered"),
 ]);
 
-/** The preface, windows that never close, and a call whose headers the server remembers. */
+/** The preface, the largest possible windows, and a call that fills the server's header table. */
 const HELLO = Buffer.concat([
   http2.PREFACE,
   http2.settings(
@@ -62,18 +61,17 @@ const HELLO = Buffer.concat([
   ...dataFrames(toMessage({ kind: "get", key: "hello" }, { serializable: true }), 1),
 ]);
 
-/** How the driver speaks to etcd over gRPC. */
 export function etcdGrpc(options: { serializable: boolean }): Protocol {
   return {
     encode(operation: Operation) {
       const path = operation.kind === "get" ? RANGE_PATH : PUT_PATH;
       return callOf(path, toMessage(operation, options));
     },
-    dialogue: () => new GrpcDialogue(),
+    codec: () => new GrpcCodec(),
   };
 }
 
-/** The bytes of a call, into which a dialogue stamps what differs. */
+/** Encodes a call, with placeholders for the codec to fill in. */
 export function callOf(path: string, message: Buffer): Buffer {
   const fields = [POST, HTTP, http2.namedField(PATH_NAME, path, "once"), REMEMBERED];
   return Buffer.concat([
@@ -96,30 +94,28 @@ function dataFrames(message: Buffer, stream: number): Buffer[] {
   return frames;
 }
 
-/** One connection that speaks gRPC. */
-export class GrpcDialogue implements Dialogue {
+export class GrpcCodec implements Codec {
   readonly hello = HELLO;
   #stream = 1;
   #reads = false;
   #rest: Buffer | undefined;
-  /** The beginning of the message that answers. */
+  /** The start of the response message. */
   readonly #message = Buffer.alloc(LOOKED_AT_BYTES);
   #messageBytes = 0;
   #answer: Answer | undefined;
-  /** The server ends the connection when it has answered. */
+  /** The server closes the connection after its response. */
   #last = false;
-  /** Payload of a ping to be acknowledged. */
+  /** The payload of a ping that still needs an acknowledgment. */
   #ping: Buffer | undefined;
   #outgoing: Buffer[] = [];
-  /** Bytes of data that the server takes now, on the connection and on this stream. */
+  /** The send windows of the connection and of the current stream. */
   #connectionWindow = http2.WINDOW_BYTES_FIRST;
   #streamWindow = 0;
   #streamWindowFirst = http2.WINDOW_BYTES_FIRST;
-  /** Frames of the request that the windows did not let through yet. */
+  /** Request frames that do not fit the windows yet. */
   #held: Uint8Array | undefined;
   #receivedBytes = 0;
 
-  /** The beginning of the last answer's message. */
   get message(): Uint8Array {
     return this.#message.subarray(PREFIX_BYTES, this.#messageBytes);
   }
@@ -128,7 +124,7 @@ export class GrpcDialogue implements Dialogue {
     this.#stream += 2;
     this.#messageBytes = 0;
     this.#streamWindow = this.#streamWindowFirst;
-    // The path's letter, behind the frame's head, two fields, the name, the length and the service.
+    // The first letter of the method name distinguishes Range from Put.
     this.#reads = request[PATH_LETTER_AT] === LETTER_R;
     const end = this.#stamp(request, PING_BYTES);
     if (end < request.length) this.#held = request.slice(end);
@@ -147,7 +143,8 @@ export class GrpcDialogue implements Dialogue {
     let at = 0;
     while (at + FRAME_HEAD_BYTES <= bytes.length) {
       const payloadBytes = bytes.readUIntBE(at, 3);
-      if (payloadBytes > http2.FRAME_BYTES_MAX) throw new ProtocolError("this is not HTTP/2");
+      if (payloadBytes > http2.FRAME_BYTES_MAX)
+        throw new ProtocolError("the response is not HTTP/2");
       const end = at + FRAME_HEAD_BYTES + payloadBytes;
       if (end > bytes.length) break;
       this.#takeFrame(bytes, at, end);
@@ -165,10 +162,7 @@ export class GrpcDialogue implements Dialogue {
     return Buffer.concat(outgoing);
   }
 
-  /**
-   * Writes the stream's number into the frames that the windows let through, and gives where those
-   * end.
-   */
+  /** Writes the stream ID into the frames that fit the windows, and returns where they end. */
   #stamp(frames: Uint8Array, from: number): number {
     let at = from;
     while (at < frames.length) {
@@ -220,7 +214,7 @@ export class GrpcDialogue implements Dialogue {
 
   #finish(): void {
     if (this.#messageBytes < PREFIX_BYTES) {
-      this.#fail("etcd ended the call without an answer");
+      this.#fail("etcd ended the call without a response");
     } else if (this.#reads && !foundSomething(this.message)) {
       this.#fail("the key is absent");
     } else {
@@ -256,7 +250,7 @@ export class GrpcDialogue implements Dialogue {
 }
 
 const LETTER_R = 82;
-/** In a request: where the method's name begins, which is Put or Range. */
+/** The offset of the method name (Put or Range) in a request. */
 const PATH_LETTER_AT =
   PING_BYTES + FRAME_HEAD_BYTES + POST.length + HTTP.length + 2 + RANGE_PATH.lastIndexOf("R");
 

@@ -1,7 +1,4 @@
-/**
- * etcd's messages in Protocol Buffers, by hand: three requests, and what their answers say.
- * (Field numbers: etcd's api/etcdserverpb/rpc.proto.)
- */
+/** Hand-written Protocol Buffers for etcd. Field numbers are from api/etcdserverpb/rpc.proto. */
 import type { Operation } from "../protocol.ts";
 import { varint } from "./http2-frames.ts";
 
@@ -20,26 +17,26 @@ export function toMessage(operation: Operation, options: { serializable: boolean
   return options.serializable ? Buffer.concat([key, SERIALIZABLE]) : key;
 }
 
-/** Whether a RangeResponse, of which the beginning suffices, holds a kv behind its header. */
+/** Whether a RangeResponse has a kv after its header. The start of the message is enough. */
 export function foundSomething(message: Uint8Array): boolean {
   if (message[0] !== FIELD_ONE) return false;
-  // The header has four numbers: its length fits one byte.
+  // The header has only four numbers, so its length fits in one byte.
   return message[2 + (message[1] ?? 0)] === FIELD_TWO;
 }
 
-/** What a TxnRequest puts, where the key was last written at this revision; or in any case. */
+/** A put that requires the key to be at this revision; unconditional without a revision. */
 interface Replacement {
   readonly key: string;
   readonly value: Uint8Array;
   readonly revision: number | undefined;
 }
 
-/** Compare.target is MOD, a varint; the result is EQUAL where nothing is said. */
+/** Compare.target is MOD, a varint. Compare.result defaults to EQUAL. */
 const BY_REVISION = Buffer.from([2 << 3, 2]);
 const COMPARED_KEY = 0x1a;
 const COMPARED_REVISION = Buffer.from([6 << 3]);
 
-/** A TxnRequest: one Compare of a mod_revision, or none, and one put. */
+/** A TxnRequest with at most one Compare and one put. */
 export function replacement({ key, value, revision }: Replacement): Buffer {
   const name = Buffer.from(key);
   const put = Buffer.concat([bytesField(FIELD_ONE, name), bytesField(FIELD_TWO, value)]);
@@ -50,7 +47,7 @@ export function replacement({ key, value, revision }: Replacement): Buffer {
   return Buffer.concat([bytesField(FIELD_ONE, compare), success]);
 }
 
-/** Of a TxnResponse: the revision in its header, and whether the comparison held. */
+/** Reads the revision from a TxnResponse, and whether the comparison succeeded. */
 export function outcomeOf(message: Uint8Array): { revision: number; succeeded: boolean } {
   const headerEnd = 2 + (message[1] ?? 0);
   let revision = 0;

@@ -1,10 +1,7 @@
-/**
- * The frames of HTTP/2 (RFC 9113), as far as a client of unary calls needs them, and header fields
- * as HPACK's literals (RFC 7541, section 6.2), which need no table to write.
- */
+/** The HTTP/2 frames (RFC 9113) and HPACK literals (RFC 7541, 6.2) that unary calls need. */
 
 export const FRAME_HEAD_BYTES = 9;
-/** What every peer takes without having said so. */
+/** The initial limits that every peer must accept. */
 export const FRAME_BYTES_MAX = 16_384;
 export const WINDOW_BYTES_FIRST = 65_535;
 export const WINDOW_BYTES_MAX = 2 ** 31 - 1;
@@ -25,7 +22,6 @@ export const SETTING = { enablePush: 2, windowBytes: 4, frameBytes: 5 } as const
 
 export const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
-/** One frame with its head. */
 export function frame(type: number, flags: number, stream: number, payload: Uint8Array): Buffer {
   const bytes = Buffer.alloc(FRAME_HEAD_BYTES + payload.length);
   bytes.writeUIntBE(payload.length, 0, 3);
@@ -36,7 +32,6 @@ export function frame(type: number, flags: number, stream: number, payload: Uint
   return bytes;
 }
 
-/** A SETTINGS frame of these pairs of a setting and its value. */
 export function settings(...pairs: readonly (readonly [number, number])[]): Buffer {
   const payload = Buffer.alloc(pairs.length * 6);
   for (const [index, [setting, value]] of pairs.entries()) {
@@ -53,7 +48,7 @@ export function windowUpdate(stream: number, bytes: number): Buffer {
   return frame(FRAME.windowUpdate, FLAG.none, stream, payload);
 }
 
-/** How a field is written: into the peer's table, or for this once. */
+/** Whether the peer adds a header field to its dynamic table. */
 export type Indexing = "remembered" | "once";
 
 /** A field whose name is in HPACK's static table. */
@@ -62,13 +57,13 @@ export function namedField(name: number, value: string, indexing: Indexing): Buf
   return Buffer.concat([integer(mark, bits, name), text(value)]);
 }
 
-/** A field with a name of its own. */
+/** A field with a literal name. */
 export function field(name: string, value: string, indexing: Indexing): Buffer {
   const mark = indexing === "remembered" ? 0x40 : 0x00;
   return Buffer.concat([Buffer.from([mark]), text(name), text(value)]);
 }
 
-/** A field in a table: the static one (1 to 61), or what the peer remembers (from 62). */
+/** An indexed field: 1 to 61 are in the static table, and the rest in the dynamic table. */
 export function knownField(index: number): Buffer {
   return integer(0x80, 7, index);
 }
@@ -78,14 +73,14 @@ function text(value: string): Buffer {
   return Buffer.concat([integer(0, 7, bytes.length), bytes]);
 }
 
-/** An integer behind `mark` with a prefix of so many bits (RFC 7541, section 5.1). */
+/** An integer with a prefix of `bits` bits after `mark` (RFC 7541, section 5.1). */
 function integer(mark: number, bits: number, value: number): Buffer {
   const full = 2 ** bits - 1;
   if (value < full) return Buffer.from([mark | value]);
   return Buffer.concat([Buffer.from([mark | full]), varint(value - full)]);
 }
 
-/** A number in groups of seven bits, the lowest first; all but the last byte have their top bit. */
+/** Seven bits per byte, lowest first. The top bit is set in all bytes but the last. */
 export function varint(value: number): Buffer {
   const bytes: number[] = [];
   let rest = value;

@@ -1,11 +1,10 @@
 /**
- * Redis (RESP 2). A write is SET and WAIT in one write to the socket, so that it costs one round
- * trip as elsewhere; it is served when the SET is done and WAIT counted enough replicas.
- * (https://redis.io/docs/latest/develop/reference/protocol-spec)
+ * The Redis protocol (RESP2). Writes and their WAIT are sent together, so they cost one round trip
+ * as in other systems. A write succeeds if WAIT reports enough replicas.
  */
 import {
   type Answer,
-  type Dialogue,
+  type Codec,
   type Operation,
   type Protocol,
   ProtocolError,
@@ -13,10 +12,11 @@ import {
 } from "../protocol.ts";
 
 export interface RedisOptions {
-  /** How many replicas WAIT asks for; 0 sends no WAIT. */
+  /** The arguments of WAIT. With 0 replicas, no WAIT is sent. */
   readonly replicas: number;
-  /** How long WAIT waits for them. */
   readonly waitMs: number;
+  /** Commands per request, not counting WAIT; default 1. */
+  readonly pipeline?: number;
 }
 
 const CARRIAGE_RETURN = 13;
@@ -25,20 +25,26 @@ const PLUS = 43;
 const MINUS = 45;
 const COLON = 58;
 const DOLLAR = 36;
-/** Of `*3…` (SET) and `*2…` (GET): which command a request begins with. */
-const DIGIT_THREE = 51;
+/** A read starts with `*2\r\n$3\r\nGET`. */
+const COMMAND_AT = 8;
+const LETTER_G = 71;
 
-/** How the driver speaks to Redis. */
 export function redis(options: RedisOptions): Protocol {
   const wait =
     options.replicas === 0 ? "" : toCommand("WAIT", `${options.replicas}`, `${options.waitMs}`);
   return {
-    encode(operation: Operation) {
-      if (operation.kind === "get") return Buffer.from(toCommand("GET", operation.key));
-      return Buffer.from(toCommand("SET", operation.key, operation.value) + wait);
+    encode(...operations) {
+      const commands = operations.map((operation) => toCommand(...wordsOf(operation))).join("");
+      return Buffer.from(operations[0].kind === "get" ? commands : commands + wait);
     },
-    dialogue: () => new RedisDialogue(options.replicas),
+    codec: () => new RedisCodec(options),
   };
+}
+
+function wordsOf(operation: Operation): string[] {
+  if (operation.kind !== "put") return [operation.kind === "get" ? "GET" : "INCR", operation.key];
+  const { key, value, ttlSeconds } = operation;
+  return ["SET", key, value, ...(ttlSeconds === undefined ? [] : ["EX", `${ttlSeconds}`])];
 }
 
 function toCommand(...words: string[]): string {
@@ -46,22 +52,24 @@ function toCommand(...words: string[]): string {
   return `*${words.length}\r\n${bulks.join("")}`;
 }
 
-class RedisDialogue implements Dialogue {
+class RedisCodec implements Codec {
   readonly #replicas: number;
+  readonly #pipeline: number;
   #rest: Buffer | undefined;
-  /** Bytes of a reply of known length, whose rest is not worth a look before. */
+  /** The length of an incomplete reply, so that it is not parsed again too early. */
   #needBytes = 0;
-  /** Replies that belong to the request under way and have not come. */
+  /** How many replies the current request still expects. */
   #missing = 0;
-  /** The first reply that says no. */
   #failed: Answer | undefined;
 
-  constructor(replicas: number) {
+  constructor({ replicas, pipeline = 1 }: RedisOptions) {
+    this.#pipeline = pipeline;
     this.#replicas = replicas;
   }
 
   prepare(request: Uint8Array): Uint8Array {
-    this.#missing = request[1] === DIGIT_THREE && this.#replicas > 0 ? 2 : 1;
+    const waits = request[COMMAND_AT] !== LETTER_G && this.#replicas > 0;
+    this.#missing = this.#pipeline + (waits ? 1 : 0);
     this.#failed = undefined;
     return request;
   }
@@ -81,12 +89,12 @@ class RedisDialogue implements Dialogue {
       this.#needBytes = 0;
       from = end;
       this.#missing -= 1;
-      if (this.#missing < 0) throw new ProtocolError("a reply that nobody asked for");
+      if (this.#missing < 0) throw new ProtocolError("received a reply without a request");
     }
     return this.#missing === 0 ? (this.#failed ?? SERVED) : undefined;
   }
 
-  /** Where the reply at `from` ends; -1 while it is not whole. */
+  /** Returns the end of the reply that starts at `from`, or -1 if it is incomplete. */
   #takeReply(bytes: Buffer, from: number): number {
     const lineEnd = lineEndOf(bytes, from);
     if (lineEnd < 0) return -1;
@@ -94,7 +102,8 @@ class RedisDialogue implements Dialogue {
       case PLUS:
         break;
       case COLON:
-        this.#judgeCount(toNumber(bytes, from + 1, lineEnd));
+        // The last reply is that of WAIT; earlier integers are results of INCR.
+        if (this.#missing === 1) this.#judgeCount(toNumber(bytes, from + 1, lineEnd));
         break;
       case DOLLAR:
         return this.#takeBulk(bytes, from, lineEnd);
@@ -102,7 +111,7 @@ class RedisDialogue implements Dialogue {
         this.#fail("wrong", bytes.toString("utf8", from + 1, lineEnd));
         break;
       default:
-        throw new ProtocolError("the reply is not of Redis");
+        throw new ProtocolError("the reply is not valid RESP");
     }
     return lineEnd + 2;
   }
@@ -128,7 +137,7 @@ class RedisDialogue implements Dialogue {
   }
 }
 
-/** The position of the next carriage return with a line feed after it; -1 without one. */
+/** The position of the next CRLF, or -1. */
 function lineEndOf(bytes: Buffer, from: number): number {
   let at = from + 1;
   while (at + 1 < bytes.length) {

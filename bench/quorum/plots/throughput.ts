@@ -1,5 +1,4 @@
 /** Acknowledged writes per second by quorum. */
-import { countAxis } from "../../plot/bars.ts";
 import type { Plot } from "../../plot/render.ts";
 import { COLORS, INK } from "../../plot/style.ts";
 import { whiskers } from "../../plot/whiskers.ts";
@@ -28,7 +27,11 @@ export function throughputPlot(results: Results): Plot | undefined {
     option: {
       ...base,
       grid: { ...base.grid, left: 98 },
-      yAxis: { ...base.yAxis, ...countAxis },
+      yAxis: {
+        ...base.yAxis,
+        nameGap: 72,
+        axisLabel: { ...base.yAxis.axisLabel, formatter: (value: number) => count(value) },
+      },
       series: [
         {
           type: "bar",

@@ -1,0 +1,91 @@
+/** Turns the guard's pairs into a verdict for each point and measure. */
+import { barChart } from "../plot/charts.ts";
+import { type Analysis, AXES, failuresOf } from "../runner/report.ts";
+import { type Measure, type Series, toRows } from "../runner/samples.ts";
+import type { Table } from "../runner/tables.ts";
+import { WORKLOADS, type WorkloadRow } from "../workloads.ts";
+import { EQUAL_WITHIN, judgeRatios, type RatioEstimate } from "./ratio.ts";
+
+/** The share of plain throughput that secured writes must reach. */
+const SECURED_SHARE_MIN = 0.8;
+const MEASURES: readonly Measure[] = ["perSecond", "p99Ms", "leaderMicros", "followersMicros"];
+const HEAD = ["point", "measure", "baseline", "measured", "ratio", "95% interval", "verdict"];
+
+export function analyze(series: readonly Series[], options: { failIfSlower: boolean }): Analysis {
+  const of = (part: string) => series.filter((each) => each.part === part);
+  const builds = compare(of("builds"), MEASURES);
+  const security = compare(of("security"), ["perSecond"]);
+  const regressions = [
+    ...builds.filter(({ verdict }) => verdict === "slower"),
+    ...security.filter(({ high }) => high < SECURED_SHARE_MIN),
+  ].map(({ system, point, measure }) => `${system} is slower: ${point}, ${AXES[measure]}.`);
+  const failures = failuresOf(series);
+  const points = builds.map((line) => [AXES[line.measure] ?? "", line.point, line.ratio] as const);
+  const plot = barChart({
+    name: "ratios",
+    title: "Current build relative to the other build",
+    subtitle: "Geometric mean of the pairs. Higher is better for throughput, lower for the rest.",
+    panels: [{ yName: "current / other", points }],
+  });
+  return {
+    tables: [
+      tableOf(`current / other (equal: within ±${100 * EQUAL_WITHIN}%)`, builds, describeVerdict),
+      tableOf(`secured / plain (target: ${SECURED_SHARE_MIN})`, security, ({ low, high }) => {
+        if (low >= SECURED_SHARE_MIN) return "met";
+        return high < SECURED_SHARE_MIN ? "missed" : "undecided";
+      }),
+    ],
+    csv: {
+      pairs: toRows(of("builds").flatMap(({ samples }) => samples)),
+      ratios: toRows(builds),
+      "security-pairs": toRows(of("security").flatMap(({ samples }) => samples)),
+      "security-ratios": toRows(security),
+    },
+    plots: points.length > 0 ? [plot] : [],
+    errors: [
+      ...(failures > 0 ? [`${failures} requests failed, so the comparison is not valid.`] : []),
+      ...(options.failIfSlower ? regressions : []),
+    ],
+  };
+}
+
+function compare(all: readonly Series[], measures: readonly Measure[]) {
+  const lines = all.flatMap((series) =>
+    measures
+      .filter((measure) => measure !== "followersMicros" || involvesFollowers(series))
+      .filter((measure) => series.ratios(measure).length > 0)
+      .map((measure) => ({ series, measure })),
+  );
+  return lines.map(({ series: { point, system, baseline, ratios, median }, measure }) => {
+    const other = all.find((each) => each.point === point && each.system === baseline);
+    const judging = { moreIsFaster: measure === "perSecond", together: lines.length };
+    const medians = { other: other?.median(measure) ?? Number.NaN, current: median(measure) };
+    return { point, system, measure, ...medians, ...judgeRatios(ratios(measure), judging) };
+  });
+}
+
+/** False for reads at the leader. A point's label starts with the name of its workload. */
+function involvesFollowers({ point }: Series): boolean {
+  const row: WorkloadRow = WORKLOADS[point.split(",")[0] as keyof typeof WORKLOADS];
+  return row.readShare !== 1 || row.atFollower === true || row.reads === "spread";
+}
+
+function tableOf(
+  title: string,
+  lines: ReturnType<typeof compare>,
+  verdictOf: (estimate: RatioEstimate) => string,
+): Table {
+  const text = (value: number) => value.toLocaleString("en-US", { maximumSignificantDigits: 4 });
+  const rows = lines.map((line) => [
+    ...[line.point, AXES[line.measure] ?? "", text(line.other), text(line.current)],
+    ...[line.ratio.toFixed(3), `${line.low.toFixed(3)}–${line.high.toFixed(3)}`, verdictOf(line)],
+  ]);
+  return { title, head: HEAD, rows };
+}
+
+/** `equal`, or `undecided, likely slower (needs 3 more pairs)` */
+function describeVerdict({ verdict, leaning, morePairs }: RatioEstimate): string {
+  if (verdict !== "undecided") return verdict;
+  const needed = Number.isFinite(morePairs) ? `${morePairs} more` : "over 1,000";
+  return `undecided${leaning ? `, likely ${leaning}` : ""} (needs ${needed} pairs)`;
+}

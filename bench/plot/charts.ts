@@ -1,0 +1,82 @@
+/** The two general charts: lines and horizontal bars, each in one or more stacked panels. */
+import type { EChartsOption } from "echarts";
+import type { Plot } from "./render.ts";
+import { COLORS, frame, INK, INK_SOFT, symbolOf } from "./style.ts";
+
+/** A string as `x` makes a category axis, and a number makes a value axis. */
+export type ChartPoint = readonly [series: string, x: string | number, y: number];
+
+export interface Chart {
+  /** The file name without an extension. */
+  readonly name: string;
+  readonly title: string;
+  readonly subtitle: string;
+  readonly xName?: string;
+  readonly panels: readonly { readonly yName: string; readonly points: readonly ChartPoint[] }[];
+}
+
+const PALETTE = [...COLORS, INK_SOFT];
+const TOP = 124;
+const PANEL_GAP = 72;
+const BAR_PIXELS = 17;
+
+export function lineChart(chart: Chart): Plot {
+  return draw(chart, false);
+}
+
+export function barChart(chart: Chart): Plot {
+  return draw(chart, true);
+}
+
+function draw({ name, panels, xName = "", ...texts }: Chart, bars: boolean): Plot {
+  const base = frame({ ...texts, xName, yName: "" });
+  const all = panels.flatMap(({ points }) => points);
+  const names = [...new Set(all.map(([series]) => series))];
+  const xs = [...new Set(all.map(([, x]) => x))];
+  const categories = typeof xs[0] === "string";
+  const lineHeight = panels.length === 1 ? 360 : 200;
+  const height = bars ? xs.length * (names.length + 1) * BAR_PIXELS : lineHeight;
+  const left = bars ? 40 + 7.5 * Math.max(...xs.map((x) => String(x).length)) : 100;
+  const xAxes = panels.map((_, gridIndex) => ({
+    ...base.xAxis,
+    gridIndex,
+    inverse: bars,
+    ...(categories && { type: "category" as const, data: xs }),
+  }));
+  const yAxes = panels.map(({ yName }, gridIndex) => {
+    return { ...base.yAxis, gridIndex, name: yName, nameGap: bars ? 34 : 72 };
+  });
+  const series = panels.flatMap(({ points }, panel) =>
+    [...Map.groupBy(points, ([series]) => series)].map(([series, own]) => {
+      const index = names.indexOf(series);
+      const color = PALETTE[index % PALETTE.length] ?? INK;
+      const shared = { name: series, xAxisIndex: panel, yAxisIndex: panel, itemStyle: { color } };
+      if (!bars) {
+        const symbol = categories ? symbolOf(index) : "none";
+        const data = own.map(([, x, y]) => [x, y]);
+        return { ...shared, type: "line" as const, symbol, symbolSize: 8, data };
+      }
+      const label = { show: true, position: "right" as const, color: INK };
+      const data = own.map(([, x, y]) => ({ value: [y, x], label: { formatter: rounded(y) } }));
+      return { ...shared, type: "bar" as const, barCategoryGap: BAR_PIXELS, label, data };
+    }),
+  );
+  const option: EChartsOption = {
+    ...base,
+    legend: { left: 24, top: 82, itemGap: 16, textStyle: { fontSize: 14, color: INK } },
+    grid: panels.map((_, at) => ({
+      left,
+      right: 70,
+      height,
+      top: TOP + at * (height + PANEL_GAP),
+    })),
+    xAxis: bars ? yAxes : xAxes,
+    yAxis: bars ? xAxes : yAxes,
+    series,
+  };
+  return { name, width: 1040, height: TOP + panels.length * (height + PANEL_GAP), option };
+}
+
+function rounded(value: number): string {
+  return value.toLocaleString("en-US", { maximumSignificantDigits: 3 });
+}

@@ -1,0 +1,264 @@
+/** The shared runner: deploys systems, loads them in alternating rounds, and records samples. */
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { sum } from "simple-statistics";
+import { createSeededRandom, type Random } from "../../src/base/random.ts";
+import { LoadProcess } from "../load/load-process.ts";
+import type { LoadResult, Route } from "../load/load-spec.ts";
+import type { LoadWatch } from "../load/run-load.ts";
+import type { Deployment, DeployOptions } from "../systems/deployment.ts";
+import { describePoint, IN_FLIGHT_BYTES_MAX, type Point, resolvePoint } from "../workloads.ts";
+import type { Bench } from "./bench.ts";
+import { BenchError } from "./bench-error.ts";
+import type { Results } from "./report.ts";
+import type { Sample } from "./samples.ts";
+import { shuffled } from "./shuffled.ts";
+import { count } from "./words.ts";
+
+/** One system at one point. */
+export interface Case {
+  readonly system: string;
+  readonly baseline?: string | undefined;
+  readonly deployment: Deployment;
+  readonly point: Point & { readonly route?: Route };
+  /** Names the point in tables and plots; default: its workload and connections. */
+  readonly label?: string;
+  /** Runs before each measured load. Its result is disposed of afterward. */
+  readonly setUp?: () => Promise<AsyncDisposable | Disposable | undefined>;
+  /** Runs under load. The load then lasts as long as this task, not for a fixed time. */
+  readonly task?: () => Promise<unknown>;
+}
+
+export interface Rounds {
+  readonly rounds: number;
+  readonly seconds: number;
+  /** Unmeasured load per deployment before the first round, shared among its cases. */
+  readonly warmUpSeconds?: number;
+  /** Default 1. */
+  readonly firstRound?: number;
+}
+
+interface Limits extends LoadWatch {
+  readonly seconds: number;
+  readonly requests?: number;
+}
+
+/** Five followers, three of which must acknowledge a write. */
+export const DEFAULT_GROUP = { followers: 5, quorum: 3 } as const;
+/** Unmeasured load before each sample, which wakes up a system that was idle. */
+const LEAD_IN_SECONDS_MAX = 0.25;
+/** Systems without a JIT compiler need little warm-up. */
+const SHORT_WARM_UP_SECONDS = 3;
+/** Followers outside the quorum lag a little, and their work belongs to the same sample. */
+const FOLLOWER_LAG_MS = 50;
+const FILL_CONNECTIONS = 500;
+const TASK_SECONDS_MAX = 3_600;
+const TIMEOUT_MS = 20_000;
+
+export class Session implements AsyncDisposable {
+  readonly results: Results;
+  readonly bench: Bench;
+  readonly #disk: string;
+  readonly #random: Random;
+  /** One driver process per protocol, so that its code stays optimized for that protocol. */
+  readonly #drivers = new Map<string, LoadProcess>();
+  readonly #filled = new WeakMap<Deployment, Set<string>>();
+  readonly #failed = new WeakSet<Deployment>();
+
+  constructor(results: Results, bench: Bench, options: { seed: number; disk?: unknown }) {
+    this.results = results;
+    this.bench = bench;
+    this.#disk = typeof options.disk === "string" ? options.disk : tmpdir();
+    this.#random = createSeededRandom(options.seed);
+  }
+
+  get signal(): AbortSignal {
+    return this.bench.signal;
+  }
+
+  /** A new directory under `--disk`, which is removed when the benchmark ends. */
+  makeDirectory(): Promise<string> {
+    return this.bench.makeDirectory(this.#disk);
+  }
+
+  /** Starts a system with its own directories. The caller disposes of it. */
+  async deploy<Started extends Deployment>(
+    name: string,
+    start: (options: DeployOptions) => Promise<Started>,
+  ): Promise<Started> {
+    this.signal.throwIfAborted();
+    const logDirectory = join(this.bench.logDirectory, name.replace(/\W+/g, "-"));
+    const directory = await this.makeDirectory();
+    const deployment = await start({ ...DEFAULT_GROUP, directory, logDirectory });
+    this.results.environment.set(name, deployment.description);
+    return deployment;
+  }
+
+  /**
+   * Measures every case once per round. If a system fails, the others continue without it and the
+   * benchmark exits with code 1.
+   */
+  async rounds(part: string, cases: readonly Case[], options: Rounds): Promise<void> {
+    const { rounds, seconds, warmUpSeconds = 0, firstRound = 1 } = options;
+    const warmUps = (warmUpSeconds > 0 ? cases : []).map((each) => {
+      const { deployment } = each;
+      const total = Math.min(warmUpSeconds, deployment.onBun ? Infinity : SHORT_WARM_UP_SECONDS);
+      const share = total / cases.filter((other) => other.deployment === deployment).length;
+      const run = () => this.load(each, { seconds: share });
+      return { each, name: "warm-up", expectedMs: 1000 * share, run };
+    });
+    const loads = planRounds(cases, rounds, this.#random).map(({ each, index }) => {
+      const round = firstRound + index;
+      const run = async () => {
+        await this.load(each, { seconds: Math.min(LEAD_IN_SECONDS_MAX, seconds / 4) });
+        return await this.measure(each, { part, round, seconds });
+      };
+      return { each, name: `round ${round}`, expectedMs: 1000 * seconds, run };
+    });
+    const progress = this.bench.follow([...warmUps, ...loads]);
+    for (const each of cases) this.results.order.push(`${part}\n${labelOf(each)}\n${each.system}`);
+    for (const { each, name, expectedMs, run } of [...warmUps, ...loads]) {
+      if (this.#failed.has(each.deployment)) continue;
+      const label = `${part}, ${name}: ${each.system}, ${labelOf(each)}`;
+      progress.start({ label, total: 1, expectedMs });
+      try {
+        const result = await run();
+        const rate = "perSecond" in result ? result.perSecond : result.servedPerSecond;
+        progress.finish(`${count(rate)}/s`);
+      } catch (error) {
+        if (!(error instanceof BenchError) || this.signal.aborted) throw error;
+        this.#failed.add(each.deployment);
+        this.results.errors.push(`${label} failed: ${error.message}`);
+      }
+    }
+    progress.stop();
+  }
+
+  /** Runs one load and records it as a sample. */
+  async measure(each: Case, options: Limits & Pick<Sample, "part" | "round">): Promise<Sample> {
+    const { system, baseline = "", deployment } = each;
+    await using _ = await each.setUp?.();
+    const before = await deployment.usage();
+    const load = await (each.task ? this.#loadDuring(each, each.task) : this.load(each, options));
+    await Bun.sleep(FOLLOWER_LAG_MS);
+    const after = await deployment.usage();
+    const micros = (seconds: number) => (1e6 * seconds) / load.served;
+    // A process that started during the load has no earlier value.
+    const [leader = 0, ...followers] = after.map(({ cpuSeconds }, index) =>
+      micros(cpuSeconds - (before[index]?.cpuSeconds ?? 0)),
+    );
+    const [leaderBytes = 0, ...followerBytes] = after.map(({ residentBytes }) => residentBytes);
+    const { p50, p99, p999, max } = load.writes.count > 0 ? load.writes : load.reads;
+    const sample: Sample = {
+      part: options.part,
+      point: labelOf(each),
+      system,
+      baseline,
+      round: options.round,
+      operations: load.served,
+      failures: sum(Object.values(load.failures)),
+      seconds: load.durationMs / 1000,
+      perSecond: load.servedPerSecond,
+      p50Ms: p50,
+      p99Ms: p99,
+      p999Ms: p999,
+      maxMs: max,
+      leaderMicros: leader,
+      followersMicros: sum(followers),
+      nodesMicros: leader + sum(followers),
+      driverMicros: micros(load.driverCpuSeconds),
+      leaderBytes,
+      followerBytes: Math.max(0, ...followerBytes),
+    };
+    if (sample.failures > 0) console.error(`${system}: some requests failed: ${reasonOf(load)}`);
+    this.results.samples.push(sample);
+    return sample;
+  }
+
+  /** Runs a load without recording it. If it reads, its keys are written first. */
+  async load(each: Case, limits: Limits): Promise<LoadResult> {
+    if (resolvePoint(each.point).readShare) await this.fill(each);
+    return await this.#drive(each, limits);
+  }
+
+  /** Writes every key of a point, unless that was done before. */
+  async fill({ system, deployment, point }: Case): Promise<void> {
+    const { prefix = "key", keys, valueBytes } = resolvePoint(point);
+    const filled = this.#filled.get(deployment) ?? new Set();
+    const id = `${prefix} ${keys} ${valueBytes}`;
+    if (filled.has(id)) return;
+    const connections = Math.min(FILL_CONNECTIONS, Math.ceil(IN_FLIGHT_BYTES_MAX / valueBytes));
+    const fill = { ...point, connections, fill: true, pipeline: 1, atFollower: false };
+    const each: Case = { system, deployment, point: { ...fill, route: "direct" } };
+    const load = await this.#drive(each, { seconds: TASK_SECONDS_MAX });
+    if (load.served < keys) {
+      throw new BenchError(
+        `${system} stored only ${load.served} of ${keys} keys: ${reasonOf(load)}`,
+      );
+    }
+    this.#filled.set(deployment, filled.add(id));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([...this.#drivers.values()].map((driver) => driver.stop()));
+  }
+
+  async #drive({ system, deployment, point }: Case, limits: Limits): Promise<LoadResult> {
+    const { seconds, requests } = limits;
+    const resolved = resolvePoint(point);
+    const { primaries, ...connection } = await deployment.connect(resolved);
+    const routing = primaries && { routing: { route: point.route ?? "any", primaries } };
+    const driver = this.#drivers.get(connection.protocol.name) ?? new LoadProcess();
+    this.#drivers.set(connection.protocol.name, driver);
+    const spec = { ...connection, clients: point.connections, seconds, requests };
+    const load = await driver.run(
+      { ...spec, timeoutMs: TIMEOUT_MS, workload: { ...resolved, ...routing } },
+      { ...limits, signal: AbortSignal.any([this.signal, limits.signal ?? this.signal]) },
+    );
+    // An interrupted load must not become a sample.
+    this.signal.throwIfAborted();
+    await deployment.check();
+    if (load.served > 0) return load;
+    throw new BenchError(`${system} did not serve any request: ${reasonOf(load)}`);
+  }
+
+  async #loadDuring(each: Case, task: () => Promise<unknown>): Promise<LoadResult> {
+    const done = new AbortController();
+    const started = Promise.withResolvers<void>();
+    const onProgress = (completed: number) => completed > 0 && started.resolve();
+    const load = this.load(each, { seconds: TASK_SECONDS_MAX, signal: done.signal, onProgress });
+    try {
+      await Promise.race([started.promise, load]);
+      await Promise.race([task(), load]);
+    } finally {
+      done.abort();
+      await load;
+    }
+    return await load;
+  }
+}
+
+/**
+ * The order of the loads. The points are shuffled in every round. The systems of a point run back
+ * to back, in random order in one round and in the reverse order in the next, so that a machine
+ * that speeds up or slows down affects all of them equally.
+ */
+export function planRounds<Each extends Pick<Case, "label" | "point">>(
+  cases: readonly Each[],
+  rounds: number,
+  random: Random,
+): { each: Each; index: number }[] {
+  let points = [...Map.groupBy(cases, labelOf).values()];
+  return Array.from({ length: rounds }, (_, index) => {
+    points = points.map((own) => (index % 2 === 0 ? shuffled(own, random) : own.toReversed()));
+    return shuffled(points, random).flatMap((own) => own.map((each) => ({ each, index })));
+  }).flat();
+}
+
+function labelOf({ label, point }: Pick<Case, "label" | "point">): string {
+  return label ?? describePoint(point);
+}
+
+function reasonOf({ errorText, failures }: LoadResult): string {
+  return errorText ?? JSON.stringify(failures);
+}

@@ -1,0 +1,107 @@
+/** kvnode as one group or as a partitioned cluster, without simulated delay. */
+import { Group, type GroupOptions } from "../cluster/group.ts";
+import { Lab } from "../cluster/lab.ts";
+import { Metrics } from "../cluster/metrics.ts";
+import { freePorts, nodeCommand } from "../cluster/node-process.ts";
+import type { Security } from "../cluster/security.ts";
+import { toTarget } from "../load/load.ts";
+import { PartitionedCluster } from "../partitioned/cluster.ts";
+import { type Deployment, type DeployOptions, localTarget } from "./deployment.ts";
+
+export interface KvnodeOptions
+  extends Pick<GroupOptions, "executable" | "security" | "leaderSettings"> {
+  /** Clients use the Redis protocol instead of HTTP. */
+  readonly resp?: boolean;
+  readonly onDisk?: boolean;
+  /** Enables automatic failover. Without it, followers reject HTTP writes. */
+  readonly failover?: boolean;
+  /** Additional settings for every node. */
+  readonly settings?: Readonly<Record<string, string>>;
+}
+
+/** Long enough that a busy machine does not cause an election. */
+const FAILOVER = { FAILOVER_TIMEOUT: "30s" };
+
+/** Resolves when every node is ready. */
+export async function startKvnode(
+  options: DeployOptions & KvnodeOptions,
+): Promise<Deployment & { readonly group: Group }> {
+  const { followers, resp, onDisk, security } = options;
+  const redisPorts = resp ? freePorts(followers + 1) : undefined;
+  await using onError = new AsyncDisposableStack();
+  const group = onError.use(
+    await Group.start({
+      ...options,
+      writeQuorum: options.quorum,
+      dataDirectory: onDisk ? options.directory : undefined,
+      settingsOf: (slot) => ({
+        ...options.settings,
+        ...(options.failover && FAILOVER),
+        ...(redisPorts && { REDIS_PORT: String(redisPorts[slot]) }),
+      }),
+    }),
+  );
+  await Promise.all(group.running.map((slot) => group.ready(slot)));
+  onError.move();
+  const targets = redisPorts?.map(localTarget) ?? group.addresses.map(toTarget);
+  let writeQuorum = options.quorum;
+  return {
+    group,
+    description:
+      `kvnode ${onDisk ? "on disk" : "in memory"} over ${resp ? "RESP" : "HTTP"}, ` +
+      `followers: ${followers}, write quorum: ${writeQuorum}`,
+    onBun: true,
+    async connect({ quorum = options.quorum, atFollower, conditional = false, readPath }) {
+      if (quorum !== writeQuorum) {
+        writeQuorum = quorum;
+        await new Lab(group.leader, []).configure({ writeQuorum, minDelayMs: 0, maxDelayMs: 0 });
+      }
+      const http = { name: "kvnode", conditional, readPath, token: security?.token } as const;
+      return {
+        protocol: resp ? { name: "redis", replicas: quorum } : http,
+        targets: atFollower ? targets.slice(1) : targets,
+        ca: security?.ca,
+      };
+    },
+    processIds: () => group.processIds,
+    usage: () => usageOf(group.active, security),
+    check: () => group.check(),
+    [Symbol.asyncDispose]: () => group.stop(),
+  };
+}
+
+/** 64 partitions with up to three replicas each, two of which must acknowledge a write. */
+export async function startPartitioned(
+  options: Pick<DeployOptions, "directory"> & { workers: number; durable: boolean },
+): Promise<Deployment & { readonly cluster: PartitionedCluster }> {
+  const { workers, durable } = options;
+  const replicas = Math.min(3, workers);
+  const shape = { partitions: 64, replicas, writeQuorum: Math.min(2, workers) };
+  const cluster = await PartitionedCluster.start({ ...options, ...shape });
+  return {
+    cluster,
+    description:
+      `${nodeCommand().name} ${durable ? "on disk" : "in memory"}, workers: ${workers}, ` +
+      `replicas per partition: ${replicas}`,
+    onBun: true,
+    async connect() {
+      const { addresses } = cluster;
+      const { partitions } = await cluster.map();
+      const primaries = partitions.map(({ primary }) => addresses.indexOf(primary ?? ""));
+      return { protocol: { name: "kvnode" }, targets: addresses.map(toTarget), primaries };
+    },
+    processIds: () => [],
+    usage: () => usageOf(cluster.addresses),
+    check: () => cluster.check(),
+    [Symbol.asyncDispose]: () => cluster.stop(),
+  };
+}
+
+/** Nodes report CPU time in microseconds; /proc counts in 10 ms steps, which is too coarse. */
+async function usageOf(addresses: readonly string[], security?: Security) {
+  const all = await Promise.all(addresses.map((address) => Metrics.of(address, security)));
+  return all.map((metrics) => ({
+    cpuSeconds: metrics.max("process_cpu_seconds_total"),
+    residentBytes: metrics.max("process_resident_memory_bytes"),
+  }));
+}

@@ -1,0 +1,78 @@
+/**
+ * Sends the messages of a replicated write without doing its work, which shows the cost of the
+ * runtime and the kernel alone. Like kvnode's leader, it sends a turn's bytes immediately to a
+ * quorum and a little later to the other followers, and responds when the quorum has acknowledged.
+ */
+import { GATHERING_PASSES_MAX } from "../../../src/replication/journal.ts";
+import { THRIFT_WINDOW_MS } from "../../../src/replication/leader/thrift.ts";
+
+/** The size in a frame of an entry with a 12-byte key and a 100-byte value. */
+const ENTRY_BYTES = 139;
+const COUNT_BYTES = 8;
+const FILLER = new Uint8Array(1024 * 1024);
+
+interface Follower {
+  socket: Bun.Socket | undefined;
+  sentBytes: number;
+  confirmedBytes: number;
+}
+
+export class Relay {
+  readonly #all: Follower[] = [];
+  readonly #quorum: Follower[] = [];
+  /** The writes of the current turn; those of earlier turns are in `#turns`. */
+  #waiters: (() => void)[] = [];
+  readonly #turns: { readonly endBytes: number; readonly waiters: (() => void)[] }[] = [];
+  #bytes = 0;
+  #windowEndsMs = 0;
+
+  /** The first followers are the quorum. */
+  static async connect(hostname: string, ports: readonly number[], quorum: number): Promise<Relay> {
+    const relay = new Relay();
+    for (const port of ports) {
+      const follower: Follower = { socket: undefined, sentBytes: 0, confirmedBytes: 0 };
+      const data = (_: unknown, counts: Buffer) => {
+        follower.confirmedBytes = counts.readDoubleLE(counts.length - COUNT_BYTES);
+        relay.#answer();
+      };
+      const drain = () => relay.#sendTo(follower);
+      follower.socket = await Bun.connect({ hostname, port, socket: { data, drain } });
+      follower.socket.setNoDelay(true);
+      if (relay.#all.push(follower) <= quorum) relay.#quorum.push(follower);
+    }
+    return relay;
+  }
+
+  write(confirmed: () => void): void {
+    if (this.#waiters.push(confirmed) === 1) setImmediate(this.#endPass, 1, 0);
+  }
+
+  readonly #endPass = (pass: number, before: number): void => {
+    const waiters = this.#waiters;
+    if (waiters.length > before && pass < GATHERING_PASSES_MAX) {
+      setImmediate(this.#endPass, pass + 1, waiters.length);
+      return;
+    }
+    this.#waiters = [];
+    this.#bytes += ENTRY_BYTES * waiters.length;
+    this.#turns.push({ endBytes: this.#bytes, waiters });
+    const nowMs = performance.now();
+    const toAll = nowMs >= this.#windowEndsMs;
+    if (toAll) this.#windowEndsMs = nowMs + THRIFT_WINDOW_MS;
+    for (const follower of toAll ? this.#all : this.#quorum) this.#sendTo(follower);
+  };
+
+  #sendTo(follower: Follower): void {
+    const missing = FILLER.subarray(0, this.#bytes - follower.sentBytes);
+    follower.sentBytes += Math.max(0, follower.socket?.write(missing) ?? 0);
+  }
+
+  #answer(): void {
+    let held = this.#bytes;
+    for (const { confirmedBytes } of this.#quorum) held = Math.min(held, confirmedBytes);
+    for (let turn = this.#turns[0]; turn && turn.endBytes <= held; turn = this.#turns[0]) {
+      this.#turns.shift();
+      for (const confirmed of turn.waiters) confirmed();
+    }
+  }
+}

@@ -1,0 +1,194 @@
+import { describe, expect, test } from "bun:test";
+import { stringify } from "csv-stringify/sync";
+import { batchesOf, growth, plotsOf } from "../../bench/growth/growth.ts";
+import { analyze, peers } from "../../bench/peers/peers.ts";
+import { partsOf, TARGETS } from "../../bench/peers/plan.ts";
+import { isMet } from "../../bench/runner/figures.ts";
+import { bytesPerKey } from "../../bench/runner/memory.ts";
+import { emptyResults, toReport } from "../../bench/runner/report.ts";
+import { readSamples, spreadOf, toRows, toSeries } from "../../bench/runner/samples.ts";
+import { planRounds } from "../../bench/runner/session.ts";
+import { installLines } from "../../bench/systems/systems.ts";
+import { describePoint, writesOfSize } from "../../bench/workloads.ts";
+import { createSeededRandom } from "../../src/base/random.ts";
+import { sampleOf } from "./samples.ts";
+
+const ours = (round: number, perSecond: number) =>
+  sampleOf({ system: "kvnode-memory", baseline: "redis", round, perSecond });
+const redis = (round: number, perSecond: number) => sampleOf({ system: "redis", round, perSecond });
+
+describe("the order of the rounds", () => {
+  const cases = [1, 20, 100].flatMap((connections) =>
+    ["a", "b", "c"].map((system) => ({
+      system,
+      point: { workload: "writes", connections } as const,
+    })),
+  );
+  const plan = (seed: number) => planRounds(cases, 4, createSeededRandom(seed));
+
+  test("depends only on the seed, and always has the same loads", () => {
+    const names = (seed: number) => plan(seed).map((step) => JSON.stringify(step));
+    expect(names(7)).toEqual(names(7));
+    expect(names(8)).not.toEqual(names(7));
+    expect(names(8).sort()).toEqual(names(7).sort());
+  });
+
+  test("runs all systems of a point back to back", () => {
+    const turns = plan(7).map(({ each, index }) => JSON.stringify([each.point, index]));
+    const changes = turns.filter((turn, index) => turn !== turns[index - 1]);
+    expect(changes.length).toBe(new Set(turns).size);
+  });
+
+  test("reverses the order of the systems in every second round", () => {
+    const systems = (round: number) =>
+      plan(7)
+        .filter(({ each, index }) => index === round && each.point.connections === 20)
+        .map(({ each }) => each.system);
+    expect(systems(1)).toEqual(systems(0).toReversed());
+    expect(systems(3)).toEqual(systems(2).toReversed());
+  });
+});
+
+describe("a ratio", () => {
+  test("is computed per round and summarized by its median", () => {
+    const samples = [
+      ours(1, 100),
+      redis(1, 50),
+      redis(2, 300),
+      ours(2, 300),
+      ours(3, 30),
+      redis(3, 10),
+    ];
+    expect(spreadOf(toSeries(samples)[0]!.ratios("perSecond"))).toEqual([2, 1, 3]);
+  });
+
+  test("skips a round that has only one system", () => {
+    expect(toSeries([ours(1, 100), redis(2, 50)])[0]!.ratios("perSecond")).toEqual([]);
+  });
+});
+
+test("the summary names skipped systems, shows targets, and omits empty tables", () => {
+  const results = emptyResults(new Map([["etcd-5", "skipped"]]));
+  const series = toSeries([ours(1, 150), redis(1, 100)]);
+  const report = toReport("bench:peers", results, series, analyze(series));
+  const page = report.summary(["latency"]);
+  expect(page).toContain("- etcd-5: skipped");
+  expect(page).toContain("| 1.50 × | ≥ 1.00: met |");
+  expect(page).toContain("![latency](latency.png)");
+  expect(report.failed).toBe(false);
+  expect(toReport("bench:peers", results, series).summary([])).not.toContain("## Figures");
+  expect(toReport("bench:peers", results, series, { errors: ["lost"] }).failed).toBe(true);
+});
+
+test("memory per key is the growth caused by the fill, with the median of the followers", () => {
+  const perKey = bytesPerKey([1e8, 8e7, 8e7, 8e7], [4e8, 2.8e8, 2.7e8, 9e8], 1_000_000);
+  expect(perKey).toEqual({ leaderBytes: 300, followerBytes: 200 });
+});
+
+test("large values use fewer connections and keys", () => {
+  const at = (bytes: number) => writesOfSize(bytes, 100);
+  expect(at(100)).toMatchObject({ connections: 100, keys: 10_000, valueBytes: 100 });
+  expect(at(65_536)).toMatchObject({ connections: 64, keys: 1_024, valueBytes: 65_536 });
+  expect(at(2 ** 20)).toMatchObject({ connections: 4, keys: 64, valueBytes: 2 ** 20 - 2 });
+});
+
+describe("bench:peers", () => {
+  const parts = (...args: string[]) => partsOf(peers.read(args)!);
+
+  test("varies one setting at a time, and gives the workloads the most rounds", () => {
+    expect(parts().map(({ part, rounds }) => [part, rounds])).toEqual([
+      ["workloads", 11],
+      ["throughput", 2],
+      ["quorum", 2],
+      ["values", 2],
+    ]);
+    for (const { point } of parts().flatMap(({ points }) => points)) {
+      const changed = [
+        point.workload !== "writes",
+        (point.quorum ?? 3) !== 3,
+        (point.valueBytes ?? 100) !== 100,
+        ![20, 100].includes(point.connections),
+      ];
+      expect(changed.filter(Boolean).length).toBeLessThanOrEqual(1);
+    }
+  });
+
+  test("measures the point of every target, also with --only redis", () => {
+    const selected = parts("--only", "redis");
+    expect(selected).toHaveLength(1);
+    const labels = selected[0]!.points.map(({ point }) => describePoint(point));
+    expect(labels).toEqual(expect.arrayContaining(TARGETS.map(([, point]) => point)));
+  });
+
+  test("compares each kind of cold start with the warm group of its round", () => {
+    const cold = (system: string, round: number, perSecond: number) => {
+      const baseline = system.endsWith("warm") ? "" : "kvnode, warm";
+      return sampleOf({ part: "cold", system, baseline, round, perSecond });
+    };
+    const samples = [
+      ...[90, 100, 30].map((rate, at) => cold("kvnode a", at + 1, rate)),
+      ...[100, 200, 50].map((rate, at) => cold("kvnode, warm", at + 1, rate)),
+      cold("kvnode b", 1, 90),
+    ];
+    const { figures = [] } = analyze(toSeries(samples));
+    expect(figures.map((each) => [each.value, isMet(each)])).toEqual([
+      [0.6, false],
+      [0.9, true],
+    ]);
+  });
+
+  test("prints the packages to install and the services to disable", () => {
+    const lines = installLines(["redis-server", "etcd"]).split("\n");
+    expect(lines[0]).toEndWith("redis-server etcd-server");
+    expect(lines.at(-1)).toBe("sudo systemctl disable --now redis-server etcd");
+    expect(installLines([])).toStartWith("#");
+  });
+
+  test("accepts a list of systems and rejects an unknown one", () => {
+    expect(peers.read(["--systems", "redis,etcd-5"])?.systems).toEqual(["redis", "etcd-5"]);
+    expect(() => peers.read(["--systems", "mysql"])).toThrow(/--systems "mysql": must be/);
+  });
+
+  test("rejects too few keys for measuring memory", () => {
+    expect(() => peers.read(["--memory-keys", "5000"])).toThrow(/must be 0 or a whole number/);
+    expect(peers.read(["--memory-keys", "0"])?.memoryKeys).toBe(0);
+  });
+
+  test("prefers an explicit option to --quick", () => {
+    expect(peers.read(["--quick", "--rounds", "9"])?.rounds).toBe(9);
+    expect(peers.read(["--quick"])?.rounds).toBeLessThan(peers.read([])!.rounds);
+  });
+});
+
+describe("bench:growth", () => {
+  test("runs in full by default", () => {
+    expect(growth.read([])?.followers).toEqual([1, 2, 3, 5, 7, 10, 15]);
+    expect(growth.read([])).toMatchObject({ storage: "memory", large: false, rounds: 4 });
+    expect(growth.read(["--quick", "--rounds", "2"])).toMatchObject({ rounds: 2, seconds: 1 });
+  });
+
+  test.each([
+    [["--only", "followers,dta"], '--only "followers,dta": must be a list of followers, '],
+    [["--storage", "tape"], '--storage "tape": must be memory or disk'],
+    [["--followers", "31"], '--followers "31": must be a whole number from 1 to 30'],
+  ])("rejects %p in one sentence", (args, sentence) => {
+    expect(() => growth.read(args)).toThrow(sentence);
+  });
+
+  test("runs groups with small values together, and those with large values one at a time", () => {
+    const batches = batchesOf("values", growth.read(["--value-bytes", "16,4096,16384,65536"])!);
+    const sizes = batches.map((batch) => batch.map(({ points }) => points[0]?.valueBytes));
+    expect(sizes).toEqual([[16, 4_096], [16_384], [65_536]]);
+  });
+
+  test("redraws the same plots from growth.csv", () => {
+    const samples = [
+      sampleOf({ part: "followers", point: "5", perSecond: 900 }),
+      sampleOf({ part: "followers", point: "5", round: 2, failures: 3 }),
+      sampleOf({ part: "data", point: "1,000" }),
+    ];
+    const read = readSamples(stringify([...toRows(samples)!]));
+    expect(read).toEqual(samples);
+    expect(plotsOf(toSeries(read))).toEqual(plotsOf(toSeries(samples)));
+  });
+});

@@ -1,0 +1,54 @@
+/** Every row of the workload table against a real group, over both protocols. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { NO_FAILURES } from "../../bench/load/protocol.ts";
+import { runLoad } from "../../bench/load/run-load.ts";
+import { documentFor, keyOf } from "../../bench/load/workload.ts";
+import { startKvnode } from "../../bench/systems/kvnode.ts";
+import { SYSTEMS } from "../../bench/systems/systems.ts";
+import { resolvePoint, WORKLOAD_NAMES } from "../../bench/workloads.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+
+const makeDirectory = temporaryDirectories();
+const REQUESTS = 12;
+
+test("a session is a JSON document of exactly the given size", () => {
+  expect(documentFor(7, 1024)).toHaveLength(1024);
+  expect(JSON.parse(documentFor(7, 1024))).toMatchObject({ user: 7, field0: "value0" });
+});
+
+describe.each(["kvnode-resp", "kvnode-memory"] as const)("%s", (system) => {
+  const resp = system === "kvnode-resp";
+  let kvnode: Awaited<ReturnType<typeof startKvnode>>;
+  const read = async (key: string) => (await fetch(`${kvnode.group.leader}/kv/${key}`)).json();
+
+  beforeAll(async () => {
+    const directory = makeDirectory();
+    const group = { followers: 1, quorum: 1, failover: true, resp };
+    kvnode = await startKvnode({ ...group, directory, logDirectory: directory });
+  }, 60_000);
+  afterAll(() => kvnode[Symbol.asyncDispose]());
+
+  const points = WORKLOAD_NAMES.map((workload) =>
+    resolvePoint({ workload, connections: 3, keys: 1 }),
+  );
+  for (const point of points.filter((each) => SYSTEMS[system].supports?.(each) ?? true)) {
+    test(`serves every request of ${point.workload}`, async () => {
+      const load = {
+        ...(await kvnode.connect(point)),
+        clients: 3,
+        seconds: 20,
+        requests: REQUESTS,
+      };
+      if (point.readShare) await runLoad({ ...load, workload: { ...point, fill: true } });
+      const served = REQUESTS * (point.pipeline ?? 1);
+      expect(await runLoad({ ...load, workload: point })).toMatchObject({
+        served,
+        failures: NO_FAILURES,
+      });
+      const stored = () => read(keyOf(0, point.prefix));
+      if (point.increment)
+        expect(String(((await stored()) as { value: unknown }).value)).toBe(`${served}`);
+      if (point.ttlSeconds) expect(await stored()).toHaveProperty("ttl");
+    });
+  }
+});
