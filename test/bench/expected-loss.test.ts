@@ -4,8 +4,8 @@ import { createSeededRandom } from "../../src/base/random.ts";
 
 const MODEL: LossModel = { followers: 5, writesPerSecond: 1_000, minDelayMs: 20, maxDelayMs: 200 };
 
-describe("what theory says is lost", () => {
-  test("nothing, where the promise holds", () => {
+describe("the theoretical loss", () => {
+  test("is zero when the guarantee applies", () => {
     for (let quorum = 0; quorum <= 5; quorum++) {
       for (let lost = 0; lost <= quorum; lost++) {
         expect(isGuaranteed(quorum, lost)).toBe(true);
@@ -22,20 +22,20 @@ describe("what theory says is lost", () => {
     [2, 3],
     [3, 5],
     [4, 5],
-  ])("agrees with drawn delays (W=%d, %d lost)", (quorum, lost) => {
+  ])("agrees with sampled delays (W=%d, %d lost)", (quorum, lost) => {
     const drawn = drawLoss(quorum, lost);
     expect(Math.abs(drawn - expectedLoss(MODEL, quorum, lost))).toBeLessThan(0.05 * drawn + 0.2);
   });
 });
 
-/** Mean of many moments in which the leader and the first lost − 1 followers vanish. */
+/** The mean loss over many simulated failures of the leader and the first `lost` − 1 followers. */
 function drawLoss(quorum: number, lost: number): number {
   const random = createSeededRandom(quorum * 10 + lost);
   const writes = 200_000;
   const spreadMs = MODEL.maxDelayMs - MODEL.minDelayMs;
   let gone = 0;
   for (let write = 0; write < writes; write++) {
-    // Older writes are everywhere.
+    // Older writes have reached every follower.
     const ageMs = random.next() * MODEL.maxDelayMs;
     const arrived = Array.from(
       { length: MODEL.followers },

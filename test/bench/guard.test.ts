@@ -8,7 +8,7 @@ import { toSeries } from "../../bench/runner/samples.ts";
 import { createSeededRandom, type Random } from "../../src/base/random.ts";
 import { sampleOf } from "./samples.ts";
 
-describe("Student's t is as in the tables", () => {
+describe("Student's t matches published tables", () => {
   test.each([
     [0.95, 1, 12.706],
     [0.95, 2, 4.303],
@@ -23,12 +23,12 @@ describe("Student's t is as in the tables", () => {
     expect(studentT(probability, freedom)).toBeCloseTo(expected, 3);
   });
 
-  test("without a degree of freedom nothing is certain", () => {
+  test("is infinite with zero degrees of freedom", () => {
     expect(studentT(0.95, 0)).toBe(Number.POSITIVE_INFINITY);
   });
 });
 
-/** Twelve of them have the mean and the spread of a normal variable, roughly. */
+/** The sum of twelve uniform variables minus 6 is approximately standard normal. */
 function normal(random: Random): number {
   return Array.from({ length: 12 }, () => random.next()).reduce((sum, each) => sum + each, -6);
 }
@@ -40,8 +40,8 @@ function ratiosOf(of: { middle: number; spread: number; pairs: number; seed: num
 
 const throughput = { moreIsFaster: true, together: 1 };
 
-describe("the judgement of paired ratios", () => {
-  test("a ratio and its inverse are judged alike", () => {
+describe("the verdict on paired ratios", () => {
+  test("a ratio and its inverse give mirrored results", () => {
     const ratios = [0.7, 0.8, 0.9, 1.1];
     const seen = judgeRatios(ratios, throughput);
     const turned = judgeRatios(
@@ -52,7 +52,7 @@ describe("the judgement of paired ratios", () => {
     expect(turned.low).toBeCloseTo(1 / seen.high, 12);
   });
 
-  test("the interval is the mean of the logarithms and t times its standard error", () => {
+  test("the interval is the mean of the logarithms plus or minus t standard errors", () => {
     const ratios = [1.02, 0.97, 1.05, 1.01];
     const logs = ratios.map(Math.log);
     const half = (3.18245 * sampleStandardDeviation(logs)) / 2;
@@ -62,7 +62,7 @@ describe("the judgement of paired ratios", () => {
     expect(high).toBeCloseTo(Math.exp(mean(logs) + half), 5);
   });
 
-  test("the 95 % interval holds the true ratio in 95 of 100 runs", () => {
+  test("the 95% interval contains the true ratio in 95% of runs", () => {
     const runs = Array.from({ length: 2_000 }, (_, seed) =>
       judgeRatios(ratiosOf({ middle: 1.1, spread: 0.05, pairs: 8, seed }), throughput),
     );
@@ -71,7 +71,7 @@ describe("the judgement of paired ratios", () => {
     expect(held / runs.length).toBeLessThan(0.965);
   });
 
-  test("twelve judgements of equal builds call one of them different in 5 of 100 runs", () => {
+  test("twelve comparisons of equal builds report a false difference in about 5% of runs", () => {
     const runs = Array.from({ length: 100 }, (_, run) =>
       Array.from({ length: 12 }, (_, line) =>
         judgeRatios(ratiosOf({ middle: 1, spread: 0.2, pairs: 20, seed: run * 12 + line }), {
@@ -86,7 +86,7 @@ describe("the judgement of paired ratios", () => {
     expect(wrong.length / runs.length).toBeLessThan(0.1);
   });
 
-  test("what lies within three percent is equal, and what is a tenth away is not", () => {
+  test("a difference within 3% is equal, and one of 10% is not", () => {
     const equal = ratiosOf({ middle: 1.01, spread: 0.02, pairs: 20, seed: 1 });
     expect(judgeRatios(equal, throughput).verdict).toBe("equal");
     const faster = ratiosOf({ middle: 1.1, spread: 0.02, pairs: 20, seed: 1 });
@@ -95,7 +95,7 @@ describe("the judgement of paired ratios", () => {
     expect(judgeRatios(faster, latency).verdict).toBe("slower");
   });
 
-  test("where it is not decided, so many pairs more do decide it", () => {
+  test("the suggested number of additional pairs gives a verdict", () => {
     const ratios = ratiosOf({ middle: 1.05, spread: 0.15, pairs: 10, seed: 3 });
     const seen = judgeRatios(ratios, throughput);
     expect(seen.verdict).toBe("undecided");
@@ -104,7 +104,7 @@ describe("the judgement of paired ratios", () => {
     expect(judgeRatios(more, throughput).verdict).not.toBe("undecided");
   });
 
-  test("one pair decides nothing", () => {
+  test("one pair gives no verdict", () => {
     expect(judgeRatios([0.5], throughput)).toMatchObject({ verdict: "undecided", morePairs: 1 });
   });
 });
@@ -121,7 +121,7 @@ test("a slower build fails the command only with --fail-if-slower", () => {
 });
 
 describe("the guard's options", () => {
-  test("points are a kind of load and a number of connections", () => {
+  test("a point is a workload and a number of connections", () => {
     expect(parsePoints("writes-20, reads-100")).toEqual([
       { workload: "writes", connections: 20 },
       { workload: "reads", connections: 100 },
@@ -132,11 +132,11 @@ describe("the guard's options", () => {
     ["writes", /--points "writes": must be a list such as writes-20/],
     ["scans-20", /must be a list/],
     ["writes-0", /must be a list/],
-  ])("the point %p is refused in one sentence", (points, sentence) => {
+  ])("the point %p is rejected in one sentence", (points, sentence) => {
     expect(() => guard.read(["--points", points])).toThrow(sentence);
   });
 
-  test("two things to compare with are one too many", () => {
+  test("--against and --against-executable cannot be combined", () => {
     const args = ["--against", "HEAD~3", "--against-executable", "dist/kvnode"];
     expect(() => guard.read(args)).toThrow(/use only one of them/);
   });

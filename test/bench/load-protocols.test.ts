@@ -1,4 +1,4 @@
-/** Each protocol's bytes: what is asked, and answers however the network cuts them. */
+/** How each protocol encodes requests, and parses responses that arrive in any pieces. */
 import { describe, expect, test } from "bun:test";
 import { type Answer, type Codec, SERVED } from "../../bench/load/protocol.ts";
 import { kvnodeConditional } from "../../bench/load/protocols/conditional.ts";
@@ -17,12 +17,12 @@ import { redis } from "../../bench/load/protocols/redis.ts";
 const PUT = { kind: "put", key: "key-1", value: "abc" } as const;
 const GET = { kind: "get", key: "key-1" } as const;
 
-/** What the dialogue makes of an answer that comes in these pieces. */
+/** Returns the codec's result after each piece. */
 function feedAll(codec: Codec, pieces: readonly Buffer[]): (Answer | undefined)[] {
   return pieces.map((piece) => codec.feed(piece));
 }
 
-/** Expects the answer with the last byte and nothing before, cut anywhere and byte by byte. */
+/** Expects the response only after its last byte, for every split and byte by byte. */
 function expectAnswer(begin: () => Codec, bytes: Buffer, expected: Answer): void {
   expect(begin().feed(bytes)).toEqual(expected);
   for (let at = 1; at < bytes.length; at++) {
@@ -40,13 +40,13 @@ const failed = (failure: Answer["failure"], body: string): Answer => {
 
 describe("Redis", () => {
   const protocol = redis({ replicas: 3, waitMs: 4000 });
-  const asked = (operation: typeof PUT | typeof GET) => () => {
+  const started = (operation: typeof PUT | typeof GET) => () => {
     const codec = protocol.codec();
     codec.prepare?.(protocol.encode(operation));
     return codec;
   };
 
-  test("is asked to set and to wait in one write", () => {
+  test("sends SET and WAIT together", () => {
     expect(text(protocol.encode(PUT))).toBe(
       "*3\r\n$3\r\nSET\r\n$5\r\nkey-1\r\n$3\r\nabc\r\n" +
         "*3\r\n$4\r\nWAIT\r\n$1\r\n3\r\n$4\r\n4000\r\n",
@@ -54,29 +54,29 @@ describe("Redis", () => {
     expect(text(protocol.encode(GET))).toBe("*2\r\n$3\r\nGET\r\n$5\r\nkey-1\r\n");
   });
 
-  test("has served a write when both replies are there and enough replicas have it", () => {
-    expectAnswer(asked(PUT), Buffer.from("+OK\r\n:3\r\n"), SERVED);
-    expectAnswer(asked(PUT), Buffer.from("+OK\r\n:12\r\n"), SERVED);
+  test("counts a write as served after both replies, if enough replicas have it", () => {
+    expectAnswer(started(PUT), Buffer.from("+OK\r\n:3\r\n"), SERVED);
+    expectAnswer(started(PUT), Buffer.from("+OK\r\n:12\r\n"), SERVED);
   });
 
-  test("fell short where fewer replicas have it", () => {
+  test("fails a write that too few replicas have", () => {
     const short = failed("short", "WAIT counted 2 of 3 replicas");
-    expectAnswer(asked(PUT), Buffer.from("+OK\r\n:2\r\n"), short);
+    expectAnswer(started(PUT), Buffer.from("+OK\r\n:2\r\n"), short);
   });
 
-  test("is wrong where it refuses, and says why", () => {
+  test("reports an error reply with its message", () => {
     const reply = Buffer.from("-READONLY You can't write\r\n:0\r\n");
-    expectAnswer(asked(PUT), reply, failed("wrong", "READONLY You can't write"));
+    expectAnswer(started(PUT), reply, failed("wrong", "READONLY You can't write"));
   });
 
-  test("answers a read with the value, or is wrong where the key is absent", () => {
-    expectAnswer(asked(GET), Buffer.from("$6\r\nab\r\ncd\r\n"), SERVED);
-    expectAnswer(asked(GET), Buffer.from("$-1\r\n"), failed("wrong", "the key is absent"));
+  test("counts a read as served only if the key exists", () => {
+    expectAnswer(started(GET), Buffer.from("$6\r\nab\r\ncd\r\n"), SERVED);
+    expectAnswer(started(GET), Buffer.from("$-1\r\n"), failed("wrong", "the key is absent"));
   });
 
-  test("throws at what is not of Redis", () => {
-    expect(() => asked(GET)().feed(Buffer.from("HTTP/1.1 400\r\n"))).toThrow("not valid RESP");
-    expect(() => asked(GET)().feed(Buffer.from("+OK\r\n+OK\r\n"))).toThrow("without a request");
+  test("throws on invalid or unexpected replies", () => {
+    expect(() => started(GET)().feed(Buffer.from("HTTP/1.1 400\r\n"))).toThrow("not valid RESP");
+    expect(() => started(GET)().feed(Buffer.from("+OK\r\n+OK\r\n"))).toThrow("without a request");
   });
 
   test("does not mistake the results of pipelined INCRs for the reply to WAIT", () => {
@@ -92,7 +92,7 @@ describe("Redis", () => {
     expectAnswer(begin, Buffer.from(":8\r\n:9\r\n:2\r\n"), short);
   });
 
-  test("without replicas sends no WAIT and takes one reply", () => {
+  test("sends no WAIT without replicas, and expects one reply", () => {
     const alone = redis({ replicas: 0, waitMs: 4000 });
     expect(text(alone.encode(PUT))).not.toContain("WAIT");
     const codec = alone.codec();
@@ -119,7 +119,7 @@ describe("kvnode over HTTP", () => {
 
 describe("etcd over gRPC", () => {
   const protocol = etcdGrpc({ serializable: false });
-  const asked = (operation: typeof PUT | typeof GET) => () => {
+  const started = (operation: typeof PUT | typeof GET) => () => {
     const codec = protocol.codec();
     codec.prepare?.(protocol.encode(operation));
     return codec;
@@ -129,7 +129,7 @@ describe("etcd over gRPC", () => {
     const body = Buffer.concat(parts);
     return Buffer.concat([Buffer.from([0, 0, 0, 0, body.length]), body]);
   };
-  /** Of the first request, which is stream 3: stream 1 is the greeting. */
+  /** The first request uses stream 3, because the opening call uses stream 1. */
   const answer = (body: Buffer, stream = 3) =>
     Buffer.concat([
       frame(FRAME.headers, FLAG.endHeaders, stream, Buffer.from([0x88])),
@@ -139,38 +139,38 @@ describe("etcd over gRPC", () => {
     ]);
   const found = Buffer.from([0x12, 2, 9, 9]);
 
-  test("has served when the call ends behind a message", () => {
-    expectAnswer(asked(PUT), answer(message(header)), SERVED);
-    expectAnswer(asked(GET), answer(message(header, found)), SERVED);
+  test("counts a call as served if it returns a message", () => {
+    expectAnswer(started(PUT), answer(message(header)), SERVED);
+    expectAnswer(started(GET), answer(message(header, found)), SERVED);
   });
 
-  test("is wrong where nothing was found, or the call ends without a message", () => {
+  test("fails if the key is missing or the call ends without a message", () => {
     const absent = failed("wrong", "the key is absent");
-    expectAnswer(asked(GET), answer(message(header)), absent);
+    expectAnswer(started(GET), answer(message(header)), absent);
     const ended = failed("wrong", "etcd ended the call without a response");
     const trailers = frame(FRAME.headers, FLAG.endHeaders | FLAG.endStream, 3, Buffer.from([0x88]));
-    expectAnswer(asked(PUT), trailers, ended);
-    expectAnswer(asked(PUT), frame(FRAME.reset, FLAG.none, 3, Buffer.alloc(4)), ended);
+    expectAnswer(started(PUT), trailers, ended);
+    expectAnswer(started(PUT), frame(FRAME.reset, FLAG.none, 3, Buffer.alloc(4)), ended);
   });
 
-  test("does not find in one answer what stood in the one before", () => {
-    const codec = asked(GET)();
+  test("does not carry data over from the previous response", () => {
+    const codec = started(GET)();
     expect(codec.feed(answer(message(header, found)))).toEqual(SERVED);
     codec.prepare?.(protocol.encode(GET));
     expect(codec.feed(answer(message(header), 5))?.failure).toBe("wrong");
   });
 
-  test("passes over the greeting's answer and what the server says of itself", () => {
-    const said = Buffer.concat([
+  test("skips the response to the opening call, and control frames", () => {
+    const received = Buffer.concat([
       settings([3, 250]),
       windowUpdate(0, 1000),
       answer(message(header), 1),
       answer(message(header)),
     ]);
-    expectAnswer(asked(PUT), said, SERVED);
+    expectAnswer(started(PUT), received, SERVED);
   });
 
-  test("acknowledges settings at once, and a ping in front of the next request", () => {
+  test("acknowledges settings immediately, and a ping with the next request", () => {
     const request = protocol.encode(PUT);
     const codec = protocol.codec();
     const first = Buffer.from(codec.prepare?.(request) ?? []);
@@ -183,13 +183,13 @@ describe("etcd over gRPC", () => {
     const ping = frame(FRAME.ping, FLAG.acknowledged, 0, Buffer.from("12345678"));
     expect(text(second.subarray(0, ping.length))).toBe(text(ping));
     expect(second.length).toBe(first.length + ping.length);
-    // Head, then type and flags, then the stream: 3 for the first and 5 for the second call.
+    // The stream ID follows the length, type and flags: 3 for the first call and 5 for the second.
     expect(first.readUInt32BE(5)).toBe(3);
     expect(second.readUInt32BE(ping.length + 5)).toBe(5);
     expect(Buffer.from(codec.prepare?.(request) ?? []).readUInt32BE(5)).toBe(7);
   });
 
-  test("sends no more than the server's windows take, and the rest when they open", () => {
+  test("respects the server's flow-control windows, and sends the rest when they open", () => {
     const large = protocol.encode({ ...PUT, value: "x".repeat(100_000) });
     const codec = protocol.codec();
     const sent = [Buffer.from(codec.prepare?.(large) ?? [])];
@@ -208,8 +208,8 @@ describe("etcd over gRPC", () => {
     expect(sent.flatMap(framesIn).at(-1)?.flags).toBe(FLAG.endStream);
   });
 
-  test("throws at what is not HTTP/2", () => {
-    expect(() => asked(PUT)().feed(Buffer.from("HTTP/1.1 400 Bad Request\r\n"))).toThrow("HTTP/2");
+  test("throws on a response that is not HTTP/2", () => {
+    expect(() => started(PUT)().feed(Buffer.from("HTTP/1.1 400 Bad Request\r\n"))).toThrow("HTTP/2");
   });
 });
 
@@ -235,7 +235,7 @@ function dataBytesIn(bytes: Buffer): number {
 describe("conditional writes", () => {
   const value = Buffer.from("abc");
 
-  test("kvnode's ask for the version of the answer before, each connection on its own key", () => {
+  test("each kvnode connection uses its own key and the version from its previous response", () => {
     const protocol = kvnodeConditional();
     const [one, other] = [protocol.codec(), protocol.codec()];
     expect(text(one.prepare?.(value) ?? value)).toStartWith("PUT /kv/own-0 HTTP/1.1\r\n");
@@ -246,11 +246,11 @@ describe("conditional writes", () => {
     expect(text(other.prepare?.(value) ?? value)).not.toContain("If-Match");
   });
 
-  test("etcd's transaction compares the revision of the answer before", () => {
+  test("the etcd transaction compares the revision from the previous response", () => {
     expect([...replacement({ key: "k", value: Buffer.from("v"), revision: 300 })]).toEqual([
       // A Compare: target MOD, the key, mod_revision 300.
       ...[0x0a, 8, 0x10, 2, 0x1a, 1, 107, 0x30, 0xac, 2],
-      // On success a RequestOp with a put.
+      // The success branch: a RequestOp with a put.
       ...[0x12, 8, 0x12, 6, 0x0a, 1, 107, 0x12, 1, 118],
     ]);
     const header = [0x0a, 9, 0x08, 0xff, 0xff, 3, 0x10, 7, 0x18, 0xac, 2];

@@ -1,5 +1,5 @@
 /**
- * The driver against the real servers, where they are installed: what it counts as served is there.
+ * Runs the driver against Redis and etcd, if installed, and checks that served writes are stored.
  */
 import { afterAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
@@ -44,7 +44,7 @@ function load(protocol: ProtocolSpec, port: number, more: Partial<LoadSpec["work
   };
 }
 
-/** Fills, mixes, and reads what is absent; the counts are known. */
+/** Runs a fill, a mixed load and reads of missing keys, and checks the counts. */
 async function expectKnownCounts(protocol: ProtocolSpec, port: number): Promise<void> {
   const filled = await runLoad(load(protocol, port, { fill: true, valueBytes: 70_000 }));
   expect(filled).toMatchObject({ served: KEYS, failures: NO_FAILURES, errorText: undefined });
@@ -64,42 +64,42 @@ describe.skipIf(!hasRedis)(`Redis${missing("redis-server", hasRedis)}`, () => {
     const port = freePort();
     const files = ["--save", "", "--appendonly", "no", "--dir", directory()];
     start(["redis-server", "--bind", hostname, "--port", `${port}`, ...files, ...more]);
-    await waitUntil(() => say(port, "PING"), { what: "Redis to answer" });
+    await waitUntil(() => sendCommand(port, "PING"), { what: "Redis to answer" });
     return port;
   }
 
-  /** What Redis replies to a command, as it comes. */
-  async function say(port: number, command: string): Promise<string> {
+  /** Returns Redis's raw reply to a command. */
+  async function sendCommand(port: number, command: string): Promise<string> {
     const reply = Promise.withResolvers<string>();
     const socket = await Bun.connect({
       ...{ hostname, port },
       socket: { data: (_, chunk) => reply.resolve(chunk.toString()) },
     });
     socket.write(`${command}\r\n`);
-    const said = await reply.promise;
+    const received = await reply.promise;
     socket.end();
-    return said;
+    return received;
   }
 
   test(
-    "serves what it is asked, and what is served is there",
+    "serves the requests and stores the written values",
     async () => {
       const port = await startRedis();
       await expectKnownCounts({ name: "redis", replicas: 0 }, port);
       const value = valueFor(3, 70_000);
       expect([value, valueFor(3, 100)].map((each) => each.length)).toContain(
-        Number(/^\$(\d+)/.exec(await say(port, `GET ${keyOf(3)}`))?.[1]),
+        Number(/^\$(\d+)/.exec(await sendCommand(port, `GET ${keyOf(3)}`))?.[1]),
       );
     },
     TIMEOUT_MS,
   );
 
   test(
-    "a WAIT that counts too few replicas is no throughput",
+    "a write whose WAIT reports too few replicas does not count as served",
     async () => {
       const port = await startRedis("--repl-diskless-sync-delay", "0");
       await startRedis("--replicaof", hostname, `${port}`);
-      await waitUntil(async () => (await say(port, "WAIT 1 100")).trim() === ":1", {
+      await waitUntil(async () => (await sendCommand(port, "WAIT 1 100")).trim() === ":1", {
         what: "the replica to follow",
       });
       const one = await runLoad(load({ name: "redis", replicas: 1 }, port, {}));
@@ -132,7 +132,7 @@ describe.skipIf(!hasEtcd)(`etcd${missing("etcd", hasEtcd)}`, () => {
   }
 
   test(
-    "serves over gRPC and over HTTP what it is asked, and what is served is there",
+    "serves the requests over gRPC and stores the written values",
     async () => {
       const port = await startEtcd();
       for (const serializable of [false, true]) {
@@ -163,7 +163,7 @@ describe.skipIf(!hasEtcd)(`etcd${missing("etcd", hasEtcd)}`, () => {
 });
 
 describe("the driver's process", () => {
-  test("takes one load after the other, tells its progress, and ends", async () => {
+  test("runs several loads, reports progress, and stops", async () => {
     const server = serveFixedAnswers();
     const driver = new LoadProcess();
     const text: number[] = [];

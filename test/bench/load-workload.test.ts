@@ -1,4 +1,4 @@
-/** Which request comes when, and where it goes. */
+/** The sequence of requests in a workload, and their targets. */
 import { afterEach, describe, expect, test } from "bun:test";
 import type { Operation, Protocol } from "../../bench/load/protocol.ts";
 import { kvnode } from "../../bench/load/protocols/kvnode.ts";
@@ -7,7 +7,7 @@ import { keyOf, valueFor, Workload } from "../../bench/load/workload.ts";
 
 const KVNODE = kvnode();
 
-/** Requests that say what they ask for. */
+/** Encodes each operation as JSON, so that the tests can read it back. */
 const PLAIN: Protocol = {
   encode: (operation: Operation) => Buffer.from(JSON.stringify(operation)),
   codec: () => KVNODE.codec(),
@@ -19,7 +19,7 @@ const operationAt = (workload: Workload, index: number) =>
 const FIRST = Array.from({ length: 20_000 }, (_, index) => index);
 
 describe("a workload", () => {
-  test("has keys and values of one length each", () => {
+  test("has keys and values of fixed length", () => {
     expect(new Set([0, 9, 12_345].map((number) => keyOf(number).length)).size).toBe(1);
     expect([1, 16, 1024].map((bytes) => valueFor(123, bytes).length)).toEqual([1, 16, 1024]);
   });
@@ -32,11 +32,11 @@ describe("a workload", () => {
     expect(operations.every(({ kind }) => kind === "put")).toBe(true);
   });
 
-  test("reads its share, over all keys alike, and says which request reads", () => {
+  test("has the configured share of reads and uses all keys evenly", () => {
     const spec = { keys: 100, valueBytes: 10, readShare: 0.9 };
     const workload = new Workload(spec, { protocol: PLAIN, targets: 1 });
     const reads = FIRST.filter((index) => workload.reads(index));
-    // The share's own deviation is 0.002 at so many draws.
+    // The standard deviation of the share is 0.002 for this many requests.
     expect(Math.abs(reads.length / FIRST.length - 0.9)).toBeLessThan(0.01);
     const counts = new Map<string, number>();
     for (const index of FIRST) {
@@ -44,13 +44,13 @@ describe("a workload", () => {
       expect(kind === "get").toBe(workload.reads(index));
       counts.set(key, (counts.get(key) ?? 0) + 1);
     }
-    // 200 each are expected, with a deviation of 14.
+    // The expected count per key is 200, with a standard deviation of 14.
     expect(counts.size).toBe(100);
     expect(Math.min(...counts.values())).toBeGreaterThan(130);
     expect(Math.max(...counts.values())).toBeLessThan(270);
   });
 
-  test("writes at the first target, and spreads reads over all where it is asked to", () => {
+  test("sends writes to the first target, and can spread reads over all targets", () => {
     for (const reads of ["first", "spread"] as const) {
       const spec = { keys: 100, valueBytes: 10, readShare: 0.5, reads };
       const workload = new Workload(spec, { protocol: PLAIN, targets: 3 });

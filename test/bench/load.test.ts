@@ -1,4 +1,4 @@
-/** The driver is a measuring instrument: these tests hold it against times that are known. */
+/** Checks the load driver against servers with known behavior and response times. */
 import { afterEach, describe, expect, test } from "bun:test";
 import type { Socket, TCPSocketListener } from "bun";
 import { NO_FAILURES } from "../../bench/load/protocol.ts";
@@ -36,7 +36,7 @@ function listen(data: (socket: Socket<undefined>, chunk: Buffer) => void): numbe
 
 const get = (index: number) => toRequest({ method: "GET", path: `/${index}`, host: hostname });
 
-/** Answers after the known wait of its path, and says how long it really took, by its own clock. */
+/** Responds after `waitMs`, with the time that it actually waited as the body. */
 async function answerAfter(waitMs: number): Promise<Response> {
   const startedAt = performance.now();
   await new Promise((resolve) => setTimeout(resolve, waitMs));
@@ -46,7 +46,7 @@ async function answerAfter(waitMs: number): Promise<Response> {
 const WAITS_MS = [2, 5, 9, 20, 40];
 
 describe("the closed loop", () => {
-  test("measures what a server that waits a known time makes, request by request", async () => {
+  test("measures the latency of each request to a server with known delays", async () => {
     const port = serve((path) => answerAfter(WAITS_MS[Number(path.slice(1)) % 5] ?? 0));
     const startedAt = performance.now();
     const record = await runClosedLoop({
@@ -63,8 +63,8 @@ describe("the closed loop", () => {
     expect(countStatus(record, 200)).toBe(100);
     const serverMs = record.bodies.map(Number);
     const overheadMs = serverMs.map((ms, row) => (record.latencyMs[row] ?? 0) - ms);
-    // Never shorter than the server's own time; and of each client one at a time, so that all
-    // together can't have taken longer than there was, however busy the machine.
+    // A latency is never shorter than the server's own time. Each client has one request in flight,
+    // so their sum cannot exceed the elapsed time, even on a busy machine.
     expect(Math.min(...overheadMs)).toBeGreaterThan(0);
     expect(record.latencyMs.reduce((sum, ms) => sum + ms, 0)).toBeLessThan(4 * elapsedMs);
 
@@ -75,12 +75,12 @@ describe("the closed loop", () => {
     }
     for (const [place, waitMs] of WAITS_MS.entries()) {
       const ofThisWait = record.latencyMs.filter((_, row) => row % 5 === place);
-      // A timer may be up to a millisecond early by the rounding of its clock.
+      // A timer can fire up to a millisecond early because of rounding.
       expect(Math.min(...ofThisWait)).toBeGreaterThan(waitMs - 1);
     }
   });
 
-  test("has at most one request of each client under way, and all clients busy", async () => {
+  test("keeps exactly one request per client in flight", async () => {
     let inFlight = 0;
     let most = 0;
     const port = serve(async () => {
@@ -106,7 +106,7 @@ describe("the closed loop", () => {
     expect([...perClient.keys()].sort()).toEqual([0, 1, 2, 3, 4, 5, 6]);
   });
 
-  test("reads answers larger than one read", async () => {
+  test("receives responses that span several reads", async () => {
     const large = "x".repeat(3_000_000);
     const port = serve(() => new Response(large));
     const record = await runClosedLoop({
@@ -120,7 +120,7 @@ describe("the closed loop", () => {
     expect(record.bodies.map((body) => body.length)).toEqual([3e6, 3e6, 3e6, 3e6]);
   });
 
-  test("sends requests larger than one write", async () => {
+  test("sends requests that span several writes", async () => {
     const server = Bun.serve({
       hostname,
       port: 0,
@@ -139,7 +139,7 @@ describe("the closed loop", () => {
     expect(record.bodies).toEqual(Array(4).fill(String(json.length)));
   });
 
-  test("stops at the signal and keeps what it has", async () => {
+  test("stops when aborted and keeps the rows so far", async () => {
     const stop = new AbortController();
     const port = serve((path) => {
       if (path === "/30") stop.abort();
@@ -160,7 +160,7 @@ describe("the closed loop", () => {
 });
 
 describe("a server that fails", () => {
-  test("counts a lost connection as one failure and goes on over a new one", async () => {
+  test("counts a lost connection as one failure and reconnects", async () => {
     let answers = 0;
     const port = listen((socket) => {
       answers += 1;
@@ -173,7 +173,7 @@ describe("a server that fails", () => {
     expect(countStatus(record, 0)).toBe(20);
   });
 
-  test("sets up a new connection, without a failure, after a last answer", async () => {
+  test("reconnects without a failure after `Connection: close`", async () => {
     const port = listen((socket) => {
       socket.end("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\nok");
     });
@@ -181,7 +181,7 @@ describe("a server that fails", () => {
     expect(countStatus(record, 200)).toBe(20);
   });
 
-  test("gives a request up after its time, and only that one", async () => {
+  test("times out only the slow request", async () => {
     const timeoutMs = 300;
     const port = serve((path) => answerAfter(path === "/7" ? 10_000 : 1));
     const options = { hostname, port, clients: 2, requests: 20, request: get, timeoutMs };
@@ -192,26 +192,26 @@ describe("a server that fails", () => {
     expect(countStatus(record, 200)).toBe(19);
   });
 
-  test("counts every request as failed where nobody listens, and ends", async () => {
+  test("fails every request and ends if no server is listening", async () => {
     const port = listen(() => {});
     for (const server of running.splice(0)) server.stop(true);
     const record = await runClosedLoop({ hostname, port, clients: 3, requests: 9, request: get });
     expect(record.failures).toEqual({ ...NO_FAILURES, connect: 9 });
   });
 
-  test("counts rubbish as a lost answer", async () => {
+  test("counts an invalid response as lost", async () => {
     const port = listen((socket) => socket.write("this is no HTTP\r\n\r\n"));
     const record = await runClosedLoop({ hostname, port, clients: 2, requests: 6, request: get });
     expect(record.failures.lost).toBe(6);
   });
 });
 
-describe("a load on a node that does not lead", () => {
+describe("a load on a node that is not the leader", () => {
   const refused = (leader: unknown, error = "not_leader") =>
     Response.json({ error, leader }, { status: 403 });
   const urlOf = (port: number) => `http://${hostname}:${port}`;
 
-  test("goes to the leader that it names, and stays there", async () => {
+  test("switches to the leader that the node names", async () => {
     const leader = serve((path) => new Response(path));
     let redirected = 0;
     const port = serve(() => {
@@ -229,7 +229,7 @@ describe("a load on a node that does not lead", () => {
     expect(redirected).toBeLessThanOrEqual(3);
   });
 
-  test("is refused where it may not follow, or the leader is not known", async () => {
+  test("is rejected if following is disabled or the leader is unknown", async () => {
     const leader = serve(() => new Response("ok"));
     const common = { hostname, clients: 2, requests: 10, request: get };
     const bodies = [refused(null), refused("nowhere"), refused(urlOf(leader), "unsafe")];
@@ -242,13 +242,13 @@ describe("a load on a node that does not lead", () => {
     expect(countStatus(record, 403)).toBe(10);
   });
 
-  test("ends where two nodes send it to each other", async () => {
+  test("ends if two nodes name each other as the leader", async () => {
     const ports: number[] = [];
-    let asked = 0;
+    let started = 0;
     for (const index of [0, 1]) {
       ports.push(
         serve(() => {
-          asked += 1;
+          started += 1;
           return refused(urlOf(ports[1 - index] ?? 0));
         }),
       );
@@ -256,10 +256,10 @@ describe("a load on a node that does not lead", () => {
     const [port = 0] = ports;
     const record = await runClosedLoop({ hostname, port, clients: 1, requests: 1, request: get });
     expect(countStatus(record, 403)).toBe(1);
-    expect(asked).toBe(6);
+    expect(started).toBe(6);
   });
 
-  test("comes back to where it began when the leader is gone", async () => {
+  test("returns to the original node when the leader is gone", async () => {
     const first = Bun.serve({ hostname, port: 0, fetch: () => new Response("old") });
     const second = serve(() => new Response("new"));
     let leader = first.url.origin;

@@ -1,4 +1,4 @@
-/** The pure parts of the partitioned cluster's measurement. */
+/** The pure parts of `bench:partitioned`. */
 import { describe, expect, test } from "bun:test";
 import { targetFor } from "../../bench/load/workload.ts";
 import { clusterCases, groupCases } from "../../bench/partitioned/cases.ts";
@@ -25,7 +25,7 @@ function member(id: string, role: MemberPlace["role"], state = "synced"): Member
   return { id, address: `http://${id}:1`, role, state };
 }
 
-/** The map of a cluster in which all is as rendezvous hashing has it. */
+/** The map of a balanced cluster, as placed by rendezvous hashing. */
 function mapOf(ids: readonly string[], replicas: number, state = "ok"): ClusterMap {
   const candidates = new Candidates(ids.map((id, slot) => ({ id, slot })));
   const slots = new Int32Array(replicas);
@@ -51,40 +51,40 @@ function changed(
 const FOUR = ["worker1", "worker2", "worker3", "worker4"];
 
 describe("the longest time without an acknowledgement", () => {
-  test("counts from the last one before the kill, and up to the end", () => {
+  test("starts at the last one before the kill, and can last until the end", () => {
     expect(longestGapMs([10, 20, 80, 90], 50, 100)).toBe(60);
     expect(longestGapMs([10, 20, 30], 25, 100)).toBe(70);
     expect(longestGapMs([60, 70], 50, 75)).toBe(10);
   });
 
-  test("is the whole time where nothing was acknowledged", () => {
+  test("is the whole period if nothing was acknowledged", () => {
     expect(longestGapMs([], 50, 90)).toBe(40);
   });
 
-  test("leaves out pauses that were over before the kill, and what came behind the end", () => {
+  test("ignores gaps that ended before the kill, and acknowledgments after the end", () => {
     expect(longestGapMs([0, 40, 50, 60, 200], 45, 70)).toBe(10);
   });
 });
 
-test("moments are counted by slice, and those outside of them are not", () => {
+test("times are counted by slice, and those outside all slices are ignored", () => {
   const slices = { fromMs: 100, sliceMs: 10, count: 3 };
   expect(countBySlice([99, 100, 109, 110, 129, 130], slices)).toEqual([2, 1, 1]);
 });
 
 describe("the map", () => {
-  test("of a cluster that has settled is as planned, and only for its own workers", () => {
+  test("of a balanced cluster matches the plan only for its own workers", () => {
     expect(isAsPlanned(mapOf(FOUR, 3), FOUR, 3)).toBe(true);
     expect(isAsPlanned(mapOf(FOUR, 3), FOUR.slice(0, 3), 3)).toBe(false);
     expect(isAsPlanned({ mapVersion: 0, partitions: [] }, FOUR, 3)).toBe(false);
   });
 
-  test("of fewer workers than copies is as planned although copies are missing", () => {
+  test("with fewer workers than replicas matches the plan", () => {
     const two = FOUR.slice(0, 2);
     expect(isAsPlanned(mapOf(two, 2, "under-replicated"), two, 3)).toBe(true);
     expect(isAsPlanned(mapOf(two, 2, "taking over"), two, 3)).toBe(false);
   });
 
-  test("is not as planned while somebody catches up, or another one leads", () => {
+  test("does not match the plan while a member catches up or the wrong one leads", () => {
     const map = mapOf(FOUR, 3);
     const lagging = changed(map, ([first, ...rest]) => [
       ...(first === undefined ? [] : [{ ...first, state: "catching up" }]),
@@ -98,7 +98,7 @@ describe("the map", () => {
     expect(isAsPlanned(others, FOUR, 3)).toBe(false);
   });
 
-  test("is as planned while one who is away may still come back", () => {
+  test("matches the plan while a former member is away", () => {
     const three = FOUR.slice(0, 3);
     const map = changed(mapOf(three, 3), (members) => [
       ...members,
@@ -107,7 +107,7 @@ describe("the map", () => {
     expect(isAsPlanned(map, three, 3)).toBe(true);
   });
 
-  test("counts as moved each copy that stands where none stood, whatever its role", () => {
+  test("counts a replica on a new worker as moved, but not a learner", () => {
     const before = mapOf(FOUR, 3);
     const after = mapOf([...FOUR, "worker5"], 3);
     const gained = [...replicasIn(after)].filter((replica) => replica.endsWith(" worker5"));
@@ -119,7 +119,7 @@ describe("the map", () => {
     expect(replicasMoved(before, learning)).toBe(0);
   });
 
-  test("says whether a worker is synced everywhere, with as many copies as it should have", () => {
+  test("shows whether a worker has all its replicas and they are synced", () => {
     const map = mapOf(FOUR, 3);
     const replicaCount = [...replicasIn(map)].filter((replica) =>
       replica.endsWith(" worker1"),
@@ -132,7 +132,7 @@ describe("the map", () => {
     expect(isSyncedEverywhere(away, "worker1", 0)).toBe(false);
   });
 
-  test("says whose primaries are where, and how many partitions are how", () => {
+  test("lists each worker's primaries and counts partitions by state", () => {
     const map = mapOf(FOUR, 3);
     const counts = FOUR.map((id) => primariesOf(map, `http://${id}:1`).length);
     expect(counts.reduce((sum, count) => sum + count, 0)).toBe(PARTITIONS);
@@ -140,7 +140,7 @@ describe("the map", () => {
   });
 });
 
-test("keys are dealt to their own partitions, each once", () => {
+test("generated keys belong to the requested partition and are unique", () => {
   const keys = new KeySource("dealt", PARTITIONS);
   const dealt = Array.from({ length: 10 * PARTITIONS }, (_, turn) => {
     const partition = turn % PARTITIONS;
@@ -156,7 +156,7 @@ describe("a route", () => {
   const targetsOf = (route: "direct" | "any" | "forwarded", targets: number) =>
     new Set(turns.map((turn) => targetFor(route, { primary: 1 % targets, turn, targets })));
 
-  test("goes to the primary, to every worker, or to every other one", () => {
+  test("selects the primary, every worker, or every worker but the primary", () => {
     expect(targetsOf("direct", 4)).toEqual(new Set([1]));
     expect(targetsOf("any", 4)).toEqual(new Set([0, 1, 2, 3]));
     expect(targetsOf("forwarded", 4)).toEqual(new Set([0, 2, 3]));
@@ -164,7 +164,7 @@ describe("a route", () => {
   });
 });
 
-test("writes of a rebalance lie in slices by their acknowledgement, with what had moved", () => {
+test("the writes of a rebalance are grouped by time, with the replicas moved so far", () => {
   const slices = slicesOf({
     writes: [
       { atMs: -10, latencyMs: 1 },
@@ -186,7 +186,7 @@ test("writes of a rebalance lie in slices by their acknowledgement, with what ha
 });
 
 describe("the options", () => {
-  test("measure everything at length by default, and less with --quick", () => {
+  test("select a full run by default, and a shorter one with --quick", () => {
     const whole = partitioned.read([]);
     const quick = partitioned.read(["--quick", "--keys", "2000"]);
     expect(whole?.keys).toBe(1_000_000);
@@ -195,7 +195,7 @@ describe("the options", () => {
     expect(quick?.rounds).toBeLessThan(whole?.rounds ?? 0);
   });
 
-  test("refuse a part that there is not, by name", () => {
+  test("reject an unknown part by name", () => {
     expect(partitioned.read(["--only", "away,idle"])?.only).toEqual(["away", "idle"]);
     expect(() => partitioned.read(["--only", "sleep"])).toThrow(
       /--only "sleep": must be a list of/,
@@ -203,9 +203,9 @@ describe("the options", () => {
   });
 });
 
-test("an acknowledged write that is gone is named, and nothing else is", () => {
+test("only a lost acknowledged write is reported as an error", () => {
   const [which] = clusterCases(partitioned.read(["--quick"])!);
-  if (which === undefined) throw new Error("a kill is always asked for");
+  if (which === undefined) throw new Error("expected at least one failover case");
   const kill = (round: number, lost: number) => ({
     ...{ case: which, round, lost, affectedGapsMs: [1], otherGapsMs: [1], acknowledged: 10 },
     ...{ unacknowledged: 3, timeline: [] },
@@ -221,15 +221,15 @@ test("an acknowledged write that is gone is named, and nothing else is", () => {
   ]);
 });
 
-test("a kill that is not asked for in any round is no case", () => {
+test("a failover case with zero rounds is skipped", () => {
   const quick = partitioned.read(["--quick"]);
-  if (quick === undefined) throw new Error("no help was asked for");
+  if (quick === undefined) throw new Error("expected options, not help");
   expect(groupCases(quick).map(({ boundMs }) => boundMs)).toEqual([1_500]);
 });
 
-test("what is wanted of a failover follows from the heartbeats", () => {
+test("the target of a failover follows from the heartbeat settings", () => {
   const extent = partitioned.read(["--rounds", "2", "--short-rounds", "4"]);
-  if (extent === undefined) throw new Error("no help was asked for");
+  if (extent === undefined) throw new Error("expected options, not help");
   const bounds = [...clusterCases(extent), ...groupCases(extent)].map(({ boundMs, rounds }) => {
     return [boundMs, rounds];
   });

@@ -10,7 +10,7 @@ test.each([
   ["RESP", { name: "redis", replicas: 3 }],
   ["HTTP", { name: "kvnode" }],
 ] as const)(
-  "the relay answers over %s, and only with its quorum",
+  "the relay responds over %s only if it has its quorum",
   async (way, protocol) => {
     const directory = makeDirectory();
     await using stack = new AsyncDisposableStack();

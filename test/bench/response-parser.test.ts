@@ -37,17 +37,17 @@ const table: { name: string; bytes: string; expected: Parsed[] }[] = [
   },
   { name: "no body at all", bytes: EMPTY, expected: [{ status: 204, body: "", last: false }] },
   {
-    name: "a last answer",
+    name: "a response that closes the connection",
     bytes: CLOSING,
     expected: [{ status: 503, body: "", last: true }],
   },
   {
-    name: "an interim answer before the real one",
+    name: "an interim response before the final one",
     bytes: `HTTP/1.1 100 Continue\r\n\r\n${PLAIN}`,
     expected: [{ status: 200, body: "hello", last: false }],
   },
   {
-    name: "several answers of every kind",
+    name: "several responses of every kind",
     bytes: PLAIN + CHUNKED + EMPTY + PLAIN + CLOSING,
     expected: [
       { status: 200, body: "hello", last: false },
@@ -65,7 +65,7 @@ describe("the driver's parser", () => {
       expect(parse([bytes])).toEqual(expected);
     });
 
-    test(`reads ${name} from two reads, wherever they part`, () => {
+    test(`reads ${name} split at any position`, () => {
       for (let at = 1; at < bytes.length; at++) {
         expect(parse([bytes.slice(0, at), bytes.slice(at)])).toEqual(expected);
       }
@@ -80,11 +80,11 @@ describe("the driver's parser", () => {
     expect(() => parse(["HTTP/1.1 200 OK\r\n\r\nbody"])).toThrow("no length");
   });
 
-  test("does not make an answer of one that was cut off", () => {
+  test("does not deliver a truncated response", () => {
     expect(parse([PLAIN.slice(0, -1)])).toEqual([]);
   });
 
-  test("throws at what is not HTTP", () => {
+  test("throws on invalid HTTP", () => {
     expect(() => parse(["SSH-2.0-OpenSSH_9.2\r\n\r\n"])).toThrow("not HTTP");
     expect(() => parse([`HTTP/1.1 200 OK\r\nX: ${"x".repeat(70_000)}`])).toThrow("too long");
   });

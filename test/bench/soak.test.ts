@@ -3,7 +3,7 @@ import { causeOf, describeCause, readLeaderLog } from "../../bench/soak/leader-l
 import { type MemorySample, slopeOf } from "../../bench/soak/slope.ts";
 import { soak } from "../../bench/soak/soak.ts";
 
-/** As the runtime prints it, shortened. */
+/** Shortened output of the runtime's GC log. */
 const FULL_COLLECTION = [
   "[GC<0x5a1>: START M 32417kb => FullCollection, a=0kb i#1:N<CsMsm(0)> p=5.0ms (max 5.0ms)",
   "[GC<0x5a1>: M a=342kb hf=0.043 o=1 b=2 0+2 p=20.5ms (max 20.5ms)...]",
@@ -15,7 +15,7 @@ const EDEN_COLLECTION =
   "cycle 1.2ms END]";
 
 describe("the leader's log", () => {
-  test("what stands between two ticks belongs to the second one", () => {
+  test("entries between two ticks belong to the second tick", () => {
     const before = `\n@1000.0 5.10 1.00\n${FULL_COLLECTION}\n`;
     const text = `${before}\n@1035.2 35.20 30.00\n\n@1040.2 5.00 2.00\n`;
     const { turns, collections } = readLeaderLog(text);
@@ -29,7 +29,7 @@ describe("the leader's log", () => {
     ]);
   });
 
-  test("a collection may span ticks: each turn has its own pauses, and it ends once", () => {
+  test("a collection that spans ticks is counted once, with its pauses in each turn", () => {
     const [first = "", ...others] = FULL_COLLECTION.split("\n");
     const rest = `${others.join("\n")}\n${EDEN_COLLECTION}`;
     const text = `${first}\n@10.0 6.0 1.0\n${rest}\n@40.0 30.0 1.0\n`;
@@ -41,7 +41,7 @@ describe("the leader's log", () => {
     ]);
   });
 
-  test("what the profiler found belongs to the next tick alone", () => {
+  test("a profiler line belongs only to the next tick", () => {
     const text = "#9 of 10 samples in filter < add\n@50.0 12.0 11.0\n@55.0 5.0 1.0\n";
     const { turns } = readLeaderLog(text);
     expect(turns.map(({ sampled }) => sampled)).toEqual([
@@ -54,18 +54,18 @@ describe("the leader's log", () => {
 describe("the cause of a stall", () => {
   const turn = { endedAtMs: 0, ms: 40, cpuMs: 38, pausedMs: 0, collection: undefined };
 
-  test("is the collector where it held the thread for at least half of the time", () => {
+  test("is garbage collection if its pauses took at least half of the time", () => {
     const collected = { ...turn, pausedMs: 31.2, collection: "full" as const, sampled: undefined };
     expect(causeOf(collected)).toBe("garbage");
     expect(describeCause(collected)).toBe("garbage collection (full, paused for 31.2 ms)");
   });
 
-  test("is the machine where the thread had no processor for most of it", () => {
+  test("is waiting if the thread had no CPU for most of the time", () => {
     const waited = { ...turn, cpuMs: 3, sampled: undefined };
     expect(describeCause(waited)).toBe("waiting for a CPU (ran for 3.0 ms)");
   });
 
-  test("is its own work otherwise, with the place where it was found", () => {
+  test("is otherwise the node's own work, with the sampled stack", () => {
     const worked = { ...turn, sampled: "9 of 10 samples in filter < add" };
     expect(describeCause(worked)).toBe(
       "own work (38.0 ms of CPU time; 9 of 10 samples in filter < add)",
@@ -80,8 +80,8 @@ describe("the slope of memory", () => {
       return { writes, nodes: [bytes(writes)] };
     });
 
-  test("is the rise in ten million writes, in percent of the mean of the last half", () => {
-    // 0.5 bytes a write: 5 MB in ten million, from 100 MB; at 3/4 of them 103.75 MB.
+  test("is the growth per ten million writes, as a percentage of the second half's mean", () => {
+    // 0.5 bytes per write add 5 MB to 100 MB; the mean of the second half is 103.75 MB.
     const percent = slopeOf(
       sampled((writes) => 1e8 + writes / 2),
       0,
@@ -89,7 +89,7 @@ describe("the slope of memory", () => {
     expect(percent).toBeCloseTo((100 * 5) / 103.75, 6);
   });
 
-  test("does not see how memory grew in the first half", () => {
+  test("ignores growth in the first half", () => {
     const percent = slopeOf(
       sampled((writes) => Math.min(writes, 5e6)),
       0,
@@ -97,13 +97,13 @@ describe("the slope of memory", () => {
     expect(percent).toBeCloseTo(0, 6);
   });
 
-  test("is not known after few writes", () => {
+  test("is unknown after too few writes", () => {
     const few = sampled((writes) => writes).slice(0, 10);
     expect(slopeOf(few, 0)).toBeNaN();
   });
 });
 
-test("a quick soak is short, and what is asked for comes first", () => {
+test("--quick shortens a soak test, and explicit options override it", () => {
   const quick = soak.read(["--quick", "--read-percent", "10"]);
   expect(quick).toMatchObject({
     writes: 300_000,

@@ -14,7 +14,7 @@ function csv(rows: Rows): string {
 }
 
 describe("the tables", () => {
-  test("hold a row for each run of the analysis, the other series apart", () => {
+  test("have one row per run, with the additional series in a separate table", () => {
     const some = results([
       run({}),
       run({ repeat: 2, latencies: [3, 5] }),
@@ -33,7 +33,7 @@ describe("the tables", () => {
     );
   });
 
-  test("take a quorum's repeats together: mean of means, their spread, all percentiles", () => {
+  test("aggregate a quorum's runs: mean of means, standard deviation and percentiles", () => {
     const [row] = quorumRows(results([run({}), run({ latencies: [3, 5], failures: 2 })]), "quorum");
     expect(row?.meanMs).toBe(3.25);
     expect(row?.meanSpreadMs).toBe(0.75);
@@ -53,7 +53,7 @@ describe("the tables", () => {
 describe("the performance targets", () => {
   const verdicts = (runs: Run[]) => checkTargets(results(runs)).map(({ verdict }) => verdict);
 
-  test("are met where everything holds", () => {
+  test("are all met by a good run", () => {
     const few = { series: "few-clients", clients: 5 } as const;
     expect(
       verdicts([
@@ -64,7 +64,7 @@ describe("the performance targets", () => {
     ).toEqual(["met", "met", "met", "met", "met"]);
   });
 
-  test("are missed each for its own reason", () => {
+  test("are each missed for their own reason", () => {
     const few = { series: "few-clients", clients: 5 } as const;
     const failed = { failures: 1, failureKinds: new Map([["504 quorum_timeout", 1]]) };
     const missed = [
@@ -78,11 +78,11 @@ describe("the performance targets", () => {
     expect(named[3]).toContain("1 failure (1 × 504 quorum_timeout)");
   });
 
-  test("are missed where nodes differed after a run", () => {
+  test("are missed if the nodes differed after a run", () => {
     expect(verdicts([at(1, 0.5, { equal: false })])[3]).toBe("missed");
   });
 
-  test("say so where nothing was measured", () => {
+  test("are marked as not measured without data", () => {
     expect(verdicts([])).toEqual(Array(5).fill("not measured"));
   });
 });
@@ -92,7 +92,7 @@ describe("the plan", () => {
   const writes = (seed: number) =>
     plan(seed).filter((step): step is WriteStep => step.kind === "writes");
 
-  test("measures every quorum once in each repeat, in another order for another seed", () => {
+  test("measures every quorum once per repeat, in an order that depends on the seed", () => {
     const order = (seed: number) =>
       writes(seed)
         .filter((step) => step.series === "quorum")
@@ -103,7 +103,7 @@ describe("the plan", () => {
     expect(orders.size).toBeGreaterThan(1);
   });
 
-  test("has the points with few clients and without delay too", () => {
+  test("includes the runs with few clients and without delay", () => {
     const steps = writes(1);
     expect(steps.filter((step) => step.series === "few-clients").length).toBe(6);
     const still = steps.filter((step) => step.series === "no-delay");
@@ -134,7 +134,7 @@ describe("the share of stale reads", () => {
     ]);
     expect(bins[0]?.sinceMs).toBeCloseTo(0.06);
     expect(bins[0]?.share).toBe(0.5);
-    // By hand for 1 of 2 at z = 1.96: 0.0945 to 0.9055.
+    // Computed by hand for 1 of 2 at z = 1.96: 0.0945 to 0.9055.
     expect(bins[0]?.low).toBeCloseTo(0.0945, 3);
     expect(bins[0]?.high).toBeCloseTo(0.9055, 3);
     expect(bins[1]?.low).toBe(0);

@@ -1,4 +1,4 @@
-/** The formulas against the thing itself: random delays, drawn and sorted. */
+/** Compares the formulas with sampled random delays. */
 import { describe, expect, test } from "bun:test";
 import { latencyShareBy, meanLatencyMs, staleShare } from "../../bench/quorum/theory.ts";
 import { shuffled } from "../../bench/runner/shuffled.ts";
@@ -31,19 +31,19 @@ for (const model of models) {
     for (const quorum of quorums) {
       const acknowledgedAt = sortedDelays.map((each) => each[quorum - 1] ?? Number.NaN);
 
-      test(`the mean of confirmation ${quorum} agrees with drawn delays`, () => {
+      test(`the mean of confirmation ${quorum} agrees with sampled delays`, () => {
         const drawn = acknowledgedAt.reduce((sum, each) => sum + each, 0) / ROUNDS;
         expect(Math.abs(drawn - meanLatencyMs(model, quorum))).toBeLessThan(2 * TOLERANCE);
       });
 
-      test(`the distribution of confirmation ${quorum} agrees with drawn delays`, () => {
+      test(`the distribution of confirmation ${quorum} agrees with sampled delays`, () => {
         for (const timeMs of [0.05, 0.3, 0.55, 0.8, 0.95, 1.7]) {
           const drawn = acknowledgedAt.filter((each) => each <= timeMs).length / ROUNDS;
           expect(Math.abs(drawn - latencyShareBy(model, quorum, timeMs))).toBeLessThan(TOLERANCE);
         }
       });
 
-      test(`the share of stale reads at quorum ${quorum} agrees with drawn delays`, () => {
+      test(`the share of stale reads at quorum ${quorum} agrees with sampled delays`, () => {
         const random = createSeededRandom(11);
         for (const sinceMs of [0, 0.05, 0.2, 0.5, 0.85, 1.5]) {
           const stale = delays.filter((each, round) => {
@@ -58,10 +58,10 @@ for (const model of models) {
   });
 }
 
-describe("theory at its edges", () => {
+describe("edge cases of the theory", () => {
   const model = { followers: 5, minDelayMs: 0.1, maxDelayMs: 1 };
 
-  test("gives the means that the design names", () => {
+  test("gives the expected means for the default delay", () => {
     const means = [1, 2, 3, 4, 5].map((quorum) => meanLatencyMs(model, quorum).toFixed(2));
     expect(means).toEqual(["0.25", "0.40", "0.55", "0.70", "0.85"]);
   });
@@ -74,14 +74,14 @@ describe("theory at its edges", () => {
     expect(staleShare(model, 1, 0.9)).toBe(0);
   });
 
-  test("knows no waiting and no stale read without a delay", () => {
+  test("predicts no latency and no stale reads without a delay", () => {
     const still = { followers: 5, minDelayMs: 0, maxDelayMs: 0 };
     expect(meanLatencyMs(still, 3)).toBe(0);
     expect(staleShare(still, 1, 0)).toBe(0);
     expect(latencyShareBy(still, 1, 0)).toBe(1);
   });
 
-  test("waits for nobody at quorum 0", () => {
+  test("predicts no latency at quorum 0", () => {
     expect(meanLatencyMs(model, 0)).toBe(0);
     expect(latencyShareBy(model, 0, 0)).toBe(1);
     expect(staleShare(model, 0, 0.05)).toBe(1);
@@ -90,7 +90,7 @@ describe("theory at its edges", () => {
   });
 });
 
-describe("the seeded random", () => {
+describe("the seeded shuffle", () => {
   test("gives the same order for the same seed, and keeps every item", () => {
     const items = Array.from({ length: 50 }, (_, index) => index);
     const order = shuffled(items, createSeededRandom(3));
