@@ -1,4 +1,4 @@
-/** The analysis as a person runs it: a real process that starts real nodes. */
+/** Runs `npm run bench` as a user does: a real process that starts real nodes. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -35,7 +35,7 @@ function startBench(args: readonly string[]) {
   return { out, child, finished, stderr: () => stderr };
 }
 
-/** The nodes' processes, as the analysis names them at its start. */
+/** The process IDs of the nodes, which the benchmark prints when it starts. */
 function nodeIds(stderr: string): number[] {
   const [, ids = ""] = /processes ([\d ]+)/.exec(stderr) ?? [];
   return ids.split(" ").filter(Boolean).map(Number);
@@ -74,9 +74,9 @@ async function expectPlots(directory: string, names: readonly string[]): Promise
 
 const ALL_PLOTS = ["latency", "percentiles", "distribution", "throughput", "staleness"];
 
-describe("the quorum analysis", () => {
+describe("the quorum benchmark", () => {
   test(
-    "leaves tables and plots, finds all nodes equal, and ends its cluster",
+    "writes tables and plots, finds all nodes equal, and stops its cluster",
     async () => {
       const bench = startBench(["--writes", "200", "--repeats", "1", "--quorums", "1,5"]);
       const { code, stdout, stderr } = await bench.finished;
@@ -95,7 +95,7 @@ describe("the quorum analysis", () => {
         expect(run[column("nodes_equal")]).toBe("true");
         const acknowledgements = Number(run[column("acknowledgements_mean")]);
         expect(acknowledgements).toBeGreaterThanOrEqual(Number(run[column("quorum")]));
-        // No write can be answered sooner than the network's shortest delay.
+        // No write can be acknowledged sooner than the shortest simulated delay.
         expect(Number(run[column("p50_ms")])).toBeGreaterThan(0.1);
       }
       const latencies = await rowsOf(bench.out, "latencies.csv");
@@ -126,7 +126,7 @@ describe("the quorum analysis", () => {
 
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     test(
-      `leaves the results so far and no process after ${signal} in the middle`,
+      `saves its results and stops all nodes on ${signal}`,
       async () => {
         const bench = startBench(["--writes", "200", "--repeats", "500", "--stale-reads", "0"]);
         const stepsDone = () => bench.stderr().match(/, 15 clients, .* writes\/s/g)?.length ?? 0;
@@ -146,7 +146,7 @@ describe("the quorum analysis", () => {
   }
 
   test(
-    "leaves no process even when it is killed",
+    "leaves no node running even if it is killed",
     async () => {
       const bench = startBench(["--writes", "200", "--repeats", "500"]);
       await waitUntil(() => bench.stderr().includes("writes/s"), {
@@ -157,7 +157,7 @@ describe("the quorum analysis", () => {
       expect(ids.filter(isAlive).length).toBe(6);
       bench.child.kill("SIGKILL");
       await bench.finished;
-      await waitUntil(() => ids.filter(isAlive).length === 0, { what: "the nodes' ends" });
+      await waitUntil(() => ids.filter(isAlive).length === 0, { what: "the nodes to exit" });
     },
     SLOW_MS,
   );
@@ -236,7 +236,7 @@ describe("the quorum analysis", () => {
   );
 });
 
-describe("a bad option ends with one sentence and exit code 2", () => {
+describe("an invalid option gives one sentence and exit code 2", () => {
   const table: { args: string[]; says: string }[] = [
     { args: ["--writes", "0"], says: "--writes" },
     { args: ["--writes", "2.5"], says: "must be a whole number from 1" },
@@ -264,7 +264,7 @@ describe("a bad option ends with one sentence and exit code 2", () => {
     });
   }
 
-  test("nobody at the target's address is one sentence too, with exit code 1", async () => {
+  test("an unreachable target gives one sentence and exit code 1", async () => {
     const bench = startBench(["--target", "127.0.0.1:1"]);
     const { code, stderr } = await bench.finished;
     expect(stderr.trim()).toBe(
