@@ -209,7 +209,9 @@ describe("etcd over gRPC", () => {
   });
 
   test("throws on a response that is not HTTP/2", () => {
-    expect(() => started(PUT)().feed(Buffer.from("HTTP/1.1 400 Bad Request\r\n"))).toThrow("HTTP/2");
+    expect(() => started(PUT)().feed(Buffer.from("HTTP/1.1 400 Bad Request\r\n"))).toThrow(
+      "HTTP/2",
+    );
   });
 });
 
