@@ -41,12 +41,16 @@ export async function requestAtLeader(
 /**
  * Explains an unreachable leader. A follower reports the last leader it knew, which may be down.
  */
-function explainUnreachableLeader(error: unknown, leader: NodeClient, asked: NodeClient): unknown {
+function explainUnreachableLeader(
+  error: unknown,
+  leader: NodeClient,
+  entryNode: NodeClient,
+): unknown {
   if (isAccessError(error)) return error;
   if (!(error instanceof CommandError) || error.exitCode !== EXIT.unreachable) return error;
   return new CommandError(
     `The leader at ${leader.url} is not responding: start it, or promote another node. Run ` +
-      `kvnode status --node ${asked.url} for instructions.`,
+      `kvnode status --node ${entryNode.url} for instructions.`,
     EXIT.unreachable,
   );
 }

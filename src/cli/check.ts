@@ -115,12 +115,19 @@ function hasConverged(nodes: readonly Digested[]): boolean {
   return all && areEqual(nodes) && !nodes.every(({ blank }) => blank);
 }
 
-async function digestOf(member: Member, group: Group, asked: NodeClient): Promise<Digested> {
+async function digestOf(member: Member, group: Group, entryNode: NodeClient): Promise<Digested> {
   const { address, url, status, isHostUnknown } = member;
   const node = nameOf(member);
   const rank = member === group.leader ? Number.POSITIVE_INFINITY : (status?.watermark ?? 0);
   const blank = status?.blank === true;
-  return { node, address, rank, isHostUnknown, blank, ...(await fetchDigest(node, asked.at(url))) };
+  return {
+    node,
+    address,
+    rank,
+    isHostUnknown,
+    blank,
+    ...(await fetchDigest(node, entryNode.at(url))),
+  };
 }
 
 async function compareAll(nodes: readonly Digested[]): Promise<AllDifferences> {

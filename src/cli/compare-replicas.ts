@@ -28,15 +28,15 @@ export async function fetchDigest(
   client: NodeClient | undefined,
   partition?: number,
 ): Promise<Replica> {
-  const asked = { client, partition };
+  const fields = { client, partition };
   try {
     const { keys, digest } = (await client?.get(`/digest${queryOf(partition)}`)) ?? {};
     if (typeof digest !== "string")
       throw new CommandError(`${node} did not return a digest.`, EXIT.no);
-    return { ...asked, keys: Number(keys), digest, problem: undefined };
+    return { ...fields, keys: Number(keys), digest, problem: undefined };
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    return { ...asked, keys: undefined, digest: undefined, problem: error.message };
+    return { ...fields, keys: undefined, digest: undefined, problem: error.message };
   }
 }
 

@@ -39,17 +39,17 @@ export function addDrain(program: Command): void {
 }
 
 async function drain(worker: string, options: DrainOptions): Promise<void> {
-  const asked = new NodeClient(options.node, options.timeout);
-  const cluster = await findPartitioned(asked);
+  const entryNode = new NodeClient(options.node, options.timeout);
+  const cluster = await findPartitioned(entryNode);
   // The first port of `kvnode cluster --auto-failover` emulates a controller for its group.
-  if (cluster === undefined && !("workers" in (await asked.get("/status?data=false")))) {
+  if (cluster === undefined && !("workers" in (await entryNode.get("/status?data=false")))) {
     throw new CommandError(
       `${options.node} belongs to a leader/follower group, which cannot be drained: set ` +
         "--node to the controller of a partitioned cluster.",
       EXIT.usage,
     );
   }
-  const controller = cluster?.controller ?? asked;
+  const controller = cluster?.controller ?? entryNode;
   const reply = await controller.request({
     method: "POST",
     path: "/admin/drain",

@@ -46,8 +46,8 @@ const MEMBERS_MAX = 64;
 /** Throws CommandError only if the first node does not respond. */
 export async function findGroup(node: string, timeoutMs: number): Promise<Group> {
   const client = new NodeClient(node, timeoutMs);
-  const asked = toMember(node, client, await client.get("/status?data=false"));
-  const members = await queryAll(asked, client);
+  const entryNode = toMember(node, client, await client.get("/status?data=false"));
+  const members = await queryAll(entryNode, client);
   const leader = leaderOf(members);
   const views = new Map(leader?.status?.followers.map((view) => [view.address, view]));
   const others = members
@@ -56,7 +56,7 @@ export async function findGroup(node: string, timeoutMs: number): Promise<Group>
   return {
     members: leader === undefined ? others : [leader, ...others],
     leader,
-    reportedLeader: asked.status?.leader ?? null,
+    reportedLeader: entryNode.status?.leader ?? null,
   };
 }
 
@@ -75,8 +75,8 @@ function isListedByName(
 }
 
 /** Queries every node that a responding node lists, and returns them in the listed order. */
-async function queryAll(asked: Member, client: NodeClient): Promise<readonly Member[]> {
-  const found = new Map([[asked.address, asked]]);
+async function queryAll(entryNode: Member, client: NodeClient): Promise<readonly Member[]> {
+  const found = new Map([[entryNode.address, entryNode]]);
   for (;;) {
     const listed = new Set([...found.values()].flatMap(addressesOf));
     const next = [...listed].filter((address) => !found.has(address)).slice(0, MEMBERS_MAX);
@@ -107,9 +107,9 @@ function leaderOf(members: readonly Member[]): Member | undefined {
     .sort((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0))[0];
 }
 
-async function queryMember(asked: NodeClient, address: string): Promise<Member> {
+async function queryMember(entryNode: NodeClient, address: string): Promise<Member> {
   try {
-    const { client, status } = await reachNode(asked, address);
+    const { client, status } = await reachNode(entryNode, address);
     return toMember(address, client, status);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;

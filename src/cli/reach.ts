@@ -17,17 +17,18 @@ export interface ReachedNode {
 }
 
 /**
- * Connects to the node that `asked` knows as `address`, or throws CommandError. A node found at
- * another URL must prove to be the right one: by default by its address, or else through `isMeant`.
+ * Connects to the node that `entryNode` knows as `address`, or throws CommandError. A node found at
+ * another URL must prove to be the right one: by default by its address, or else through
+ * `isExpected`.
  */
 export async function reachNode(
-  asked: NodeClient,
+  entryNode: NodeClient,
   address: string,
   isExpected = (status: ReachedNode["status"]) => status.address === address,
 ): Promise<ReachedNode> {
   const found = new AbortController();
-  const answers = candidateUrls(address, asked.url).map(async (url) => {
-    const client = asked.at(url);
+  const answers = candidateUrls(address, entryNode.url).map(async (url) => {
+    const client = entryNode.at(url);
     const status = await client.get("/status?data=false", found.signal);
     if (url === address || isExpected(status)) return { client, status };
     throw new CommandError(`${url} is a different node.`, EXIT.unreachable);
@@ -35,7 +36,7 @@ export async function reachNode(
   try {
     return await Promise.any(answers);
   } catch (error) {
-    throw unreachable(address, asked.url, (error as AggregateError).errors[0]);
+    throw unreachable(address, entryNode.url, (error as AggregateError).errors[0]);
   } finally {
     // A pending DNS lookup would keep the command from exiting.
     found.abort();
@@ -43,42 +44,45 @@ export async function reachNode(
 }
 
 /**
- * Returns a client for the node that `asked` knows as `address`. No request is sent if that address
- * is the only candidate.
+ * Returns a client for the node that `entryNode` knows as `address`. No request is sent if that
+ * address is the only candidate.
  */
-export async function clientForAddress(asked: NodeClient, address: string): Promise<NodeClient> {
-  const urls = candidateUrls(address, asked.url);
+export async function clientForAddress(
+  entryNode: NodeClient,
+  address: string,
+): Promise<NodeClient> {
+  const urls = candidateUrls(address, entryNode.url);
   const isClear = urls.length === 1 && urls[0] === address;
-  if (isClear) return asked.at(address);
+  if (isClear) return entryNode.at(address);
   try {
-    return (await reachNode(asked, address)).client;
+    return (await reachNode(entryNode, address)).client;
   } catch (error) {
     // A token with a prefix may not read /status, so only the advertised address can be trusted.
-    if (error instanceof ForbiddenError) return asked.at(address);
+    if (error instanceof ForbiddenError) return entryNode.at(address);
     throw error;
   }
 }
 
 /**
  * Returns the URLs that may lead to the node: its address, unless that is another machine's
- * loopback address, and its port on the host of `asked`, unless `asked` may be a proxy.
+ * loopback address, and its port on the host of `entryNode`, unless `entryNode` may be a proxy.
  */
-export function candidateUrls(address: string, asked: string): readonly string[] {
+export function candidateUrls(address: string, entryNode: string): readonly string[] {
   const sameHost = new URL(address);
-  sameHost.hostname = new URL(asked).hostname;
-  const own = isRemoteLoopback(address, asked) ? [] : [address];
-  const alone = sameHost.origin === asked || asked.startsWith("https:");
+  sameHost.hostname = new URL(entryNode).hostname;
+  const own = isRemoteLoopback(address, entryNode) ? [] : [address];
+  const alone = sameHost.origin === entryNode || entryNode.startsWith("https:");
   return alone ? own : [...new Set([...own, sameHost.origin])];
 }
 
 /** Whether the address is a loopback address on a remote machine. */
-function isRemoteLoopback(address: string, asked: string): boolean {
-  return isLoopback(address) && !isLoopback(asked);
+function isRemoteLoopback(address: string, entryNode: string): boolean {
+  return isLoopback(address) && !isLoopback(entryNode);
 }
 
-function unreachable(address: string, asked: string, first: unknown): unknown {
-  const named = `${asked} refers to a node at ${address}, which`;
-  if (isRemoteLoopback(address, asked)) {
+function unreachable(address: string, entryNode: string, first: unknown): unknown {
+  const named = `${entryNode} refers to a node at ${address}, which`;
+  if (isRemoteLoopback(address, entryNode)) {
     return new CommandError(
       `${named} is only valid on that machine: set ADDRESS on that node, or select it with ` +
         "--node URL.",

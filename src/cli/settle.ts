@@ -39,8 +39,8 @@ export function addSettle(program: Command): void {
 
 async function settle(key: string, idempotencyKey: string, options: SettleOptions): Promise<void> {
   const { age } = options;
-  const asked = { idempotencyKey, key, ...(age === undefined ? {} : { age: ttlText(age) }) };
-  const request = { method: "POST", path: "/settle", body: JSON.stringify(asked) } as const;
+  const fields = { idempotencyKey, key, ...(age === undefined ? {} : { age: ttlText(age) }) };
+  const request = { method: "POST", path: "/settle", body: JSON.stringify(fields) } as const;
   const reply = await requestAtLeader(clientOf(options), request);
   if (options.json) printLine(reply.text.trim());
   if (!reply.ok) throw errorOfReply(reply);

@@ -17,18 +17,18 @@ async function use(kv) {
   return [...seen, (await kv.delete(key)).existed].join();
 }
 
-const said = {};
+const results = {};
 const printed = [];
 for (const [name, [nodes, options]] of Object.entries(JSON.parse(process.env.CASES))) {
   try {
     // With this timeout, a wrongly retried call makes the test time out.
     const kv = connect(nodes, { timeout: "1h", ...options });
     printed.push(kv);
-    said[name] = await use(kv);
+    results[name] = await use(kv);
   } catch (error) {
     printed.push(error);
-    said[name] = `${error.code} ${error.outcome}: ${error.message}`;
+    results[name] = `${error.code} ${error.outcome}: ${error.message}`;
   }
 }
 const shown = inspect(printed, { depth: null, showHidden: true });
-process.stdout.write(JSON.stringify({ said, shown }));
+process.stdout.write(JSON.stringify({ results, shown }));

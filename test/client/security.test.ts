@@ -103,9 +103,9 @@ for (const [name, program, ...flags] of [
         },
       },
     );
-    const { said, shown } = await child.stdout.json();
-    const wrong = Object.entries(all).filter(([what, [, , says]]) => !says.test(said[what]));
-    expect(wrong.map(([what]) => `${what}: ${said[what]}`)).toEqual([]);
+    const { results, shown } = await child.stdout.json();
+    const wrong = Object.entries(all).filter(([what, [, , says]]) => !says.test(results[what]));
+    expect(wrong.map(([what]) => `${what}: ${results[what]}`)).toEqual([]);
     expect(shown).not.toContain(token);
     expect(shown).not.toContain("PRIVATE KEY");
     expect(await child.exited).toBe(0);
@@ -113,18 +113,18 @@ for (const [name, program, ...flags] of [
 }
 
 test("an HTTPS token is not sent to a plain HTTP leader or redirect", async () => {
-  const heard: unknown[] = [];
+  const received: unknown[] = [];
   const leader = serve(undefined, ({ headers }) => {
-    heard.push(headers.get("authorization"));
+    received.push(headers.get("authorization"));
     return new Response();
   });
   const refusal = { error: "not_leader", outcome: "refused", leader };
   const naming = serve(credentials.issue(), () => Response.json(refusal, { status: 403 }));
   await connect([naming, at.leader], { token, tls }).put("app/a", 1);
-  expect(heard).toEqual([]);
+  expect(received).toEqual([]);
   const redirecting = serve(credentials.issue(), () => Response.redirect(leader, 307));
   await errorOf(connect(redirecting, { token, tls }).get("app/a"));
-  expect(heard).toEqual([null]);
+  expect(received).toEqual([null]);
 });
 
 test("a revoked token ends a watch", async () => {

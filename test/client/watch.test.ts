@@ -90,12 +90,12 @@ describe("watch", () => {
 
   test("ends on an abort signal while it is waiting", async () => {
     const end = new AbortController();
-    const told: string[] = [];
+    const received: string[] = [];
     for await (const { type } of kv.watch({ prefix: "none", signal: end.signal })) {
-      told.push(type);
+      received.push(type);
       queueMicrotask(() => end.abort());
     }
-    expect(told).toEqual(["caught-up"]);
+    expect(received).toEqual(["caught-up"]);
   });
 
   test("switches away from a silent node", async () => {
@@ -147,14 +147,17 @@ describe("watch in a partitioned cluster", () => {
     const store = connect(second!.url);
     const keys = Array.from({ length: 20 }, (_, index) => `k${index}`);
     for (const key of keys) await store.put(key, 0);
-    const told = new Map<string, unknown>();
+    const received = new Map<string, unknown>();
     const types: string[] = [];
     const watch = connect([first!.url, second!.url]).watch();
     const untilAllAre = async (wanted: number) => {
-      while (told.size < keys.length || [...told.values()].some((value) => value !== wanted)) {
+      while (
+        received.size < keys.length ||
+        [...received.values()].some((value) => value !== wanted)
+      ) {
         const { type, changes } = await nextOf(watch);
         types.push(type);
-        for (const { key, value } of changes) told.set(key, value);
+        for (const { key, value } of changes) received.set(key, value);
       }
     };
     await untilAllAre(0);

@@ -233,7 +233,7 @@ describe("kvnode cluster --partitioned", () => {
     expect(existsSync(`${directory}/controller`)).toBe(true);
 
     const again = await startCluster(args, 3, port);
-    expect(again.process.stdout()).toContain("4 partitions of 3 copies on 2 workers");
+    expect(again.process.stdout()).toContain("4 partitions with 3 replicas each on 2 workers");
     const got = await runKvnode(["get", "kept", "--node", again.worker(2)]);
     expect(got).toMatchObject({ code: 0, stdout: "1\n" });
     expect(await again.stop()).toBe(0);

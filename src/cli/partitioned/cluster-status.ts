@@ -12,19 +12,21 @@ export interface PartitionedCluster {
 }
 
 /** Returns the node's cluster, or undefined if the node belongs to a leader/follower group. */
-export async function findPartitioned(asked: NodeClient): Promise<PartitionedCluster | undefined> {
-  const { role, controller, cluster } = await asked.get("/status?data=false");
-  if (role === "controller") return readCluster(asked);
+export async function findPartitioned(
+  entryNode: NodeClient,
+): Promise<PartitionedCluster | undefined> {
+  const { role, controller, cluster } = await entryNode.get("/status?data=false");
+  if (role === "controller") return readCluster(entryNode);
   if (typeof controller !== "string") return undefined;
   try {
-    const { client } = await reachNode(asked, controller, (status) => {
+    const { client } = await reachNode(entryNode, controller, (status) => {
       return status.role === "controller" && idOf(status.cluster) === idOf(cluster);
     });
     return await readCluster(client);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     throw new CommandError(
-      `${asked.url} is a worker, and the request to its controller failed: ${error.message} ` +
+      `${entryNode.url} is a worker, and the request to its controller failed: ${error.message} ` +
         "Reads and writes continue without the controller.",
       error.exitCode,
     );
@@ -67,15 +69,15 @@ export async function reachWorkers(
 ): Promise<ReadonlyMap<string, NodeClient>> {
   const reached = workers.map(async ({ id, address }) => {
     const direct = controller.at(address);
-    const way = (await answersAs(id, direct.within(DIRECT_TIMEOUT_MS)))
+    const client = (await respondsAs(id, direct.within(DIRECT_TIMEOUT_MS)))
       ? direct
       : controller.at(`${controller.url}/via/${id}`);
-    return [id, way] as const;
+    return [id, client] as const;
   });
   return new Map(await Promise.all(reached));
 }
 
-async function answersAs(id: string, client: NodeClient): Promise<boolean> {
+async function respondsAs(id: string, client: NodeClient): Promise<boolean> {
   try {
     return (await client.get("/status?data=false")).node === id;
   } catch (error) {

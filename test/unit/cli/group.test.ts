@@ -143,6 +143,6 @@ test.each([
   ["http://127.0.0.1:5000", "http://10.0.0.7:5001", ["10.0.0.7:5000"]],
   ["http://127.0.0.1:5000", "http://10.0.0.7:5000", []],
   ["http://leader:5000", "https://kv.example.org", ["leader:5000"]],
-])("the candidate URLs for %s when it is reported by %s", (address, asked, ways) => {
-  expect(candidateUrls(address, asked)).toEqual(ways.map((way) => `http://${way}`));
+])("the candidate URLs for %s when it is reported by %s", (address, asked, urls) => {
+  expect(candidateUrls(address, asked)).toEqual(urls.map((url) => `http://${url}`));
 });

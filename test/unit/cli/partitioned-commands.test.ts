@@ -195,8 +195,8 @@ describe("status in a partitioned cluster", () => {
     ))!;
     const w9 = { id: "w9", address: "http://w9", error: "not_member", at: "2026-01-01T00:00:00Z" };
     const refused = [{ ...w9, message: "Leave it." }];
-    const told = { ...status, refused, advice: "Start worker2." };
-    showCluster({ controller: asked, status: told }, { all: false, json: false });
+    const withAdvice = { ...status, refused, advice: "Start worker2." };
+    showCluster({ controller: asked, status: withAdvice }, { all: false, json: false });
     expect(printed).toContain("w9 was rejected: Leave it.\n");
     expect(printed).toContain("Some partitions cannot accept writes. Start worker2.\n");
   });

@@ -98,8 +98,11 @@ export class RedisConnection {
   expect(reply: unknown): unknown {
     if (!(reply instanceof Error)) return reply;
     const advice = ADVICE.find(([start]) => start.test(reply.message))?.[1];
-    const said = `${this.name} replied "${reply.message.slice(0, 200)}"`;
-    throw new CommandError(advice === undefined ? `${said}.` : `${said}; ${advice}.`, EXIT.no);
+    const problem = `${this.name} replied "${reply.message.slice(0, 200)}"`;
+    throw new CommandError(
+      advice === undefined ? `${problem}.` : `${problem}; ${advice}.`,
+      EXIT.no,
+    );
   }
 
   close(): void {
