@@ -7,40 +7,40 @@ import { call } from "../support/call.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { Ledger } from "./torture/ledger.ts";
-import type { Life } from "./torture/life.ts";
 import { Load } from "./torture/load.ts";
 import { Acknowledgers } from "./torture/partitioned/acknowledgers.ts";
 import { AnyWorker } from "./torture/partitioned/any-worker.ts";
-import { type ClusterStatus, Crew } from "./torture/partitioned/crew.ts";
-import { judge } from "./torture/partitioned/judge.ts";
-import { misplaced } from "./torture/partitioned/placing.ts";
-import type { Scene } from "./torture/partitioned/stage.ts";
+import { check } from "./torture/partitioned/checks.ts";
+import { ClusterNodes, type ClusterStatus } from "./torture/partitioned/cluster-nodes.ts";
+import { misplaced } from "./torture/partitioned/placement.ts";
+import type { Fixture } from "./torture/partitioned/round-context.ts";
 import { ClusterTally } from "./torture/partitioned/tally.ts";
+import type { RestartableNode } from "./torture/restartable-node.ts";
 
 const PARTITIONS = 8;
 const REPLICAS = 3;
 
 /** What clients were told, in all tests. */
 const ledger = new Ledger();
-let crew: Crew;
-afterAll(() => crew.end());
+let nodes: ClusterNodes;
+afterAll(() => nodes.end());
 const newDirectory = temporaryDirectories(FAST_ROOT);
 
 beforeAll(async () => {
   const shape = { partitions: PARTITIONS, replicas: REPLICAS, writeQuorum: 2 };
   const settings = { ...shape, ballast: false, durable: true, env: { REPLICATION_TIMEOUT: "2s" } };
-  crew = new Crew({ directory: newDirectory(), settings });
-  for (const life of [crew.controller, ...crew.regular]) life.start();
+  nodes = new ClusterNodes({ directory: newDirectory(), settings });
+  for (const life of [nodes.controller, ...nodes.regular]) life.start();
   await placed();
 });
 
 /** What the controller says once all copies are where they should be. */
-async function placed(workers: readonly Life[] = crew.regular): Promise<ClusterStatus> {
+async function placed(workers: readonly RestartableNode[] = nodes.regular): Promise<ClusterStatus> {
   const expected = { up: workers.map(({ id }) => id), replicas: REPLICAS, partitions: PARTITIONS };
   let last: string | undefined = "the controller does not answer";
   return waitUntil(
     async () => {
-      const status = await crew.status();
+      const status = await nodes.status();
       if (status !== undefined) last = misplaced(status, expected);
       return last === undefined ? status : undefined;
     },
@@ -51,7 +51,7 @@ async function placed(workers: readonly Life[] = crew.regular): Promise<ClusterS
 }
 
 async function statusNow(): Promise<ClusterStatus> {
-  const status = await crew.status();
+  const status = await nodes.status();
   if (status === undefined) throw new Error("the controller does not answer");
   return status;
 }
@@ -60,13 +60,13 @@ async function statusNow(): Promise<ClusterStatus> {
 class Traffic {
   readonly load: Load;
   readonly answers: Answered[] = [];
-  readonly #scene: Scene;
+  readonly #fixture: Fixture;
   readonly #faults: string[] = [];
 
-  constructor(label: string, spared: Life | undefined) {
+  constructor(label: string, spared: RestartableNode | undefined) {
     const acknowledgers = new Acknowledgers(PARTITIONS);
     const common = { ledger, tally: new ClusterTally(), random: systemRandom };
-    const present = new Set(crew.regular);
+    const present = new Set(nodes.regular);
     const route = new AnyWorker({
       random: systemRandom,
       workers: () => [...present].filter((worker) => worker !== spared),
@@ -78,7 +78,7 @@ class Traffic {
     });
     this.load = new Load({ label, route, ...common, keys: 24, timeoutMs: 6_000 });
     const generations = new Map<number, number>();
-    this.#scene = { ...common, crew, fillable: undefined, acknowledgers, present, generations };
+    this.#fixture = { ...common, nodes, fillable: undefined, acknowledgers, present, generations };
   }
 
   /** Calls that failed, as sentences. */
@@ -103,8 +103,8 @@ class Traffic {
   /** Ends it; sentences on all that is wrong with what the workers hold and what was read. */
   async end(): Promise<readonly string[]> {
     const history = await this.load.stop();
-    const wrong = await judge({ scene: this.#scene, history, keys: this.load.keys });
-    return [...wrong, ...this.#faults, ...this.load.faults, ...crew.logs.faults];
+    const wrong = await check({ fixture: this.#fixture, history, keys: this.load.keys });
+    return [...wrong, ...this.#faults, ...this.load.faults, ...nodes.logs.faults];
   }
 }
 
@@ -112,13 +112,13 @@ describe("a controller and four workers", () => {
   test("keep what is written at one worker, and any other one answers it", async () => {
     const keys = Array.from({ length: 32 }, (_, index) => `path/${index}`);
     for (const [index, key] of keys.entries()) {
-      const { url } = crew.regular[index % 4] as Life;
+      const { url } = nodes.regular[index % 4] as RestartableNode;
       const { status, body } = await call("PUT", `${url}/kv/${key}`, { value: index });
-      const { body: map } = await call("GET", `${crew.controller.url}/map?key=${key}`);
+      const { body: map } = await call("GET", `${nodes.controller.url}/map?key=${key}`);
       expect([status, body.required]).toEqual([200, 1]);
-      expect(crew.worker(body.node)?.url).toBe(map.primary);
+      expect(nodes.worker(body.node)?.url).toBe(map.primary);
     }
-    for (const { url } of crew.regular) {
+    for (const { url } of nodes.regular) {
       for (const [index, key] of keys.entries()) {
         expect((await call("GET", `${url}/kv/${key}`)).body).toMatchObject({ key, value: index });
       }
@@ -126,7 +126,7 @@ describe("a controller and four workers", () => {
       expect(next).toBeNull();
       expect(items.map(({ key }: { key: string }) => key)).toEqual([...keys].sort());
     }
-    const [first, second] = crew.regular as [Life, Life];
+    const [first, second] = nodes.regular as [RestartableNode, RestartableNode];
     for (const key of keys) {
       expect((await call("DELETE", `${first.url}/kv/${key}`)).body.existed).toBe(true);
       expect((await call("GET", `${second.url}/kv/${key}`)).status).toBe(404);
@@ -135,7 +135,7 @@ describe("a controller and four workers", () => {
 
   test("lose no acknowledged write with a primary, while other partitions go on", async () => {
     const { partitions } = await statusNow();
-    const victim = crew.worker(partitions[0]?.primary ?? "") as Life;
+    const victim = nodes.worker(partitions[0]?.primary ?? "") as RestartableNode;
     const itsOwn = partitions
       .filter(({ primary }) => primary === victim.id)
       .map(({ partition }) => partition);
@@ -145,7 +145,7 @@ describe("a controller and four workers", () => {
     await traffic.load.everywhere(10_000);
     const pauseMs = traffic.longestPauseMs(itsOwn);
     process.stderr.write(`without writes after a kill -9: ${pauseMs.toFixed(0)} ms\n`);
-    await placed(crew.regular.filter((worker) => worker !== victim));
+    await placed(nodes.regular.filter((worker) => worker !== victim));
     expect(traffic.failures((partition) => !itsOwn.includes(partition))).toEqual([]);
 
     // It comes back, catches up, and gets its share: everybody waits a little and nobody fails.
@@ -166,16 +166,16 @@ describe("a controller and four workers", () => {
     const before = decided(await placed());
     const traffic = new Traffic("alone", undefined);
     await traffic.load.everywhere(10_000);
-    await crew.controller.kill();
+    await nodes.controller.kill();
     await traffic.load.everywhere(10_000);
-    const { url } = crew.regular[0] as Life;
+    const { url } = nodes.regular[0] as RestartableNode;
     await waitUntil(
       async () => (await call("GET", `${url}/status`)).body.controllerState === "lost",
       { what: "a worker to miss its controller" },
     );
     expect((await call("GET", `${url}/ready`)).status).toBe(200);
     await traffic.load.everywhere(10_000);
-    crew.controller.start();
+    nodes.controller.start();
     const after = await placed();
     expect(decided(after)).toEqual(before);
     expect(traffic.failures()).toEqual([]);
@@ -183,11 +183,11 @@ describe("a controller and four workers", () => {
   });
 
   test("fail no call when one of them is told to stop, nor when it is back", async () => {
-    const leaver = crew.regular[1] as Life;
+    const leaver = nodes.regular[1] as RestartableNode;
     const traffic = new Traffic("stopping", leaver);
     await traffic.load.everywhere(10_000);
     await leaver.stop();
-    await placed(crew.regular.filter((worker) => worker !== leaver));
+    await placed(nodes.regular.filter((worker) => worker !== leaver));
     leaver.start();
     await placed();
     await traffic.load.everywhere(10_000);

@@ -1,14 +1,18 @@
-/** Large values, so that catching up with them takes a moment. */
+/** Large values that make catch-up slow enough to interrupt. */
 import type { Operation } from "../../../src/linearizability/history.ts";
 import type { Ledger } from "./ledger.ts";
-import type { Life } from "./life.ts";
+import type { RestartableNode } from "./restartable-node.ts";
 
 const KEYS = 32;
 const VALUE_LENGTH = 200_000;
 const AT_ONCE = 4;
 
-/** Writes them at a node that takes writes, whatever the outcome, and notes it. */
-export async function writeBallast(node: Life, ledger: Ledger, label: string): Promise<void> {
+/** Writes the values through a writable node and records every outcome in the ledger. */
+export async function writeBallast(
+  node: RestartableNode,
+  ledger: Ledger,
+  label: string,
+): Promise<void> {
   let next = 0;
   const writer = async () => {
     while (next < KEYS) {
@@ -25,7 +29,7 @@ export async function writeBallast(node: Life, ledger: Ledger, label: string): P
 }
 
 async function write(
-  node: Life,
+  node: RestartableNode,
   key: string,
   value: string,
 ): Promise<{ readonly outcome: Operation["outcome"]; readonly body: string }> {

@@ -1,4 +1,4 @@
-/** What every run counts, whatever it tortures. */
+/** The statistics that all kinds of torture run share. */
 import type { Operation } from "../../../src/linearizability/history.ts";
 
 export class Counts {
@@ -12,14 +12,14 @@ export class Counts {
   refusedByFullDisks = 0;
   lost = 0;
   visibleRefused = 0;
-  /** Turns with a lock. */
+  /** How many times a lock was held. */
   held = 0;
-  /** That were applied. */
+  /** Applied increments. */
   increments = 0;
-  /** Increments of which only settling has told what became of them. */
+  /** Increments whose outcome had to be looked up with POST /settle. */
   settled = 0;
 
-  /** Takes in an operation that has ended. */
+  /** Counts a completed operation. */
   count({ kind, outcome }: Operation): void {
     if (kind === "read") {
       if (outcome === "ok") this.reads += 1;
@@ -29,14 +29,14 @@ export class Counts {
     else this.indeterminate += 1;
   }
 
-  /** Lines for people. */
+  /** Returns the lines of the summary. */
   describe(): readonly string[] {
     return [
       `writes and deletes: ${this.acknowledged} acknowledged, ${this.refused} refused, ` +
         `${this.indeterminate} indeterminate`,
-      `linearizable reads: ${this.reads} answered, ${this.unansweredReads} not`,
+      `linearizable reads: ${this.reads} succeeded, ${this.unansweredReads} failed`,
       `locks: held ${this.held} times; increments: ${this.increments} applied, ` +
-        `${this.settled} doubts settled`,
+        `${this.settled} resolved with /settle`,
     ];
   }
 }

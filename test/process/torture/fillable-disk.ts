@@ -1,4 +1,4 @@
-/** A node's disk that can be full at once and empty again: a small file system of its own. */
+/** A small file system for one node, which can be filled and freed instantly. */
 import { closeSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { mountSmallDisk, type SmallDisk } from "../../support/small-disk.ts";
@@ -15,18 +15,18 @@ export class FillableDisk {
     this.#filler = join(disk.path, FILLER);
   }
 
-  /** Mounts one; where the machine does not allow that, why. */
+  /** Mounts a disk, or returns the reason why this machine does not allow it. */
   static mount(): FillableDisk | string {
     const disk = mountSmallDisk(DISK_KIB);
     return typeof disk === "string" ? disk : new FillableDisk(disk);
   }
 
-  /** Where a node may keep its database. */
+  /** The data directory for the node. */
   get directory(): string {
     return join(this.#disk.path, "data");
   }
 
-  /** Leaves not a byte. */
+  /** Uses up all free space. */
   fill(): void {
     const file = openSync(this.#filler, "w");
     try {

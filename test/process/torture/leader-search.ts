@@ -1,16 +1,16 @@
 /**
- * How clients find the leader by themselves: each begins at some node, goes where a refusal sends
- * it (its connection does that), and turns to another node when the one that it asks is of no use.
+ * Leader discovery for clients. Each client starts at a random node, its connection follows the
+ * leader address in a refusal, and it switches to another node when a request fails.
  */
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 import type { Answered } from "../../linearizability/recorder.ts";
 import type { Route } from "./load.ts";
 
-/** Pause of a client between two operations, which bounds the load. */
+/** The pause between a client's operations, which limits the load. */
 const PAUSE_MS = 4;
-/** How often a client that gets answers begins again at any node, as a new one would. */
-const STRAYS = 0.05;
-/** Pause before it asks another node. */
+/** The probability that a client picks a random node after a success, as a new client would. */
+const SWITCH_PROBABILITY = 0.05;
+/** The pause before a client tries another node. */
 const PAUSE_MS_AFTER_FAILURE = 25;
 
 export class LeaderSearch implements Route {
@@ -33,7 +33,7 @@ export class LeaderSearch implements Route {
 
   async answered({ operation: { client }, status }: Answered): Promise<void> {
     const useful = status === 200 || status === 404;
-    if (!useful || this.#random.next() < STRAYS) this.#targets.delete(client);
+    if (!useful || this.#random.next() < SWITCH_PROBABILITY) this.#targets.delete(client);
     await Bun.sleep(useful ? PAUSE_MS : PAUSE_MS_AFTER_FAILURE);
   }
 }

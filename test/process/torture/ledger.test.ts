@@ -2,11 +2,15 @@ import { describe, expect, test } from "bun:test";
 import type { Operation } from "../../../src/linearizability/history.ts";
 import { Ledger } from "./ledger.ts";
 
-type Told = readonly [outcome: Operation["outcome"], value: string | undefined, version?: string];
+type Recorded = readonly [
+  outcome: Operation["outcome"],
+  value: string | undefined,
+  version?: string,
+];
 
-function ledgerOf(...told: readonly Told[]): Ledger {
+function ledgerOf(...recorded: readonly Recorded[]): Ledger {
   const ledger = new Ledger();
-  for (const [outcome, value, version] of told) {
+  for (const [outcome, value, version] of recorded) {
     const kind = value === undefined ? "delete" : "write";
     const operation = { client: 0, key: "k", kind, value, outcome, invokedAtMs: 0 } as const;
     const body = version === undefined ? "" : JSON.stringify({ version });
@@ -19,40 +23,40 @@ const ABSENT = undefined;
 
 describe("the ledger", () => {
   const finding = (
-    told: readonly Told[],
-    standing: readonly [value: string | undefined, version?: string],
-  ) => ledgerOf(...told).judge("k", { value: standing[0], version: standing[1] })?.finding;
+    recorded: readonly Recorded[],
+    stored: readonly [value: string | undefined, version?: string],
+  ) => ledgerOf(...recorded).check("k", { value: stored[0], version: stored[1] })?.finding;
 
-  test("is content with the last acknowledged write, also under a later version", () => {
-    const told: Told[] = [
+  test("accepts the last acknowledged write, even with a later version", () => {
+    const recorded: Recorded[] = [
       ["ok", "1", "1.1"],
       ["ok", "2", "1.2"],
     ];
-    expect(finding(told, ["2", "1.2"])).toBeUndefined();
-    expect(finding(told, ["2", "3.7"])).toBeUndefined();
+    expect(finding(recorded, ["2", "1.2"])).toBeUndefined();
+    expect(finding(recorded, ["2", "3.7"])).toBeUndefined();
   });
 
-  test("misses an acknowledged write that is gone, old again, or under an older version", () => {
-    const told: Told[] = [
+  test("detects an acknowledged write that is missing, reverted or has an older version", () => {
+    const recorded: Recorded[] = [
       ["ok", "2", "1.10"],
       ["ok", "1", "1.9"],
     ];
-    expect(finding(told, [ABSENT])).toBe("lost");
-    expect(finding(told, ["1", "2.11"])).toBe("lost");
-    expect(finding(told, ["2", "1.9"])).toBe("lost");
+    expect(finding(recorded, [ABSENT])).toBe("lost");
+    expect(finding(recorded, ["1", "2.11"])).toBe("lost");
+    expect(finding(recorded, ["2", "1.9"])).toBe("lost");
   });
 
-  test("misses an acknowledged delete", () => {
-    const told: Told[] = [
+  test("detects a lost acknowledged delete", () => {
+    const recorded: Recorded[] = [
       ["ok", "1", "1.1"],
       ["ok", ABSENT, "1.2"],
     ];
-    expect(finding(told, ["1", "2.3"])).toBe("lost");
-    expect(finding(told, [ABSENT, "1.2"])).toBeUndefined();
-    expect(finding(told, [ABSENT])).toBeUndefined();
+    expect(finding(recorded, ["1", "2.3"])).toBe("lost");
+    expect(finding(recorded, [ABSENT, "1.2"])).toBeUndefined();
+    expect(finding(recorded, [ABSENT])).toBeUndefined();
   });
 
-  test("takes an indeterminate write for what may stand there, unless its version is older", () => {
+  test("accepts the value of an indeterminate write unless its version is older", () => {
     expect(
       finding(
         [
@@ -93,7 +97,7 @@ describe("the ledger", () => {
     expect(finding([["unknown", "2"]], [ABSENT])).toBeUndefined();
   });
 
-  test("sees a refused write, and one of nobody", () => {
+  test("detects a refused write and a value that no client wrote", () => {
     expect(finding([["refused", "1"]], ["1", "1.1"])).toBe("visible refused");
     expect(finding([["refused", "1"]], [ABSENT])).toBeUndefined();
     expect(finding([["refused", "1"]], ["7", "1.1"])).toBe("lost");

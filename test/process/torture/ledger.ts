@@ -1,24 +1,24 @@
 /**
- * What clients were told of their writes, against what the nodes hold in the end. It looks at each
- * key alone and at versions, and knows nothing of time: a second judge beside the checker of
- * linearizability.
+ * Compares the write outcomes that clients received with the nodes' final data. It checks each key
+ * separately, by version and without timestamps, as a second check besides the linearizability
+ * checker.
  */
 import type { Operation } from "../../../src/linearizability/history.ts";
 
-/** What stands at a key. */
-export interface Standing {
-  /** JSON text; undefined is an absent key. */
+/** What is stored under a key. */
+export interface StoredValue {
+  /** The value as JSON; undefined if the key is absent. */
   readonly value: string | undefined;
-  /** As `"1.42"`; undefined where the key was never there, or nobody remembers its removal. */
+  /** For example `"1.42"`; undefined if the key never existed or its tombstone is gone. */
   readonly version: string | undefined;
 }
 
 export type Finding = "lost" | "visible refused";
 
 interface Account {
-  /** The acknowledged one with the highest version. */
+  /** The acknowledged write with the highest version. */
   acknowledged: { readonly value: string | undefined; readonly version: string } | undefined;
-  /** The version is not known where no answer came. */
+  /** The version is unknown if there was no response. */
   readonly indeterminate: {
     readonly value: string | undefined;
     readonly version: string | undefined;
@@ -34,7 +34,7 @@ export class Ledger {
     return [...this.#accounts.keys()];
   }
 
-  /** Takes in a write or a delete that has ended, with the body of its answer. */
+  /** Records a completed write or delete, given its response body. */
   note({ key, kind, value, outcome }: Operation, body: string): void {
     if (kind === "read") return;
     const account = this.#account(key);
@@ -50,33 +50,33 @@ export class Ledger {
     }
   }
 
-  /** Was this value refused to the one who wrote it? */
+  /** Whether the write of this value was refused. */
   isRefused(value: string | undefined): boolean {
     return value !== undefined && this.#refused.has(value);
   }
 
-  /** What is wrong with what stands at this key; undefined if nothing is. */
-  judge(key: string, standing: Standing): { finding: Finding; sentence: string } | undefined {
-    if (this.isRefused(standing.value)) {
-      return { finding: "visible refused", sentence: `${key}: ${say(standing)} was refused` };
+  /** Returns the violation for this key's stored value, if there is one. */
+  check(key: string, stored: StoredValue): { finding: Finding; message: string } | undefined {
+    if (this.isRefused(stored.value)) {
+      return { finding: "visible refused", message: `${key}: ${format(stored)} was refused` };
     }
     const { acknowledged, indeterminate } = this.#account(key);
     const explained = indeterminate.some(
       ({ value, version }) =>
-        value === standing.value &&
+        value === stored.value &&
         (version === undefined ||
           acknowledged === undefined ||
           isNewer(version, acknowledged.version)),
     );
     if (acknowledged === undefined) {
-      return standing.value === undefined || explained
+      return stored.value === undefined || explained
         ? undefined
-        : { finding: "lost", sentence: `${key}: nobody has written ${say(standing)}` };
+        : { finding: "lost", message: `${key}: no client wrote ${format(stored)}` };
     }
-    const older = standing.version !== undefined && isNewer(acknowledged.version, standing.version);
-    if (!older && (standing.value === acknowledged.value || explained)) return undefined;
-    const sentence = `${key}: ${say(acknowledged)} was acknowledged, ${say(standing)} stands there`;
-    return { finding: "lost", sentence };
+    const older = stored.version !== undefined && isNewer(acknowledged.version, stored.version);
+    if (!older && (stored.value === acknowledged.value || explained)) return undefined;
+    const message = `${key}: ${format(acknowledged)} was acknowledged, ${format(stored)} is stored`;
+    return { finding: "lost", message };
   }
 
   #account(key: string): Account {
@@ -94,13 +94,13 @@ function versionIn(body: string): string | undefined {
   return typeof version === "string" ? version : undefined;
 }
 
-/** Compares versions number by number. */
+/** Compares versions by epoch, then by sequence number. */
 export function isNewer(version: string, than: string): boolean {
   const [epoch = 0, sequence = 0] = version.split(".").map(Number);
   const [otherEpoch = 0, otherSequence = 0] = than.split(".").map(Number);
   return epoch > otherEpoch || (epoch === otherEpoch && sequence > otherSequence);
 }
 
-function say({ value, version }: Standing): string {
+function format({ value, version }: StoredValue): string {
   return `${(value ?? "(absent)").slice(0, 60)} (version ${version ?? "unknown"})`;
 }

@@ -1,4 +1,4 @@
-/** The clients of one round, with every answer in the ledger and in the counts. */
+/** The clients of one round. Every response is recorded in the ledger and the statistics. */
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 import type { Operation } from "../../../src/linearizability/history.ts";
 import type { Answered } from "../../linearizability/recorder.ts";
@@ -12,30 +12,30 @@ const KEYS = 10;
 /** Longer than the nodes' own REPLICATION_TIMEOUT. */
 const TIMEOUT_MS = 1_000;
 
-/** The way of the clients to the nodes. */
+/** Decides which node each client sends its requests to. */
 export interface Route {
-  /** URL of whom this client asks next. */
+  /** Returns the URL for this client's next request. */
   targetOf(client: number): string;
-  /** Takes in how it was answered; resolves when the client may ask again. */
+  /** Handles a response; resolves when the client may send its next request. */
   answered(answered: Answered): Promise<void>;
 }
 
 export interface LoadOptions {
-  /** Begins the name of every key, so that each round has its own. */
+  /** The key prefix, which gives each round its own keys. */
   readonly label: string;
   readonly route: Route;
   readonly random: Random;
   readonly ledger: Ledger;
   readonly tally: Counts;
-  /** How many keys; 10 unless told. */
+  /** The number of keys; 10 by default. */
   readonly keys?: number;
-  /** How long a client waits for an answer, in ms; 1 s unless told. */
+  /** The request timeout in ms; 1 s by default. */
   readonly timeoutMs?: number;
 }
 
 export class Load {
   readonly keys: readonly string[];
-  /** What should never be answered, as sentences. */
+  /** A message for each response that should never occur. */
   readonly faults: string[] = [];
   readonly #recording: ReturnType<typeof startRecording>;
   /** Keys with an acknowledged write since `everywhere` was called. */
@@ -61,14 +61,14 @@ export class Load {
         if (operation.outcome === "ok") this.#count(operation);
         if (body.includes('"storage_failed"')) tally.refusedByFullDisks += 1;
         if (status >= 500 && status !== 503 && status !== 504) {
-          this.faults.push(`${operation.kind} of ${operation.key} was answered ${status}: ${body}`);
+          this.faults.push(`${operation.kind} of ${operation.key} returned ${status}: ${body}`);
         }
         return route.answered(answered);
       },
     });
   }
 
-  /** Resolves when so many more writes were acknowledged and as many reads were answered. */
+  /** Waits until this many more writes are acknowledged and as many reads have succeeded. */
   async progress(operations: number, timeoutMs: number): Promise<void> {
     const writes = this.#acknowledged + operations;
     const reads = this.#confirmedReads + operations;
@@ -80,8 +80,8 @@ export class Load {
     });
   }
 
-  /** Resolves when each key was written, or deleted, once more. */
-  async everywhere(timeoutMs: number): Promise<void> {
+  /** Waits until every key has been written or deleted again. */
+  async writeAllKeys(timeoutMs: number): Promise<void> {
     this.#written.clear();
     await waitUntil(() => this.#written.size === this.keys.length, {
       what: "a write of every key",
@@ -89,11 +89,11 @@ export class Load {
       intervalMs: 5,
     }).catch((error: Error) => {
       const without = this.keys.filter((key) => !this.#written.has(key));
-      throw new Error(`${error.message} (none of ${without.join(", ")})`);
+      throw new Error(`${error.message} (not written: ${without.join(", ")})`);
     });
   }
 
-  /** Ends it; resolves with all operations. */
+  /** Stops the clients and returns all their operations. */
   stop(): Promise<readonly Operation[]> {
     this.#recording.stop();
     return this.#recording.history;
@@ -108,7 +108,7 @@ export class Load {
   }
 }
 
-/** A pause of up to so many ms, so that what comes next may come at any moment. */
-export async function anyMoment(random: Random, msMax: number): Promise<void> {
+/** Sleeps for a random time of up to `msMax`, to vary the timing of the next step. */
+export async function randomSleep(random: Random, msMax: number): Promise<void> {
   await Bun.sleep(randomBelow(random, msMax + 1));
 }

@@ -1,7 +1,7 @@
-/** `bun run torture`: kills real nodes under load. `--help` says more. */
+/** `npm run torture` kills real nodes under load. See `--help` for details. */
 import { Presets, SingleBar } from "cli-progress";
 import { endProcesses } from "../../support/kvnode-process.ts";
-import { isInside, runInside, whyNoWorld } from "./network/own-world.ts";
+import { isIsolated, runIsolated, whyNoNamespaces } from "./network/namespaces.ts";
 import { tortureNetwork } from "./network/torture.ts";
 import { readOptions, type TortureOptions, UsageError } from "./options.ts";
 import { torturePartitioned } from "./partitioned/torture.ts";
@@ -10,19 +10,19 @@ import { torture, type Verdict } from "./torture.ts";
 const EXIT_FOUND = 1;
 const EXIT_USAGE = 2;
 const EXIT_INTERRUPTED = 130;
-/** Rounds for each line where the output is no terminal. */
+/** The number of rounds per progress line when the output is not a terminal. */
 const LINE_EVERY = 5;
 
 async function main(): Promise<number> {
   const options = readOptions(process.argv.slice(2));
   if (options === undefined) return 0;
-  if (options.network && !isInside()) {
-    const problem = whyNoWorld();
-    if (problem === undefined) return await runInside();
-    say(`SKIPPED networks that are cut: ${problem}`);
+  if (options.network && !isIsolated()) {
+    const problem = whyNoNamespaces();
+    if (problem === undefined) return await runIsolated();
+    print(`SKIPPED network faults: ${problem}`);
     return 0;
   }
-  const what = whatIsTortured(options);
+  const what = describeTarget(options);
   note(`seed ${options.seed}: ${options.rounds} rounds, ${what}`);
   const startedAtMs = performance.now();
   const progress = createProgress(options.rounds);
@@ -34,50 +34,50 @@ async function main(): Promise<number> {
   const verdict = await run(options, events, stop.signal);
   progress.stop();
   await endProcesses();
-  say(describe(verdict, options, (performance.now() - startedAtMs) / 1000));
-  if (verdict.wrong.length > 0) return EXIT_FOUND;
+  print(describe(verdict, options, (performance.now() - startedAtMs) / 1000));
+  if (verdict.violations.length > 0) return EXIT_FOUND;
   return verdict.tally.rounds < options.rounds ? EXIT_INTERRUPTED : 0;
 }
 
-function whatIsTortured({ network, partitioned, mode }: TortureOptions): string {
+function describeTarget({ network, partitioned, mode }: TortureOptions): string {
   if (network) return "network";
   return partitioned ? "partitioned" : `mode ${mode}`;
 }
 
 function createProgress(rounds: number) {
   if (!process.stderr.isTTY) {
-    const show = (done: number, story: string) => {
-      if (done % LINE_EVERY === 0) note(`round ${done + 1} of ${rounds}, ${story}`);
+    const show = (done: number, description: string) => {
+      if (done % LINE_EVERY === 0) note(`round ${done + 1} of ${rounds}, ${description}`);
     };
     return { show, stop: () => {} };
   }
   const format = " {bar} {value}/{total} rounds | {eta_formatted} | {story}";
   const bar = new SingleBar({ format, hideCursor: true, barsize: 20 }, Presets.shades_classic);
-  bar.start(rounds, 0, { story: "starting" });
+  bar.start(rounds, 0, { description: "starting" });
   return {
-    show: (done: number, story: string) => bar.update(done, { story }),
+    show: (done: number, description: string) => bar.update(done, { description }),
     stop: () => bar.stop(),
   };
 }
 
 function describe(verdict: Verdict, options: TortureOptions, seconds: number): string {
-  const { tally, wrong, story, kept } = verdict;
+  const { tally, violations, description, kept } = verdict;
   const found =
-    wrong.length === 0
+    violations.length === 0
       ? []
       : [
-          `WRONG in round ${tally.rounds + 1} (${story}):`,
-          ...wrong.map((sentence) => `  ${sentence}`),
-          `  The nodes' directories, logs and the clients' history are kept in ${kept}`,
+          `FAILED in round ${tally.rounds + 1} (${description}):`,
+          ...violations.map((message) => `  ${message}`),
+          `  The data directories, logs and client history are kept in ${kept}`,
         ];
   const last =
-    `${tally.rounds} of ${options.rounds} rounds in ${seconds.toFixed(0)} s: ` +
-    `${tally.lost} acknowledged writes lost, ${tally.visibleRefused} refused ones visible, ` +
-    `${wrong.length} violations (--seed ${options.seed})`;
+    `${tally.rounds} of ${options.rounds} rounds in ${seconds.toFixed(0)} s: ${tally.lost} ` +
+    `acknowledged writes lost, ${tally.visibleRefused} refused writes visible, ` +
+    `${violations.length} violations (--seed ${options.seed})`;
   return [...tally.describe(), ...found, last].join("\n");
 }
 
-function say(text: string): void {
+function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 

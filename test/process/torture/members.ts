@@ -1,40 +1,40 @@
-/** The six processes of a tortured group: they are killed, stopped, robbed and started again. */
+/** The six nodes of a group under test, which can be killed, paused, wiped and restarted. */
 import { join } from "node:path";
 import { freePorts } from "../../support/free-port.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { Life, type LifeOptions } from "./life.ts";
-import { LogBook } from "./log-book.ts";
+import { NodeLogs } from "./node-logs.ts";
+import { RestartableNode, type RestartableNodeOptions } from "./restartable-node.ts";
 
 export const MEMBERS = 6;
-/** With which every group begins, and to which each round comes back. */
+/** The initial write quorum, which is restored after each round. */
 export const WRITE_QUORUM = 3;
 const START_MS_MAX = 20_000;
 
 export interface MembersOptions {
-  /** Of logs, and of the nodes' own directories where they have some. */
+  /** Holds the logs and, in disk mode, the data directories. */
   readonly directory: string;
   readonly durable: boolean;
   /** Settings for all nodes. */
   readonly env: Readonly<Record<string, string>>;
-  /** Members, by number, whose database lies elsewhere. */
+  /** Data directories outside `directory`, by member number. */
   readonly elsewhere?: ReadonlyMap<number, string>;
-  /** One for each member; six ports of this machine unless told. */
+  /** One per member; six local ports by default. */
   readonly places?: readonly Place[];
-  /** Three unless told. */
+  /** Three by default. */
   readonly writeQuorum?: number;
 }
 
 /** Where a node runs. */
 export interface Place {
-  /** HOST, PORT, and ADDRESS where the others know it by name. */
+  /** HOST, PORT and, if the other nodes reach it by name, ADDRESS. */
   readonly env: Readonly<Record<string, string>>;
-  /** As `node1:6200`. */
+  /** For example `node1:6200`. */
   readonly host: string;
-  /** See LifeOptions. */
+  /** See RestartableNodeOptions. */
   readonly through?: readonly string[];
 }
 
-/** What a node says of itself, as far as the torture asks. */
+/** The fields of /status that the torture test uses. */
 export interface Status {
   readonly role: "leader" | "follower" | "candidate";
   readonly leader: string | null;
@@ -42,7 +42,7 @@ export interface Status {
   readonly synced: boolean;
   readonly blank: boolean;
   readonly possibleLoss: readonly string[];
-  /** Empty at a follower. */
+  /** Empty on a follower. */
   readonly followers: readonly FollowerView[];
 }
 
@@ -54,15 +54,15 @@ export interface FollowerView {
 }
 
 /** One node of the group. */
-export class Member extends Life {
+export class Member extends RestartableNode {
   readonly number: number;
 
-  constructor(number: number, options: LifeOptions) {
+  constructor(number: number, options: RestartableNodeOptions) {
     super(options);
     this.number = number;
   }
 
-  /** What it says of itself, or undefined where it does not answer. */
+  /** Returns the node's status, or undefined if it does not respond. */
   async status(): Promise<Status | undefined> {
     if (!this.awake) return undefined;
     try {
@@ -72,25 +72,25 @@ export class Member extends Life {
     }
   }
 
-  /** What this leader says of one of its followers. */
+  /** Returns this leader's view of one of its followers. */
   async follower(url: string): Promise<FollowerView | undefined> {
     return (await this.status())?.followers.find(({ address }) => address === url);
   }
 }
 
-/** All of them, with what their ends told. */
+/** All members, with the logs of their past processes. */
 export class Members {
   readonly all: readonly Member[];
   readonly durable: boolean;
-  readonly logs: LogBook;
-  /** With which the group begins. */
+  readonly logs: NodeLogs;
+  /** The initial write quorum. */
   readonly writeQuorum: number;
   readonly #seen = { elections: 0, deposed: 0 };
 
   constructor(options: MembersOptions) {
     const { directory, durable, writeQuorum = WRITE_QUORUM } = options;
     const places = options.places ?? freePorts(MEMBERS).map(placeAt);
-    this.logs = new LogBook(directory);
+    this.logs = new NodeLogs(directory);
     this.durable = durable;
     this.writeQuorum = writeQuorum;
     const followers = places.slice(1).map(({ host }) => host);
@@ -106,7 +106,7 @@ export class Members {
         ...(number === 0 ? { FOLLOWERS: followers.join(",") } : {}),
         ...options.env,
       };
-      const ended: LifeOptions["ended"] = (id, end, wanted) => {
+      const ended: RestartableNodeOptions["ended"] = (id, end, wanted) => {
         count(this.#seen, end.stdout);
         this.logs.ended(id, end, wanted);
       };
@@ -126,15 +126,15 @@ export class Members {
     return this.all.find((member) => member.url === url);
   }
 
-  /** Starts whoever does not run, in the order given. */
+  /** Starts the members that are not running, in the given order. */
   start(members: readonly Member[] = this.all): void {
     for (const member of members) member.start();
   }
 
-  /** Has them begin a group together; resolves when all are ready. */
+  /** Bootstraps the group and waits until all members are ready. */
   async begin(): Promise<void> {
     const [first, ...others] = this.all;
-    // A group that begins before all can answer says that somebody was left out.
+    // If the leader starts before all followers listen, it reports that some were left out.
     this.start(others);
     const listening = () => Promise.all(others.map((each) => each.ask("GET", "/health")));
     await waitUntil(listening, { what: "the followers to listen", timeoutMs: START_MS_MAX });
@@ -148,7 +148,7 @@ export class Members {
     );
   }
 
-  /** The one that leads in the highest epoch, as far as anybody who answers leads. */
+  /** Returns the reachable leader with the highest epoch, if there is one. */
   async leader(): Promise<Member | undefined> {
     const statuses = await Promise.all(
       this.all.map(async (member) => ({ member, status: await member.status() })),
@@ -158,14 +158,14 @@ export class Members {
     return leading[0]?.member;
   }
 
-  /** How often a node has become leader, and how often one was fenced, in all lives so far. */
+  /** Counts how often a node became leader and how often one was fenced, across restarts. */
   counts(): { readonly elections: number; readonly deposed: number } {
     const now = { ...this.#seen };
     for (const { output } of this.all) count(now, output);
     return now;
   }
 
-  /** Ends all of them, and writes what they printed to their logs. */
+  /** Stops all members and writes their output to the log files. */
   async end(): Promise<void> {
     await Promise.all(this.all.map((member) => member.stop()));
   }
@@ -176,7 +176,7 @@ function count(counts: { elections: number; deposed: number }, output: string): 
   counts.deposed += output.split('"leader.deposed"').length - 1;
 }
 
-/** A port of this machine, which all of them share. */
+/** Places a node on a local port. */
 function placeAt(port: number): Place {
   return { env: { HOST: "127.0.0.1", PORT: String(port) }, host: `127.0.0.1:${port}` };
 }

@@ -1,9 +1,9 @@
-/** The person at the command line: promotes nodes, and turns the quorum. */
+/** Plays the operator, who promotes nodes and changes the write quorum. */
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 import type { Member, Members } from "./members.ts";
 import type { Tally } from "./tally.ts";
 
-/** A node gives up a takeover by itself before that. */
+/** Longer than a node takes to abandon an election. */
 const PROMOTE_MS_MAX = 15_000;
 
 type PromotionCounts = Pick<Tally, "promotions" | "refusedPromotions">;
@@ -19,7 +19,7 @@ export class Operator {
     this.#tally = tally;
   }
 
-  /** Promotes any follower that is fit for it; the one that leads then, or undefined. */
+  /** Promotes a random eligible follower. Returns the new leader, or undefined on failure. */
   async promote(except: readonly (Member | undefined)[] = []): Promise<Member | undefined> {
     const fit: Member[] = [];
     for (const member of this.#members.awake) {
@@ -35,15 +35,15 @@ export class Operator {
       promoted = answer.ok;
       await answer.arrayBuffer();
     } catch {
-      // It was killed meanwhile, or never answered.
+      // The node was killed in the meantime or did not respond.
     }
     if (promoted) this.#tally.promotions += 1;
     else this.#tally.refusedPromotions += 1;
     return promoted ? chosen : undefined;
   }
 
-  /** Asks the leader for another write quorum; true if it holds now. */
-  async turnQuorum(leader: Member, writeQuorum: number): Promise<boolean> {
+  /** Asks the leader to change the write quorum. Returns true if the change took effect. */
+  async setQuorum(leader: Member, writeQuorum: number): Promise<boolean> {
     try {
       const answer = await leader.ask("PATCH", "/config", { writeQuorum });
       await answer.arrayBuffer();

@@ -1,4 +1,4 @@
-/** The options of `bun run torture`, read strictly. */
+/** Strict parsing of the options of `npm run torture`. */
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 
 export type Mode = "disk" | "memory" | "both";
@@ -6,71 +6,82 @@ export type Mode = "disk" | "memory" | "both";
 export interface TortureOptions {
   readonly rounds: number;
   readonly seed: number;
-  /** Of the groups. */
+  /** Where the groups store their data. */
   readonly mode: Mode;
-  /** Partitioned clusters and no groups. */
+  /** Tests partitioned clusters instead of single groups. */
   readonly partitioned: boolean;
-  /** Groups whose nodes live on, and whose network does not. */
+  /** Injects network faults instead of killing nodes. */
   readonly network: boolean;
-  /** Of these groups: they find their next leader by themselves, and nobody promotes. */
+  /** With `network`, uses automatic failover instead of manual promotion. */
   readonly failoverTimeout?: string;
 }
 
-/** Wrong usage; the message is one sentence. */
+/** A usage error, with a one-sentence message. */
 export class UsageError extends Error {}
 
-/** Reads `--rounds 200 …`; undefined where help was asked for; throws UsageError. */
+/** Parses `--rounds 200 …`. Returns undefined for `--help`; throws UsageError on bad input. */
 export function readOptions(args: readonly string[]): TortureOptions | undefined {
-  const command = new Command("bun run torture")
+  const command = new Command("npm run torture --")
     .description(
-      "Kills nodes of real groups of six under load, the leader in half of the rounds, stops " +
-        "them, fills a disk, promotes others and turns the quorum. After each round no " +
-        "acknowledged write may be lost, no refused one visible, all nodes must be equal and the " +
-        "history linearizable, no two may have held a lock at once, and counters must stand at " +
-        "what was added; else it exits with 1 and keeps the nodes' directories and logs. " +
-        "With --partitioned it does so to a controller and four or five workers, who are killed, " +
-        "stopped, robbed of their directory, drained and told to stop while partitions move.",
+      "Injects faults into real six-node groups under load. It kills nodes (the leader in " +
+        "half of the rounds), pauses them, fills a disk, promotes followers and changes the " +
+        "write quorum. After each round it checks that no acknowledged write is lost, no " +
+        "refused write is visible, all replicas are equal, the history is linearizable, no " +
+        "lock had two holders at once, and every counter matches its increments. If a check " +
+        "fails, it exits with 1 and keeps the data directories and logs. With --partitioned, " +
+        "it tests a controller and four or five workers, which it kills, pauses, wipes, " +
+        "drains and shuts down while partitions move.",
     )
     .allowExcessArguments(false)
     .exitOverride()
     .configureOutput({ writeErr: () => {} })
-    .option("--rounds <count>", "rounds", whole(1, 1e6), 200)
-    .option("--seed <number>", "of what happens in each round", whole(0, 2 ** 31 - 1), randomSeed())
+    .option("--rounds <count>", "number of rounds", integerBetween(1, 1e6), 200)
+    .option(
+      "--seed <number>",
+      "seed that determines the faults of each round",
+      integerBetween(0, 2 ** 31 - 1),
+      randomSeed(),
+    )
     .addOption(
-      new Option("--mode <mode>", "nodes with a disk, in memory, or every fourth group in memory")
+      new Option(
+        "--mode <mode>",
+        "run nodes on disk, in memory, or both (every fourth group in memory)",
+      )
         .choices(["disk", "memory", "both"])
         .default("both")
         .conflicts("partitioned"),
     )
-    .option("--partitioned", "clusters of a controller and its workers, not groups", false)
+    .option("--partitioned", "test partitioned clusters instead of single groups", false)
     .addOption(
-      new Option("--network", "groups whose network is cut, each node in a namespace of its own")
+      new Option("--network", "inject network faults, with each node in its own network namespace")
         .default(false)
         .conflicts(["partitioned", "mode"]),
     )
     .option(
       "--failover-timeout <duration>",
-      "with --network: nobody promotes, FAILOVER_TIMEOUT does",
+      "with --network, use automatic failover with this FAILOVER_TIMEOUT instead of promotion",
     );
   try {
     command.parse([...args], { from: "user" });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.exitCode === 0) return undefined;
-    throw new UsageError(`${error.message.replace(/^error: /, "")} (see bun run torture --help)`);
+    throw new UsageError(
+      `${error.message.replace(/^error: /, "")} (see npm run torture -- --help)`,
+    );
   }
   const options = command.opts<TortureOptions>();
   if (options.failoverTimeout !== undefined && !options.network) {
-    throw new UsageError("--failover-timeout goes with --network (see bun run torture --help)");
+    throw new UsageError("--failover-timeout requires --network (see npm run torture -- --help)");
   }
   return options;
 }
 
-function whole(least: number, most: number): (text: string) => number {
+function integerBetween(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = /^\d{1,10}$/.test(text) ? Number(text) : Number.NaN;
     if (value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`Allowed is a whole number from ${least} to ${most}.`);
+    throw new InvalidArgumentError(`Expected an integer from ${least} to ${most}.`);
   };
 }
 

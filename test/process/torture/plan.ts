@@ -1,83 +1,87 @@
-/** What happens in a round, drawn from a seed. In every round somebody gets a kill -9. */
+/** The faults of a round, drawn from a seed. Every round includes a kill -9. */
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 
 export type Victim = "leader" | "follower";
 
-/** What becomes of a killed leader. */
+/** What happens to a killed leader. */
 export type LeaderEnd =
   | "returns"
   | "is replaced"
   | "races a promotion"
-  | "falls with a follower"
-  | "falls with everybody"
+  | "crashes with a follower"
+  | "crashes with all followers"
   | "loses its disk";
 
-/** What becomes of a killed follower. */
+/** What happens to a killed follower. */
 export type FollowerEnd =
   | "returns"
-  | "dies again in the middle of catch-up"
-  | "falls with another"
+  | "crashes again during catch-up"
+  | "crashes with another follower"
   | "loses its disk"
   | "misses a promotion";
 
-/** What happens beside it. */
-export type Beside =
+/** An additional fault in the same round. */
+export type ExtraFault =
   | "nothing"
-  | "a follower stops for a while"
-  | "the leader stops and is replaced"
+  | "a follower is paused"
+  | "the leader is paused and replaced"
   | "the quorum changes"
   | "a disk is full";
 
-export type RoundPlan = { readonly beside: Beside } & (
+export type RoundPlan = { readonly extraFault: ExtraFault } & (
   | { readonly victim: "leader"; readonly end: LeaderEnd }
   | { readonly victim: "follower"; readonly end: FollowerEnd }
 );
 
 export interface Possible {
-  /** The nodes have disks: what they hold survives them. */
+  /** The nodes have disks, so their data survives a restart. */
   readonly durable: boolean;
   /** One of the disks can be filled. */
   readonly fillable: boolean;
 }
 
 const LEADER_ENDS: readonly LeaderEnd[] = [
-  ...["returns", "is replaced", "races a promotion", "falls with a follower"],
-  ...["falls with everybody", "loses its disk"],
+  ...["returns", "is replaced", "races a promotion", "crashes with a follower"],
+  ...["crashes with all followers", "loses its disk"],
 ] as const;
 const FOLLOWER_ENDS: readonly FollowerEnd[] = [
-  ...["returns", "dies again in the middle of catch-up", "falls with another"],
+  ...["returns", "crashes again during catch-up", "crashes with another follower"],
   ...["loses its disk", "misses a promotion"],
 ] as const;
-const BESIDE: readonly Beside[] = [
-  ...["nothing", "nothing", "a follower stops for a while", "the leader stops and is replaced"],
+const EXTRA_FAULTS: readonly ExtraFault[] = [
+  ...["nothing", "nothing", "a follower is paused", "the leader is paused and replaced"],
   ...["the quorum changes", "a disk is full"],
 ] as const;
 
-/** Every second plan kills the leader; everything that can happen comes before it comes again. */
+/** Every second plan kills the leader. Each fault is drawn once before any is repeated. */
 export function drawPlans(random: Random, possible: Possible): () => RoundPlan {
   const { durable, fillable } = possible;
-  // All memories at once are more than memory mode promises to survive.
+  // Memory mode does not guarantee that data survives the loss of all nodes at once.
   const leaderEnds = deckOf(random, LEADER_ENDS, (end) => {
-    return durable || (end !== "falls with everybody" && end !== "loses its disk");
+    return durable || (end !== "crashes with all followers" && end !== "loses its disk");
   });
   const followerEnds = deckOf(random, FOLLOWER_ENDS, (end) => durable || end !== "loses its disk");
-  const besides = deckOf(random, BESIDE, (beside) => fillable || beside !== "a disk is full");
+  const extraFaults = deckOf(
+    random,
+    EXTRA_FAULTS,
+    (extraFault) => fillable || extraFault !== "a disk is full",
+  );
   let rounds = 0;
   return () => {
     rounds += 1;
-    const beside = besides();
+    const extraFault = extraFaults();
     return rounds % 2 === 1
-      ? { victim: "leader", end: leaderEnds(), beside }
-      : { victim: "follower", end: followerEnds(), beside };
+      ? { victim: "leader", end: leaderEnds(), extraFault }
+      : { victim: "follower", end: followerEnds(), extraFault };
   };
 }
 
-/** One line for people. */
-export function describePlan({ victim, end, beside }: RoundPlan): string {
-  return `the ${victim} ${end}; beside it: ${beside}`;
+/** Describes a plan in one line. */
+export function describePlan({ victim, end, extraFault }: RoundPlan): string {
+  return `the ${victim} ${end}; additional fault: ${extraFault}`;
 }
 
-/** Gives each card once in random order, then all of them again. */
+/** Deals each card once in random order, then reshuffles. */
 export function deckOf<Card>(
   random: Random,
   all: readonly Card[],

@@ -1,4 +1,4 @@
-/** Would the torture's programs find what they look for? At a real node, with planted mistakes. */
+/** Checks that the lock and counter workloads detect injected client bugs, against a real node. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { createSeededRandom } from "../../../src/base/random.ts";
 import { Client } from "../../../src/client/client.ts";
@@ -25,7 +25,7 @@ afterAll(async () => {
   await node.finished;
 });
 
-/** What is found when every tenth answer to a change is lost. */
+/** Returns the violations found when every tenth response to a write is lost. */
 async function found(label: string, Connected: typeof Client): Promise<readonly string[]> {
   let changes = 0;
   const proxy = await startLosingProxy(node.url, (call) => {
@@ -38,30 +38,30 @@ async function found(label: string, Connected: typeof Client): Promise<readonly 
     connect: (urls) => new Connected(urls),
   });
   const worked = () => tally.increments > 100 && tally.held > 15;
-  await waitUntil(worked, { what: "the programs to do something", timeoutMs: 40_000 });
+  await waitUntil(worked, { what: "the workloads to make progress", timeoutMs: 40_000 });
   await programs.stop();
-  const wrong = await programs.judge();
+  const violations = await programs.check();
   await proxy.stop();
-  return wrong;
+  return violations;
 }
 
-test("the product's client takes turns and counts exactly, though answers are lost", async () => {
+test("the real client keeps locks and counters correct when responses are lost", async () => {
   expect(await found("honest", Client)).toEqual([]);
 });
 
-test("a client that repeats increments without their idempotency key is found out", async () => {
+test("detects a client that retries increments without their idempotency key", async () => {
   class Repeating extends Client {
     override async add(key: string, by = 1, options: AddOptions = {}): Promise<Entry<number>> {
       const once = () => super.add(key, by, { ...options, idempotencyKey: null });
       return await once().catch(once);
     }
   }
-  const wrong = (await found("repeating", Repeating)).join("\n");
-  expect(wrong).toMatch(/repeating-count0: \d+ increments were applied, and it stands at \d+/);
-  expect(wrong).toMatch(/nobody was told \d+ \(after [\w-]{36} from [\d.]+ to [\d.]+ ms\)/);
+  const violations = (await found("repeating", Repeating)).join("\n");
+  expect(violations).toMatch(/repeating-count0: \d+ increments were applied, but the value is \d+/);
+  expect(violations).toMatch(/no client received \d+ \(after [\w-]{36} from [\d.]+ to [\d.]+ ms\)/);
 });
 
-test("a client that takes a lock without asking whether it is free is found out", async () => {
+test("detects a client that takes a lock without checking that it is free", async () => {
   class Taking extends Client {
     override async lock(name: string, options: LockOptions = {}): Promise<Lock> {
       const { version } = await this.put(name, true, { ttl: options.ttl ?? "1s" });

@@ -1,14 +1,15 @@
 /**
- * Programs beside the clients of a round. They use the product's own client as people do: some take
- * turns with locks, others count. Whatever happens to the nodes, no two hold a lock at once, and
- * each counter ends at the number of increments that were applied.
+ * Workloads that run alongside a round's readers and writers. They use the real client library as
+ * an application would: some compete for locks and others increment counters. Whatever happens to
+ * the nodes, a lock must never have two holders, and each counter must equal the number of applied
+ * increments.
  */
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 import { type Client, connect, KvnodeError } from "../../../src/client/connect.ts";
-import { CountBook } from "./count-book.ts";
+import { CounterChecker } from "./counter-checker.ts";
 import type { Counts } from "./counts.ts";
 import type { Ledger } from "./ledger.ts";
-import { LockBook } from "./lock-book.ts";
+import { LockChecker } from "./lock-checker.ts";
 
 const LOCKS = 2;
 const HOLDERS = 5;
@@ -16,79 +17,79 @@ const COUNTERS = 2;
 const COUNTING = 4;
 const TTL = "1s";
 const TTL_MS = 1_000;
-/** A holder keeps its lock for up to this long: some have to renew it several times. */
+/** The longest time a lock is held. Some holders must renew it several times. */
 const HELD_MS_MAX = 1_500;
-/** How many holders die: they renew nothing and give nothing back. */
+/** The share of holders that crash, and so neither renew nor release their lock. */
 const DYING = 0.25;
 const USE_EVERY_MS = 10;
 const PAUSE_MS = 10;
 
 export interface ProgramsOptions {
-  /** Begins the name of every key, so that each round has its own. */
+  /** The key prefix, which gives each round its own keys. */
   readonly label: string;
   readonly urls: readonly string[];
   readonly random: Random;
   readonly ledger: Ledger;
   readonly tally: Counts;
-  /** Makes each program's client; another one only where a mistake is planted. */
+  /** Creates each workload's client. Tests override it to inject a bug. */
   readonly connect?: (urls: readonly string[]) => Client;
 }
 
-/** An increment of which nobody could tell its client what became of it. */
-interface Doubt {
+/** An increment whose outcome is indeterminate. */
+interface IndeterminateIncrement {
   readonly counter: string;
   readonly idempotencyKey: string;
-  readonly askedAtMs: number;
+  readonly sentAtMs: number;
 }
 
 export class Programs {
   readonly #options: ProgramsOptions;
   readonly #connect: (urls: readonly string[]) => Client;
   readonly #locks: readonly string[];
-  readonly #lockBook = new LockBook();
-  readonly #counters: ReadonlyMap<string, CountBook>;
-  readonly #doubts: Doubt[] = [];
+  readonly #lockChecker = new LockChecker();
+  readonly #counters: ReadonlyMap<string, CounterChecker>;
+  readonly #indeterminate: IndeterminateIncrement[] = [];
   readonly #running: Promise<unknown>;
   #over = false;
 
-  /** They begin at once. */
+  /** Starts the workloads immediately. */
   constructor(options: ProgramsOptions) {
     const { label } = options;
     this.#options = options;
     this.#connect = options.connect ?? ((urls) => connect(urls, { timeout: "5s" }));
     this.#locks = numbered(LOCKS, `${label}-lock`);
     const counters = numbered(COUNTERS, `${label}-count`);
-    this.#counters = new Map(counters.map((name) => [name, new CountBook(name)]));
+    this.#counters = new Map(counters.map((name) => [name, new CounterChecker(name)]));
     this.#running = Promise.all([
       ...numbered(HOLDERS, "holder").map((holder) => this.#takeTurns(holder)),
       ...numbered(COUNTING, "counting").map(() => this.#count()),
     ]);
   }
 
-  /** Resolves when all have ended. */
+  /** Stops the workloads and waits for them to finish. */
   async stop(): Promise<void> {
     this.#over = true;
     await this.#running;
   }
 
-  /** Sentences on what is wrong, when they have ended and all nodes run; no lock stays behind. */
-  async judge(): Promise<readonly string[]> {
+  /** Returns the violations and deletes the locks. Call it after `stop`, with all nodes running. */
+  async check(): Promise<readonly string[]> {
     const { urls, ledger } = this.#options;
     const kv = this.#connect(urls);
-    const wrong = [...this.#lockBook.judge(), ...(await this.#settle(kv))];
-    for (const [counter, book] of this.#counters) {
+    const violations = [...this.#lockChecker.check(), ...(await this.#settle(kv))];
+    for (const [counter, checker] of this.#counters) {
       const { value = 0, version } = (await kv.get<number>(counter)) ?? {};
-      wrong.push(...book.judge(value));
+      violations.push(...checker.check(value));
       if (version === undefined) continue;
       const times = { invokedAtMs: 0, returnedAtMs: performance.now() };
       const write = { client: -1, key: counter, kind: "write", outcome: "ok", ...times } as const;
-      // Later rounds look at it too.
+      // Later rounds check the counter too.
       ledger.note({ ...write, value: String(value) }, JSON.stringify({ version }));
     }
-    // A key whose time is over may stand for a second more; one that is written anew goes at once.
+    // An expired key may remain stored for another second. Overwriting it first removes it at once.
     const remove = (lock: string) => kv.batch({ do: [{ put: lock, value: 0 }, { delete: lock }] });
     await Promise.all(this.#locks.map(remove));
-    return wrong;
+    return violations;
   }
 
   async #takeTurns(holder: string): Promise<void> {
@@ -97,7 +98,7 @@ export class Programs {
     while (!this.#over) {
       const lock = this.#locks[randomBelow(random, LOCKS)] as string;
       const hold = random.next() < DYING ? this.#holdAndDie : this.#hold;
-      await orNot(async () => {
+      await ignoreKvnodeErrors(async () => {
         await hold.call(this, kv, lock, holder);
         tally.held += 1;
       });
@@ -111,21 +112,21 @@ export class Programs {
     while (!this.#over && performance.now() < endMs) {
       const atMs = performance.now();
       await Bun.sleep(USE_EVERY_MS);
-      // Timers fire in order, also late ones: it was held at that moment if it is not lost here.
+      // Timers fire in order even when late, so a lock that is not lost by now was held at `atMs`.
       if (lock.signal.aborted) return;
-      this.#lockBook.note({ lock: name, holder, token: lock.version, atMs });
+      this.#lockChecker.note({ lock: name, holder, token: lock.version, atMs });
     }
     await lock.release();
   }
 
-  /** It uses the lock for as long as its time surely lasts, and never lets go. */
+  /** Uses the lock for as long as its TTL is certain to last, and never releases it. */
   async #holdAndDie(kv: Client, lock: string, holder: string): Promise<void> {
-    const askedAtMs = performance.now();
+    const sentAtMs = performance.now();
     const { version } = await kv.put(lock, holder, { ttl: TTL, if: { exists: false } });
     for (;;) {
       const atMs = performance.now();
-      if (atMs >= askedAtMs + TTL_MS) return;
-      this.#lockBook.note({ lock, holder, token: version, atMs });
+      if (atMs >= sentAtMs + TTL_MS) return;
+      this.#lockChecker.note({ lock, holder, token: version, atMs });
       await Bun.sleep(USE_EVERY_MS);
     }
   }
@@ -135,46 +136,50 @@ export class Programs {
     const kv = this.#connect(urls);
     const counters = [...this.#counters];
     while (!this.#over) {
-      const [counter, book] = counters[randomBelow(random, COUNTERS)] as [string, CountBook];
+      const [counter, checker] = counters[randomBelow(random, COUNTERS)] as [
+        string,
+        CounterChecker,
+      ];
       const idempotencyKey = crypto.randomUUID();
-      const askedAtMs = performance.now();
+      const sentAtMs = performance.now();
       try {
         const { value } = await kv.add(counter, 1, { idempotencyKey });
-        book.note({ idempotencyKey, askedAtMs, knownAtMs: performance.now(), value });
+        checker.note({ idempotencyKey, sentAtMs, knownAtMs: performance.now(), value });
         this.#options.tally.increments += 1;
       } catch (error) {
         if (!(error instanceof KvnodeError)) throw error;
-        if (error.outcome !== "refused") this.#doubts.push({ counter, idempotencyKey, askedAtMs });
+        if (error.outcome !== "refused")
+          this.#indeterminate.push({ counter, idempotencyKey, sentAtMs });
       }
       await Bun.sleep(randomBelow(random, PAUSE_MS));
     }
   }
 
-  /** Ends every doubt; sentences on those that stay. */
+  /** Resolves the indeterminate increments, and reports those that remain unknown. */
   async #settle(kv: Client): Promise<readonly string[]> {
     const { tally } = this.#options;
-    const wrong: string[] = [];
-    for (const { counter, idempotencyKey, askedAtMs } of this.#doubts) {
-      const ageMs = performance.now() - askedAtMs;
+    const violations: string[] = [];
+    for (const { counter, idempotencyKey, sentAtMs } of this.#indeterminate) {
+      const ageMs = performance.now() - sentAtMs;
       const age = `${Math.ceil(ageMs + TTL_MS)}ms` as const;
       const { outcome } = await kv.settle(idempotencyKey, counter, { age });
       const knownAtMs = performance.now();
       tally.settled += 1;
       if (outcome === "applied") {
-        const increment = { idempotencyKey, askedAtMs, knownAtMs, value: undefined };
+        const increment = { idempotencyKey, sentAtMs, knownAtMs, value: undefined };
         this.#counters.get(counter)?.note(increment);
         tally.increments += 1;
       } else if (outcome === "unknown") {
-        const what = `${counter}: nobody knows what became of ${idempotencyKey}`;
-        wrong.push(`${what}, asked at ${askedAtMs.toFixed(1)} ms, ${ageMs.toFixed(0)} ms ago`);
+        const what = `${counter}: the outcome of ${idempotencyKey} is unknown`;
+        violations.push(`${what}, sent at ${sentAtMs.toFixed(1)} ms, ${ageMs.toFixed(0)} ms ago`);
       }
     }
-    return wrong;
+    return violations;
   }
 }
 
-/** Whatever a program can't do now it does later. */
-async function orNot(act: () => Promise<void>): Promise<void> {
+/** Ignores kvnode errors, because the workload tries again later. */
+async function ignoreKvnodeErrors(act: () => Promise<void>): Promise<void> {
   try {
     await act();
   } catch (error) {

@@ -1,33 +1,33 @@
 /**
- * One round: clients write and read all the time, somebody is killed hard, something happens beside
- * it, everything is started again, and then it is looked at.
+ * One round. While clients write and read, a node is killed and an additional fault is injected.
+ * Then all nodes are restarted and the result is checked.
  */
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 import type { Operation } from "../../../src/linearizability/history.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { writeBallast } from "./ballast.ts";
+import { checkRound } from "./check-round.ts";
 import type { FillableDisk } from "./fillable-disk.ts";
 import { LeaderSearch } from "./leader-search.ts";
 import type { Ledger } from "./ledger.ts";
-import { anyMoment, Load } from "./load.ts";
-import { look } from "./look.ts";
+import { Load, randomSleep } from "./load.ts";
 import { type Member, type Members, WRITE_QUORUM } from "./members.ts";
 import { Operator } from "./operator.ts";
 import type { FollowerEnd, LeaderEnd, RoundPlan } from "./plan.ts";
 import { Programs } from "./programs.ts";
 import type { Tally } from "./tally.ts";
 
-/** How soon a group whose nodes all run again must be as it was. */
+/** How soon a group must recover once all its nodes are running again. */
 const RECOVERY_MS_MAX = 20_000;
 const PROGRESS_MS_MAX = 10_000;
-/** Memory mode: where the one that led has lost its memory, somebody has to be promoted. */
+/** In memory mode, how long to wait before promoting a node after the leader lost its data. */
 const LEADERLESS_MS_MAX = 3_000;
 const DEATHS_IN_CATCH_UP = 3;
 const NOTICE_MS_MAX = 1_500;
 
-export interface Scene {
+export interface Fixture {
   readonly members: Members;
-  /** One member's disk that can be filled, where there is one. */
+  /** The member whose disk can be filled, if there is one. */
   readonly fillable: { readonly member: Member; readonly disk: FillableDisk } | undefined;
   readonly ledger: Ledger;
   readonly tally: Tally;
@@ -35,26 +35,26 @@ export interface Scene {
 }
 
 export interface RoundResult {
-  /** Sentences on what is wrong; none if all is well. */
-  readonly wrong: readonly string[];
+  /** A message for each violation. */
+  readonly violations: readonly string[];
   readonly history: readonly Operation[];
 }
 
 export class Round {
-  readonly #scene: Scene;
+  readonly #fixture: Fixture;
   readonly #plan: RoundPlan;
   readonly #label: string;
   readonly #load: Load;
   readonly #programs: Programs;
   readonly #operator: Operator;
-  /** The node that has to lead in the end, as far as that is certain. */
+  /** The node that must be leader at the end, if that is known. */
   #expected: Member | undefined;
-  /** Undoes what happened beside. */
+  /** Reverts the additional fault. */
   #undo: () => Promise<void> | void = () => {};
 
-  constructor(scene: Scene, plan: RoundPlan, label: string) {
-    const { members, ledger, tally, random } = scene;
-    this.#scene = scene;
+  constructor(fixture: Fixture, plan: RoundPlan, label: string) {
+    const { members, ledger, tally, random } = fixture;
+    this.#fixture = fixture;
     this.#plan = plan;
     this.#label = label;
     this.#operator = new Operator(members, random, tally);
@@ -64,75 +64,79 @@ export class Round {
   }
 
   async run(): Promise<RoundResult> {
-    const { members } = this.#scene;
-    const wrong: string[] = [];
+    const { members } = this.#fixture;
+    const violations: string[] = [];
     let leader: Member | undefined;
     try {
       await this.#load.progress(30, PROGRESS_MS_MAX);
-      await this.#beside(await this.#leader());
-      await anyMoment(this.#scene.random, 150);
-      await this.#strike(await this.#leader());
+      await this.#extraFault(await this.#leader());
+      await randomSleep(this.#fixture.random, 150);
+      await this.#kill(await this.#leader());
       await this.#undo();
       leader = await this.#recover();
       await this.#load.progress(30, PROGRESS_MS_MAX);
     } catch (error) {
-      wrong.push(`no progress: ${error instanceof Error ? error.message : String(error)}`);
+      violations.push(`no progress: ${error instanceof Error ? error.message : String(error)}`);
     }
     const [history] = await Promise.all([this.#load.stop(), this.#programs.stop()]);
-    wrong.push(...this.#load.faults, ...members.logs.faults.splice(0));
+    violations.push(...this.#load.faults, ...members.logs.faults.splice(0));
     if (leader !== undefined) {
       try {
-        wrong.push(...(await this.#programs.judge()));
-        const { ledger, tally } = this.#scene;
+        violations.push(...(await this.#programs.check()));
+        const { ledger, tally } = this.#fixture;
         const { keys } = this.#load;
         const expected = this.#expected;
-        wrong.push(...(await look({ members, leader, expected, ledger, tally, history, keys })));
+        violations.push(
+          ...(await checkRound({ members, leader, expected, ledger, tally, history, keys })),
+        );
       } catch (error) {
-        wrong.push(`not to be judged: ${error instanceof Error ? error.message : String(error)}`);
+        violations.push(
+          `could not check the result: ${error instanceof Error ? error.message : String(error)}`,
+        );
       }
     }
-    return { wrong, history };
+    return { violations, history };
   }
 
   #leader(): Promise<Member> {
-    return waitUntil(() => this.#scene.members.leader(), {
+    return waitUntil(() => this.#fixture.members.leader(), {
       what: "a leader",
       timeoutMs: RECOVERY_MS_MAX,
     });
   }
 
   #followers(leader: Member): Member[] {
-    return this.#scene.members.awake.filter((member) => member !== leader);
+    return this.#fixture.members.awake.filter((member) => member !== leader);
   }
 
   /** The node whose disk is full in this round. */
   get #full(): Member | undefined {
-    return this.#plan.beside === "a disk is full" ? this.#scene.fillable?.member : undefined;
+    return this.#plan.extraFault === "a disk is full" ? this.#fixture.fillable?.member : undefined;
   }
 
   #anyOf(members: readonly Member[]): Member {
-    return members[randomBelow(this.#scene.random, members.length)] as Member;
+    return members[randomBelow(this.#fixture.random, members.length)] as Member;
   }
 
-  async #beside(leader: Member): Promise<void> {
-    const { members, fillable, random, tally } = this.#scene;
+  async #extraFault(leader: Member): Promise<void> {
+    const { members, fillable, random, tally } = this.#fixture;
     this.#expected = leader;
-    switch (this.#plan.beside) {
+    switch (this.#plan.extraFault) {
       case "nothing":
         return;
-      case "a follower stops for a while": {
+      case "a follower is paused": {
         const stopped = this.#anyOf(this.#followers(leader));
         stopped.pause();
         this.#undo = () => stopped.resume();
         return;
       }
-      case "the leader stops and is replaced":
+      case "the leader is paused and replaced":
         await this.#replaceStopped(leader);
         return;
       case "the quorum changes": {
-        // In memory mode no more nodes are lost at once than the lowest quorum covers.
+        // In memory mode, the quorum must cover the number of nodes that can be lost at once.
         const least = members.durable ? 1 : 2;
-        const change = this.#operator.turnQuorum(leader, least + randomBelow(random, 6 - least));
+        const change = this.#operator.setQuorum(leader, least + randomBelow(random, 6 - least));
         this.#undo = async () => {
           if (await change) tally.quorumChanges += 1;
         };
@@ -140,22 +144,22 @@ export class Round {
       }
       case "a disk is full":
         if (fillable === undefined) return;
-        members.logs.mayEnd = fillable.member.id;
+        members.logs.mayExit = fillable.member.id;
         fillable.disk.fill();
         tally.fullDisks += 1;
         this.#undo = () => fillable.disk.free();
-        if (await saysThatItsDiskFails(fillable.member)) tally.noticedFullDisks += 1;
+        if (await reportsStorageFailure(fillable.member)) tally.noticedFullDisks += 1;
         return;
     }
   }
 
-  /** The leader's process stands still, another one takes over, and the old one finds out. */
+  /** Pauses the leader, promotes another node, and waits for the old leader to step down. */
   async #replaceStopped(leader: Member): Promise<void> {
     leader.pause();
     const promoted = await this.#operator.promote([leader]);
-    // Clients go over to the new one, and when the old one wakes up it finds what others asked it.
+    // Clients move to the new leader. The old one finds queued requests when it resumes.
     if (promoted !== undefined) await this.#load.progress(20, PROGRESS_MS_MAX);
-    await anyMoment(this.#scene.random, 600);
+    await randomSleep(this.#fixture.random, 600);
     leader.resume();
     this.#expected = promoted;
     if (promoted === undefined) return;
@@ -164,63 +168,67 @@ export class Round {
         const status = await leader.status();
         return status?.role === "follower" && status.leader === promoted.url;
       },
-      { what: `${leader.id}, which led, to follow ${promoted.id}`, timeoutMs: PROGRESS_MS_MAX },
+      {
+        what: `the former leader ${leader.id} to follow ${promoted.id}`,
+        timeoutMs: PROGRESS_MS_MAX,
+      },
     );
   }
 
-  async #strike(leader: Member): Promise<void> {
-    const { tally } = this.#scene;
+  async #kill(leader: Member): Promise<void> {
+    const { tally } = this.#fixture;
     if (this.#plan.victim === "leader") {
       tally.leaderKills += 1;
-      await this.#strikeLeader(leader, this.#plan.end);
+      await this.#killLeader(leader, this.#plan.end);
     } else {
       tally.followerKills += 1;
-      await this.#strikeFollower(leader, this.#plan.end);
+      await this.#killFollower(leader, this.#plan.end);
     }
   }
 
-  async #strikeLeader(leader: Member, end: LeaderEnd): Promise<void> {
-    const { members, random, tally } = this.#scene;
-    // Without memory and without ROLE=leader it only follows when it is back.
+  async #killLeader(leader: Member, end: LeaderEnd): Promise<void> {
+    const { members, random, tally } = this.#fixture;
+    // A node with neither stored data nor ROLE=leader restarts as a follower.
     this.#expected = members.durable || leader.number === 0 ? leader : undefined;
     switch (end) {
       case "returns":
         await leader.kill();
-        await anyMoment(random, 400);
+        await randomSleep(random, 400);
         leader.start();
         return;
       case "is replaced":
         await leader.kill();
         await this.#replace(leader);
-        await anyMoment(random, 400);
+        await randomSleep(random, 400);
         leader.start();
         return;
       case "races a promotion":
         await leader.kill();
         leader.start();
-        await anyMoment(random, 1_500);
+        await randomSleep(random, 1_500);
         await this.#replace(leader);
         this.#expected = undefined;
         return;
-      case "falls with a follower": {
+      case "crashes with a follower": {
         const other = this.#anyOf(this.#followers(leader));
         await Promise.all([leader.kill(), other.kill()]);
         tally.followerKills += 1;
-        await anyMoment(random, 400);
+        await randomSleep(random, 400);
         members.start();
         return;
       }
-      case "falls with everybody":
+      case "crashes with all followers":
         await Promise.all(members.all.map((member) => member.kill()));
         tally.followerKills += members.all.length - 1;
         for (const member of shuffled(random, members.all)) {
           member.start();
-          await anyMoment(random, 80);
+          await randomSleep(random, 80);
         }
         return;
       case "loses its disk":
         await leader.kill();
-        // The one with ROLE=leader takes over from the others' copies, any other one only follows.
+        // The node with ROLE=leader becomes leader using the other replicas. Any other node
+        // follows.
         if (leader.number !== 0 || random.next() < 0.5) {
           if ((await this.#replace(leader)) === undefined) return;
         }
@@ -230,34 +238,34 @@ export class Round {
     }
   }
 
-  async #strikeFollower(leader: Member, end: FollowerEnd): Promise<void> {
-    const { members, random, tally } = this.#scene;
-    // On a full disk nobody catches up.
-    const full = end === "dies again in the middle of catch-up" ? this.#full : undefined;
+  async #killFollower(leader: Member, end: FollowerEnd): Promise<void> {
+    const { members, random, tally } = this.#fixture;
+    // A node with a full disk cannot catch up.
+    const full = end === "crashes again during catch-up" ? this.#full : undefined;
     const victim = this.#anyOf(this.#followers(leader).filter((each) => each !== full));
     switch (end) {
       case "returns":
         await victim.kill();
-        await anyMoment(random, 400);
+        await randomSleep(random, 400);
         victim.start();
         return;
-      case "dies again in the middle of catch-up":
+      case "crashes again during catch-up":
         await victim.kill();
         await this.#dieInCatchUp(leader, victim);
         victim.start();
         return;
-      case "falls with another": {
+      case "crashes with another follower": {
         const other = this.#anyOf(this.#followers(leader).filter((each) => each !== victim));
         await Promise.all([victim.kill(), other.kill()]);
         tally.followerKills += 1;
-        await anyMoment(random, 400);
+        await randomSleep(random, 400);
         members.start();
         return;
       }
       case "loses its disk":
         await victim.kill();
         victim.loseDisk();
-        await anyMoment(random, 400);
+        await randomSleep(random, 400);
         victim.start();
         return;
       case "misses a promotion":
@@ -268,7 +276,7 @@ export class Round {
     }
   }
 
-  /** Has somebody else lead. */
+  /** Promotes another node. */
   async #replace(leader: Member): Promise<Member | undefined> {
     const promoted = await this.#operator.promote([leader, this.#full]);
     this.#expected = promoted ?? this.#expected;
@@ -276,16 +284,16 @@ export class Round {
   }
 
   async #dieInCatchUp(leader: Member, victim: Member): Promise<void> {
-    const { ledger, tally, random } = this.#scene;
+    const { ledger, tally, random } = this.#fixture;
     await writeBallast(leader, ledger, this.#label);
     for (let death = 0; death < DEATHS_IN_CATCH_UP; death++) {
       victim.start();
       await waitUntil(async () => (await leader.follower(victim.url))?.connected, {
-        what: `${victim.id} to hear its leader`,
+        what: `${victim.id} to connect to its leader`,
         timeoutMs: PROGRESS_MS_MAX,
         intervalMs: 1,
       });
-      await anyMoment(random, 20);
+      await randomSleep(random, 20);
       const synced = (await leader.follower(victim.url))?.synced;
       await victim.kill();
       tally.followerKills += 1;
@@ -294,9 +302,9 @@ export class Round {
     }
   }
 
-  /** Everything runs again; resolves with the leader when all are ready. */
+  /** Restarts all nodes, waits until they are ready, and returns the leader. */
   async #recover(): Promise<Member> {
-    const { members } = this.#scene;
+    const { members } = this.#fixture;
     const startedAtMs = performance.now();
     let last = "";
     const leader = await waitUntil(
@@ -304,13 +312,13 @@ export class Round {
         members.start();
         const leading = await members.leader();
         if (leading === undefined) {
-          last = "nobody leads";
+          last = "there is no leader";
           const late = performance.now() - startedAtMs > LEADERLESS_MS_MAX;
           if (late && !members.durable && this.#expected === undefined) await this.#replaceLost();
           return undefined;
         }
-        last = `${leading.id} leads, but not with quorum ${WRITE_QUORUM}`;
-        if (!(await this.#operator.turnQuorum(leading, WRITE_QUORUM))) return undefined;
+        last = `${leading.id} is leader, but the write quorum is not ${WRITE_QUORUM}`;
+        if (!(await this.#operator.setQuorum(leading, WRITE_QUORUM))) return undefined;
         const answers = await Promise.all(members.all.map((each) => each.ask("GET", "/ready")));
         const texts = await Promise.all(answers.map((answer) => answer.text()));
         last = texts.filter((_, index) => answers[index]?.ok !== true).join(", ");
@@ -320,7 +328,7 @@ export class Round {
     ).catch((error: Error) => {
       throw new Error(`${error.message} (${last})`);
     });
-    members.logs.mayEnd = undefined;
+    members.logs.mayExit = undefined;
     return leader;
   }
 
@@ -329,11 +337,11 @@ export class Round {
   }
 }
 
-/** Resolves to whether it has said so in its readiness before long: a log may have room left. */
-async function saysThatItsDiskFails(member: Member): Promise<boolean> {
+/** Whether /ready soon reports the full disk. It may not, if the commit log still has room. */
+async function reportsStorageFailure(member: Member): Promise<boolean> {
   const asked = async () =>
     (await (await member.ask("GET", "/ready")).text()).includes('"storage_failed"');
-  const options = { what: "the full disk to be noticed", timeoutMs: NOTICE_MS_MAX };
+  const options = { what: "the full disk to be detected", timeoutMs: NOTICE_MS_MAX };
   return await waitUntil(asked, options).catch(() => false);
 }
 

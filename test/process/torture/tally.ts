@@ -1,4 +1,4 @@
-/** The counts of a whole run with groups. */
+/** The statistics of a run with single groups. */
 import { Counts } from "./counts.ts";
 
 export class Tally extends Counts {
@@ -16,11 +16,12 @@ export class Tally extends Counts {
     return [
       ...super.describe(),
       `kill -9: ${this.leaderKills} leaders, ${this.followerKills} followers, ` +
-        `${this.deathsInCatchUp} of them in the middle of catch-up`,
-      `takeovers: ${this.elections}, after ${this.promotions} promotions and ` +
-        `${this.refusedPromotions} refused ones; leaders deposed: ${this.deposed}`,
-      `full disks: ${this.fullDisks}, said so: ${this.noticedFullDisks}, answers to clients that ` +
-        `did: ${this.refusedByFullDisks}; changes of the quorum: ${this.quorumChanges}`,
+        `${this.deathsInCatchUp} of them during catch-up`,
+      `elections: ${this.elections}; promotions: ${this.promotions} succeeded, ` +
+        `${this.refusedPromotions} refused; leaders deposed: ${this.deposed}`,
+      `full disks: ${this.fullDisks}, reported by /ready: ${this.noticedFullDisks}, ` +
+        `storage_failed responses: ${this.refusedByFullDisks}; quorum changes: ` +
+        `${this.quorumChanges}`,
     ];
   }
 }

@@ -1,4 +1,4 @@
-/** A short run of `bun run torture`, and a check that it would find what it looks for. */
+/** A short run of `npm run torture`, and a check that it detects violations. */
 import { expect, test } from "bun:test";
 import { createSeededRandom } from "../../../src/base/random.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
@@ -9,13 +9,17 @@ import { TorturedGroup } from "./tortured-group.ts";
 
 const newDirectory = temporaryDirectories();
 
-const RETURNS: RoundPlan = { victim: "leader", end: "returns", beside: "nothing" };
-const FOLLOWER_RETURNS: RoundPlan = { victim: "follower", end: "returns", beside: "nothing" };
-const REPLACED: RoundPlan = { victim: "leader", end: "is replaced", beside: "nothing" };
-const ALL_SIX: RoundPlan = { victim: "leader", end: "falls with everybody", beside: "nothing" };
+const RETURNS: RoundPlan = { victim: "leader", end: "returns", extraFault: "nothing" };
+const FOLLOWER_RETURNS: RoundPlan = { victim: "follower", end: "returns", extraFault: "nothing" };
+const REPLACED: RoundPlan = { victim: "leader", end: "is replaced", extraFault: "nothing" };
+const ALL_SIX: RoundPlan = {
+  victim: "leader",
+  end: "crashes with all followers",
+  extraFault: "nothing",
+};
 
-/** What was found in these rounds, with the counts. */
-async function torment(durable: boolean, plans: readonly RoundPlan[]) {
+/** Runs these rounds and returns the violations and statistics. */
+async function runRounds(durable: boolean, plans: readonly RoundPlan[]) {
   const tally = new Tally();
   const random = createSeededRandom(Math.floor(Math.random() * 2 ** 31));
   const directory = newDirectory();
@@ -24,8 +28,8 @@ async function torment(durable: boolean, plans: readonly RoundPlan[]) {
   try {
     await group.start();
     for (const plan of plans) {
-      const wrong = await group.round(plan);
-      found.push(...wrong.map((sentence) => `${describePlan(plan)}: ${sentence}`));
+      const violations = await group.round(plan);
+      found.push(...violations.map((message) => `${describePlan(plan)}: ${message}`));
     }
   } finally {
     await group.end(true);
@@ -33,8 +37,8 @@ async function torment(durable: boolean, plans: readonly RoundPlan[]) {
   return { found, tally };
 }
 
-test("a group with disks keeps its word: leader dies, all six die, one is promoted", async () => {
-  const { found, tally } = await torment(true, [RETURNS, ALL_SIX, REPLACED]);
+test("a group on disk survives a leader crash, a full outage and a promotion", async () => {
+  const { found, tally } = await runRounds(true, [RETURNS, ALL_SIX, REPLACED]);
   expect(found).toEqual([]);
   expect(tally.leaderKills).toBe(3);
   expect(tally.promotions).toBe(1);
@@ -43,22 +47,22 @@ test("a group with disks keeps its word: leader dies, all six die, one is promot
   expect(tally.reads).toBeGreaterThan(100);
 });
 
-test("a group in memory keeps its word: its leader and a follower lose their memory", async () => {
-  const { found, tally } = await torment(false, [
-    { victim: "leader", end: "falls with a follower", beside: "nothing" },
+test("a group in memory survives its leader and a follower losing their data", async () => {
+  const { found, tally } = await runRounds(false, [
+    { victim: "leader", end: "crashes with a follower", extraFault: "nothing" },
   ]);
   expect(found).toEqual([]);
   expect(tally.acknowledged).toBeGreaterThan(50);
 });
 
-test("a group in memory that loses all memories at once is found out", async () => {
-  // Nobody writes the keys of the first round anew.
-  const { found, tally } = await torment(false, [FOLLOWER_RETURNS, ALL_SIX]);
+test("detects data loss when all nodes of a group in memory crash at once", async () => {
+  // The second round does not rewrite the keys of the first.
+  const { found, tally } = await runRounds(false, [FOLLOWER_RETURNS, ALL_SIX]);
   expect(tally.lost).toBeGreaterThan(0);
   expect(found.join("\n")).toContain("was acknowledged, (absent)");
 });
 
-test("every second round kills the leader, and the same seed plans the same", () => {
+test("every second round kills the leader, and the same seed gives the same plans", () => {
   const draw = () => {
     const next = drawPlans(createSeededRandom(7), { durable: true, fillable: true });
     return Array.from({ length: 60 }, () => next());
@@ -67,19 +71,19 @@ test("every second round kills the leader, and the same seed plans the same", ()
   expect(plans).toEqual(draw());
   expect(plans.filter(({ victim }) => victim === "leader")).toHaveLength(30);
   expect(new Set(plans.map(({ victim, end }) => `${victim} ${end}`)).size).toBe(11);
-  expect(new Set(plans.map(({ beside }) => beside)).size).toBe(5);
+  expect(new Set(plans.map(({ extraFault }) => extraFault)).size).toBe(5);
 });
 
-test("memory mode is spared what it does not promise to survive", () => {
+test("plans for memory mode omit the faults that it is not guaranteed to survive", () => {
   const next = drawPlans(createSeededRandom(7), { durable: false, fillable: false });
   const plans = Array.from({ length: 60 }, () => next());
-  const ends = new Set<string>(plans.flatMap(({ end, beside }) => [end, beside]));
-  for (const spared of ["falls with everybody", "loses its disk", "a disk is full"]) {
+  const ends = new Set<string>(plans.flatMap(({ end, extraFault }) => [end, extraFault]));
+  for (const spared of ["crashes with all followers", "loses its disk", "a disk is full"]) {
     expect(ends.has(spared)).toBe(false);
   }
 });
 
-test("the options of bun run torture are read strictly", () => {
+test("the options of npm run torture are parsed strictly", () => {
   expect(readOptions(["--rounds", "3", "--seed", "4", "--mode", "disk"])).toEqual({
     ...{ rounds: 3, seed: 4, mode: "disk", partitioned: false, network: false },
   });

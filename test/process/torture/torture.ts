@@ -1,4 +1,4 @@
-/** A whole run: one group after the other, each through some rounds. */
+/** A whole run, which takes one group after another through several rounds each. */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,28 +12,28 @@ import { TorturedGroup } from "./tortured-group.ts";
 
 /** Even, so that half of a group's rounds kill the leader. */
 const ROUNDS_PER_GROUP_MAX = 20;
-/** Least number of groups, as far as there are rounds: every fourth one is in memory mode. */
+/** The minimum number of groups, given enough rounds. Every fourth group is in memory mode. */
 const GROUPS_MIN = 4;
-/** Apart from each other as seeds. */
+/** The distance between the seeds of consecutive groups. */
 const SEED_STEP = 1_000_003;
 
 export interface TortureEvents {
-  /** A round begins: `done` are over. */
-  round(done: number, story: string): void;
-  /** Something can't be done on this machine. */
+  /** Called when a round starts. `done` is the number of completed rounds. */
+  round(done: number, description: string): void;
+  /** Called when this machine does not support a fault. */
   skipped(what: string): void;
 }
 
 export interface Verdict {
   readonly tally: Counts;
-  /** Sentences on what is wrong, of the round that ended the run; none if all is well. */
-  readonly wrong: readonly string[];
-  /** What that round was, and where everything of it lies. */
-  readonly story: string | undefined;
+  /** The violations of the round that ended the run; empty if there were none. */
+  readonly violations: readonly string[];
+  /** The description of that round, and the directory with its files. */
+  readonly description: string | undefined;
   readonly kept: string | undefined;
 }
 
-/** Runs until a round goes wrong, all are over, or `stop` is aborted. */
+/** Runs until a round fails, all rounds are complete, or `stop` is aborted. */
 export function torture(
   options: TortureOptions,
   events: TortureEvents,
@@ -49,7 +49,7 @@ class Torture {
   readonly #tally = new Tally();
   readonly #draws = new Map<string, () => RoundPlan>();
   #fillable = true;
-  #story = "";
+  #description = "";
 
   constructor(options: TortureOptions, events: TortureEvents, stop: AbortSignal) {
     this.#options = options;
@@ -59,21 +59,21 @@ class Torture {
 
   async run(): Promise<Verdict> {
     const tally = this.#tally;
-    for (let number = 0; this.#goesOn; number++) {
+    for (let number = 0; this.#shouldContinue; number++) {
       const directory = mkdtempSync(join(tmpdir(), "kvnode-torture-"));
-      const wrong = await this.#group(number, directory);
-      // Ctrl-C at this run may have stopped the nodes, too.
-      if (wrong.length > 0 && !this.#stop.aborted)
-        return { tally, wrong, story: this.#story, kept: directory };
+      const violations = await this.#group(number, directory);
+      // Ctrl-C may have stopped the nodes too, which is not a violation.
+      if (violations.length > 0 && !this.#stop.aborted)
+        return { tally, violations, description: this.#description, kept: directory };
     }
-    return { tally, wrong: [], story: undefined, kept: undefined };
+    return { tally, violations: [], description: undefined, kept: undefined };
   }
 
-  get #goesOn(): boolean {
+  get #shouldContinue(): boolean {
     return this.#tally.rounds < this.#options.rounds && !this.#stop.aborted;
   }
 
-  /** Sentences on what is wrong, if so; the directory is gone otherwise. */
+  /** Returns the violations. If there are none, the directory is removed. */
   async #group(number: number, directory: string): Promise<readonly string[]> {
     const { mode, rounds, seed } = this.#options;
     const inMemory = mode === "memory" || (mode === "both" && number % GROUPS_MIN === 3);
@@ -83,25 +83,25 @@ class Torture {
     const group = new TorturedGroup({ directory, durable, random, tally: this.#tally, disk });
     const draw = this.#drawFor(durable);
     const half = Math.ceil(rounds / GROUPS_MIN / 2);
-    this.#story = "the start of a group";
-    let wrong: readonly string[] = [];
+    this.#description = "starting a group";
+    let violations: readonly string[] = [];
     try {
       await group.start();
       for (let left = Math.min(ROUNDS_PER_GROUP_MAX, half * 2); left > 0; left--) {
-        if (!this.#goesOn) break;
+        if (!this.#shouldContinue) break;
         const plan = draw();
-        this.#story = `${durable ? "disk" : "memory"}: ${describePlan(plan)}`;
-        this.#events.round(this.#tally.rounds, this.#story);
-        wrong = await group.round(plan);
-        if (wrong.length > 0) break;
+        this.#description = `${durable ? "disk" : "memory"}: ${describePlan(plan)}`;
+        this.#events.round(this.#tally.rounds, this.#description);
+        violations = await group.round(plan);
+        if (violations.length > 0) break;
         this.#tally.rounds += 1;
       }
     } catch (error) {
-      wrong = [error instanceof Error ? error.message : String(error)];
+      violations = [error instanceof Error ? error.message : String(error)];
     } finally {
-      await group.end(wrong.length > 0 && !this.#stop.aborted);
+      await group.end(violations.length > 0 && !this.#stop.aborted);
     }
-    return wrong;
+    return violations;
   }
 
   #mount(): FillableDisk | undefined {
@@ -109,11 +109,11 @@ class Torture {
     const disk = FillableDisk.mount();
     if (typeof disk !== "string") return disk;
     this.#fillable = false;
-    this.#events.skipped(`full disks: no small one can be mounted (${disk})`);
+    this.#events.skipped(`full disks: cannot mount a small file system (${disk})`);
     return undefined;
   }
 
-  /** One for all groups of a kind, so that everything comes before anything comes again. */
+  /** Groups of the same mode share a deck, so that each fault occurs before any is repeated. */
   #drawFor(durable: boolean): () => RoundPlan {
     const kind = durable ? "disk" : "memory";
     const known = this.#draws.get(kind);

@@ -1,4 +1,4 @@
-/** One group through many rounds, with the directory that all of it leaves behind. */
+/** Runs one group through many rounds and manages its directory. */
 import { cpSync, existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Random, randomBelow } from "../../../src/base/random.ts";
@@ -6,25 +6,25 @@ import type { FillableDisk } from "./fillable-disk.ts";
 import { Ledger } from "./ledger.ts";
 import { Members } from "./members.ts";
 import { describePlan, type RoundPlan } from "./plan.ts";
-import { Round, type Scene } from "./round.ts";
+import { type Fixture, Round } from "./round.ts";
 import type { Tally } from "./tally.ts";
 
 /** The member whose disk can be filled. */
 const SMALL_DISK_AT = 4;
 
 export interface TorturedGroupOptions {
-  /** Exists; everything of this group goes there. */
+  /** An existing directory for all files of this group. */
   readonly directory: string;
   readonly durable: boolean;
   readonly random: Random;
   readonly tally: Tally;
-  /** One node's, if there are disks; unmounted at the end. */
+  /** One node's fillable disk, if there is one. It is unmounted at the end. */
   readonly disk: FillableDisk | undefined;
 }
 
 export class TorturedGroup {
   readonly #directory: string;
-  readonly #scene: Scene;
+  readonly #fixture: Fixture;
   #rounds = 0;
 
   constructor(options: TorturedGroupOptions) {
@@ -34,29 +34,31 @@ export class TorturedGroup {
     const members = new Members({ directory, durable, env: drawSettings(random), elsewhere });
     const member = members.all[SMALL_DISK_AT];
     const fillable = disk !== undefined && member !== undefined ? { member, disk } : undefined;
-    this.#scene = { members, fillable, ledger: new Ledger(), tally, random };
+    this.#fixture = { members, fillable, ledger: new Ledger(), tally, random };
   }
 
   start(): Promise<void> {
-    return this.#scene.members.begin();
+    return this.#fixture.members.begin();
   }
 
-  /** Sentences on what is wrong after a round of this plan; none if all is well. */
+  /** Runs one round of this plan and returns the violations. */
   async round(plan: RoundPlan): Promise<readonly string[]> {
     this.#rounds += 1;
     const label = `round${this.#rounds}`;
-    const { wrong, history } = await new Round(this.#scene, plan, label).run();
-    if (wrong.length > 0) {
-      const story = [`round ${this.#rounds}: ${describePlan(plan)}`, ...wrong].join("\n");
-      writeFileSync(join(this.#directory, "wrong.txt"), `${story}\n`);
+    const { violations, history } = await new Round(this.#fixture, plan, label).run();
+    if (violations.length > 0) {
+      const description = [`round ${this.#rounds}: ${describePlan(plan)}`, ...violations].join(
+        "\n",
+      );
+      writeFileSync(join(this.#directory, "wrong.txt"), `${description}\n`);
       writeFileSync(join(this.#directory, "history.json"), JSON.stringify(history));
     }
-    return wrong;
+    return violations;
   }
 
-  /** Ends all nodes; keeps the directory, with every disk's content, where `keep` is set. */
+  /** Stops all nodes. With `keep`, preserves the directory and the contents of every disk. */
   async end(keep: boolean): Promise<void> {
-    const { members, fillable, tally } = this.#scene;
+    const { members, fillable, tally } = this.#fixture;
     await members.end();
     const { elections, deposed } = members.counts();
     tally.elections += elections;
@@ -71,10 +73,7 @@ export class TorturedGroup {
   }
 }
 
-/**
- * Settings under which other things happen: entries that overtake each other, links that fall
- * behind.
- */
+/** Draws settings that exercise other paths: reordered entries and links that fall behind. */
 function drawSettings(random: Random): Readonly<Record<string, string>> {
   const delays = [{}, { MIN_DELAY: "0.1ms", MAX_DELAY: "3ms" }];
   const queues = [{}, { LINK_QUEUE_BYTES: "64KiB" }];

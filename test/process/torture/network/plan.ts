@@ -1,19 +1,19 @@
-/** What happens to the network in a round, drawn from a seed. */
+/** The network fault of a round, drawn from a seed. */
 import type { Random } from "../../../../src/base/random.ts";
 import { deckOf } from "../plan.ts";
 
-/** Who is parted from the others. */
-export type Parted = "the leader" | "half of the nodes" | "a follower";
+/** Which nodes are isolated from the others. */
+export type Isolated = "the leader" | "half of the nodes" | "a follower";
 
-/** What no longer arrives between the two sides. */
-export type Way =
-  | "nothing arrives"
-  | "it hears nobody"
-  | "nobody hears it"
-  | "large packets vanish";
+/** Which packets are dropped between the two sides. */
+export type Loss =
+  | "all packets are dropped"
+  | "incoming packets are dropped"
+  | "outgoing packets are dropped"
+  | "large packets are dropped";
 
-/** What ends no link for good. */
-export type Unrest =
+/** A fault that does not break any link permanently. */
+export type Disturbance =
   | "connections are reset"
   | "packets are lost"
   | "a follower flaps"
@@ -22,27 +22,32 @@ export type Unrest =
   | "the leader gets another address";
 
 export type NetworkPlan =
-  | { readonly parted: Parted; readonly way: Way }
-  | { readonly parted: undefined; readonly unrest: Unrest };
+  | { readonly isolated: Isolated; readonly loss: Loss }
+  | { readonly isolated: undefined; readonly disturbance: Disturbance };
 
-const PARTED: readonly Parted[] = ["the leader", "half of the nodes", "a follower"];
-const WAYS: readonly Way[] = [
-  ...["nothing arrives", "it hears nobody", "nobody hears it", "large packets vanish"],
+const ISOLATED: readonly Isolated[] = ["the leader", "half of the nodes", "a follower"];
+const LOSSES: readonly Loss[] = [
+  ...[
+    "all packets are dropped",
+    "incoming packets are dropped",
+    "outgoing packets are dropped",
+    "large packets are dropped",
+  ],
 ] as const;
-const UNREST: readonly Unrest[] = [
+const DISTURBANCES: readonly Disturbance[] = [
   ...["connections are reset", "packets are lost", "a follower flaps", "the leader flaps"],
   ...["a follower gets another address", "the leader gets another address"],
 ] as const;
 
-/** The leader is cut off first; everything that can happen comes before it comes again. */
+/** The first plan isolates the leader. Each fault is drawn once before any is repeated. */
 export function drawNetworkPlans(random: Random): () => NetworkPlan {
-  const first: NetworkPlan = { parted: "the leader", way: "nothing arrives" };
+  const first: NetworkPlan = { isolated: "the leader", loss: "all packets are dropped" };
   const all: readonly NetworkPlan[] = [
-    ...PARTED.flatMap((parted) => WAYS.map((way) => ({ parted, way }))),
-    ...UNREST.map((unrest) => ({ parted: undefined, unrest })),
+    ...ISOLATED.flatMap((isolated) => LOSSES.map((loss) => ({ isolated, loss }))),
+    ...DISTURBANCES.map((disturbance) => ({ isolated: undefined, disturbance })),
   ];
-  const isFirst = ({ parted, ...plan }: NetworkPlan) => {
-    return parted === first.parted && "way" in plan && plan.way === first.way;
+  const isFirst = ({ isolated, ...plan }: NetworkPlan) => {
+    return isolated === first.isolated && "loss" in plan && plan.loss === first.loss;
   };
   const others = deckOf(random, all, (plan) => !isFirst(plan));
   let drawn = 0;
@@ -53,7 +58,7 @@ export function drawNetworkPlans(random: Random): () => NetworkPlan {
   };
 }
 
-/** One line for people. */
+/** Describes a plan in one line. */
 export function describeNetworkPlan(plan: NetworkPlan): string {
-  return plan.parted === undefined ? plan.unrest : `${plan.parted} is parted: ${plan.way}`;
+  return plan.isolated === undefined ? plan.disturbance : `isolate ${plan.isolated}: ${plan.loss}`;
 }

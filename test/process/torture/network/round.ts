@@ -1,51 +1,51 @@
 /**
- * One round: clients write and read all the time, the network fails in one way, another node leads
- * where the first can't, the network is mended, and then it is looked at.
+ * One round. While clients write and read, a network fault is injected and, if necessary, the
+ * leader is replaced. Then the network is restored and the result is checked.
  */
 import { type Random, randomBelow } from "../../../../src/base/random.ts";
 import type { Operation } from "../../../../src/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
+import { checkRound } from "../check-round.ts";
 import { LeaderSearch } from "../leader-search.ts";
 import type { Ledger } from "../ledger.ts";
-import { anyMoment, Load } from "../load.ts";
-import { look } from "../look.ts";
+import { Load, randomSleep } from "../load.ts";
 import type { Member, Members } from "../members.ts";
 import { Operator } from "../operator.ts";
 import { Programs } from "../programs.ts";
-import type { NetworkPlan, Unrest, Way } from "./plan.ts";
+import type { Disturbance, Loss, NetworkPlan } from "./plan.ts";
+import { findInaccuracies } from "./report-checks.ts";
 import type { NetworkTally } from "./tally.ts";
-import { findUntruths } from "./truth.ts";
-import type { Fault, Wires } from "./wires.ts";
+import type { Fault, VirtualNetwork } from "./virtual-network.ts";
 
 const PROGRESS_MS_MAX = 20_000;
 const RECOVERY_MS_MAX = 30_000;
-/** How often links break in a round of unrest. */
+/** How many times links break in a round with an intermittent fault. */
 const BREAKS = 5;
-const LOST_OF_100 = 15;
+const LOSS_PERCENT = 15;
 
-export interface NetworkScene {
+export interface NetworkFixture {
   readonly members: Members;
-  readonly wires: Wires;
+  readonly network: VirtualNetwork;
   readonly ledger: Ledger;
   readonly tally: NetworkTally;
   readonly random: Random;
-  /** The group finds its next leader by itself; else a person promotes one. */
-  readonly heals: boolean;
+  /** The group uses automatic failover. Otherwise the operator promotes a node. */
+  readonly autoFailover: boolean;
 }
 
 export class NetworkRound {
-  readonly #scene: NetworkScene;
+  readonly #fixture: NetworkFixture;
   readonly #plan: NetworkPlan;
   readonly #load: Load;
   readonly #programs: Programs;
   readonly #operator: Operator;
-  readonly #wrong: string[] = [];
-  /** The node that has to lead in the end, as far as that is certain. */
+  readonly #violations: string[] = [];
+  /** The node that must be leader at the end, if that is known. */
   #expected: Member | undefined;
 
-  constructor(scene: NetworkScene, plan: NetworkPlan, label: string) {
-    const { members, random, ledger, tally } = scene;
-    this.#scene = scene;
+  constructor(fixture: NetworkFixture, plan: NetworkPlan, label: string) {
+    const { members, random, ledger, tally } = fixture;
+    this.#fixture = fixture;
     this.#plan = plan;
     this.#operator = new Operator(members, random, tally);
     const route = new LeaderSearch(members.urls, random);
@@ -53,36 +53,40 @@ export class NetworkRound {
     this.#programs = new Programs({ label, urls: members.urls, random, ledger, tally });
   }
 
-  async run(): Promise<{ wrong: readonly string[]; history: readonly Operation[] }> {
-    const { members, wires, ledger, tally } = this.#scene;
-    const wrong = this.#wrong;
+  async run(): Promise<{ violations: readonly string[]; history: readonly Operation[] }> {
+    const { members, network, ledger, tally } = this.#fixture;
+    const violations = this.#violations;
     let leader: Member | undefined;
     try {
       await this.#load.progress(30, PROGRESS_MS_MAX);
       await this.#fail(await this.#leader());
-      wires.set([]);
+      network.set([]);
       leader = await this.#recover();
       await this.#load.progress(30, PROGRESS_MS_MAX);
     } catch (error) {
-      wrong.push(`no progress: ${error instanceof Error ? error.message : String(error)}`);
+      violations.push(`no progress: ${error instanceof Error ? error.message : String(error)}`);
     }
     const [history] = await Promise.all([this.#load.stop(), this.#programs.stop()]);
-    wrong.push(...this.#load.faults, ...members.logs.faults.splice(0));
+    violations.push(...this.#load.faults, ...members.logs.faults.splice(0));
     if (leader !== undefined) {
       const { keys } = this.#load;
       const expected = this.#expected;
       try {
-        wrong.push(...(await this.#programs.judge()));
-        wrong.push(...(await look({ members, leader, expected, ledger, tally, history, keys })));
+        violations.push(...(await this.#programs.check()));
+        violations.push(
+          ...(await checkRound({ members, leader, expected, ledger, tally, history, keys })),
+        );
       } catch (error) {
-        wrong.push(`not to be judged: ${error instanceof Error ? error.message : String(error)}`);
+        violations.push(
+          `could not check the result: ${error instanceof Error ? error.message : String(error)}`,
+        );
       }
     }
-    return { wrong, history };
+    return { violations, history };
   }
 
   #leader(): Promise<Member> {
-    return waitUntil(() => this.#scene.members.leader(), {
+    return waitUntil(() => this.#fixture.members.leader(), {
       what: "a leader",
       timeoutMs: RECOVERY_MS_MAX,
     });
@@ -91,98 +95,100 @@ export class NetworkRound {
   #fail(leader: Member): Promise<void> {
     const plan = this.#plan;
     this.#expected = leader;
-    if (plan.parted === undefined) return this.#disturb(leader, plan.unrest);
-    const followers = this.#shuffled(this.#scene.members.all.filter((each) => each !== leader));
-    const half = Math.floor(this.#scene.members.all.length / 2);
+    if (plan.isolated === undefined) return this.#disturb(leader, plan.disturbance);
+    const followers = this.#shuffled(this.#fixture.members.all.filter((each) => each !== leader));
+    const half = Math.floor(this.#fixture.members.all.length / 2);
     const aside = {
       "the leader": [leader],
       "half of the nodes": [leader, ...followers].slice(0, half),
       "a follower": followers.slice(0, 1),
-    }[plan.parted];
-    return this.#part(leader, aside, plan.way);
+    }[plan.isolated];
+    return this.#part(leader, aside, plan.loss);
   }
 
-  /** Nodes on both sides, until all have noticed and somebody who can leads. */
-  async #part(leader: Member, aside: readonly Member[], way: Way): Promise<void> {
-    const { members, wires, random, tally } = this.#scene;
-    tally.partings += 1;
+  /** Splits the group, and waits until all nodes have noticed and a leader has a quorum. */
+  async #part(leader: Member, aside: readonly Member[], loss: Loss): Promise<void> {
+    const { members, network, random, tally } = this.#fixture;
+    tally.splits += 1;
     const logged = new Map(members.all.map((member) => [member, member.output.length]));
-    wires.set(faultsBetween(members, aside, way));
-    await anyMoment(random, 500);
-    const joined = members.all.filter(({ number }) => wires.areJoined(number, leader.number));
+    network.set(faultsBetween(members, aside, loss));
+    await randomSleep(random, 500);
+    const joined = members.all.filter(({ number }) => network.areConnected(number, leader.number));
     const mayStay = joined.length > members.writeQuorum;
-    // People may act before anything has noticed, or long afterwards.
+    // An operator may act before the nodes have noticed the split, or long after.
     const early = random.next() < 0.5;
     if (!mayStay && early) await this.#replace(joined);
-    const commandsArrive = way !== "large packets vanish";
-    this.#wrong.push(...(await findUntruths({ members, wires, leader, logged, commandsArrive })));
+    const commandsArrive = loss !== "large packets are dropped";
+    this.#violations.push(
+      ...(await findInaccuracies({ members, network, leader, logged, commandsArrive })),
+    );
     if (!mayStay && !early) await this.#replace(joined);
     await this.#load.progress(30, PROGRESS_MS_MAX);
   }
 
-  /** Has one lead whom these do not reach. */
+  /** Waits for a leader outside `unfit`, promoting one if there is no automatic failover. */
   async #replace(unfit: readonly Member[]): Promise<void> {
-    if (this.#scene.heals) {
+    if (this.#fixture.autoFailover) {
       this.#expected = undefined;
       await waitUntil(
         async () => {
-          const leader = await this.#scene.members.leader();
+          const leader = await this.#fixture.members.leader();
           return leader !== undefined && !unfit.includes(leader);
         },
-        { what: "the group to find another leader", timeoutMs: PROGRESS_MS_MAX },
+        { what: "the group to elect another leader", timeoutMs: PROGRESS_MS_MAX },
       );
       return;
     }
     this.#expected = await waitUntil(() => this.#operator.promote(unfit), {
-      what: "somebody to lead on the other side",
+      what: "a node on the other side to become leader",
       timeoutMs: PROGRESS_MS_MAX,
     });
   }
 
-  async #disturb(leader: Member, unrest: Unrest): Promise<void> {
-    const { members, wires, random, tally, heals } = this.#scene;
-    tally.unrests += 1;
-    // A follower that comes and goes leaves the others their leader.
-    if (heals && !unrest.startsWith("a follower")) this.#expected = undefined;
+  async #disturb(leader: Member, disturbance: Disturbance): Promise<void> {
+    const { members, network, random, tally, autoFailover } = this.#fixture;
+    tally.disturbances += 1;
+    // A fault at a follower must not cause an election.
+    if (autoFailover && !disturbance.startsWith("a follower")) this.#expected = undefined;
     const follower = this.#shuffled(members.all.filter((each) => each !== leader))[0] ?? leader;
-    switch (unrest) {
+    switch (disturbance) {
       case "connections are reset":
         return this.#repeat(
-          () => wires.reject(randomBelow(random, members.all.length)),
-          () => wires.acceptAll(),
+          () => network.reject(randomBelow(random, members.all.length)),
+          () => network.acceptAll(),
         );
       case "packets are lost":
-        wires.set(everyWay(members).map((way) => ({ ...way, loses: LOST_OF_100 })));
+        network.set(allLinks(members).map((loss) => ({ ...loss, loses: LOSS_PERCENT })));
         return this.#load.progress(30, PROGRESS_MS_MAX);
       case "a follower flaps":
       case "the leader flaps": {
-        const flapping = unrest === "the leader flaps" ? leader : follower;
+        const flapping = disturbance === "the leader flaps" ? leader : follower;
         return this.#repeat(
-          () => wires.set(faultsBetween(members, [flapping], "nothing arrives")),
-          () => wires.set([]),
+          () => network.set(faultsBetween(members, [flapping], "all packets are dropped")),
+          () => network.set([]),
         );
       }
       case "a follower gets another address":
-        wires.move(follower.number);
+        network.move(follower.number);
         return;
       case "the leader gets another address":
-        wires.move(leader.number);
+        network.move(leader.number);
         return;
     }
   }
 
-  async #repeat(breakIt: () => void, mend: () => void): Promise<void> {
+  async #repeat(breakIt: () => void, restore: () => void): Promise<void> {
     for (let time = 0; time < BREAKS; time++) {
       breakIt();
-      await anyMoment(this.#scene.random, 800);
-      mend();
-      await anyMoment(this.#scene.random, 800);
+      await randomSleep(this.#fixture.random, 800);
+      restore();
+      await randomSleep(this.#fixture.random, 800);
     }
   }
 
-  /** Resolves with the leader when all are ready. */
+  /** Waits until all nodes are ready and returns the leader. */
   async #recover(): Promise<Member> {
-    const { members } = this.#scene;
+    const { members } = this.#fixture;
     let last = "";
     return await waitUntil(
       async () => {
@@ -200,26 +206,26 @@ export class NetworkRound {
   #shuffled(members: readonly Member[]): readonly Member[] {
     const left = [...members];
     return members.map(() => {
-      return left.splice(randomBelow(this.#scene.random, left.length), 1)[0] as Member;
+      return left.splice(randomBelow(this.#fixture.random, left.length), 1)[0] as Member;
     });
   }
 }
 
-function everyWay({ all }: Members): readonly { from: number; to: number }[] {
+function allLinks({ all }: Members): readonly { from: number; to: number }[] {
   return all.flatMap(({ number: from }) => {
     return all.filter(({ number }) => number !== from).map(({ number: to }) => ({ from, to }));
   });
 }
 
-/** What the wires lose where these are parted from the others. */
-function faultsBetween(members: Members, aside: readonly Member[], way: Way): readonly Fault[] {
+/** Returns the link faults that isolate these nodes from the others. */
+function faultsBetween(members: Members, aside: readonly Member[], loss: Loss): readonly Fault[] {
   const isAside = (number: number) => aside.some((each) => each.number === number);
-  const loses = way === "large packets vanish" ? "large" : "all";
-  return everyWay(members)
+  const loses = loss === "large packets are dropped" ? "large" : "all";
+  return allLinks(members)
     .filter(({ from, to }) => {
       if (isAside(from) === isAside(to)) return false;
-      if (way === "it hears nobody") return isAside(to);
-      return way !== "nobody hears it" || isAside(from);
+      if (loss === "incoming packets are dropped") return isAside(to);
+      return loss !== "outgoing packets are dropped" || isAside(from);
     })
     .map((between) => ({ ...between, loses }));
 }

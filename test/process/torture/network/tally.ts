@@ -1,9 +1,9 @@
-/** The counts of a run in which the network is at fault. */
+/** The statistics of a run with network faults. */
 import { Counts } from "../counts.ts";
 
 export class NetworkTally extends Counts {
-  partings = 0;
-  unrests = 0;
+  splits = 0;
+  disturbances = 0;
   promotions = 0;
   refusedPromotions = 0;
   elections = 0;
@@ -12,9 +12,9 @@ export class NetworkTally extends Counts {
   override describe(): readonly string[] {
     return [
       ...super.describe(),
-      `nodes parted: ${this.partings} times; links at unrest: ${this.unrests} times`,
-      `takeovers: ${this.elections}, after ${this.promotions} promotions and ` +
-        `${this.refusedPromotions} refused ones; leaders deposed: ${this.deposed}`,
+      `network splits: ${this.splits}; link disturbances: ${this.disturbances}`,
+      `elections: ${this.elections}; promotions: ${this.promotions} succeeded, ` +
+        `${this.refusedPromotions} refused; leaders deposed: ${this.deposed}`,
     ];
   }
 }

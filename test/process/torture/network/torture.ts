@@ -1,4 +1,4 @@
-/** A whole run in which only the network is at fault: groups of three and of five, in turn. */
+/** A whole run with only network faults, alternating between groups of three and five. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,18 +8,18 @@ import { Members } from "../members.ts";
 import type { TortureOptions } from "../options.ts";
 import type { TortureEvents, Verdict } from "../torture.ts";
 import { describeNetworkPlan, drawNetworkPlans, type NetworkPlan } from "./plan.ts";
-import { NetworkRound, type NetworkScene } from "./round.ts";
+import { type NetworkFixture, NetworkRound } from "./round.ts";
 import { NetworkTally } from "./tally.ts";
-import { Wires } from "./wires.ts";
+import { VirtualNetwork } from "./virtual-network.ts";
 
 const ROUNDS_PER_GROUP = 6;
-/** Each survives the loss of one node, or of two. */
+/** These groups tolerate the loss of one and two nodes, respectively. */
 const GROUPS = [
   { nodes: 3, writeQuorum: 1 },
   { nodes: 5, writeQuorum: 2 },
 ] as const;
 
-/** Runs until a round goes wrong, all are over, or `stop` is aborted. */
+/** Runs until a round fails, all rounds are complete, or `stop` is aborted. */
 export async function tortureNetwork(
   { rounds, seed, failoverTimeout }: TortureOptions,
   events: TortureEvents,
@@ -27,77 +27,82 @@ export async function tortureNetwork(
 ): Promise<Verdict> {
   const tally = new NetworkTally();
   const random = createSeededRandom(seed);
-  const wires = new Wires(Math.max(...GROUPS.map(({ nodes }) => nodes)));
+  const network = new VirtualNetwork(Math.max(...GROUPS.map(({ nodes }) => nodes)));
   const draw = drawNetworkPlans(random);
-  const goesOn = () => tally.rounds < rounds && !stop.aborted;
-  let story = "";
-  for (let number = 0; goesOn(); number++) {
+  const shouldContinue = () => tally.rounds < rounds && !stop.aborted;
+  let description = "";
+  for (let number = 0; shouldContinue(); number++) {
     const { nodes, writeQuorum } = GROUPS[number % GROUPS.length] as (typeof GROUPS)[number];
     const directory = mkdtempSync(join(tmpdir(), "kvnode-torture-"));
-    const places = wires.places.slice(0, nodes);
-    const heals = failoverTimeout !== undefined;
+    const places = network.places.slice(0, nodes);
+    const autoFailover = failoverTimeout !== undefined;
     const env = {
       REPLICATION_TIMEOUT: "500ms",
-      ...(heals ? { FAILOVER_TIMEOUT: failoverTimeout } : {}),
+      ...(autoFailover ? { FAILOVER_TIMEOUT: failoverTimeout } : {}),
     };
     const members = new Members({ directory, durable: true, places, writeQuorum, env });
     const group = new ConnectedGroup(
-      { members, wires, tally, random, ledger: new Ledger(), heals },
+      { members, network, tally, random, ledger: new Ledger(), autoFailover },
       directory,
     );
-    let wrong: readonly string[] = [];
+    let violations: readonly string[] = [];
     try {
-      story = `the start of a group of ${nodes}`;
+      description = `starting a group of ${nodes}`;
       await group.start();
-      for (let left = ROUNDS_PER_GROUP; left > 0 && goesOn() && wrong.length === 0; left--) {
+      for (
+        let left = ROUNDS_PER_GROUP;
+        left > 0 && shouldContinue() && violations.length === 0;
+        left--
+      ) {
         const plan = draw();
-        story = `${nodes} nodes: ${describeNetworkPlan(plan)}`;
-        events.round(tally.rounds, story);
-        wrong = await group.round(plan);
-        if (wrong.length === 0) tally.rounds += 1;
+        description = `${nodes} nodes: ${describeNetworkPlan(plan)}`;
+        events.round(tally.rounds, description);
+        violations = await group.round(plan);
+        if (violations.length === 0) tally.rounds += 1;
       }
     } catch (error) {
-      wrong = [error instanceof Error ? error.message : String(error)];
+      violations = [error instanceof Error ? error.message : String(error)];
     }
     await group.end();
-    // Ctrl-C at this run may have stopped the nodes, too.
-    if (wrong.length > 0 && !stop.aborted) return { tally, wrong, story, kept: directory };
+    // Ctrl-C may have stopped the nodes too, which is not a violation.
+    if (violations.length > 0 && !stop.aborted)
+      return { tally, violations, description, kept: directory };
     rmSync(directory, { recursive: true, force: true });
   }
-  return { tally, wrong: [], story: undefined, kept: undefined };
+  return { tally, violations: [], description: undefined, kept: undefined };
 }
 
-/** One group through many rounds. */
+/** Runs one group through many rounds. */
 class ConnectedGroup {
-  readonly #scene: NetworkScene;
+  readonly #fixture: NetworkFixture;
   readonly #directory: string;
   #rounds = 0;
 
-  constructor(scene: NetworkScene, directory: string) {
-    this.#scene = scene;
+  constructor(fixture: NetworkFixture, directory: string) {
+    this.#fixture = fixture;
     this.#directory = directory;
   }
 
   start(): Promise<void> {
-    return this.#scene.members.begin();
+    return this.#fixture.members.begin();
   }
 
   async round(plan: NetworkPlan): Promise<readonly string[]> {
     this.#rounds += 1;
-    const { wrong, history } = await new NetworkRound(
-      this.#scene,
+    const { violations, history } = await new NetworkRound(
+      this.#fixture,
       plan,
       `round${this.#rounds}`,
     ).run();
-    if (wrong.length > 0) {
+    if (violations.length > 0) {
       writeFileSync(join(this.#directory, "history.json"), JSON.stringify(history));
     }
-    return wrong;
+    return violations;
   }
 
   async end(): Promise<void> {
-    const { members, wires, tally } = this.#scene;
-    wires.set([]);
+    const { members, network, tally } = this.#fixture;
+    network.set([]);
     await members.end();
     const { elections, deposed } = members.counts();
     tally.elections += elections;

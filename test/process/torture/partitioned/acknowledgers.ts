@@ -1,23 +1,24 @@
 /**
- * Who acknowledged in which epoch. A worker that leads again within a generation takes a new
- * epoch, which people do not see; but no two acknowledged writes of a partition may ever have the
- * same version, and no two workers may acknowledge in one generation.
+ * Tracks which worker acknowledged writes in each generation. A worker that becomes primary again
+ * within a generation takes a new epoch, which clients do not see. Even so, two acknowledged writes
+ * of a partition must never share a version, and only one worker may acknowledge writes in a
+ * generation.
  */
 import { partitionOf } from "../../../../src/api/placement.ts";
 import type { Answered } from "../../../linearizability/recorder.ts";
 
 export class Acknowledgers {
   readonly #partitions: number;
-  /** By partition and generation. */
+  /** The acknowledging worker, by partition and generation. */
   readonly #nodes = new Map<string, string>();
-  /** By partition and version: what was written. */
+  /** A description of each write, by partition and version. */
   readonly #writes = new Map<string, string>();
 
   constructor(partitions: number) {
     this.#partitions = partitions;
   }
 
-  /** A sentence on what is wrong with an acknowledgement; undefined if nothing is. */
+  /** Records an acknowledgement and returns the violation, if there is one. */
   note({ operation, body }: Answered): string | undefined {
     const { key, kind, value, outcome } = operation;
     if (kind === "read" || outcome !== "ok") return undefined;

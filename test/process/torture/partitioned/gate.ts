@@ -1,4 +1,4 @@
-/** The way from one worker to the controller, which can be shut while both of them run. */
+/** A proxy from one worker to the controller, which can be blocked while both keep running. */
 import { connect, createServer, type Server, type Socket } from "node:net";
 
 export class Gate {
@@ -7,7 +7,7 @@ export class Gate {
   readonly #sockets = new Set<Socket>();
   #shut = false;
 
-  /** Listens on `port`, and passes on what comes to the controller's. */
+  /** Listens on `port` and forwards connections to `controllerPort`. */
   constructor(port: number, controllerPort: number) {
     this.url = `http://127.0.0.1:${port}`;
     this.#server = createServer((socket) => {
@@ -21,7 +21,7 @@ export class Gate {
       socket.pipe(onward).pipe(socket);
     });
     this.#server.listen(port, "127.0.0.1");
-    // It keeps nobody from ending.
+    // The listener must not keep the process alive.
     this.#server.unref();
   }
 
@@ -41,7 +41,7 @@ export class Gate {
 
   #keep(socket: Socket, other: Socket): void {
     this.#sockets.add(socket);
-    // A controller that is not there is nothing to worry about.
+    // The controller is expected to be down at times.
     socket.on("error", () => other.destroy());
     socket.on("close", () => {
       this.#sockets.delete(socket);

@@ -1,97 +1,97 @@
-/** What befalls a cluster in a round, drawn from a seed: one or two misfortunes. */
+/** The one or two faults of a round in a cluster, drawn from a seed. */
 import type { Random } from "../../../../src/base/random.ts";
 import { deckOf } from "../plan.ts";
 
-/** Some process ends or stands still without a word. */
-export const ROUGH = [
+/** Faults in which a process exits or stalls without warning. */
+export const DISRUPTIVE = [
   "a worker is killed and returns at once",
   "a worker is killed and its partitions move",
   "two workers are killed",
   "the controller is killed",
   "the controller is killed, and then a worker",
-  "a primary stops for 3 s",
-  "a primary stops until it is just about to be taken for down",
+  "a primary is paused for 3 s",
+  "a primary is paused for about the heartbeat timeout",
   "a worker is cut off from the controller",
   "a worker loses its directory",
   "a disk is full",
   "a power cut",
-  "a power cut, and the controller comes last",
-  "everybody is told to stop",
+  "a power cut, and the controller restarts last",
+  "all nodes are shut down",
 ] as const;
 
-/** Planned changes, and what concerns nobody's data: no call may fail in them. */
-export const GENTLE = [
-  "the controller stops for 3 s",
-  "a worker is told to stop",
-  "a worker is drained, and not any more",
-  "a fifth worker comes, or leaves",
+/** Planned changes and faults that affect no data. No request may fail during them. */
+export const HARMLESS = [
+  "the controller is paused for 3 s",
+  "a worker is shut down",
+  "a worker is drained, then the drain is canceled",
+  "a fifth worker joins or leaves",
 ] as const;
 
-export type Misfortune = (typeof ROUGH)[number] | (typeof GENTLE)[number];
+export type Fault = (typeof DISRUPTIVE)[number] | (typeof HARMLESS)[number];
 
-/** In the order in which they begin. */
-export type RoundPlan = readonly [Misfortune] | readonly [Misfortune, Misfortune];
+/** The faults in the order in which they start. */
+export type RoundPlan = readonly [Fault] | readonly [Fault, Fault];
 
 export interface Possible {
-  /** The workers have disks: what they hold survives them. */
+  /** The workers have disks, so their data survives a restart. */
   readonly durable: boolean;
   /** One of the disks can be filled. */
   readonly fillable: boolean;
 }
 
 /**
- * In half of the rounds there are two, one at least of them rough. Without disks there is never
- * more than one, and none that takes more memories at once than is promised to be survived.
+ * Half of the rounds have two faults, at least one of them disruptive. Without disks there is only
+ * one, and it never loses more replicas at once than the cluster is guaranteed to survive.
  */
 export function drawPlans(random: Random, { durable, fillable }: Possible): () => RoundPlan {
-  const all = deckOf<Misfortune>(random, [...ROUGH, ...GENTLE, ...GENTLE], (one) => {
+  const all = deckOf<Fault>(random, [...DISRUPTIVE, ...HARMLESS, ...HARMLESS], (one) => {
     return (fillable || one !== "a disk is full") && (durable || !NEEDS_DISKS.includes(one));
   });
-  const rough = deckOf<Misfortune>(random, ROUGH, (one) => canGoWithAnother(one));
+  const disruptive = deckOf<Fault>(random, DISRUPTIVE, (one) => canGoWithAnother(one));
   let rounds = 0;
   return () => {
     rounds += 1;
     const first = all();
     if (rounds % 2 === 1 || !durable || !canGoWithAnother(first)) return [first];
     for (;;) {
-      const second = rough();
+      const second = disruptive();
       if (second !== first && !bothKillTheController(first, second)) return [first, second];
     }
   };
 }
 
-const NEEDS_DISKS: readonly Misfortune[] = [
+const NEEDS_DISKS: readonly Fault[] = [
   "two workers are killed",
   "a worker loses its directory",
   "a disk is full",
   "a power cut",
-  "a power cut, and the controller comes last",
-  "everybody is told to stop",
+  "a power cut, and the controller restarts last",
+  "all nodes are shut down",
 ];
 
-/** No write may fail in a round of such a plan. */
-export function isCalm(plan: RoundPlan): boolean {
-  return plan.every((one) => (GENTLE as readonly string[]).includes(one));
+/** Whether the plan has only harmless faults, so that no write may fail. */
+export function isHarmless(plan: RoundPlan): boolean {
+  return plan.every((one) => (HARMLESS as readonly string[]).includes(one));
 }
 
-/** One line for people. */
+/** Describes a plan in one line. */
 export function describePlan(plan: RoundPlan): string {
   return plan.join("; ");
 }
 
-/** There must be somebody left to whom anything could happen, and copies enough. */
-function canGoWithAnother(one: Misfortune): boolean {
+/** A fault can be combined if it leaves enough replicas and a target for the second fault. */
+function canGoWithAnother(one: Fault): boolean {
   return !ALONE.includes(one);
 }
 
-const ALONE: readonly Misfortune[] = [
+const ALONE: readonly Fault[] = [
   "two workers are killed",
   "a disk is full",
   "a power cut",
-  "a power cut, and the controller comes last",
-  "everybody is told to stop",
+  "a power cut, and the controller restarts last",
+  "all nodes are shut down",
 ];
 
-function bothKillTheController(one: Misfortune, other: Misfortune): boolean {
+function bothKillTheController(one: Fault, other: Fault): boolean {
   return [one, other].every((each) => each.startsWith("the controller"));
 }

@@ -1,102 +1,106 @@
 /**
- * One round: clients write and read all the time at any workers, something befalls the cluster,
- * everything runs again, and then it is looked at.
+ * One round. While clients write and read through random workers, faults are injected. Then all
+ * nodes are restarted and the result is checked.
  */
 import type { Operation } from "../../../../src/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import { Load } from "../load.ts";
 import { Programs } from "../programs.ts";
 import { AnyWorker } from "./any-worker.ts";
-import { Calm } from "./calm.ts";
-import { judge } from "./judge.ts";
-import { MISFORTUNES } from "./misfortunes.ts";
-import { isCalm, type RoundPlan } from "./plan.ts";
-import { PROGRESS_MS_MAX, type Scene, Stage } from "./stage.ts";
+import { check } from "./checks.ts";
+import { FAULTS } from "./faults.ts";
+import { isHarmless, type RoundPlan } from "./plan.ts";
+import { PlannedChanges } from "./planned-changes.ts";
+import { type Fixture, PROGRESS_MS_MAX, RoundContext } from "./round-context.ts";
 
 const KEYS = 24;
-/** A call may wait for a primary and then for its answer, each as long as REPLICATION_TIMEOUT. */
+/**
+ * A request may wait up to REPLICATION_TIMEOUT for a primary, and as long again for its response.
+ */
 const CLIENT_MS_MAX = 5_000;
 
 export interface RoundResult {
-  /** Sentences on what is wrong; none if all is well. */
-  readonly wrong: readonly string[];
+  /** A message for each violation. */
+  readonly violations: readonly string[];
   readonly history: readonly Operation[];
 }
 
 export class Round {
-  readonly #scene: Scene;
+  readonly #fixture: Fixture;
   readonly #plan: RoundPlan;
-  readonly #stage: Stage;
+  readonly #context: RoundContext;
   readonly #programs: Programs;
 
-  constructor(scene: Scene, plan: RoundPlan, label: string) {
-    const { crew, ledger, tally, random, acknowledgers, present } = scene;
-    this.#scene = scene;
+  constructor(fixture: Fixture, plan: RoundPlan, label: string) {
+    const { nodes, ledger, tally, random, acknowledgers, present } = fixture;
+    this.#fixture = fixture;
     this.#plan = plan;
-    const calm = new Calm(crew, tally);
+    const planned = new PlannedChanges(nodes, tally);
     const route = new AnyWorker({
       random,
       workers: () => [...present],
       answered: (answered, asked) => {
-        calm.note(answered, asked);
+        planned.note(answered, asked);
         const fault = acknowledgers.note(answered);
-        if (fault !== undefined) this.#stage.faults.push(fault);
+        if (fault !== undefined) this.#context.faults.push(fault);
       },
     });
     const bounds = { keys: KEYS, timeoutMs: CLIENT_MS_MAX };
     const load = new Load({ label, route, random, ledger, tally, ...bounds });
-    const urls = crew.regular.map(({ url }) => url);
+    const urls = nodes.regular.map(({ url }) => url);
     this.#programs = new Programs({ label, urls, random, ledger, tally });
-    this.#stage = new Stage({ scene, load, route, calm, alone: plan.length === 1 });
+    this.#context = new RoundContext({ fixture, load, route, planned, alone: plan.length === 1 });
   }
 
   async run(): Promise<RoundResult> {
-    const { load, calm, faults, reads } = this.#stage;
-    const { crew } = this.#scene;
-    const wrong: string[] = [];
+    const { load, planned, faults, reads } = this.#context;
+    const { nodes } = this.#fixture;
+    const violations: string[] = [];
     let over = false;
     try {
       await load.progress(30, PROGRESS_MS_MAX);
-      if (isCalm(this.#plan)) await this.#stage.calmNow();
+      if (isHarmless(this.#plan)) await this.#context.expectNoFailures();
       const ends = [];
-      for (const misfortune of this.#plan) {
-        ends.push(await MISFORTUNES[misfortune](this.#stage));
-        await this.#stage.moment(150);
+      for (const fault of this.#plan) {
+        ends.push(await FAULTS[fault](this.#context));
+        await this.#context.moment(150);
       }
       for (const end of ends.reverse()) await end();
       await this.#recover();
       await load.progress(30, PROGRESS_MS_MAX);
-      wrong.push(...(await calm.end()));
+      violations.push(...(await planned.end()));
       over = true;
     } catch (error) {
-      wrong.push(`no progress: ${error instanceof Error ? error.message : String(error)}`);
+      violations.push(`no progress: ${error instanceof Error ? error.message : String(error)}`);
     }
     const [operations] = await Promise.all([load.stop(), this.#programs.stop()]);
     const history = [...operations, ...reads];
-    wrong.push(...load.faults, ...faults, ...crew.logs.faults.splice(0));
-    if (!over) return { wrong, history };
+    violations.push(...load.faults, ...faults, ...nodes.logs.faults.splice(0));
+    if (!over) return { violations, history };
     try {
-      wrong.push(...(await this.#programs.judge()));
+      violations.push(...(await this.#programs.check()));
       const { keys } = load;
-      wrong.push(...(await judge({ scene: this.#scene, history, keys })));
+      violations.push(...(await check({ fixture: this.#fixture, history, keys })));
     } catch (error) {
-      wrong.push(`not to be judged: ${error instanceof Error ? error.message : String(error)}`);
+      violations.push(
+        `could not check the result: ${error instanceof Error ? error.message : String(error)}`,
+      );
     }
-    return { wrong, history };
+    return { violations, history };
   }
 
-  /** Everything runs that should, and all replicas are where they should be. */
+  /** Restarts the nodes that should be running and waits until all replicas are placed. */
   async #recover(): Promise<void> {
-    const { crew, present } = this.#scene;
-    // What was ended by a full disk comes back by itself nowhere but here.
+    const { nodes, present } = this.#fixture;
+    // Nothing else restarts a node that exited because of a full disk.
     await waitUntil(
       () => {
-        for (const life of [crew.controller, ...present]) life.start();
-        return [crew.controller, ...present].every(({ awake }) => awake);
+        for (const node of [nodes.controller, ...present]) node.start();
+        return [nodes.controller, ...present].every(({ awake }) => awake);
       },
-      { what: "everybody to run", timeoutMs: PROGRESS_MS_MAX },
+      { what: "all nodes to be running", timeoutMs: PROGRESS_MS_MAX },
     );
-    await this.#stage.placed();
-    crew.logs.mayEnd = undefined;
+    await this.#context.placed();
+    nodes.logs.mayExit = undefined;
   }
 }

@@ -1,43 +1,43 @@
-/** The counts of a whole run with partitioned clusters. */
+/** The statistics of a run with partitioned clusters. */
 import { Counts } from "../counts.ts";
 
 export class ClusterTally extends Counts {
   workerKills = 0;
-  /** Partitions that were led by a worker that was killed or stopped. */
+  /** Partitions whose primary was killed. */
   primaryKills = 0;
   controllerKills = 0;
   powerCuts = 0;
   stops = 0;
   controllerStops = 0;
   lostDirectories = 0;
-  /** Workers between whom and the controller nothing passed. */
+  /** Workers that were disconnected from the controller. */
   cuts = 0;
-  /** Workers that were told to stop. */
+  /** Workers that were shut down with SIGTERM. */
   leaves = 0;
   drains = 0;
   joins = 0;
-  /** Generations beyond the first, of all partitions. */
+  /** Generations after the first, summed over all partitions. */
   generations = 0;
-  /** Writes that were made while nothing but planned changes went on, all acknowledged. */
-  calmWrites = 0;
-  /** Rounds in which none of them was to fail. */
-  calmRounds = 0;
-  /** Others in which some failed, while this machine was too busy to say anything of it. */
+  /** Writes during periods with only planned changes. All were acknowledged. */
+  plannedWrites = 0;
+  /** Rounds with such a period in which no request failed. */
+  plannedRounds = 0;
+  /** Rounds in which requests failed, but the machine was too busy for that to be conclusive. */
   disturbedRounds = 0;
 
   override describe(): readonly string[] {
     return [
       ...super.describe(),
-      `kill -9: ${this.workerKills} workers, primaries of ${this.primaryKills} partitions, and ` +
-        `${this.controllerKills} controllers; power cuts of everything: ${this.powerCuts}`,
+      `kill -9: ${this.workerKills} workers (primaries of ${this.primaryKills} partitions), ` +
+        `${this.controllerKills} controllers; power cuts: ${this.powerCuts}`,
       `SIGSTOP: ${this.stops} primaries, ${this.controllerStops} controllers; cut off from ` +
-        `the controller: ${this.cuts}; empty directories: ${this.lostDirectories}`,
-      `full disks: ${this.fullDisks}, answers to clients that said so: ${this.refusedByFullDisks}`,
-      `SIGTERM: ${this.leaves} workers; drained: ${this.drains}; a fifth worker came: ` +
-        `${this.joins} times; generations: ${this.generations}`,
-      `writes while there were only planned changes: ${this.calmWrites} in ${this.calmRounds} ` +
-        `rounds, none of them failed (in ${this.disturbedRounds} more this machine was too busy ` +
-        "to say so)",
+        `the controller: ${this.cuts}; wiped directories: ${this.lostDirectories}`,
+      `full disks: ${this.fullDisks}, storage_failed responses: ${this.refusedByFullDisks}`,
+      `SIGTERM: ${this.leaves} workers; drains: ${this.drains}; joins of a fifth worker: ` +
+        `${this.joins}; generations: ${this.generations}`,
+      `writes during planned changes: ${this.plannedWrites} in ${this.plannedRounds} rounds, none ` +
+        `failed (${this.disturbedRounds} more rounds were inconclusive because the machine ` +
+        "was too busy)",
     ];
   }
 }

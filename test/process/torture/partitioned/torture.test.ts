@@ -1,19 +1,19 @@
-/** A short run with a cluster, and a check that it would find what it looks for. */
+/** A short torture run with a cluster, and a check that it detects violations. */
 import { describe, expect, test } from "bun:test";
 import { createSeededRandom } from "../../../../src/base/random.ts";
 import type { Answered } from "../../../linearizability/recorder.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
 import { Acknowledgers } from "./acknowledgers.ts";
-import type { ClusterStatus } from "./crew.ts";
-import { idealOf, misplaced } from "./placing.ts";
-import { drawPlans, GENTLE, isCalm, ROUGH, type RoundPlan } from "./plan.ts";
+import type { ClusterStatus } from "./cluster-nodes.ts";
+import { idealOf, misplaced } from "./placement.ts";
+import { DISRUPTIVE, drawPlans, HARMLESS, isHarmless, type RoundPlan } from "./plan.ts";
 import { ClusterTally } from "./tally.ts";
 import { TorturedCluster } from "./tortured-cluster.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 
-/** What was found in these rounds, with the counts; `between` is done before the last one. */
-async function torment(
+/** Runs these rounds and returns the violations and statistics. `between` runs before the last. */
+async function runRounds(
   plans: readonly RoundPlan[],
   between: (cluster: TorturedCluster) => Promise<void> = async () => {},
 ) {
@@ -42,10 +42,10 @@ async function torment(
   return { found, tally };
 }
 
-test("a cluster keeps its word: two workers die, one leaves, one loses its directory", async () => {
-  const { found, tally } = await torment([
+test("a cluster survives two worker crashes, a shutdown and a lost directory", async () => {
+  const { found, tally } = await runRounds([
     ["two workers are killed"],
-    ["a worker is told to stop", "a worker loses its directory"],
+    ["a worker is shut down", "a worker loses its directory"],
   ]);
   expect(found).toEqual([]);
   expect(tally.workerKills).toBe(3);
@@ -54,32 +54,32 @@ test("a cluster keeps its word: two workers die, one leaves, one loses its direc
   expect(tally.reads).toBeGreaterThan(100);
 });
 
-test("a cluster in which somebody secretly removes keys is found out", async () => {
+test("detects keys that are deleted without being recorded in the ledger", async () => {
   const plan = ["the controller is killed"] as const;
-  const { found, tally } = await torment([plan, plan], async ({ crew }) => {
+  const { found, tally } = await runRounds([plan, plan], async ({ nodes }) => {
     for (let index = 0; index < 24; index++) {
-      await crew.regular[0]?.ask("DELETE", `/kv/round1-${index}`);
+      await nodes.regular[0]?.ask("DELETE", `/kv/round1-${index}`);
     }
   });
   expect(tally.lost).toBeGreaterThan(10);
   expect(found.join("\n")).toContain("was acknowledged, (absent)");
 });
 
-test("everything comes before it comes again, and the same seed plans the same", () => {
+test("every fault is drawn before any is repeated, and a seed gives the same plans", () => {
   const draw = () => {
     const next = drawPlans(createSeededRandom(7), { fillable: true, durable: true });
     return Array.from({ length: 39 }, () => next());
   };
   const plans = draw();
   expect(plans).toEqual(draw());
-  expect(new Set(plans.flat())).toEqual(new Set([...ROUGH, ...GENTLE]));
+  expect(new Set(plans.flat())).toEqual(new Set([...DISRUPTIVE, ...HARMLESS]));
   expect(plans.some((plan) => plan.length === 2)).toBe(true);
   for (const plan of plans.filter(({ length }) => length === 2)) {
-    expect([isCalm(plan), plan[0] === plan[1]]).toEqual([false, false]);
+    expect([isHarmless(plan), plan[0] === plan[1]]).toEqual([false, false]);
   }
 });
 
-test("without disks only one memory is lost at once", () => {
+test("without disks, only one worker loses its data at a time", () => {
   const next = drawPlans(createSeededRandom(7), { fillable: false, durable: false });
   const plans = Array.from({ length: 40 }, () => next());
   expect(plans.every(({ length }) => length === 1)).toBe(true);
@@ -88,7 +88,7 @@ test("without disks only one memory is lost at once", () => {
   }
 });
 
-describe("who acknowledges", () => {
+describe("the acknowledgement check", () => {
   const answer = (node: string, version: string, value: string): Answered => {
     const times = { invokedAtMs: 1, returnedAtMs: 2 };
     const operation = { client: 1, key: "a", kind: "write", value, outcome: "ok" } as const;
@@ -96,7 +96,7 @@ describe("who acknowledges", () => {
   };
   const bodyOf = (node: string, version: string) => JSON.stringify({ node, version });
 
-  test("is one worker in each generation, and each version is given once", () => {
+  test("requires one worker per generation and unique versions", () => {
     const acknowledgers = new Acknowledgers(1);
     expect(acknowledgers.note(answer("w1", "1.1", "x"))).toBeUndefined();
     expect(acknowledgers.note(answer("w2", "2.2", "y"))).toBeUndefined();
@@ -105,7 +105,7 @@ describe("who acknowledges", () => {
   });
 });
 
-describe("where copies should be", () => {
+describe("the ideal placement", () => {
   const up = ["w1", "w2", "w3", "w4"];
   const expected = { up, replicas: 2, partitions: 1 };
   const [first = "", second = "", third = ""] = idealOf(0, up, 3);
@@ -122,16 +122,16 @@ describe("where copies should be", () => {
     return { mapVersion: 1, workers, partitions, moving: [] } as unknown as ClusterStatus;
   };
 
-  test("is at the best workers, led by the best of them", () => {
+  test("uses the highest-scoring workers, with the best as primary", () => {
     expect(misplaced(statusWith(first, second), expected)).toBeUndefined();
     expect(misplaced(statusWith(second, first), expected)).toContain(`and not ${first}`);
-    expect(misplaced(statusWith(first, third), expected)).toContain("should be at");
+    expect(misplaced(statusWith(first, third), expected)).toContain("should be on");
     expect(misplaced(statusWith(first, second, "moving"), expected)).toContain("moving");
     const missing = { ...expected, up: up.slice(1) };
     expect(misplaced(statusWith(first, second), missing)).toContain("should be w2, w3, w4");
   });
 
-  test("changes only where the worker that comes or goes is among the best", () => {
+  test("changes only for partitions in which the added or removed worker ranks highly", () => {
     for (let partition = 0; partition < 64; partition++) {
       const before = idealOf(partition, up, 3);
       const after = idealOf(partition, up.slice(1), 3);

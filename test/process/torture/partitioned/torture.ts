@@ -1,4 +1,4 @@
-/** A whole run with partitioned clusters: one after the other, each through some rounds. */
+/** A whole run, which takes one partitioned cluster after another through several rounds each. */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,18 +7,18 @@ import { FAST_ROOT } from "../../../support/temporary-directory.ts";
 import { FillableDisk } from "../fillable-disk.ts";
 import type { TortureOptions } from "../options.ts";
 import type { TortureEvents, Verdict } from "../torture.ts";
-import type { Settings } from "./crew.ts";
+import type { Settings } from "./cluster-nodes.ts";
 import { describePlan, drawPlans } from "./plan.ts";
 import { ClusterTally } from "./tally.ts";
 import { TorturedCluster } from "./tortured-cluster.ts";
 
 const ROUNDS_PER_CLUSTER_MAX = 20;
-/** Least number of clusters, as far as there are rounds. */
+/** The minimum number of clusters, given enough rounds. */
 const CLUSTERS_MIN = 4;
-/** Apart from each other as seeds. */
+/** The distance between the seeds of consecutive clusters. */
 const SEED_STEP = 1_000_003;
 
-/** Runs until a round goes wrong, all are over, or `stop` is aborted. */
+/** Runs until a round fails, all rounds are complete, or `stop` is aborted. */
 export async function torturePartitioned(
   { rounds, seed }: TortureOptions,
   events: TortureEvents,
@@ -28,33 +28,35 @@ export async function torturePartitioned(
   const probe = FillableDisk.mount();
   const fillable = typeof probe !== "string";
   if (fillable) probe.unmount();
-  else events.skipped(`full disks: no small one can be mounted (${probe})`);
+  else events.skipped(`full disks: cannot mount a small file system (${probe})`);
   const drawDurable = drawPlans(createSeededRandom(seed), { fillable, durable: true });
   const drawInMemory = drawPlans(createSeededRandom(seed + 1), { fillable: false, durable: false });
   const perCluster = Math.min(ROUNDS_PER_CLUSTER_MAX, Math.ceil(rounds / CLUSTERS_MIN));
-  const goesOn = () => tally.rounds < rounds && !stop.aborted;
+  const shouldContinue = () => tally.rounds < rounds && !stop.aborted;
 
-  const torment = async (cluster: TorturedCluster): Promise<readonly string[]> => {
-    let story = "the start of a cluster";
-    const tell = (wrong: readonly string[]) => wrong.map((each) => `${story}: ${each}`);
+  const runRounds = async (cluster: TorturedCluster): Promise<readonly string[]> => {
+    let description = "starting a cluster";
+    const report = (violations: readonly string[]) =>
+      violations.map((each) => `${description}: ${each}`);
     try {
       await cluster.start();
-      for (let left = perCluster; left > 0 && goesOn(); left--) {
-        const plan = cluster.crew.settings.durable ? drawDurable() : drawInMemory();
-        story = `${cluster.story}: ${describePlan(plan)}`;
-        events.round(tally.rounds, story);
-        const wrong = await cluster.round(plan);
-        if (wrong.length > 0) return tell(wrong);
+      for (let left = perCluster; left > 0 && shouldContinue(); left--) {
+        const plan = cluster.nodes.settings.durable ? drawDurable() : drawInMemory();
+        description = `${cluster.description}: ${describePlan(plan)}`;
+        events.round(tally.rounds, description);
+        const violations = await cluster.round(plan);
+        if (violations.length > 0) return report(violations);
         tally.rounds += 1;
       }
       return [];
     } catch (error) {
-      return tell([error instanceof Error ? error.message : String(error)]);
+      return report([error instanceof Error ? error.message : String(error)]);
     }
   };
 
-  for (let number = 0; goesOn(); number++) {
-    // Every third one on a disk that is as slow as disks are: others meet more in the same time.
+  for (let number = 0; shouldContinue(); number++) {
+    // Every third cluster uses a real disk. The others use fast storage to cover more in the same
+    // time.
     const root = number % 3 === 2 ? tmpdir() : FAST_ROOT;
     const directory = mkdtempSync(join(root, "kvnode-torture-"));
     const settings = settingsOf(number);
@@ -62,16 +64,16 @@ export async function torturePartitioned(
     const random = createSeededRandom((seed + (number + 1) * SEED_STEP) | 0);
     const small = typeof disk === "string" ? undefined : disk;
     const cluster = new TorturedCluster({ directory, random, tally, disk: small, settings });
-    const wrong = await torment(cluster);
-    // Ctrl-C at this run may have stopped the nodes, too.
-    const found = wrong.length > 0 && !stop.aborted;
+    const violations = await runRounds(cluster);
+    // Ctrl-C may have stopped the nodes too, which is not a violation.
+    const found = violations.length > 0 && !stop.aborted;
     await cluster.end(found);
-    if (found) return { tally, wrong, story: cluster.story, kept: directory };
+    if (found) return { tally, violations, description: cluster.description, kept: directory };
   }
-  return { tally, wrong: [], story: undefined, kept: undefined };
+  return { tally, violations: [], description: undefined, kept: undefined };
 }
 
-/** Each cluster has others: mostly the usual quorum, at times all copies, at times no disks. */
+/** Varies the settings: usually the default quorum, sometimes all replicas, sometimes no disks. */
 function settingsOf(number: number): Settings {
   const copies = [
     { partitions: 16, replicas: 3, writeQuorum: 2 },

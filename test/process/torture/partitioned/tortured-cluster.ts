@@ -1,4 +1,4 @@
-/** One cluster through many rounds, with the directory that all of it leaves behind. */
+/** Runs one cluster through many rounds and manages its directory. */
 import { cpSync, existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Random } from "../../../../src/base/random.ts";
@@ -7,11 +7,11 @@ import { writeBallast } from "../ballast.ts";
 import type { FillableDisk } from "../fillable-disk.ts";
 import { Ledger } from "../ledger.ts";
 import { Acknowledgers } from "./acknowledgers.ts";
-import { Crew, type Settings } from "./crew.ts";
-import { misplaced } from "./placing.ts";
+import { ClusterNodes, type Settings } from "./cluster-nodes.ts";
+import { misplaced } from "./placement.ts";
 import { describePlan, type RoundPlan } from "./plan.ts";
 import { Round } from "./round.ts";
-import type { Scene } from "./stage.ts";
+import type { Fixture } from "./round-context.ts";
 import type { ClusterTally } from "./tally.ts";
 
 const START_MS_MAX = 30_000;
@@ -19,96 +19,98 @@ const START_MS_MAX = 30_000;
 const SMALL_DISK_AT = "worker3";
 
 export interface TorturedClusterOptions {
-  /** Exists; everything of this cluster goes there. */
+  /** An existing directory for all files of this cluster. */
   readonly directory: string;
   readonly random: Random;
   readonly tally: ClusterTally;
-  /** One worker's, if there is one; unmounted at the end. */
+  /** One worker's fillable disk, if there is one. It is unmounted at the end. */
   readonly disk: FillableDisk | undefined;
   readonly settings: Settings;
 }
 
 export class TorturedCluster {
   readonly #directory: string;
-  readonly #scene: Scene;
+  readonly #fixture: Fixture;
   #rounds = 0;
 
   constructor({ directory, random, tally, disk, settings }: TorturedClusterOptions) {
     this.#directory = directory;
     const elsewhere = new Map(disk === undefined ? [] : [[SMALL_DISK_AT, disk.directory]]);
-    const crew = new Crew({ directory, settings, elsewhere });
-    const worker = crew.worker(SMALL_DISK_AT);
-    this.#scene = {
-      crew,
+    const nodes = new ClusterNodes({ directory, settings, elsewhere });
+    const worker = nodes.worker(SMALL_DISK_AT);
+    this.#fixture = {
+      nodes,
       fillable: disk !== undefined && worker !== undefined ? { worker, disk } : undefined,
       ledger: new Ledger(),
-      acknowledgers: new Acknowledgers(crew.settings.partitions),
+      acknowledgers: new Acknowledgers(nodes.settings.partitions),
       tally,
       random,
-      present: new Set(crew.regular),
+      present: new Set(nodes.regular),
       generations: new Map(),
     };
   }
 
-  get crew(): Crew {
-    return this.#scene.crew;
+  get nodes(): ClusterNodes {
+    return this.#fixture.nodes;
   }
 
-  /** As people read of it. */
-  get story(): string {
-    const { partitions, replicas, writeQuorum, durable } = this.#scene.crew.settings;
+  /** A short description of the cluster's settings. */
+  get description(): string {
+    const { partitions, replicas, writeQuorum, durable } = this.#fixture.nodes.settings;
     const where = durable ? "disks" : "in memory";
     return `${where}, ${partitions} partitions, ${writeQuorum} of ${replicas}`;
   }
 
   async start(): Promise<void> {
-    const { crew, ledger } = this.#scene;
-    const { replicas, partitions } = crew.settings;
-    crew.controller.start();
-    for (const worker of crew.regular) worker.start();
-    const up = crew.regular.map(({ id }) => id);
-    let last: string | undefined = "the controller does not answer";
+    const { nodes, ledger } = this.#fixture;
+    const { replicas, partitions } = nodes.settings;
+    nodes.controller.start();
+    for (const worker of nodes.regular) worker.start();
+    const up = nodes.regular.map(({ id }) => id);
+    let last: string | undefined = "the controller does not respond";
     const placed = async () => {
-      const status = await crew.status();
+      const status = await nodes.status();
       if (status !== undefined) last = misplaced(status, { up, replicas, partitions });
       return last === undefined;
     };
-    const what = "the cluster to be placed";
+    const what = "all replicas to be placed";
     await waitUntil(placed, { what, timeoutMs: START_MS_MAX }).catch((error: Error) => {
       throw new Error(`${error.message} (${last})`);
     });
-    const [first] = crew.regular;
-    if (crew.settings.ballast && first !== undefined) await writeBallast(first, ledger, "ballast");
+    const [first] = nodes.regular;
+    if (nodes.settings.ballast && first !== undefined) await writeBallast(first, ledger, "ballast");
   }
 
-  /** Sentences on what is wrong after a round of this plan; none if all is well. */
+  /** Runs one round of this plan and returns the violations. */
   async round(plan: RoundPlan): Promise<readonly string[]> {
     this.#rounds += 1;
     const label = `round${this.#rounds}`;
-    const { wrong, history } = await new Round(this.#scene, plan, label).run();
-    if (wrong.length > 0) {
-      const story = [`round ${this.#rounds}: ${describePlan(plan)}`, ...wrong].join("\n");
-      writeFileSync(join(this.#directory, "wrong.txt"), `${story}\n`);
+    const { violations, history } = await new Round(this.#fixture, plan, label).run();
+    if (violations.length > 0) {
+      const description = [`round ${this.#rounds}: ${describePlan(plan)}`, ...violations].join(
+        "\n",
+      );
+      writeFileSync(join(this.#directory, "wrong.txt"), `${description}\n`);
       writeFileSync(join(this.#directory, "history.json"), JSON.stringify(history));
       writeFileSync(join(this.#directory, "status.json"), await this.#statuses());
     }
-    return wrong;
+    return violations;
   }
 
-  /** What every node says of itself, as JSON. */
+  /** Returns every node's status as JSON. */
   async #statuses(): Promise<string> {
-    const { all } = this.#scene.crew;
-    const statuses = all.map(async (life) => {
-      const answer = await life.ask("GET", "/status").catch(() => undefined);
-      return [life.id, (await answer?.json()) ?? null] as const;
+    const { all } = this.#fixture.nodes;
+    const statuses = all.map(async (node) => {
+      const answer = await node.ask("GET", "/status").catch(() => undefined);
+      return [node.id, (await answer?.json()) ?? null] as const;
     });
     return JSON.stringify(Object.fromEntries(await Promise.all(statuses)), null, 1);
   }
 
-  /** Ends all nodes; keeps the directory, with every disk's content, where `keep` is set. */
+  /** Stops all nodes. With `keep`, preserves the directory and the contents of every disk. */
   async end(keep: boolean): Promise<void> {
-    const { crew, fillable } = this.#scene;
-    await crew.end();
+    const { nodes, fillable } = this.#fixture;
+    await nodes.end();
     if (fillable !== undefined) {
       const { disk, worker } = fillable;
       const kept = join(this.#directory, worker.id);

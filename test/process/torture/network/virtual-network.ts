@@ -1,40 +1,40 @@
 /**
- * The wires between nodes: each node has a network namespace of its own, all hang on one bridge,
- * and what the bridge lets through is what arrives. Clients are at the bridge itself and reach
- * every node always, also one that its own group has lost.
+ * The virtual network. Each node has its own network namespace, and all are attached to one bridge
+ * that filters their packets. Clients run on the bridge itself, so they can always reach every
+ * node, even one that is isolated from its group.
  */
 import { writeFileSync } from "node:fs";
 import { invariant } from "../../../../src/base/invariant.ts";
 import type { Place } from "../members.ts";
-import { isInside } from "./own-world.ts";
+import { isIsolated } from "./namespaces.ts";
 
-/** Of the range for tests of networks (RFC 2544). */
+/** Part of the range reserved for network tests (RFC 2544). */
 const NETWORK = "198.18.0";
 const CLIENTS_AT = 254;
 const PORT = 24_000;
-/** More than any greeting or beat, and less than an ordinary packet holds. */
+/** Larger than any handshake or heartbeat, but smaller than a full packet. */
 const LARGE_BYTES = 600;
 const HOSTS = "/run/hosts";
 
-/** What happens to packets on the way from one node to another, both by number. */
+/** Packet loss in one direction between two nodes, which are given by number. */
 export interface Fault {
   readonly from: number;
   readonly to: number;
-  /** Lost are all, the large ones, or so many of a hundred. */
+  /** Drops all packets, only large ones, or this percentage. */
   readonly loses: "all" | "large" | number;
 }
 
-export class Wires {
+export class VirtualNetwork {
   readonly places: readonly Place[];
-  /** The last part of each node's address. */
+  /** The last octet of each node's address. */
   readonly #addresses: number[];
   #nextAddress: number;
   #faults: readonly Fault[] = [];
   readonly #rejecting = new Set<number>();
 
-  /** Lays wires for so many nodes; only where `isInside()`. */
+  /** Creates the network for this many nodes. Requires `isIsolated()`. */
   constructor(nodes: number) {
-    invariant(isInside(), "wires are laid only in a world of their own");
+    invariant(isIsolated(), "the virtual network is only created in isolated namespaces");
     const numbers = Array.from({ length: nodes }, (_, number) => number);
     this.#addresses = numbers.map((number) => number + 1);
     this.#nextAddress = nodes + 1;
@@ -69,7 +69,7 @@ export class Wires {
     });
   }
 
-  /** From now on these faults are there, and no others. */
+  /** Replaces the current faults with these. */
   set(faults: readonly Fault[]): void {
     this.#faults = faults;
     const rules = faults.map(({ from, to, loses }) => {
@@ -80,7 +80,7 @@ export class Wires {
       return `iifname ${nameOf(from)} oifname ${nameOf(to)} ${which} drop`;
     });
     const chain = "type filter hook forward priority 0; policy accept;";
-    // All at once, and the old ones go with their table.
+    // Replacing the whole table swaps the rules atomically.
     run("nft -f -", [
       "table bridge faults",
       "delete table bridge faults",
@@ -91,14 +91,14 @@ export class Wires {
     ]);
   }
 
-  /** Whether everything arrives from the one at the other, and back. */
-  areJoined(one: number, other: number): boolean {
+  /** Whether all packets between the two nodes arrive, in both directions. */
+  areConnected(one: number, other: number): boolean {
     return !this.#faults.some(({ from, to }) => {
       return (from === one && to === other) || (from === other && to === one);
     });
   }
 
-  /** The node at this end answers every packet of the others with a reset, until `acceptAll`. */
+  /** Makes this node respond to other nodes' packets with a TCP reset, until `acceptAll`. */
   reject(number: number): void {
     run(`ip netns exec ${nameOf(number)} nft -f -`, [
       "table ip resets {",
@@ -118,7 +118,7 @@ export class Wires {
     this.#rejecting.clear();
   }
 
-  /** The node's name leads to another address from now on, and nothing reaches the one before. */
+  /** Gives the node's host name a new address. The old address becomes unreachable. */
   move(number: number): void {
     const before = this.#addressOf(number);
     this.#addresses[number] = this.#nextAddress;
@@ -141,7 +141,7 @@ export class Wires {
   }
 }
 
-/** Of a node, its namespace, its wire and its host. */
+/** The name of a node, and of its namespace, interface and host. */
 export function nameOf(number: number): string {
   return `node${number}`;
 }

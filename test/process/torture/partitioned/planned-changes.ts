@@ -1,11 +1,11 @@
 /**
- * Times of planned changes, when every call has to succeed: it may only wait. Where this machine
- * was so busy that this process itself stood still for a moment, or that the controller missed
- * heartbeats of a worker which nobody touched, nothing can be said.
+ * Checks periods with only planned changes, in which requests may be delayed but must not fail. A
+ * period is inconclusive if the machine was so busy that this process stalled, or that the
+ * controller missed the heartbeats of a healthy worker.
  */
 import type { Answered } from "../../../linearizability/recorder.ts";
-import type { Life } from "../life.ts";
-import type { Crew } from "./crew.ts";
+import type { RestartableNode } from "../restartable-node.ts";
+import type { ClusterNodes } from "./cluster-nodes.ts";
 import type { ClusterTally } from "./tally.ts";
 
 const LOOK_EVERY_MS = 20;
@@ -14,35 +14,36 @@ const LATE_MS_MAX = 150;
 
 interface Period {
   readonly sinceMs: number;
-  /** The number of the last event before it. */
+  /** The number of the last event before the period. */
   readonly event: number;
   readonly failures: string[];
   writes: number;
-  /** How late a timer was at most. */
+  /** The longest timer delay so far. */
   lateMs: number;
   readonly timer: Timer;
 }
 
-export class Calm {
-  readonly #crew: Crew;
+export class PlannedChanges {
+  readonly #nodes: ClusterNodes;
   readonly #tally: ClusterTally;
   /** Workers whose heartbeats may be missed. */
   readonly #gone = new Set<string>();
   #period: Period | undefined;
 
-  constructor(crew: Crew, tally: ClusterTally) {
-    this.#crew = crew;
+  constructor(nodes: ClusterNodes, tally: ClusterTally) {
+    this.#nodes = nodes;
     this.#tally = tally;
   }
 
-  /** This worker ends or comes in this time. */
-  excuse({ id }: Life): void {
+  /** Allows this worker to miss heartbeats, because it stops or starts in this period. */
+  excuse({ id }: RestartableNode): void {
     this.#gone.add(id);
   }
 
   async begin(): Promise<void> {
-    if (this.#period !== undefined) throw new Error("it is calm already");
-    const events = await this.#crew.eventsAfter(0);
+    if (this.#period !== undefined)
+      throw new Error("a period of planned changes has already started");
+    const events = await this.#nodes.eventsAfter(0);
     const event = events.at(-1)?.number ?? 0;
     let lookedMs = performance.now();
     const timer = setInterval(() => {
@@ -58,22 +59,22 @@ export class Calm {
     this.#period = period;
   }
 
-  /** Takes in what a client was answered. */
-  note({ operation, status, body }: Answered, asked: Life): void {
+  /** Records a response to a client. */
+  note({ operation, status, body }: Answered, asked: RestartableNode): void {
     const period = this.#period;
     if (period === undefined || operation.invokedAtMs < period.sinceMs) return;
     const { kind, key, outcome } = operation;
     if (outcome !== "ok") {
       const tookMs = (performance.now() - operation.invokedAtMs).toFixed(0);
-      const answer = status === 0 ? "not at all" : `${status} ${body.slice(0, 300)}`;
+      const answer = status === 0 ? "no response" : `${status} ${body.slice(0, 300)}`;
       period.failures.push(
-        `in a planned change a ${kind} of ${key} at ${asked.id} was answered ${answer} ` +
-          `after ${tookMs} ms`,
+        `during a planned change, a ${kind} of ${key} on ${asked.id} got ${answer} after ` +
+          `${tookMs} ms`,
       );
     } else if (kind !== "read") period.writes += 1;
   }
 
-  /** Ends it; sentences on what failed in this time. */
+  /** Ends the period and returns a message for each failed request. */
   async end(): Promise<readonly string[]> {
     const period = this.#period;
     this.#period = undefined;
@@ -81,11 +82,11 @@ export class Calm {
     clearInterval(period.timer);
     const tally = this.#tally;
     if (period.failures.length === 0) {
-      tally.calmRounds += 1;
-      tally.calmWrites += period.writes;
+      tally.plannedRounds += 1;
+      tally.plannedWrites += period.writes;
       return [];
     }
-    const events = await this.#crew.eventsAfter(period.event);
+    const events = await this.#nodes.eventsAfter(period.event);
     const missed = events.some(({ type, worker }) => {
       return type === "worker_down" && !this.#gone.has(worker ?? "");
     });

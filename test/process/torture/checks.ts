@@ -1,93 +1,95 @@
-/** When a round is over and everything runs again: is everything as it was promised? */
+/** Checks the guarantees after a round, once all nodes are running again. */
 import { checkLinearizable } from "../../../src/linearizability/check.ts";
 import type { Operation } from "../../../src/linearizability/history.ts";
 import type { Counts } from "./counts.ts";
-import type { Ledger, Standing } from "./ledger.ts";
-import type { Life } from "./life.ts";
+import type { Ledger, StoredValue } from "./ledger.ts";
 import type { Member, Members } from "./members.ts";
+import type { RestartableNode } from "./restartable-node.ts";
 
 const LIST_LIMIT = 1_000;
 
 export interface Case {
   readonly members: Members;
   readonly leader: Member;
-  /** Of the whole group, since it began. */
+  /** Covers all rounds of this group. */
   readonly ledger: Ledger;
-  /** Of this round, complete: nobody asks any more. */
+  /** The complete history of this round; all clients have stopped. */
   readonly history: readonly Operation[];
-  /** All keys of the history. */
+  /** Every key in the history. */
   readonly keys: readonly string[];
   readonly tally: Counts;
 }
 
-/** What one node holds. */
-export interface Holding {
-  /** The node's id. */
+/** The data on one node. */
+export interface NodeData {
+  /** The node's ID. */
   readonly node: string;
-  readonly listing: ReadonlyMap<string, Standing>;
-  /** The keys that it is to hold, or to know as deleted. */
+  readonly listing: ReadonlyMap<string, StoredValue>;
+  /** The keys that the node must either store or have deleted. */
   readonly keys: readonly string[];
 }
 
-/** Sentences on all that is wrong; none if all is well. */
-export async function judge(round: Case): Promise<readonly string[]> {
+/** Returns a message for each violation. */
+export async function check(round: Case): Promise<readonly string[]> {
   const { members, ledger, history, tally, leader, keys } = round;
   const listings = await Promise.all(members.all.map(listOf));
-  const [first = new Map<string, Standing>()] = listings;
+  const [first = new Map<string, StoredValue>()] = listings;
   const different = listings.flatMap((listing, number) => {
     return differences(first, listing, `node0 and node${number}`);
   });
-  const holdings = members.all.map(({ id: node }, number) => {
+  const nodeData = members.all.map(({ id: node }, number) => {
     return { node, listing: listings[number] ?? new Map(), keys: ledger.keys };
   });
   const last = await finalReads(keys, () => leader);
   return [
     ...different,
-    ...judgeHoldings(holdings, ledger, tally),
-    ...judgeHistory([...history, ...last], ledger, tally),
+    ...checkNodeData(nodeData, ledger, tally),
+    ...checkHistory([...history, ...last], ledger, tally),
   ];
 }
 
-/** What was read, by itself: nothing that was refused, and linearizable. */
-export function judgeHistory(
+/** Checks that the history is linearizable and that no read returned a refused write. */
+export function checkHistory(
   history: readonly Operation[],
   ledger: Ledger,
   tally: Counts,
 ): string[] {
-  const wrong: string[] = [];
+  const violations: string[] = [];
   for (const { kind, key, value, outcome } of history) {
     if (kind !== "read" || outcome !== "ok" || !ledger.isRefused(value)) continue;
     tally.visibleRefused += 1;
-    wrong.push(`visible refused: a client has read ${value} at ${key}, which was refused`);
+    violations.push(
+      `visible refused: a client read ${value} from ${key}, but that write was refused`,
+    );
   }
   const verdict = checkLinearizable(history);
-  if (verdict.linearizable !== true) wrong.push(verdict.explanation);
-  return wrong;
+  if (verdict.linearizable !== true) violations.push(verdict.explanation);
+  return violations;
 }
 
-/** What the nodes hold against the ledger; a key that is wrong at several nodes counts once. */
-export function judgeHoldings(
-  holdings: readonly Holding[],
+/** Compares the nodes' data with the ledger. A key that is wrong on several nodes counts once. */
+export function checkNodeData(
+  nodeData: readonly NodeData[],
   ledger: Ledger,
   tally: Counts,
 ): string[] {
-  const wrong = new Map<string, string>();
-  for (const { node, listing, keys } of holdings) {
+  const violations = new Map<string, string>();
+  for (const { node, listing, keys } of nodeData) {
     for (const key of new Set([...keys, ...listing.keys()])) {
-      const standing = listing.get(key) ?? { value: undefined, version: undefined };
-      const judged = ledger.judge(key, standing);
-      if (judged === undefined || wrong.has(key)) continue;
-      if (judged.finding === "lost") tally.lost += 1;
+      const stored = listing.get(key) ?? { value: undefined, version: undefined };
+      const violation = ledger.check(key, stored);
+      if (violation === undefined || violations.has(key)) continue;
+      if (violation.finding === "lost") tally.lost += 1;
       else tally.visibleRefused += 1;
-      wrong.set(key, `${judged.finding} at ${node}: ${judged.sentence}`);
+      violations.set(key, `${violation.finding} at ${node}: ${violation.message}`);
     }
   }
-  return [...wrong.values()];
+  return [...violations.values()];
 }
 
-/** What one node holds by itself, without its leader. */
-async function listOf(member: Member): Promise<Map<string, Standing>> {
-  const found = new Map<string, Standing>();
+/** Lists a node's keys with local reads. */
+async function listOf(member: Member): Promise<Map<string, StoredValue>> {
+  const found = new Map<string, StoredValue>();
   let after = "";
   for (;;) {
     const query = `limit=${LIST_LIMIT}${after === "" ? "" : `&after=${encodeURIComponent(after)}`}`;
@@ -104,10 +106,10 @@ async function listOf(member: Member): Promise<Map<string, Standing>> {
   }
 }
 
-/** Sentences on keys that stand otherwise at one node than at another. */
+/** Reports the keys that differ between two nodes. */
 export function differences(
-  one: ReadonlyMap<string, Standing>,
-  other: ReadonlyMap<string, Standing>,
+  one: ReadonlyMap<string, StoredValue>,
+  other: ReadonlyMap<string, StoredValue>,
   who: string,
 ): string[] {
   const keys = [...new Set([...one.keys(), ...other.keys()])];
@@ -117,13 +119,13 @@ export function differences(
       one.get(key)?.version !== other.get(key)?.version,
   );
   if (different.length === 0) return [];
-  return [`${who} differ at ${different.length} keys, such as ${different[0]}`];
+  return [`${who} differ in ${different.length} keys, such as ${different[0]}`];
 }
 
-/** A linearizable read of every key, as operations of one more client. */
+/** Reads every key linearizably and returns the reads as the operations of an extra client. */
 export function finalReads(
   keys: readonly string[],
-  at: (key: string) => Life,
+  at: (key: string) => RestartableNode,
 ): Promise<Operation[]> {
   return Promise.all(
     keys.map(async (key): Promise<Operation> => {
@@ -132,9 +134,7 @@ export function finalReads(
       const answer = await node.ask("GET", `/kv/${encodeURIComponent(key)}?level=linearizable`);
       const { value } = (await answer.json()) as { value?: unknown };
       if (answer.status !== 200 && answer.status !== 404) {
-        throw new Error(
-          `a linearizable read of ${key} at ${node.id} was answered ${answer.status}`,
-        );
+        throw new Error(`a linearizable read of ${key} on ${node.id} returned ${answer.status}`);
       }
       return {
         client: -1,

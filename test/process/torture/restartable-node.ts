@@ -1,4 +1,4 @@
-/** One process through all its lives: it is killed, stopped, robbed and started again. */
+/** A node that can be killed, paused, wiped and restarted. */
 import { rmSync } from "node:fs";
 import {
   type Finished,
@@ -7,28 +7,28 @@ import {
   startKvnode,
 } from "../../support/kvnode-process.ts";
 
-/** How long a node may take for one of the questions here. */
-const ASK_MS_MAX = 2_000;
+/** The default timeout of a request. */
+const REQUEST_MS_MAX = 2_000;
 
-export interface LifeOptions {
+export interface RestartableNodeOptions {
   readonly env: Readonly<Record<string, string>>;
-  /** What runs the command elsewhere, such as `ip netns exec node1`; nothing unless told. */
+  /** An optional command prefix, such as `ip netns exec node1`. */
   readonly through?: readonly string[];
-  /** Called at the end of each life; `wanted`: somebody ended it. */
+  /** Called whenever the process exits. `wanted` is true if the test killed or stopped it. */
   readonly ended: (id: string, end: Finished, wanted: boolean) => void;
 }
 
-export class Life {
+export class RestartableNode {
   readonly id: string;
   readonly url: string;
-  /** Where its database lies; undefined in memory mode. */
+  /** The data directory; undefined in memory mode. */
   readonly directory: string | undefined;
-  readonly #options: LifeOptions;
+  readonly #options: RestartableNodeOptions;
   #process: KvnodeProcess | undefined;
   #wanted = false;
   #paused = false;
 
-  constructor(options: LifeOptions) {
+  constructor(options: RestartableNodeOptions) {
     const { env } = options;
     this.id = env.NODE_ID ?? "";
     this.url = env.ADDRESS ?? `http://127.0.0.1:${env.PORT}`;
@@ -40,12 +40,12 @@ export class Life {
     return this.#process !== undefined;
   }
 
-  /** It runs and may answer. */
+  /** Whether the process is running and not paused. */
   get awake(): boolean {
     return this.running && !this.#paused;
   }
 
-  /** What this life has printed so far. */
+  /** The output of the current process so far. */
   get output(): string {
     return this.#process?.stdout() ?? "";
   }
@@ -64,12 +64,12 @@ export class Life {
     });
   }
 
-  /** Kills it hard and resolves when it is gone. */
+  /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
     await this.#end("SIGKILL");
   }
 
-  /** Tells it to stop; resolves when it has. */
+  /** Sends SIGTERM and waits for the process to exit. */
   async stop(): Promise<void> {
     this.resume();
     await this.#end("SIGTERM");
@@ -85,18 +85,18 @@ export class Life {
     this.#paused = false;
   }
 
-  /** Removes all that it stored; it must not run. */
+  /** Deletes the data directory. Does nothing while the node is running. */
   loseDisk(): void {
     if (this.directory === undefined || this.running) return;
     rmSync(this.directory, { recursive: true });
   }
 
-  /** One call; throws where no answer comes in time. */
-  ask(method: string, path: string, body?: unknown, timeoutMs = ASK_MS_MAX): Promise<Response> {
+  /** Sends a request; throws if it times out. */
+  ask(method: string, path: string, body?: unknown, timeoutMs = REQUEST_MS_MAX): Promise<Response> {
     return fetch(`${this.url}${path}`, {
       method,
       signal: AbortSignal.timeout(timeoutMs),
-      // A connection to a life that is over is of no use.
+      // A pooled connection would be broken after a restart.
       headers: { connection: "close" },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });

@@ -1,38 +1,38 @@
 /**
- * The processes of a tortured cluster: one controller, its workers, and one more worker that comes
- * and goes.
+ * The nodes of a cluster under test: a controller, its workers, and an extra worker that joins and
+ * leaves.
  */
 import { join } from "node:path";
 import type { ControllerStatus } from "../../../../src/api/status.ts";
 import { freePorts } from "../../../support/free-port.ts";
-import { Life } from "../life.ts";
-import { LogBook } from "../log-book.ts";
+import { NodeLogs } from "../node-logs.ts";
+import { RestartableNode } from "../restartable-node.ts";
 import { Gate } from "./gate.ts";
 
-/** Those that the controller expects; one more comes and goes. */
+/** The number of workers that the controller expects, not counting the extra one. */
 export const WORKERS = 4;
 
 export interface Settings {
   readonly partitions: number;
   readonly replicas: number;
   readonly writeQuorum: number;
-  /** The workers have disks; the controller always has one. */
+  /** Whether the workers have disks. The controller always has one. */
   readonly durable: boolean;
-  /** There are large values, so that moving them takes a moment. */
+  /** Whether to write large values, which slow down partition moves. */
   readonly ballast: boolean;
-  /** More, for the workers. */
+  /** Additional settings for the workers. */
   readonly env: Readonly<Record<string, string>>;
 }
 
-export interface CrewOptions {
-  /** Of logs, and of the nodes' own directories. */
+export interface ClusterNodesOptions {
+  /** Holds the logs and the data directories. */
   readonly directory: string;
   readonly settings: Settings;
-  /** Nodes, by id, whose database lies elsewhere. */
+  /** Data directories outside `directory`, by node ID. */
   readonly elsewhere?: ReadonlyMap<string, string>;
 }
 
-/** The controller's /status, as far as the torture asks. */
+/** The fields of the controller's /status that the torture test uses. */
 export type ClusterStatus = Pick<
   ControllerStatus,
   "mapVersion" | "workers" | "partitions" | "moving"
@@ -45,25 +45,25 @@ export interface ClusterEvent {
   readonly worker?: string;
 }
 
-export class Crew {
-  readonly controller: Life;
-  /** Those that the controller expects. */
-  readonly regular: readonly Life[];
-  readonly fifth: Life;
-  readonly logs: LogBook;
+export class ClusterNodes {
+  readonly controller: RestartableNode;
+  /** The workers that the controller expects. */
+  readonly regular: readonly RestartableNode[];
+  readonly fifth: RestartableNode;
+  readonly logs: NodeLogs;
   readonly settings: Settings;
-  /** By worker, its way to the controller. */
-  readonly #gates = new Map<Life, Gate>();
+  /** Each worker's proxy to the controller. */
+  readonly #gates = new Map<RestartableNode, Gate>();
 
-  constructor({ directory, settings, elsewhere }: CrewOptions) {
-    this.logs = new LogBook(directory);
+  constructor({ directory, settings, elsewhere }: ClusterNodesOptions) {
+    this.logs = new NodeLogs(directory);
     this.settings = settings;
     const [controllerPort = 0, ...others] = freePorts(1 + 2 * (WORKERS + 1));
     const ports = others.slice(0, WORKERS + 1);
     const gates = others.slice(WORKERS + 1).map((port) => new Gate(port, controllerPort));
     const common = { HOST: "127.0.0.1", LOG_FORMAT: "json", ...HEARTBEATS };
-    const life = (id: string, env: Readonly<Record<string, string>>) =>
-      new Life({
+    const node = (id: string, env: Readonly<Record<string, string>>) =>
+      new RestartableNode({
         env: {
           NODE_ID: id,
           DATA_DIR: elsewhere?.get(id) ?? join(directory, id),
@@ -73,7 +73,7 @@ export class Crew {
         ended: (...end) => this.logs.ended(...end),
       });
     const dataOf = (id: string) => elsewhere?.get(id) ?? join(directory, id);
-    this.controller = life("controller", {
+    this.controller = node("controller", {
       ROLE: "controller",
       DATA_DIR: dataOf("controller"),
       PORT: String(controllerPort),
@@ -87,12 +87,12 @@ export class Crew {
       CHECK_INTERVAL: "100ms",
     });
     const workers = ports.map((port, index) =>
-      life(`worker${index + 1}`, {
+      node(`worker${index + 1}`, {
         ROLE: "worker",
         ...(settings.durable ? { DATA_DIR: dataOf(`worker${index + 1}`) } : {}),
         PORT: String(port),
         CONTROLLER: gates[index]?.url ?? "",
-        // The controller's hold; others would only be warned of.
+        // The controller's values apply. Different ones here would only cause a warning.
         PARTITIONS: String(settings.partitions),
         REPLICAS: String(settings.replicas),
         WRITE_QUORUM: String(settings.writeQuorum),
@@ -100,29 +100,29 @@ export class Crew {
       }),
     );
     gates.forEach((gate, index) => {
-      this.#gates.set(workers[index] as Life, gate);
+      this.#gates.set(workers[index] as RestartableNode, gate);
     });
     this.regular = workers.slice(0, WORKERS);
-    this.fifth = workers[WORKERS] as Life;
+    this.fifth = workers[WORKERS] as RestartableNode;
   }
 
-  get all(): readonly Life[] {
+  get all(): readonly RestartableNode[] {
     return [this.controller, ...this.workers];
   }
 
-  get workers(): readonly Life[] {
+  get workers(): readonly RestartableNode[] {
     return [...this.regular, this.fifth];
   }
 
-  get awake(): readonly Life[] {
+  get awake(): readonly RestartableNode[] {
     return this.workers.filter(({ awake }) => awake);
   }
 
-  worker(id: string | null): Life | undefined {
+  worker(id: string | null): RestartableNode | undefined {
     return this.workers.find((worker) => worker.id === id);
   }
 
-  /** Undefined where the controller does not answer. */
+  /** Returns undefined if the controller does not respond. */
   async status(): Promise<ClusterStatus | undefined> {
     if (!this.controller.awake) return undefined;
     try {
@@ -133,27 +133,27 @@ export class Crew {
     }
   }
 
-  /** What the controller told since the event of that number; throws where it does not answer. */
+  /** Returns the controller's events after this number; throws if it does not respond. */
   async eventsAfter(number: number): Promise<readonly ClusterEvent[]> {
     const answer = await this.controller.ask("GET", `/events?after=${number}`);
     return ((await answer.json()) as { events: ClusterEvent[] }).events;
   }
 
-  /** Orders that a worker is emptied, or not any more. */
-  async drain(worker: Life, undo = false): Promise<void> {
+  /** Starts or cancels the draining of a worker. */
+  async drain(worker: RestartableNode, undo = false): Promise<void> {
     const order = undo ? { worker: worker.id, undo } : { worker: worker.id };
     const answer = await this.controller.ask("POST", "/admin/drain", order);
-    if (!answer.ok) throw new Error(`drain was answered ${answer.status}: ${await answer.text()}`);
+    if (!answer.ok) throw new Error(`drain returned ${answer.status}: ${await answer.text()}`);
   }
 
-  /** This worker's way to the controller; its links to other workers are others. */
-  gateOf(worker: Life): Gate {
+  /** Returns this worker's proxy to the controller. Links between workers do not use it. */
+  gateOf(worker: RestartableNode): Gate {
     return this.#gates.get(worker) as Gate;
   }
 
-  /** Ends all of them; what they printed is in their logs then. */
+  /** Stops all nodes and writes their output to the log files. */
   async end(): Promise<void> {
-    // They are killed: handing over to each other while all of them stop would only take time.
+    // Kill the workers, because handovers would only waste time when all of them stop.
     await Promise.all(this.workers.map((worker) => worker.kill()));
     await this.controller.stop();
     for (const gate of this.#gates.values()) gate.end();

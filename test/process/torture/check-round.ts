@@ -1,17 +1,17 @@
-/** When a round is over, everything runs again and nobody writes: is all as it should be? */
+/** The final checks of a round, after all nodes have restarted and all writes have stopped. */
 import type { Operation } from "../../../src/linearizability/history.ts";
 import { waitUntil } from "../../support/wait-until.ts";
+import { check } from "./checks.ts";
 import type { Counts } from "./counts.ts";
-import { judge } from "./judge.ts";
 import type { Ledger } from "./ledger.ts";
 import type { Member, Members } from "./members.ts";
 
 const EQUAL_MS_MAX = 10_000;
 
-export interface Ended {
+export interface CompletedRound {
   readonly members: Members;
   readonly leader: Member;
-  /** Who has to lead, as far as that is certain. */
+  /** The node that must be leader, if that is known. */
   readonly expected: Member | undefined;
   readonly ledger: Ledger;
   readonly tally: Counts;
@@ -19,12 +19,12 @@ export interface Ended {
   readonly keys: readonly string[];
 }
 
-/** Sentences on all that is wrong; none if all is well. */
-export async function look(round: Ended): Promise<readonly string[]> {
+/** Returns a message for each violation. */
+export async function checkRound(round: CompletedRound): Promise<readonly string[]> {
   const { members, leader, expected } = round;
-  const wrong: string[] = [];
+  const violations: string[] = [];
   if (expected !== undefined && expected !== leader) {
-    wrong.push(`${expected.id} should lead, and ${leader.id} does`);
+    violations.push(`the leader should be ${expected.id}, but is ${leader.id}`);
   }
   await waitUntil(
     async () => {
@@ -32,12 +32,12 @@ export async function look(round: Ended): Promise<readonly string[]> {
       const digests = await Promise.all(answers.map((answer) => answer.text()));
       return new Set(digests).size === 1;
     },
-    { what: "all nodes to be equal", timeoutMs: EQUAL_MS_MAX },
-  ).catch((error: Error) => wrong.push(error.message));
+    { what: "all replicas to converge", timeoutMs: EQUAL_MS_MAX },
+  ).catch((error: Error) => violations.push(error.message));
   for (const member of members.all) {
     const { possibleLoss = [] } = (await member.status()) ?? {};
-    wrong.push(...possibleLoss.map((sentence) => `${member.id} says: ${sentence}`));
+    violations.push(...possibleLoss.map((message) => `${member.id} reports: ${message}`));
   }
-  wrong.push(...(await judge(round)));
-  return wrong;
+  violations.push(...(await check(round)));
+  return violations;
 }

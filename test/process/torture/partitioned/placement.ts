@@ -1,9 +1,9 @@
-/** Whether all replicas are where they should be, computed apart from the controller's own plan. */
+/** Checks the placement of replicas, independently of the controller's own plan. */
 import { partitionSeed, scoreOf, workerSeed } from "../../../../src/api/placement.ts";
 import type { PartitionView } from "../../../../src/api/status.ts";
-import type { ClusterStatus } from "./crew.ts";
+import type { ClusterStatus } from "./cluster-nodes.ts";
 
-/** The ids of those who should keep this partition, best first. */
+/** Returns the IDs of the workers that should hold this partition, highest score first. */
 export function idealOf(
   partition: number,
   workers: readonly string[],
@@ -15,12 +15,12 @@ export function idealOf(
     .slice(0, replicas);
 }
 
-/** Ids of those who count: not learners, nor former members that are away. */
+/** Returns the IDs of the voting members, excluding learners and absent former members. */
 export function membersOf({ members }: PartitionView): readonly string[] {
   return members.filter(({ role }) => role === "primary" || role === "replica").map(({ id }) => id);
 }
 
-/** The first thing that is not as it should be; undefined where everything is. */
+/** Describes the first deviation from the ideal placement, if there is one. */
 export function misplaced(
   { workers, partitions, moving }: ClusterStatus,
   expected: {
@@ -31,19 +31,19 @@ export function misplaced(
 ): string | undefined {
   const up = workers.filter(({ status }) => status === "up").map(({ id }) => id);
   if (up.length !== expected.up.length || !expected.up.every((id) => up.includes(id))) {
-    return `up are ${up.join(", ")}, and should be ${expected.up.join(", ")}`;
+    return `the workers that are up are ${up.join(", ")}, but should be ${expected.up.join(", ")}`;
   }
   if (partitions.length !== expected.partitions) return `${partitions.length} partitions`;
   for (const view of partitions) {
     const { partition, state, primary } = view;
     const ideal = idealOf(partition, up, expected.replicas);
     const members = membersOf(view);
-    const where = `partition ${partition} (${state}) is at ${members.join(", ")}`;
+    const where = `partition ${partition} (${state}) is on ${members.join(", ")}`;
     if (state !== "ok") return `${where}: ${JSON.stringify(view)}`;
     if (members.length !== ideal.length || !ideal.every((id) => members.includes(id))) {
-      return `${where}, and should be at ${ideal.join(", ")}`;
+      return `${where}, but should be on ${ideal.join(", ")}`;
     }
-    if (primary !== ideal[0]) return `${where}; ${primary} leads it, and not ${ideal[0]}`;
+    if (primary !== ideal[0]) return `${where}; its primary is ${primary} and not ${ideal[0]}`;
   }
-  return moving.length === 0 ? undefined : "something moves";
+  return moving.length === 0 ? undefined : "partitions are still moving";
 }
