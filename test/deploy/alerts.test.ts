@@ -1,6 +1,6 @@
 /**
- * Every alert rule and dashboard query, evaluated by promtool on scrapes of real nodes. Each
- * scenario names *all* alerts that fire in it, so it also shows that the others stay quiet.
+ * Evaluates every alert rule and dashboard query with promtool on scrapes of real nodes. Each
+ * scenario lists *all* alerts that fire in it, so it also shows that the others do not.
  */
 import { afterAll, describe, expect, test } from "bun:test";
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
@@ -66,7 +66,7 @@ async function expectChecks(phases: readonly Phase[], checks: readonly Check[]):
 
 type Verify = (phases: readonly Phase[], alerts: readonly string[]) => Promise<void>;
 
-/** A test in which each of `alerts` must be seen firing. */
+/** Defines a test in which each of `alerts` must fire. */
 function scenario(
   name: string,
   { alerts, skip = false }: { alerts: readonly string[]; skip?: boolean },
@@ -84,7 +84,7 @@ function scenario(
   });
 }
 
-/** The queries that draw something, among all of the dashboard. */
+/** Checks which of the dashboard's queries return data. */
 function drawn(isDrawn: (query: string) => boolean): Check[] {
   return QUERIES.map((query) => ({
     expr: `group((${query}) >= 0)`,
@@ -114,7 +114,7 @@ describe("alerts of a group with automatic failover", () => {
     await untilReady(urls.slice(0, 2));
     await write(urls[0]);
     installation.push(await hold(20));
-    // An installation that is never finished is no excuse for ever.
+    // An installation that never completes must eventually raise alerts.
     await expectAlerts([...installation, await hold(30)], ["NodeDown", "FollowerBehind"]);
     const third = await up(2);
     await untilReady(urls);
@@ -145,7 +145,7 @@ describe("alerts of a group with automatic failover", () => {
   });
 
   const lost = { alerts: ["PossibleLoss"] };
-  scenario("founded again after two of three disks were lost", lost, async (expectAlerts) => {
+  scenario("bootstrapped again after two of three disks were lost", lost, async (expectAlerts) => {
     const { urls, up, wipe, hold } = threeMachines();
     const nodes = await Promise.all([0, 1, 2].map(up));
     await untilReady(urls);
@@ -189,7 +189,7 @@ describe("alerts of a group with a fixed leader", () => {
     const alone = await hold(20);
     await expectAlerts([healthy, alone], alerts.slice(1));
 
-    // A healthy group in another job hides nothing.
+    // A healthy group in another job must not suppress the alerts.
     const [other = ""] = newUrls(1);
     await start(other, {});
     await untilReady([other]);
@@ -198,7 +198,7 @@ describe("alerts of a group with a fixed leader", () => {
   });
 
   const lost = { alerts: ["NobodyLeads", "PossibleLoss"] };
-  scenario("after a forced takeover", lost, async (expectAlerts) => {
+  scenario("after a forced election", lost, async (expectAlerts) => {
     const urls = newUrls(2);
     const [leader = "", follower = ""] = urls;
     await start(follower, { ROLE: "follower" });
@@ -324,14 +324,14 @@ describe("alerts of a single node", () => {
 
     writeFileSync(credentials.tls.TLS_CERT, "not a certificate");
     const unusable = await holdAfter("certificate.unusable", 10);
-    // Once is what a renewal looks like whose two files are replaced one after the other.
+    // A single failure is normal during a renewal, when the two files are replaced one by one.
     await expectAlerts([denied, unusable], []);
     await expectAlerts([denied, { ...unusable, since: denied.scrape }], ["CertificateUnusable"]);
 
     writeFileSync(credentials.access.TOKENS_FILE, "not a tokens file\n");
     await expectAlerts([unusable, await holdAfter("tokens.unusable", 1)], ["TokensUnusable"]);
 
-    // The node warns at its start, so Prometheus never sees this counter at 0.
+    // The node logs this warning at startup, so Prometheus never sees the counter at 0.
     await kill(node);
     credentials.admit(["read"]);
     credentials.renew({ notBefore: new Date(Date.now() - 90 * DAY_MS) });

@@ -1,4 +1,4 @@
-/** Preloaded into a node: builds a bug into `GET /digest`, since no request should reach one. */
+/** Preloaded into a node to inject a bug into `GET /digest`, since no request can trigger one. */
 import { NodeService } from "../../src/replication/service.ts";
 
 NodeService.prototype.digest = () => {

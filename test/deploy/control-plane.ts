@@ -12,7 +12,7 @@ import { waitUntil } from "../support/wait-until.ts";
 const PROGRAMS = ["etcd", "kube-apiserver", "kube-scheduler", "kube-controller-manager", "kubectl"];
 const CONTROLLERS = "statefulset,disruption,serviceaccount,persistentvolume-binder";
 
-/** All programs that it needs are on the PATH. */
+/** Whether all required programs are on the PATH. */
 export const HAS_KUBERNETES = PROGRAMS.every((program) => Bun.which(program) !== null);
 
 export class ControlPlane {
@@ -54,7 +54,7 @@ export class ControlPlane {
       "service-account-issuer": this.#server,
       "service-account-key-file": this.#path("accounts.key"),
       "service-account-signing-key-file": this.#path("accounts.key"),
-      // Only a kubelet would lift the taint of a new machine.
+      // Only a kubelet would remove the taint from a new machine.
       "disable-admission-plugins": "TaintNodesByCondition",
     });
     await waitUntil(async () => (await this.request("GET", "/api/v1/namespaces/default")).ok, {
@@ -77,7 +77,7 @@ export class ControlPlane {
     await Promise.all(this.#processes.map(({ finished }) => finished));
   }
 
-  /** One request to the API server; a PATCH is a strategic merge. */
+  /** Sends a request to the API server. A PATCH is a strategic merge. */
   request(method: string, path: string, body?: object): Promise<Response> {
     const type = method === "PATCH" ? "strategic-merge-patch+json" : "json";
     return fetch(`${this.#server}${path}`, {

@@ -4,7 +4,7 @@ const HEADER_BYTES = 12;
 const TYPE_A = 1;
 const FLAGS = { found: 0x8580, noSuchName: 0x8583 };
 
-/** Resolves when it listens; `close` ends it. */
+/** Resolves once the server is listening. Call `close` to stop it. */
 export function startDnsServer(port: number, addresses: ReadonlyMap<string, string>) {
   return Bun.udpSocket({
     hostname: "127.0.0.1",

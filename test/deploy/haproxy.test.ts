@@ -13,7 +13,7 @@ import { startDnsServer } from "./dns-server.ts";
 const CONFIG = readFileSync(join(import.meta.dir, "../../deploy/haproxy.cfg"), "utf8");
 const newDirectory = temporaryDirectories();
 
-// Only Linux answers at all of 127.0.0.0/8 without being set up for it.
+// Only Linux routes all of 127.0.0.0/8 to loopback by default.
 describe.skipIf(Bun.which("haproxy") === null || process.platform !== "linux")("HAProxy", () => {
   const [port = 0, dnsPort = 0] = freePorts(2);
   const hosts = { db1: "127.0.0.1", db2: "127.0.0.2", db3: "127.0.0.3" };
@@ -32,7 +32,7 @@ describe.skipIf(Bun.which("haproxy") === null || process.platform !== "linux")("
       .replace("bind :8080", `bind ${url.host}`)
       .replaceAll(":5000", `:${port}`);
     writeFileSync(file, local);
-    // Without attempts the C library asks no DNS server of this machine.
+    // With zero attempts, the C library never queries this machine's DNS servers.
     const env = { RES_OPTIONS: "attempts:0" };
     proxies.push(startKvnode(["-db", "-f", file], { command: ["haproxy"], env }));
     await waitUntil(async () => (await fetch(`${url.origin}/ready`)).ok, { what: "HAProxy" });
@@ -78,7 +78,7 @@ describe.skipIf(Bun.which("haproxy") === null || process.platform !== "linux")("
     dns?.close();
   });
 
-  test("waits longer than a node can be told to", async () => {
+  test("has timeouts longer than the longest wait that a node can be configured for", async () => {
     const timeouts = [...CONFIG.matchAll(/^ +timeout (?:client|server) (\d+)m$/gm)];
     expect(timeouts).toHaveLength(2);
     // One request may use up both waits, so neither may reach half of the timeout.
@@ -111,7 +111,7 @@ describe.skipIf(Bun.which("haproxy") === null || process.platform !== "linux")("
       what: "five health checks",
       intervalMs: 200,
     });
-    // Round robin gives each node one of them.
+    // Round robin sends one watcher to each node.
     const watchers = [1, 2, 3].map(() => new EventReader(`${proxy}/watch?prefix=`));
     for (const watcher of watchers) await watcher.upTo("caught-up");
     const outcomes = watchers.map((watcher) =>

@@ -57,13 +57,13 @@ describe.skipIf(!HAS_KUBERNETES)("Kubernetes", () => {
     });
   }
 
-  /** What a kubelet would report. */
+  /** Reports a pod's readiness, as a kubelet would. */
   function setReady(name: string, ready: boolean): Promise<unknown> {
     const conditions = [{ type: "Ready", status: ready ? "True" : "False" }];
     return api("PATCH", `${PODS}/${name}/status`, { status: { phase: "Running", conditions } });
   }
 
-  /** Ends a terminating pod as a kubelet would, and waits until its successor is scheduled. */
+  /** Removes a terminating pod as a kubelet would, and waits until its successor is scheduled. */
   async function replace(name: string): Promise<void> {
     await api("DELETE", `${PODS}/${name}?gracePeriodSeconds=0`);
     const isScheduled = async () => (await api<Pod>("GET", `${PODS}/${name}`)).spec.nodeName;

@@ -1,4 +1,4 @@
-/** The executable under the pods' security context, which is set up without a container. */
+/** Runs the executable under the pods' security context, which is set up without a container. */
 import { expect, test } from "bun:test";
 import { chmodSync, chownSync, copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ const newDirectory = temporaryDirectories();
 const canIsolate =
   Bun.which("setpriv") !== null && Bun.spawnSync(["unshare", "--mount", "true"]).success;
 
-/** In a mount namespace of its own: only the volume ($1) stays writable. */
+/** Runs in its own mount namespace, where only the volume ($1) stays writable. */
 const RESTRICT = `
   set -e
   volume=$1; shift
@@ -32,7 +32,7 @@ test.skipIf(BINARY === undefined || !canIsolate)(
     const [program, volume] = [join(directory, "kvnode"), join(directory, "data")];
     chmodSync(directory, 0o755);
     copyFileSync(BINARY ?? "", program);
-    // A new volume as `fsGroup` leaves it.
+    // Set up a new volume the way `fsGroup` does.
     mkdirSync(join(volume, "lost+found"), { recursive: true });
     chownSync(volume, 0, USER);
     chmodSync(volume, 0o2775);

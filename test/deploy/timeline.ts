@@ -43,7 +43,7 @@ export const QUERIES = (
   targets.map(({ expr }) => expr.replaceAll("$__rate_interval", "1m")),
 );
 
-/** Scrapes each URL; a node that does not answer is down. */
+/** Scrapes each URL. A node that does not respond is recorded as down. */
 export async function scrape(
   urls: readonly string[],
   { job = "kvnode", ...request }: BunFetchRequestInit & { job?: string } = {},
@@ -62,7 +62,7 @@ export async function scrape(
   return values;
 }
 
-/** Exactly these alerts have fired at some time, or with `"now"`, are firing at the end. */
+/** Checks that exactly these alerts fired at some time or, with `"now"`, are firing at the end. */
 export function fired(alerts: readonly string[], when: "ever" | "now" = "ever"): Check {
   const firing = 'ALERTS{alertstate="firing"}';
   return {
@@ -71,7 +71,7 @@ export function fired(alerts: readonly string[], when: "ever" | "now" = "ever"):
   };
 }
 
-/** Resolves with what promtool objects to; empty if every check holds. */
+/** Returns promtool's failure output, which is empty if every check passes. */
 export async function evaluate(
   directory: string,
   phases: readonly Phase[],

@@ -1,4 +1,4 @@
-/** What `kvnode status` and refusals advise is followed here, at a group with TLS and tokens. */
+/** Follows the advice in `kvnode status` and error messages, in a group with TLS and tokens. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
@@ -26,14 +26,14 @@ async function notesOf({ url }: GroupNode): Promise<string> {
   return (await runKvnode(args, { env })).stderr;
 }
 
-/** Runs the command at the end of the notes in a shell, as it is printed. */
+/** Runs the command at the end of the notes in a shell, exactly as printed. */
 function follow(notes: string) {
   const [advised = "false"] = /(curl|kvnode promote) .*$/.exec(notes.trim()) ?? [];
   const line = advised.replace(/^kvnode/, '"$@"');
   return runKvnode(KVNODE_COMMAND, { command: ["sh", "-c", line, "sh"], env });
 }
 
-test("a node that adds itself to MEMBERS says that it is not a member", async () => {
+test("a node that adds itself to MEMBERS reports that it is not a member", async () => {
   const [last, first] = [freePort(), freePort()];
   const { MEMBERS } = leader.env;
   const outsiders = [
@@ -52,7 +52,7 @@ test("a node that adds itself to MEMBERS says that it is not a member", async ()
   expect(logged(follower, "settings.differ")).toEqual([]);
 });
 
-test("at quorum 0 without the leader, the advice is true and works", async () => {
+test("the advice for a lost leader at quorum 0 is correct and works", async () => {
   leader.kill("SIGKILL");
   const refusal = async () =>
     (await nodes.ask(follower, "PUT /kv/a", { as: "write", body: { value: 1 } })).body.message;

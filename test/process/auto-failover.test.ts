@@ -1,4 +1,4 @@
-/** `kvnode cluster --auto-failover`: no controller, and for its users all as when it had one. */
+/** `kvnode cluster --auto-failover` has no controller, but keeps the interface it had with one. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ describe("a cluster with --auto-failover", () => {
 
   afterAll(() => cluster.stop());
 
-  test("shows six nodes on the ports of before, and no controller", () => {
+  test("lists six nodes on the usual ports and no controller", () => {
     const said = cluster.process.stdout();
     expect(said).toContain("one leader and 5 followers");
     expect(said).toContain(`Web console: ${cluster.url}/\n`);
@@ -29,7 +29,7 @@ describe("a cluster with --auto-failover", () => {
     expect(said).not.toMatch(/^controller /m);
   });
 
-  test("shows at each node at once what was written at another", async () => {
+  test("returns a write immediately from any other node", async () => {
     for (let round = 0; round < 30; round++) {
       const [at, elsewhere] = [cluster.worker(1 + (round % 6)), cluster.worker(6 - (round % 6))];
       expect((await call("PUT", `${at}/kv/own`, { value: round })).status).toBe(200);
@@ -39,7 +39,7 @@ describe("a cluster with --auto-failover", () => {
     }
   });
 
-  test("answers at its first port what a controller was asked, and any other call", async () => {
+  test("serves the controller endpoints and all other requests on its first port", async () => {
     const { url } = cluster;
     const { body: status } = await call("GET", `${url}/status`);
     expect(status.workers).toHaveLength(6);
@@ -55,7 +55,7 @@ describe("a cluster with --auto-failover", () => {
     expect((await runKvnode(["status", "--node", url])).stdout).toContain("worker6");
   });
 
-  test("takes calls of its own page at its first port, and refuses another site's", async () => {
+  test("accepts same-origin requests on its first port and refuses cross-site ones", async () => {
     const add = (origin: string) => {
       return call("POST", `${cluster.url}/batch`, { do: [{ add: "clicks" }] }, { origin });
     };
@@ -66,7 +66,7 @@ describe("a cluster with --auto-failover", () => {
     });
   });
 
-  test("lets people look at each node's own copy as at a worker's", async () => {
+  test("serves the worker endpoints for inspecting each node's replica", async () => {
     const [one, other] = [cluster.worker(3), cluster.worker(4)];
     expect((await call("PUT", `${one}/kv/looked-at`, { value: 1 })).status).toBe(200);
     const pulled = await call("POST", `${other}/pull`, { source: one });
@@ -74,7 +74,7 @@ describe("a cluster with --auto-failover", () => {
     expect((await call("GET", `${other}/keys`)).body.keys).toContain("looked-at");
   });
 
-  test("says who leads, and how long nobody could write when the leader is killed", async () => {
+  test("reports the new leader and the write downtime when the leader is killed", async () => {
     const { leader } = cluster;
     const other = cluster.worker(leader === "worker1" ? 2 : 1);
     expect((await call("PUT", `${other}/kv/kept`, { value: 1 })).status).toBe(200);
@@ -87,11 +87,11 @@ describe("a cluster with --auto-failover", () => {
     expect(line[1]).not.toBe(leader);
     expect(line[0]).toContain(`from the exit of ${leader}`);
     expect((await call("GET", `${other}/kv/kept`)).body.value).toBe(1);
-    // The first port leads to whoever leads.
+    // The first port forwards to the current leader.
     expect((await call("PUT", `${cluster.url}/kv/kept`, { value: 2 })).body.node).toBe(line[1]);
   });
 
-  test("moves the lead away from a node that is drained", async () => {
+  test("moves leadership away from a drained node", async () => {
     const drain = (...args: string[]) => runKvnode(["drain", ...args, "--node", cluster.url]);
     const look = async () => (await call("GET", `${cluster.url}/status`)).body;
     const id = (await look()).partitions[0].primary;
@@ -105,7 +105,7 @@ describe("a cluster with --auto-failover", () => {
 });
 
 describe("the data of a cluster with --auto-failover", () => {
-  test("is there again, on other ports too", async () => {
+  test("survives a restart, even on different ports", async () => {
     const directory = makeDirectory();
     const first = await startHealing(["--data-dir", directory]);
     expect((await call("PUT", `${first.worker(1)}/kv/kept`, { value: 1 })).status).toBe(200);
@@ -116,9 +116,9 @@ describe("the data of a cluster with --auto-failover", () => {
     expect(existsSync(join(directory, "controller"))).toBe(false);
   });
 
-  test("goes on with its controller where it has one", async () => {
+  test("keeps using a controller if it was created with one", async () => {
     const directory = makeDirectory();
-    // What --auto-failover was when a controller appointed the leader.
+    // This is what --auto-failover started when a controller assigned the leader.
     const [port = 0] = freePorts(8);
     const flags = ["--workers", "6", "--replicas", "6", "--partitions", "1", "--write-quorum", "4"];
     const args = ["cluster", "--partitioned", ...flags, "--port", String(port)];

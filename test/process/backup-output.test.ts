@@ -1,4 +1,4 @@
-/** Where backup and export write, and how commands end when their output fails. */
+/** Where backup and export write, and how commands exit when their output fails. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ let group: HttpGroup;
 
 beforeAll(async () => {
   group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
-  // More than a pipe holds.
+  // Store more than fits in a pipe buffer.
   for (let index = 0; index < 8; index++) {
     await call("PUT", `${group.leader.url}/kv/k${index}`, { value: "x".repeat(60_000) });
   }
@@ -54,7 +54,7 @@ test("an export to a descriptor that the shell opened with >> is appended", asyn
   expect(read("log")).toMatch(/^first\n\{"key":"k1".*\n\{"key":"k2".*\n$/);
 });
 
-test("a file keeps its mode and owner, whatever the umask and however long its name", async () => {
+test("a file keeps its mode and owner, regardless of the umask and the name's length", async () => {
   const name = "n".repeat(255);
   const owner = process.getuid?.() === 0 ? "12:34" : "$(id -u):$(id -g)";
   const { code, stdout, files } = await run(`touch ${name}; chmod 640 ${name}
@@ -64,7 +64,7 @@ test("a file keeps its mode and owner, whatever the umask and however long its n
   expect({ code, after, files }).toEqual({ code: 0, after: before, files: [name] });
 });
 
-describe("exit code 1 and one sentence for", () => {
+describe("exits with 1 and a one-sentence error for", () => {
   const full = fs.existsSync("/dev/full") ? ["backup -", "export", "get k1", "status"] : [];
   test.each([
     ...["backup -", "export", "list --all --json"].map((command) => [
@@ -97,7 +97,7 @@ test("a closed pipe neither fails a table nor hides a failure", async () => {
   expect((await run(`${closed} kvnode backup missing/file 2>&3`)).code).toBe(1);
 });
 
-test.each(["backup f.zst", "export f.csv"])("%s gives up on a silent node", async (command) => {
+test.each(["backup f.zst", "export f.csv"])("%s times out on a stalled node", async (command) => {
   const script = `kvnode ${command} --timeout 500ms --node ${stalling.url}`;
   const { code, stderr, files } = await run(script);
   expect(stderr).toMatch(/^kvnode: .* sent nothing for 500ms .*--timeout\.\n$/);

@@ -13,7 +13,7 @@ const ENTRIES = [
   { key: "bytes", base64: "AP8K" },
   ...Array.from({ length: 30 }, (_, index) => ({ key: `k${10 + index}`, value: index, ttl: "1h" })),
 ];
-/** As an export has them. */
+/** The entries as they appear in an export. */
 const EXPORTED = ENTRIES.map((entry) =>
   "ttl" in entry ? { ...entry, ttl: expect.stringMatching(/^3[56]\d{5}ms$/) } : entry,
 );
@@ -46,7 +46,7 @@ test("with automatic failover, every node serves /backup and /restore", async ()
 });
 
 describe("--stale", () => {
-  test("uses a follower's copy only when there is no leader, and says so", async () => {
+  test("uses a follower's replica only when there is no leader, and warns about it", async () => {
     const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
     stores.push(group.followers[0]!);
     const { url } = group.followers[0]!;
@@ -73,7 +73,7 @@ describe("--stale", () => {
     stores.push(asked!);
     const { url } = asked!;
     await fill(url);
-    // Nobody can replace a primary now.
+    // Without the controller, no primary can be replaced.
     await controller.stop();
     await third!.stop();
     const refused = await exportFrom(url);

@@ -28,7 +28,7 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all(stores.map((store) => store.stop())));
 
-/** Everything but the versions, with times to live to the hour. */
+/** Returns all entries without their versions, with TTLs rounded up to hours. */
 async function contentsOf(url: string): Promise<Record<string, unknown>[]> {
   const { body } = await call("GET", `${url}/kv?limit=1000`);
   return (body.items as Record<string, unknown>[]).map(({ version: _, ttl, ...item }) => ({
@@ -45,7 +45,7 @@ const WRITES = [
 ];
 
 describe("a backup", () => {
-  test("of a running group goes whole into another one, by any node", async () => {
+  test("of a running group is restored in full into another group, through any node", async () => {
     await call("POST", `${from.leader.url}/batch`, { do: WRITES });
     await call("PUT", `${from.leader.url}/kv/gone`, { value: 1 });
     await call("DELETE", `${from.leader.url}/kv/gone`);
@@ -61,7 +61,7 @@ describe("a backup", () => {
     expect(contents).toHaveLength(4);
   });
 
-  test("of a group goes into a partitioned cluster, and back", async () => {
+  test("of a group can be restored into a partitioned cluster, and back", async () => {
     const [there, back] = [join(newDirectory(), "1"), join(newDirectory(), "2")];
     await runKvnode(["backup", there, "--node", from.leader.url]);
     const cluster = await newCluster();
@@ -73,7 +73,7 @@ describe("a backup", () => {
     expect(await contentsOf(to.leader.url)).toEqual(await contentsOf(from.leader.url));
   });
 
-  test("that can't be trusted, or would mix with other keys, changes nothing", async () => {
+  test("is refused without changes if it is invalid or the target is not empty", async () => {
     const file = join(newDirectory(), "whole");
     await runKvnode(["backup", file, "--node", from.leader.url]);
     const whole = await Bun.file(file).text();
@@ -101,27 +101,24 @@ describe("a backup", () => {
   });
 });
 
-/** The lines of a page that a shell runs. */
+/** Returns the shell commands in a docs page. */
 async function commandsOf(page: string): Promise<string> {
   const text = await Bun.file(join(import.meta.dir, "../../docs", page)).text();
   return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, commands]) => commands).join("");
 }
 
-test.each(["backup.md", "import.md"])(
-  "the commands of docs/%s run as they stand there",
-  async (page) => {
-    await call("PUT", `${from.leader.url}/kv/user%2F1`, { value: "=1+1" });
-    const to = await newGroup();
-    const kvnode = `kvnode() { ${KVNODE_COMMAND.map((word) => `'${word}'`).join(" ")} "$@"; }`;
-    const script = `set -e\n${kvnode}\n${await commandsOf(page)}`;
-    const shell = Bun.spawn(["sh", "-c", script], {
-      cwd: newDirectory(),
-      env: { PATH: process.env.PATH, KVNODE_URL: from.leader.url, NEW: to.leader.url },
-      stderr: "pipe",
-    });
-    expect([await new Response(shell.stderr).text(), await shell.exited]).toEqual([
-      expect.stringMatching(page === "backup.md" ? /Restored \d entries/ : /Imported 1 entry/),
-      0,
-    ]);
-  },
-);
+test.each(["backup.md", "import.md"])("the commands in docs/%s run as written", async (page) => {
+  await call("PUT", `${from.leader.url}/kv/user%2F1`, { value: "=1+1" });
+  const to = await newGroup();
+  const kvnode = `kvnode() { ${KVNODE_COMMAND.map((word) => `'${word}'`).join(" ")} "$@"; }`;
+  const script = `set -e\n${kvnode}\n${await commandsOf(page)}`;
+  const shell = Bun.spawn(["sh", "-c", script], {
+    cwd: newDirectory(),
+    env: { PATH: process.env.PATH, KVNODE_URL: from.leader.url, NEW: to.leader.url },
+    stderr: "pipe",
+  });
+  expect([await new Response(shell.stderr).text(), await shell.exited]).toEqual([
+    expect.stringMatching(page === "backup.md" ? /Restored \d entries/ : /Imported 1 entry/),
+    0,
+  ]);
+});

@@ -1,4 +1,4 @@
-/** What many, slow or rude clients can do to a node: against real processes. */
+/** Resource limits of real nodes under many, slow or misbehaving clients. */
 import { describe, expect, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -25,7 +25,7 @@ async function metricOf(node: GroupNode, name: string): Promise<number> {
   return Number(new RegExp(`^${name} (\\S+)$`, "m").exec(text)?.[1] ?? Number.NaN);
 }
 
-/** Writes this key so many times, a megabyte each; the last value begins with `last`. */
+/** Writes one megabyte to this key `count` times. The final value starts with `last`. */
 async function writeMegabytes(node: GroupNode, key: string, count: number): Promise<void> {
   for (let left = count; left > 0; left--) {
     const value = (left === 1 ? "last" : "").padEnd(1_000_000, "x");
@@ -34,7 +34,7 @@ async function writeMegabytes(node: GroupNode, key: string, count: number): Prom
 }
 
 test.if(FULL_SUITE)(
-  "a watcher that does not read costs a bounded amount, and is told the newest",
+  "a watcher that stops reading uses bounded memory and still gets the newest value",
   async () => {
     const env = { HOST: "127.0.0.1", PORT: String(freePort()), WRITE_QUORUM: "0" };
     const node = startNode({ ...env, ROLE: "leader", NODE_ID: "alone" });
@@ -60,8 +60,8 @@ test.if(FULL_SUITE)(
   },
 );
 
-describe.if(FULL_SUITE)("a node that 2,000 slow clients have come to", () => {
-  test("answers others at once, takes its followers back, and is rid of them in time", async () => {
+describe.if(FULL_SUITE)("a node with 2,000 slow clients", () => {
+  test("serves other clients promptly, reconnects followers and times the slow ones out", async () => {
     const env = { WRITE_QUORUM: "1", IDLE_TIMEOUT: "1s", REPLICATION_TIMEOUT: "1s" };
     const group = await startGroup({ followers: 2, env });
     const [follower, other] = group.followers as [GroupNode, GroupNode];
@@ -80,7 +80,7 @@ describe.if(FULL_SUITE)("a node that 2,000 slow clients have come to", () => {
     }
     expect(slowest.sort((a, b) => a - b)[190]).toBeLessThan(100);
 
-    // A node that starts again finds its leader, whoever else is there.
+    // A restarted follower reconnects to its leader despite the slow clients.
     const slowAtFollower = await openSlowClients(portOf(other), 500, () => HALF_A_HEAD);
     follower.kill("SIGKILL");
     await follower.finished;
@@ -88,9 +88,9 @@ describe.if(FULL_SUITE)("a node that 2,000 slow clients have come to", () => {
     await waitUntilReady(again);
     await waitUntilReady(other);
 
-    // A half head after a fixed time, a half body and an idle one after IDLE_TIMEOUT.
+    // Partial headers have a fixed timeout. Partial bodies and idle clients use IDLE_TIMEOUT.
     await waitUntil(() => slow.open() + idle.open() === 0, {
-      what: "all of them to be closed",
+      what: "all slow connections to be closed",
       timeoutMs: 25_000,
     });
     expect(idle.received[0]).toStartWith("HTTP/1.1 200");
@@ -104,14 +104,14 @@ describe.if(FULL_SUITE)("a node that 2,000 slow clients have come to", () => {
 });
 
 describe("more connections than MAX_CONNECTIONS", () => {
-  test("cost the idle ones their connection, and a request under way its refusal", async () => {
+  test("cause idle connections to be closed and excess requests to be refused", async () => {
     const env = { WRITE_QUORUM: "1", MAX_CONNECTIONS: "60", REPLICATION_TIMEOUT: "3s" };
     const group = await startGroup({ followers: 1, env });
     const { leader } = group;
     const [follower] = group.followers as [GroupNode];
 
     const idle = await openSlowClients(portOf(leader), 300, () => WHOLE_READ);
-    await waitUntil(() => idle.open() <= 60, { what: "the idle ones to be closed" });
+    await waitUntil(() => idle.open() <= 60, { what: "the idle connections to be closed" });
     expect(idle.received.every((text) => text.startsWith("HTTP/1.1 200"))).toBe(true);
     idle.close();
     expect(await metricOf(leader, "kvnode_http_connections_closed_total")).toBeGreaterThan(200);
@@ -123,7 +123,7 @@ describe("more connections than MAX_CONNECTIONS", () => {
     const writers = await openSlowClients(portOf(leader), 90, write);
     const answered = (status: string) =>
       writers.received.filter((text) => text.startsWith(`HTTP/1.1 ${status}`)).length;
-    await waitUntil(() => answered("503") === 30, { what: "the last ones to be refused" });
+    await waitUntil(() => answered("503") === 30, { what: "the excess writes to be refused" });
     const refusal = writers.received.find((text) => text.startsWith("HTTP/1.1 503")) ?? "";
     expect(refusal.toLowerCase()).toContain("connection: close");
     expect(JSON.parse(refusal.slice(refusal.indexOf("{")))).toMatchObject({
@@ -135,7 +135,7 @@ describe("more connections than MAX_CONNECTIONS", () => {
     expect((await call("GET", `${leader.url}/kv/w0`)).body.error).toBe("overloaded");
 
     follower.kill("SIGCONT");
-    await waitUntil(() => answered("200") === 60, { what: "the others to be acknowledged" });
+    await waitUntil(() => answered("200") === 60, { what: "the other writes to be acknowledged" });
     expect((await call("GET", `${leader.url}/kv?prefix=w`)).body.items).toHaveLength(60);
     writers.close();
     await group.stop();
@@ -143,7 +143,7 @@ describe("more connections than MAX_CONNECTIONS", () => {
 });
 
 describe("one connection", () => {
-  test("has one write under way at most: one sent before its answer is never done", async () => {
+  test("has at most one write in flight, and a pipelined write is never applied", async () => {
     const group = await startGroup({ followers: 1, env: { WRITE_QUORUM: "1", MIN_DELAY: "50ms" } });
     const write = (key: string) =>
       `PUT /kv/${key} HTTP/1.1\r\nHost: node\r\nContent-Length: 11\r\n\r\n{"value":1}`;
@@ -153,26 +153,26 @@ describe("one connection", () => {
     await group.stop();
   });
 
-  test("with a head of more than 16 KiB is refused before it is a request", async () => {
+  test("with more than 16 KiB of headers is refused with 431", async () => {
     const group = await startGroup({ followers: 0 });
     const head = `GET / HTTP/1.1\r\nHost: node\r\nX: ${"y".repeat(17_000)}\r\n\r\n`;
     const client = await openSlowClients(portOf(group.leader), 1, () => head);
-    await waitUntil(() => client.open() === 0, { what: "the end" });
+    await waitUntil(() => client.open() === 0, { what: "the connection to close" });
     expect(client.received[0]).toStartWith("HTTP/1.1 431");
     await group.stop();
   });
 });
 
-describe("links of other nodes", () => {
-  test("are bounded, and the next one is refused", async () => {
+describe("links from other nodes", () => {
+  test("are limited in number, and further links are refused", async () => {
     const group = await startGroup({ followers: 1 });
     const [follower] = group.followers as [GroupNode];
     const url = `${follower.url.replace("http", "ws")}/peer`;
     const sockets = Array.from({ length: 80 }, () => new WebSocket(url));
     const open = () => sockets.filter(({ readyState }) => readyState === WebSocket.OPEN).length;
     const closed = () => sockets.filter(({ readyState }) => readyState === WebSocket.CLOSED).length;
-    await waitUntil(() => open() + closed() === 80, { what: "every link to be decided" });
-    // One of the 64 is the leader's.
+    await waitUntil(() => open() + closed() === 80, { what: "every link to open or close" });
+    // The leader uses one of the 64 links.
     expect(open()).toBe(63);
     const upgrade = { connection: "upgrade", upgrade: "websocket" };
     const key = { "sec-websocket-version": "13", "sec-websocket-key": "AAAAAAAAAAAAAAAAAAAAAA==" };

@@ -1,4 +1,4 @@
-/** The commands as a person or a script runs them, against real processes. */
+/** The CLI commands as a user or script runs them, against real processes. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { freePort, freePorts } from "../support/free-port.ts";
@@ -19,7 +19,7 @@ import { waitUntil } from "../support/wait-until.ts";
 const newDirectory = temporaryDirectories();
 const REFUSED = /^kvnode: [^\n]+\n$/;
 
-/** Nothing runs any more under this process id; what nobody has waited for yet runs no more. */
+/** Whether the process has exited. A zombie counts as exited. */
 function isGone(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -31,7 +31,7 @@ function isGone(pid: number): boolean {
 }
 
 describe("the command line", () => {
-  test("says its version", async () => {
+  test("prints its version", async () => {
     expect(await runKvnode(["--version"])).toMatchObject({ code: 0, stderr: "" });
   });
 
@@ -49,7 +49,7 @@ describe("the command line", () => {
     ["check", ["--wait", "Examples", "Exit codes"]],
     ["promote", ["--force-unclean", "Examples", "Exit codes"]],
     ["health", ["--ready", "Examples", "Exit codes"]],
-  ])("explains kvnode %s --help", async (command, parts) => {
+  ])("prints help for kvnode %s --help", async (command, parts) => {
     const { code, stdout } = await runKvnode([command, "--help"].filter(Boolean));
     expect(code).toBe(0);
     for (const part of parts) expect(stdout).toContain(part);
@@ -85,7 +85,7 @@ describe("the command line", () => {
     expect(stderr).toContain(sentence);
   });
 
-  test("refuses a key whose bytes are no text, instead of taking another one", async () => {
+  test("refuses a key that is not valid UTF-8 instead of using a different key", async () => {
     const script = 'exec "$@" "$(printf "caf\\351")"';
     const { exitCode, stderr } = Bun.spawnSync([
       "sh",
@@ -97,12 +97,12 @@ describe("the command line", () => {
     ]);
     expect(exitCode).toBe(2);
     expect(stderr.toString()).toContain('The argument "caf\ufffd" is not valid UTF-8');
-    // What npm's launcher makes of the same bytes.
+    // This is how the npm launcher passes the same bytes.
     const env = { KVNODE_CALLED: "npx kvnode" };
     expect(await runKvnode(["get", "caf\ufffd"], { env })).toMatchObject({ code: 2 });
   });
 
-  test("refuses a URL that was copied from a call, which would name other keys", async () => {
+  test("refuses a node URL with an API path, which would address different keys", async () => {
     const node = startNode({ PORT: String(freePort()), NODE_ID: "alone", WRITE_QUORUM: "0" });
     await waitUntilReady(node);
     const put = await runKvnode(["put", "k", "1", "--node", `${node.url}/kv`]);
@@ -112,7 +112,7 @@ describe("the command line", () => {
     await node.finished;
   });
 
-  test("refuses a wrong setting in the environment before it listens", async () => {
+  test("refuses an invalid setting in the environment before it listens", async () => {
     const { code, stderr } = await runKvnode([], { env: { WRITE_QUORUM: "three" } });
     expect(code).toBe(2);
     expect(stderr).toBe(
@@ -121,7 +121,7 @@ describe("the command line", () => {
   });
 
   test.each([["get"], ["put"], ["delete"], ["list"], ["status"], ["check"]])(
-    "kvnode %s says in one sentence that no node answers, with exit code 3",
+    "kvnode %s reports an unreachable node in one sentence, with exit code 3",
     async (command) => {
       const values: Record<string, string[]> = {
         ...{ get: ["a"], put: ["a", "1"], delete: ["a"], check: ["--wait", "0s"] },
@@ -135,7 +135,7 @@ describe("the command line", () => {
     },
   );
 
-  test("check waits for a node that does not answer yet", async () => {
+  test("check waits for a node that is not up yet", async () => {
     const port = freePort();
     const asked = Promise.withResolvers<void>();
     const open = (socket: { end(): void }) => {
@@ -157,7 +157,7 @@ describe("the command line", () => {
     });
   });
 
-  test("tells a server that is no kvnode from one", async () => {
+  test("detects a server that is not a kvnode", async () => {
     const server = Bun.serve({ port: freePort(), fetch: () => new Response("<html>") });
     const { code, stderr } = await runKvnode(["get", "a", "--node", server.url.href]);
     await server.stop(true);
@@ -165,7 +165,7 @@ describe("the command line", () => {
     expect(stderr).toContain("is not a kvnode (HTTP 200)");
   });
 
-  test("never advises to replace a leader that only can't be asked from here", async () => {
+  test("never suggests replacing a leader that only this client cannot reach", async () => {
     const leader = "http://leader.invalid:1";
     const status = statusOf({ leader, members: [leader], ready: true });
     const follower = startScriptedNode(() => Response.json(status));
@@ -177,7 +177,7 @@ describe("the command line", () => {
     expect(stderr).not.toContain("promote");
   });
 
-  test("calls a write indeterminate when the connection breaks before the answer", async () => {
+  test("reports a write as indeterminate if the connection breaks before the response", async () => {
     const server = Bun.listen({
       hostname: "127.0.0.1",
       port: freePort(),
@@ -195,7 +195,7 @@ describe("the command line", () => {
     expect(write.stderr).toContain("may or may not have been applied");
   });
 
-  test("gives up on a node that does not answer in time", async () => {
+  test("times out on a node that does not respond", async () => {
     const server = Bun.listen({ hostname: "127.0.0.1", port: freePort(), socket: { data() {} } });
     const node = `127.0.0.1:${server.port}`;
     const { code, stderr } = await runKvnode(["get", "a", "--node", node, "--timeout", "200ms"]);
@@ -243,13 +243,13 @@ describe("the commands with a group of three", () => {
     ["emoji 😀"],
     ["?q=1#f"],
     ["-dash"],
-  ])("the key %p comes back as it went", async (key) => {
+  ])("the key %p round-trips unchanged", async (key) => {
     expect(await run(["put", "--json", "--", key, "7"])).toMatchObject({ code: 0 });
     const { stdout } = await run(["get", "--json", "--", key]);
     expect(JSON.parse(stdout)).toMatchObject({ key, value: 7 });
   });
 
-  test("a value comes back digit by digit, also through the standard input", async () => {
+  test("a value keeps its exact digits, also when read from standard input", async () => {
     const value = '{"price":1.10,"b":1,"1":2.50}';
     await run(["put", "exact", "-"], `${value}\n`);
     expect(await run(["get", "exact"])).toMatchObject({ stdout: `${value}\n` });
@@ -257,7 +257,7 @@ describe("the commands with a group of three", () => {
     expect(stdout).toContain(`"value":${value}`);
   });
 
-  test("a file is read as its byte-order mark says", async () => {
+  test("a file is decoded according to its byte-order mark", async () => {
     const text = '\ufeff{"city":"Zürich"}\r\n';
     for (const bytes of [Buffer.from(text), Buffer.from(text, "utf16le")]) {
       await run(["put", "file", "-"], bytes);
@@ -265,7 +265,7 @@ describe("the commands with a group of three", () => {
     }
   });
 
-  test("a write to a follower goes on to its leader, once, and says so", async () => {
+  test("a write to a follower is redirected to the leader once, with a note", async () => {
     const put = await run(["put", "via", "1", "--node", follower]);
     expect(put.code).toBe(0);
     expect(put.stderr).toBe(`${follower} is a follower; writing to its leader ${leader}.\n`);
@@ -277,7 +277,7 @@ describe("the commands with a group of three", () => {
     });
   });
 
-  test("a list comes in pages, in key order, or whole", async () => {
+  test("list returns keys in order, in pages or all at once", async () => {
     for (const key of ["page/c", "page/a", "page/b"]) await run(["put", key, "1"]);
     const first = await run(["list", "--prefix", "page/", "--limit", "2"]);
     expect(first.stdout).toMatch(/^KEY +VERSION +VALUE\npage\/a .*\npage\/b .*\n$/);
@@ -290,13 +290,13 @@ describe("the commands with a group of three", () => {
     expect(next).toBeNull();
   });
 
-  test("a value that can't be kept is the person's mistake", async () => {
+  test("a value that cannot be stored exactly is a usage error", async () => {
     const { code, stderr } = await run(["put", "id", "12345678901234567890"]);
     expect(code).toBe(2);
     expect(stderr).toMatch(REFUSED);
   });
 
-  test("status shows every node, whichever is asked", async () => {
+  test("status shows every node, whichever node is queried", async () => {
     for (const node of [leader, follower]) {
       const { code, stdout } = await run(["status", "--node", node, "--json"]);
       expect(code).toBe(0);
@@ -312,13 +312,13 @@ describe("the commands with a group of three", () => {
     expect(table.stdout).toMatch(/follower2 +http:\/\/\S+ +follower .*synced/);
   });
 
-  test("check says that all are equal", async () => {
+  test("check reports that all nodes are equal", async () => {
     const { code, stdout } = await run(["check"]);
     expect(code).toBe(0);
     expect(stdout).toMatch(/All 3 nodes are equal: \d+ keys\.\n$/);
   });
 
-  test("check lists what a follower holds beside the group", async () => {
+  test("check lists the extra keys on a follower", async () => {
     const body = '{"key":"by hand","value":1,"version":1}';
     const headers = { "content-type": "application/json" };
     const reply = await fetch(`${follower}/replicate`, { method: "POST", headers, body });
@@ -331,12 +331,12 @@ describe("the commands with a group of three", () => {
     const { equal, nodes } = JSON.parse(stdout);
     expect(equal).toBe(false);
     expect(nodes[1]).toMatchObject({ missing: [], extra: ["by hand"], stale: [] });
-    // A leader's entry beats one made by hand, so this makes them equal again.
+    // The leader's entry overrides the manual one, so the nodes become equal again.
     await run(["put", "by hand", "2"]);
     expect(await run(["check"])).toMatchObject({ code: 0 });
   });
 
-  test("health asks the node that is named, else the one on PORT, in quotes too", async () => {
+  test("health checks the given node, or else the one on PORT, even if quoted", async () => {
     expect(await run(["health"])).toMatchObject({ code: 0, stdout: `${leader} is healthy\n` });
     const env = { PORT: `"${new URL(follower).port}"`, HOST: '"127.0.0.1"', KVNODE_URL: "" };
     expect(await runKvnode(["health", "--ready"], { env })).toMatchObject({
@@ -348,7 +348,7 @@ describe("the commands with a group of three", () => {
     expect(nobody.stderr).toMatch(REFUSED);
   });
 
-  test("a stopped follower makes writes refused, and the tables say why", async () => {
+  test("writes are refused while a follower is down, and status and check show why", async () => {
     const [gone] = group.followers;
     gone!.kill("SIGKILL");
     await gone!.finished;
@@ -383,7 +383,7 @@ describe("kvnode serve", () => {
     expect((await node.finished).code).toBe(0);
   });
 
-  test("logs every setting as it was understood", async () => {
+  test("logs the parsed value of every setting", async () => {
     const port = String(freePort());
     const node = startNode({ PORT: port, NODE_ID: "a", LOG_FORMAT: "json", REPL_TIMEOUT: "1.5" });
     await waitUntilReady(node);
@@ -400,7 +400,7 @@ describe("kvnode serve", () => {
     await node.finished;
   });
 
-  test("says where ADDRESS leads astray: in the follower's log, and to who writes", async () => {
+  test("reports a wrong ADDRESS in the follower's log and to the writing client", async () => {
     const [port = 0, leaderPort = 0] = freePorts(2);
     const follower = startNode({ ROLE: "follower", NODE_ID: "f1", PORT: String(port) });
     const leader = startNode({
@@ -418,7 +418,7 @@ describe("kvnode serve", () => {
     await Promise.all([leader.finished, follower.finished]);
   });
 
-  test("says in one sentence that its port is taken", async () => {
+  test("reports a port in use in one sentence", async () => {
     const port = freePort();
     const other = Bun.listen({ hostname: "0.0.0.0", port, socket: { data() {} } });
     const { code, stderr } = await runKvnode(["serve", "--port", String(port)]);
@@ -428,7 +428,7 @@ describe("kvnode serve", () => {
     expect(stderr).toContain(String(port));
   });
 
-  test("shares its port with no other node", async () => {
+  test("does not share its port with another node", async () => {
     const port = String(freePort());
     const first = startNode({ NODE_ID: "first", PORT: port, WRITE_QUORUM: "0" });
     await waitUntilReady(first);
@@ -441,7 +441,7 @@ describe("kvnode serve", () => {
 });
 
 describe("kvnode cluster", () => {
-  /** A cluster of a leader and two followers, when it has said where everything is. */
+  /** Starts a leader and two followers, and waits until the cluster has printed their addresses. */
   async function startCluster(args: readonly string[] = []) {
     const [port = 0] = freePorts(3);
     const places = ["--port", String(port), "--followers", "2"];
@@ -457,7 +457,7 @@ describe("kvnode cluster", () => {
     return [...rows].map(([, pid]) => Number(pid));
   }
 
-  test("answers a first write, says what to try, stops whole", async () => {
+  test("accepts a first write, prints next steps and stops all its nodes", async () => {
     const [port = 0] = freePorts(6);
     const cluster = startKvnode(["cluster", "--port", String(port)]);
     await waitUntil(
@@ -468,7 +468,7 @@ describe("kvnode cluster", () => {
       },
       { what: "the first write", intervalMs: 5 },
     );
-    await waitUntil(() => cluster.stdout().includes("Ctrl-C"), { what: "the welcome" });
+    await waitUntil(() => cluster.stdout().includes("Ctrl-C"), { what: "the welcome message" });
     const pids = pidsOf(cluster);
     expect(pids).toHaveLength(6);
     expect(cluster.stdout()).toContain(`http://127.0.0.1:${port}/swagger`);
@@ -477,13 +477,15 @@ describe("kvnode cluster", () => {
     expect(pids.map(isGone)).not.toContain(false);
   });
 
-  test("says which node ended and how to start it again, and goes on", async () => {
+  test("reports a node's exit and how to restart it, and keeps running", async () => {
     const { cluster, port, url, pids } = await startCluster(["--write-quorum", "1"]);
     process.kill(pids[1]!, "SIGKILL");
-    await waitUntil(() => cluster.stderr().includes("exited on SIGKILL"), { what: "the line" });
+    await waitUntil(() => cluster.stderr().includes("exited on SIGKILL"), {
+      what: "the exit message",
+    });
     expect(cluster.stderr()).toContain(`follower1 (process ${pids[1]}) exited`);
     expect(cluster.stderr()).toContain("NODE_ID=follower1");
-    // So that `pkill -f` finds it again by its name.
+    // The node ID is on the command line so that `pkill -f` can find the restarted node.
     expect(cluster.stderr()).toContain("serve --node-id follower1\n");
     expect(cluster.stderr()).toContain(`PORT=${port + 1}`);
     const put = await runKvnode(["put", "a", "1", "--node", url]);
@@ -493,11 +495,11 @@ describe("kvnode cluster", () => {
     expect(pids.map(isGone)).not.toContain(false);
   });
 
-  test("leaves no node behind when it is killed hard", async () => {
+  test("leaves no node running after SIGKILL", async () => {
     const { cluster, pids } = await startCluster();
     cluster.kill("SIGKILL");
     await cluster.finished;
-    await waitUntil(() => pids.every(isGone), { what: "every node to end", timeoutMs: 5_000 });
+    await waitUntil(() => pids.every(isGone), { what: "every node to exit", timeoutMs: 5_000 });
   });
 
   test("starts nothing when a port is taken", async () => {
@@ -511,7 +513,7 @@ describe("kvnode cluster", () => {
     expect(stderr).toContain(`already listening on port ${port + 2}.`);
   });
 
-  test("says which process has its port", async () => {
+  test("names the process that is using its port", async () => {
     const port = String(freePort());
     const node = startNode({ NODE_ID: "one", PORT: port, HOST: "127.0.0.1", WRITE_QUORUM: "0" });
     await waitUntilReady(node);
@@ -522,13 +524,17 @@ describe("kvnode cluster", () => {
     expect(stderr).toContain(`process ${node.pid} (`);
   });
 
-  test("says at its end what was started by hand and goes on", async () => {
+  test("reports on exit that a manually started node is still running", async () => {
     const { cluster, port, pids } = await startCluster();
     process.kill(pids[2]!, "SIGKILL");
-    await waitUntil(() => cluster.stderr().includes("exited on SIGKILL"), { what: "the line" });
+    await waitUntil(() => cluster.stderr().includes("exited on SIGKILL"), {
+      what: "the exit message",
+    });
     const env = { HOST: "127.0.0.1", PORT: String(port + 2), ROLE: "follower", NODE_ID: "again" };
     const again = startNode(env);
-    await waitUntil(async () => (await fetch(`${again.url}/health`)).ok, { what: "it to listen" });
+    await waitUntil(async () => (await fetch(`${again.url}/health`)).ok, {
+      what: "the node to listen",
+    });
     cluster.kill("SIGINT");
     const { stderr } = await cluster.finished;
     expect(stderr).not.toContain("all nodes are stopped");
@@ -538,7 +544,7 @@ describe("kvnode cluster", () => {
     await again.finished;
   });
 
-  test("goes on with its data on other ports, with as many followers as it began", async () => {
+  test("restarts on different ports with its data and original number of followers", async () => {
     const directory = newDirectory();
     const first = await startCluster(["--data-dir", directory]);
     expect((await runKvnode(["put", "a", "1", "--node", first.url])).code).toBe(0);
@@ -557,7 +563,7 @@ describe("kvnode cluster", () => {
     await again.finished;
   });
 
-  test("ends with exit code 1 when every node has ended", async () => {
+  test("exits with 1 when every node has exited", async () => {
     const { cluster, pids } = await startCluster();
     for (const pid of pids) process.kill(pid, "SIGKILL");
     const { code, stderr } = await cluster.finished;
@@ -565,7 +571,7 @@ describe("kvnode cluster", () => {
     expect(stderr).toEndWith("kvnode: All nodes have exited.\n");
   });
 
-  test("shows every log line only when asked", async () => {
+  test("shows all log lines with --verbose", async () => {
     const { cluster } = await startCluster(["--verbose"]);
     expect(cluster.stderr()).toMatch(/^leader \| info node\.started /m);
     cluster.kill("SIGTERM");

@@ -1,4 +1,4 @@
-/** How `kvnode lock` and `kvnode watch --exec` start a command, and end all of its processes. */
+/** How `kvnode lock` and `kvnode watch --exec` start a command and terminate all its processes. */
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -110,13 +110,13 @@ describe.skipIf(notLinux)("a command starts as it would under env(1)", () => {
     expect(await runKvnode([...KVNODE_COMMAND, "lock", "env", "--"], launch)).toEqual(expected);
   });
 
-  test("with its open files also through the launcher of the npm package", async () => {
+  test("with its open files, even through the npm launcher", async () => {
     const command = ["bash", "-c", '"$@" cat <(echo substituted)', "bash", ...LAUNCHER];
     const { stdout } = await runKvnode(["lock", "files", "--"], { command, env: nodes.env });
     expect(stdout).toBe("substituted\n");
   });
 
-  test("also if kvnode inherits an ignored SIGCHLD", async () => {
+  test("even if kvnode inherits an ignored SIGCHLD", async () => {
     const command = ["env", "--ignore-signal=CHLD", ...KVNODE_COMMAND];
     const args = ["lock", "child", "--", "sh", "-c", "kill -USR1 $$"];
     expect(await runKvnode(args, { command, env: nodes.env })).toMatchObject({ code: 138 });

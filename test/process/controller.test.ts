@@ -1,4 +1,4 @@
-/** ROLE=controller as a person meets it: kill -9, other settings, a directory in use. */
+/** ROLE=controller as an operator sees it: kill -9, changed settings and a directory in use. */
 import { describe, expect, test } from "bun:test";
 import { truncateSync } from "node:fs";
 import { join } from "node:path";
@@ -20,7 +20,7 @@ async function startIn(directory: string, env: Record<string, string> = {}) {
     ...{ CHECK_INTERVAL: "50ms", ...env },
   });
   await waitUntil(async () => (await call("GET", `${started.url}/health`)).status === 200, {
-    what: "the controller to be alive",
+    what: "the controller to start",
   });
   return started;
 }
@@ -36,7 +36,7 @@ function expectRefusal({ code, stderr }: Finished, sentence: string): void {
   expect(code).toBe(2);
 }
 
-/** Says that three workers live until all partitions are placed. */
+/** Sends heartbeats for the workers until all partitions are placed. */
 async function place(url: string, workers: readonly ScriptedWorker[]): Promise<void> {
   await waitUntil(
     async () => {
@@ -49,7 +49,7 @@ async function place(url: string, workers: readonly ScriptedWorker[]): Promise<v
 }
 
 describe("a controller", () => {
-  test("that is killed goes on with the same cluster, map and generations", async () => {
+  test("restarts after SIGKILL with the same cluster, map and generations", async () => {
     const directory = newDirectory();
     const workers = ["w1", "w2", "w3"].map((id) => new ScriptedWorker(id));
     const first = await startIn(directory);
@@ -70,7 +70,7 @@ describe("a controller", () => {
     expect(stdout).toContain("node.stopped");
   });
 
-  test("does not start with another cluster's settings, nor twice, nor damaged", async () => {
+  test("refuses to start with changed settings, a directory in use or a damaged file", async () => {
     const directory = newDirectory();
     const first = await startIn(directory);
     await beat(first.url, [new ScriptedWorker("w1")]);

@@ -1,4 +1,4 @@
-/** DATA_DIR as a person meets it: the start line, a directory in use, a file that is damaged. */
+/** DATA_DIR as an operator sees it: the startup log, a directory in use and a damaged file. */
 import { expect, test } from "bun:test";
 import { chmodSync, truncateSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ function serveIn(directory: string) {
   return runKvnode(["serve", "--port", String(freePort()), "--data-dir", directory]);
 }
 
-test("the start line says where the data is", async () => {
+test("the startup log line includes the data directory", async () => {
   const directory = newDirectory();
   const node = startIn(directory);
   await waitUntilReady(node);
@@ -31,7 +31,7 @@ test("the start line says where the data is", async () => {
   expect(await node.finished).toMatchObject({ code: 0 });
 });
 
-test("a second node is refused with the name of the first, until that one is killed", async () => {
+test("a directory in use is refused, naming its node, until that node is killed", async () => {
   const directory = newDirectory();
   const node = startIn(directory);
   await waitUntilReady(node);
@@ -49,7 +49,7 @@ test("a second node is refused with the name of the first, until that one is kil
   await third.finished;
 });
 
-test("a damaged file and an impossible directory stop the start with one line", async () => {
+test("a damaged file or an invalid directory fails startup with a one-line error", async () => {
   const directory = newDirectory();
   const node = startIn(directory);
   await waitUntilReady(node);
@@ -65,9 +65,9 @@ test("a damaged file and an impossible directory stop the start with one line", 
   expect(impossible.stderr).toMatch(ONE_LINE);
 });
 
-test("a directory of another user is refused with what to do about it", () => {
+test("another user's directory is refused with instructions to fix it", () => {
   const directory = newDirectory();
-  // A user that may do anything needs another one to be refused.
+  // Root can access any directory, so run the node as another user.
   const isRoot = process.getuid?.() === 0;
   const user = isRoot ? 65_534 : process.getuid?.();
   const as = isRoot ? ["setpriv", `--reuid=${user}`, "--clear-groups"] : [];

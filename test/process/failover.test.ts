@@ -1,11 +1,13 @@
-/** Three processes with FAILOVER_TIMEOUT and nobody who promotes: one of them is lost. */
+/** Automatic failover in a group of three real nodes with FAILOVER_TIMEOUT. */
 import { describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { freePorts } from "../support/free-port.ts";
 import { type GroupNode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-/** The nodes share one environment but for their ports; the first of the list begins. */
+/**
+ * The nodes have the same settings except for their ports. The first member is the first leader.
+ */
 async function startThree(): Promise<[GroupNode, GroupNode, GroupNode]> {
   const ports = freePorts(3);
   const common = {
@@ -19,7 +21,7 @@ async function startThree(): Promise<[GroupNode, GroupNode, GroupNode]> {
   return nodes as [GroupNode, GroupNode, GroupNode];
 }
 
-/** Writes twenty keys and gives back those that were acknowledged. */
+/** Writes twenty keys, expects all to be acknowledged, and returns them. */
 async function writeSome(node: GroupNode): Promise<string[]> {
   const keys = Array.from({ length: 20 }, (_, index) => `before-${index}`);
   const answers = await Promise.all(
@@ -29,7 +31,7 @@ async function writeSome(node: GroupNode): Promise<string[]> {
   return keys;
 }
 
-/** The one of these nodes that leads, once a write is acknowledged there. */
+/** Waits until one of these nodes is leader and acknowledges a write, and returns that node. */
 function nextLeader(nodes: readonly GroupNode[]): Promise<GroupNode> {
   return waitUntil(
     async () => {
@@ -42,7 +44,7 @@ function nextLeader(nodes: readonly GroupNode[]): Promise<GroupNode> {
       }
       return undefined;
     },
-    { what: "another one to lead", timeoutMs: 20_000 },
+    { what: "a new leader", timeoutMs: 20_000 },
   );
 }
 
@@ -56,8 +58,8 @@ async function stop(...nodes: readonly GroupNode[]): Promise<void> {
   await Promise.all(nodes.map(({ finished }) => finished));
 }
 
-describe("a leader of a group that heals itself", () => {
-  test("is replaced when it was killed, with every acknowledged write", async () => {
+describe("with automatic failover, a leader", () => {
+  test("is replaced after it is killed, and no acknowledged write is lost", async () => {
     const [leader, ...others] = await startThree();
     const keys = await writeSome(leader);
     leader.kill("SIGKILL");
@@ -66,7 +68,7 @@ describe("a leader of a group that heals itself", () => {
     await stop(...others);
   });
 
-  test("is replaced when it was frozen, and follows when it goes on", async () => {
+  test("is replaced while it is frozen, and becomes a follower when it resumes", async () => {
     const [leader, ...others] = await startThree();
     const keys = await writeSome(leader);
     leader.kill("SIGSTOP");
@@ -80,7 +82,7 @@ describe("a leader of a group that heals itself", () => {
     await stop(leader, ...others);
   });
 
-  test("hands over first when it is told to stop, and no write fails meanwhile", async () => {
+  test("hands over leadership on SIGTERM without failing any write", async () => {
     const [leader, ...others] = await startThree();
     const failures: unknown[] = [];
     let written = 0;
@@ -92,11 +94,11 @@ describe("a leader of a group that heals itself", () => {
         else failures.push(body);
       }
     });
-    await waitUntil(() => written > 50, { what: "writes before" });
+    await waitUntil(() => written > 50, { what: "writes before the handover" });
     leader.kill("SIGTERM");
     expect((await leader.finished).code).toBe(0);
     const before = written;
-    await waitUntil(() => written > before + 50, { what: "writes after" });
+    await waitUntil(() => written > before + 50, { what: "writes after the handover" });
     stopped = true;
     await Promise.all(writing);
     expect(failures).toEqual([]);
@@ -105,8 +107,8 @@ describe("a leader of a group that heals itself", () => {
   });
 });
 
-describe("any node of a group that heals itself", () => {
-  test("takes calls on keys and PATCH /config, and answers as the leader does", async () => {
+describe("with automatic failover, any node", () => {
+  test("accepts key requests and PATCH /config, and returns the leader's response", async () => {
     const [leader, follower, other] = await startThree();
     const put = await call("PUT", `${follower.url}/kv/a`, { value: 1 });
     expect(put).toMatchObject({ status: 200, body: { key: "a", node: "node1" } });
@@ -122,7 +124,7 @@ describe("any node of a group that heals itself", () => {
     await stop(leader, follower, other);
   });
 
-  test("keeps a write without a leader for REPLICATION_TIMEOUT, then refuses it", async () => {
+  test("holds a write for REPLICATION_TIMEOUT if there is no leader, then refuses it", async () => {
     const [leader, follower, other] = await startThree();
     leader.kill("SIGKILL");
     other.kill("SIGKILL");

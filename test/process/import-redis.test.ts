@@ -113,7 +113,7 @@ describe.skipIf(!Bun.which("redis-server"))("an import from Redis", () => {
     expect((await run(urlOf(port))).stderr).toContain("Database 1 has 2504 keys");
   });
 
-  test("names every kind of key that it cannot copy, and fails unless told not to", async () => {
+  test("lists every kind of unsupported key, and fails without --skip-unsupported", async () => {
     await redis.select(2);
     await redis.mset("b/fine", "1", "b/large", "x".repeat(MAX_VALUE_BYTES), "", "1");
     await redis.mset(Buffer.from([255]), "1", "b".repeat(1_025), "1");

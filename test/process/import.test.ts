@@ -1,4 +1,4 @@
-/** `kvnode import` of what the real programs print, into a real node. */
+/** `kvnode import` of the output of real programs into a real node. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
@@ -24,7 +24,7 @@ async function stored(prefix: string) {
   return (body.items as Record<string, unknown>[]).map(({ version: _, ...item }) => item);
 }
 
-test("selected columns are stored, and kvnode list --json is imported again", async () => {
+test("selected columns are stored, and kvnode list --json output can be imported", async () => {
   const columns = ["--key-column", "id", "--value-column", "name"];
   const first = await importText("Users\nid,name,city,ttl\nold/1,Ada,Rome,600\n", ...columns);
   expect(first.stderr).toMatch(/Skipped line 1.*\nIgnored the columns "city"/);
@@ -40,7 +40,7 @@ test("selected columns are stored, and kvnode list --json is imported again", as
   expect(await stored("new/")).toEqual([{ key: "new/1", value: "Ada", ttl: expect.any(String) }]);
 });
 
-test("a value that is too large is named, and nothing is written", async () => {
+test("an oversized value is reported by key, and nothing is written", async () => {
   // The value with the most characters is not the one with the most bytes.
   const rows = Array.from({ length: 1_500 }, (_, index) => `size/${index},1\n`).join("");
   const long = `size/long,${"x".repeat(MAX_VALUE_BYTES - 2)}\n`;

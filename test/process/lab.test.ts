@@ -1,4 +1,4 @@
-/** The laboratory of `kvnode cluster`: what its page asks for happens to real processes. */
+/** The faults page of `kvnode cluster` injects faults into real processes. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
@@ -10,7 +10,7 @@ const act = (node: string, deed: string) => lab.post("/lab/node", { node, deed }
 const write = (key: string, value: string) =>
   lab.post("/lab/write", { node: "leader", key, value });
 
-/** Resolves when all nodes hold this value. */
+/** Waits until all nodes have this value. */
 async function allHold(key: string, value: string): Promise<void> {
   await waitUntil(
     async () => Object.values(await lab.see(key)).every(({ held }) => held?.value === value),
@@ -18,7 +18,7 @@ async function allHold(key: string, value: string): Promise<void> {
   );
 }
 
-/** Whether the process has ended. */
+/** Whether the process has exited. */
 function isGone(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -28,27 +28,27 @@ function isGone(pid: number): boolean {
   }
 }
 
-/** What the leader knows of follower1. */
+/** Returns the leader's view of follower1. */
 async function followerSeen(): Promise<Record<string, unknown> | undefined> {
   const { leader } = await lab.see();
   const followers = leader?.status?.followers as readonly Record<string, unknown>[];
   return followers.find(({ node }) => node === "follower1");
 }
 
-/** Whether it knows that follower1 has everything. */
+/** Whether the leader knows that follower1 has caught up. */
 const leaderHasHeard = async () => (await followerSeen())?.lagEntries === 0;
 
-describe("the laboratory", () => {
+describe("the faults page", () => {
   beforeAll(async () => {
     lab = await startLabCluster();
   });
 
   afterAll(() => lab.stop());
 
-  test("cuts one way between two nodes, and the other way lets through", async () => {
+  test("cuts a link in one direction and leaves the other direction working", async () => {
     await write("way", "before");
     await allHold("way", "before");
-    await waitUntil(leaderHasHeard, { what: "the leader to hear of it" });
+    await waitUntil(leaderHasHeard, { what: "the leader to receive the acknowledgement" });
     const before = await followerSeen();
     await lab.post("/lab/link", { from: "follower1", to: "leader", cut: true });
     await write("way", "after");
@@ -56,22 +56,22 @@ describe("the laboratory", () => {
     expect((await followerSeen())?.watermark).toBe(before?.watermark);
     await lab.post("/lab/heal");
     await waitUntil(leaderHasHeard, {
-      what: "the leader to hear that follower1 has it",
+      what: "the leader to see that follower1 has caught up",
       timeoutMs: 20_000,
     });
   });
 
-  test("holds back what is sent over a cut way until all is healed", async () => {
+  test("holds back messages on a cut link until it is restored", async () => {
     await write("cut", "before");
     await allHold("cut", "before");
     await lab.post("/lab/link", { from: "leader", to: "follower1", cut: true });
     await write("cut", "after");
     await waitUntil(async () => (await lab.see("cut")).follower2?.held?.value === "after", {
-      what: "the other follower to hold it",
+      what: "the other follower to have the value",
     });
-    // Also when the link was given up, no other one comes about.
+    // After the nodes drop the link, they cannot establish a new one.
     await waitUntil(async () => (await followerSeen())?.connected === false, {
-      what: "the leader to miss follower1",
+      what: "the leader to lose follower1",
       timeoutMs: 20_000,
     });
     expect((await lab.see("cut")).follower1?.held?.value).toBe("before");
@@ -79,7 +79,7 @@ describe("the laboratory", () => {
     await allHold("cut", "after");
   });
 
-  test("lets no write through that a follower passes on to a leader it can't reach", async () => {
+  test("blocks a write that a follower forwards to a leader it cannot reach", async () => {
     const { leader, follower1 } = await lab.see();
     const passOn = async (value: string) => {
       const answer = await fetch(`${follower1?.url}/via/leader/kv/passed`, {
@@ -88,9 +88,9 @@ describe("the laboratory", () => {
       });
       return ((await answer.json()) as { error?: string }).error ?? "done";
     };
-    // After a failure a node pauses for a moment before it dials again.
+    // After a failure, a node waits briefly before it reconnects.
     const passes = (value: string) =>
-      waitUntil(async () => (await passOn(value)) === "done", { what: "the way to be open" });
+      waitUntil(async () => (await passOn(value)) === "done", { what: "forwarding to work again" });
     for (const [from, to] of [
       ["leader", "follower1"],
       ["follower1", "leader"],
@@ -105,32 +105,32 @@ describe("the laboratory", () => {
     await passes("after");
   });
 
-  test("keeps a node cut off that is started anew", async () => {
+  test("keeps a node isolated after it restarts", async () => {
     await lab.post("/lab/link", { from: "leader", to: "follower1", cut: true });
     await act("follower1", "kill");
     await act("follower1", "start");
     await write("anew", "there");
     await waitUntil(async () => (await lab.see("anew")).follower2?.held?.value === "there", {
-      what: "the other follower to hold it",
+      what: "the other follower to have the value",
     });
     expect((await followerSeen())?.connected).toBe(false);
     await lab.post("/lab/heal");
     await allHold("anew", "there");
   });
 
-  test.skipIf(process.platform !== "linux")("freezes a process, and thaws it", async () => {
+  test.skipIf(process.platform !== "linux")("freezes and resumes a process", async () => {
     const stateOf = (pid: number) =>
       / ([A-Z]) /.exec(readFileSync(`/proc/${pid}/stat`, "utf8"))?.[1];
     const pid = lab.pidOf("follower2");
     await act("follower2", "freeze");
-    await waitUntil(() => stateOf(pid) === "T", { what: "the process to be halted" });
+    await waitUntil(() => stateOf(pid) === "T", { what: "the process to be frozen" });
     expect((await lab.see()).follower2?.state).toBe("frozen");
     await act("follower2", "thaw");
     expect(stateOf(pid)).not.toBe("T");
     expect((await lab.see()).follower2?.state).toBe("running");
   });
 
-  test("stops and kills processes, and goes on without any until they start again", async () => {
+  test("stops and kills nodes, and keeps running without any until they restart", async () => {
     for (const [node, deed] of [
       ["leader", "kill"],
       ["follower1", "stop"],
@@ -147,10 +147,10 @@ describe("the laboratory", () => {
   });
 
   test.each([
-    ["a page of another site", { "sec-fetch-site": "cross-site" }],
-    ["another port's page", { "sec-fetch-site": "same-site" }],
-    ["an old browser's foreign page", { origin: "http://other.example" }],
-    ["a name that was made to lead here", { host: "other.example" }],
+    ["a page from another site", { "sec-fetch-site": "cross-site" }],
+    ["a page from another port", { "sec-fetch-site": "same-site" }],
+    ["a cross-site page in an old browser", { origin: "http://other.example" }],
+    ["a host name rebound to this address", { host: "other.example" }],
   ])("refuses %s", async (_who, headers) => {
     const body = '{"node":"follower1","deed":"kill"}';
     const answer = await fetch(`${lab.url}/lab/node`, { method: "POST", headers, body });
@@ -158,7 +158,7 @@ describe("the laboratory", () => {
     expect((await lab.see()).follower1?.state).toBe("running");
   });
 
-  test("shows nothing to a foreign name either", async () => {
+  test("also refuses reads with a foreign host name", async () => {
     const headers = { host: "other.example" };
     expect((await fetch(`${lab.url}/lab/state`, { headers })).status).toBe(403);
   });
@@ -169,7 +169,7 @@ describe("the laboratory", () => {
     ["/lab/link", { from: "leader", to: "leader", cut: true }],
     ["/lab/link", { from: "leader", to: "follower1", delayMs: -1 }],
     ["/lab/write", { node: "nobody", key: "a", value: "b" }],
-  ])("refuses a wish that makes no sense: %s %j", async (path, wish) => {
+  ])("refuses an invalid request: %s %j", async (path, wish) => {
     await expect(lab.post(path, wish)).rejects.toThrow('"outcome":"refused"');
   });
 });

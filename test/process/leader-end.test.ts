@@ -1,4 +1,4 @@
-/** How a leader ends, and what becomes of its group: against real processes. */
+/** What happens to a group of real nodes when its leader stops or is killed. */
 import { describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import {
@@ -9,18 +9,18 @@ import {
 } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-/** The design's bound for an orderly end. */
+/** The design's time limit for a graceful shutdown. */
 const STOP_MS_MAX = 2_000;
 
-describe("a leader that is told to stop", () => {
-  test("answers what is under way, then ends with 0", async () => {
+describe("a leader that receives SIGTERM", () => {
+  test("completes its pending writes, then exits with 0", async () => {
     const env = { WRITE_QUORUM: "2", MIN_DELAY: "300ms", MAX_DELAY: "300ms" };
     const group = await startGroup({ followers: 2, env });
     const writes = Array.from({ length: 5 }, (_, key) =>
       call("PUT", `${group.leader.url}/kv/${key}`, { value: key }),
     );
     await waitUntil(async () => (await call("GET", `${group.leader.url}/status`)).body.keys === 5, {
-      what: "the writes to be under way",
+      what: "the writes to be in flight",
     });
     const toldAtMs = performance.now();
     group.leader.kill("SIGTERM");
@@ -31,14 +31,14 @@ describe("a leader that is told to stop", () => {
     await group.stop();
   });
 
-  test("says indeterminate to a write that can't be finished, and ends in time", async () => {
+  test("reports a write that cannot complete as indeterminate, and exits in time", async () => {
     const env = { WRITE_QUORUM: "1", REPLICATION_TIMEOUT: "30s" };
     const group = await startGroup({ followers: 1, env });
     const [follower] = group.followers as [GroupNode];
     follower.kill("SIGSTOP");
     const write = call("PUT", `${group.leader.url}/kv/a`, { value: 1 });
     await waitUntil(async () => (await call("GET", `${group.leader.url}/status`)).body.keys === 1, {
-      what: "the write to be under way",
+      what: "the write to be in flight",
     });
     const toldAtMs = performance.now();
     group.leader.kill("SIGTERM");
@@ -53,7 +53,7 @@ describe("a leader that is told to stop", () => {
 });
 
 describe("a leader that is killed", () => {
-  test("leaves followers that answer; back without memory it takes over from them", async () => {
+  test("leaves followers serving reads, and recovers its data from them on restart", async () => {
     const group = await startGroup({ followers: 2, env: { WRITE_QUORUM: "1" } });
     const { epoch } = (await call("GET", `${group.leader.url}/status`)).body;
     await call("PUT", `${group.leader.url}/kv/kept`, { value: "by the followers" });
@@ -61,7 +61,7 @@ describe("a leader that is killed", () => {
     await group.leader.finished;
     for (const { url } of group.followers) {
       await waitUntil(async () => (await call("GET", `${url}/kv/kept`)).status === 200, {
-        what: "the follower to have what was written last",
+        what: "the follower to have the last write",
       });
     }
 

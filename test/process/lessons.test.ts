@@ -1,4 +1,4 @@
-/** Lessons on real nodes: each shows what it says, and the cluster is as it was before. */
+/** Each lesson shows what it claims on real nodes, and restores the cluster afterward. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { LessonRun } from "../../src/api/lessons.ts";
 import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
@@ -9,7 +9,7 @@ const makeDirectory = temporaryDirectories();
 
 const hasEnded = ({ state }: LessonRun): boolean => state !== "running" && state !== "tidying";
 
-/** What is to be the same after a lesson, and how many keys there are. */
+/** Returns the state that a lesson must restore, and the number of keys. */
 async function stateOf(cluster: LabCluster) {
   const { leader } = await cluster.see();
   const read = async (path: string) => (await fetch(leader?.url + path)).json();
@@ -44,11 +44,11 @@ describe("a lesson", () => {
       .join("\n");
   }
 
-  test("on the cost of a write waits for none, one and all", async () => {
+  test("on write latency waits for zero, one and all followers", async () => {
     const told = await play("cost-of-a-write");
     const quickest = [...told.matchAll(/([\d.]+) ms to .* each/g)].map(([, ms]) => Number(ms));
     expect(quickest).toHaveLength(3);
-    // No write can be quicker than the delays of the followers that it waits for.
+    // A write cannot be faster than the delays of the followers that it waits for.
     expect(quickest[1]).toBeGreaterThanOrEqual(40);
     expect(quickest[2]).toBeGreaterThanOrEqual(120);
   });
@@ -59,36 +59,36 @@ describe("a lesson", () => {
     expect(told).toMatch(/good follower3: .* "new price" after/);
   });
 
-  test("on one's own writes misses one, and finds it with atleast", async () => {
+  test("on read-your-writes misses a write, then finds it with atleast", async () => {
     const told = await play("own-writes");
     expect(told).toMatch(/bad follower3: .* "no comment".*\ngood follower3: .* "my comment"/);
   });
 
-  test("on monotonic reads sees time go back, and cures it twice", async () => {
+  test("on monotonic reads shows a read going back in time, and two fixes", async () => {
     const told = await play("monotonic-reads");
     expect(told).toMatch(/follower1: .* "1:0".*\nbad follower3: .* "0:0".*\ngood .* "1:0".*\ngood/);
   });
 
-  test("on a failover loses an acknowledged write, and keeps one with a quorum of 1", async () => {
+  test("on failover loses an acknowledged write, but keeps it with a quorum of 1", async () => {
     const told = await play("lost-write");
     expect(told).toMatch(/Write "order 1" with a quorum of 0: 200/);
     expect(told).toMatch(/bad follower1: Read the key from the new leader: "no order"/);
     expect(told).toMatch(/follower3: Promote it: it is the leader\ngood follower3: .* "order 2"/);
   });
 
-  test("on split brain has the old leader acknowledge nothing", async () => {
+  test("on split brain shows that the old leader acknowledges nothing", async () => {
     const told = await play("split-brain");
     expect(told).toMatch(/follower1: Ann writes .*: 200 .*\ngood leader: Bob writes .*: 50[34]/);
     expect(told).toMatch(/good leader: Restore the network: .*Ann/);
   });
 
-  test("on a stale leader reads an old value there, but none that is linearizable", async () => {
+  test("on a stale leader returns an old value for local but not linearizable reads", async () => {
     const told = await play("stale-leader");
     expect(told).toMatch(/bad leader: Local read .*: 100,.*\ngood leader: Linear.*: 50[34]/);
     expect(told).toMatch(/good follower3: .*: 20,/);
   });
 
-  test("that is stopped half-way leaves the cluster as it was, and the next one runs", async () => {
+  test("that is canceled midway restores the cluster, and the next lesson runs", async () => {
     await askLessons(cluster.url, "run", { lesson: "lost-write" });
     await runUntil(cluster.url, ({ steps }) => steps.some(({ deed }) => deed === "Kill it"));
     const second = await askLessons(cluster.url, "run", { lesson: "lag" });
@@ -96,14 +96,14 @@ describe("a lesson", () => {
     expect(second.body.message).toStartWith("A lesson is already running");
     const { body } = await askLessons(cluster.url, "stop");
     expect(body.run).toMatchObject({ state: "stopped", problem: null, answer: null });
-    // The leader was killed with what only it had, and the nodes say so.
+    // The leader was killed with writes that only it had, and the nodes report that.
     const possibleLoss = expect.anything();
     expect(await stateOf(cluster)).toEqual({ ...before, possibleLoss });
     before = await stateOf(cluster);
     await play("lag");
   });
 
-  test("that nobody knows is refused with those that there are", async () => {
+  test("with an unknown name is refused with a list of the available lessons", async () => {
     const { status, body } = await askLessons(cluster.url, "run", { lesson: "latin" });
     expect({ status, message: body.message }).toMatchObject({
       status: 400,
@@ -112,7 +112,7 @@ describe("a lesson", () => {
   });
 });
 
-test("a cluster with --data-dir has no lessons, and says why", async () => {
+test("a cluster with --data-dir has no lessons, and explains why", async () => {
   const cluster = await startLabCluster({ flags: ["--data-dir", makeDirectory()] });
   const { status, body } = await askLessons(cluster.url, "run", { lesson: "lag" });
   expect(status).toBe(400);
@@ -120,7 +120,7 @@ test("a cluster with --data-dir has no lessons, and says why", async () => {
   await cluster.stop();
 });
 
-test("a cluster that is stopped in the middle of a lesson ends as ever", async () => {
+test("a cluster that is stopped during a lesson exits normally", async () => {
   const cluster = await startLabCluster();
   await askLessons(cluster.url, "run", { lesson: "split-brain" });
   await runUntil(cluster.url, ({ steps }) => steps.length >= 2);

@@ -1,4 +1,4 @@
-/** Writes, deletes and linearizable reads of a real group are linearizable, whatever happens. */
+/** A real group's writes, deletes and linearizable reads stay linearizable under faults. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createSeededRandom } from "../../src/base/random.ts";
 import { checkLinearizable } from "../../src/linearizability/check.ts";
@@ -13,7 +13,7 @@ import {
 } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-/** How many a history has at least: the clients go on until all faults have happened. */
+/** The minimum length of a history. The clients continue until all faults have been injected. */
 const OPERATIONS = 6_000;
 const CLIENTS = { clients: 20, timeoutMs: 5_000 };
 
@@ -37,7 +37,7 @@ describe("a real group's history (N=6, W=3)", () => {
     return group.followers[number - 1] as GroupNode;
   }
 
-  test("of linearizable reads is linearizable, while followers stop, die and return", async () => {
+  test("of linearizable reads is linearizable while followers pause, crash and restart", async () => {
     const recording = startRecording({
       ...CLIENTS,
       targetOf: () => group.leader.url,
@@ -55,7 +55,7 @@ describe("a real group's history (N=6, W=3)", () => {
     group.followers[1] = startNode(follower(2).env);
     await waitUntilReady(follower(2));
 
-    // Now the quorum is out of reach for a while: nobody knows what becomes of these writes.
+    // The quorum is now unreachable for a while, so these writes are indeterminate.
     for (const number of [3, 4, 5]) follower(number).kill("SIGSTOP");
     await waitUntil(() => (recording.statuses.get(504) ?? 0) >= CLIENTS.clients, {
       what: "every client to time out",
@@ -74,11 +74,11 @@ describe("a real group's history (N=6, W=3)", () => {
     expect(recording.statuses.get(500)).toBeUndefined();
   });
 
-  test("of local reads at a follower is not linearizable, and the checker sees it", async () => {
+  test("of local reads on a follower is not linearizable, and the checker detects it", async () => {
     await waitUntil(async () => (await fetch(`${group.leader.url}/ready`)).ok, {
       what: "the leader to be ready",
     });
-    // Every write is acknowledged before it can have reached the follower, so what is read is old.
+    // Every write is acknowledged before it can reach the follower, so reads there are stale.
     const late = { writeQuorum: 1, minDelay: "50ms", maxDelay: "100ms" };
     expect((await call("PATCH", `${group.leader.url}/config`, late)).status).toBe(200);
     const recording = startRecording({

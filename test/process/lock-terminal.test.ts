@@ -63,14 +63,14 @@ function openShell() {
   };
 }
 
-/** The process that holds the lock. */
+/** Returns the ID of the process that holds the lock. */
 async function holderOf(name: string): Promise<number> {
   const answer = await fetch(`${nodes.group.leader.url}/kv/${name}`);
   return Number(/process (\d+)/.exec(await answer.text())?.[1]);
 }
 
 describe.skipIf(process.platform !== "linux")("at a terminal", () => {
-  test("the command reads the terminal, also after Ctrl-Z and fg", async () => {
+  test("the command reads from the terminal, even after Ctrl-Z and fg", async () => {
     const { type, see } = openShell();
     const ask = `echo pid $$; read a </dev/tty; echo "got <$a>"; exit 7`;
     type(`${KVNODE} lock read -- sh -c '${ask}'\n`);
@@ -109,7 +109,7 @@ describe.skipIf(process.platform !== "linux")("at a terminal", () => {
     expect(await see(/total (\d+)/)).toBe("2");
   });
 
-  test("Ctrl-C ends a script that runs kvnode lock", async () => {
+  test("Ctrl-C aborts a script that runs kvnode lock", async () => {
     const { type, see } = openShell();
     const script = `${KVNODE} lock loop -- sh -c 'echo pid $$; exec sleep 60'; exit 0`;
     type(`bash -c ${shellWord(script)}\n`);
@@ -133,7 +133,7 @@ describe.skipIf(process.platform !== "linux")("at a terminal", () => {
     expect(await see(/code (\d+)/)).toBe("4");
   });
 
-  test("a hang-up ends all processes and releases the lock", async () => {
+  test("a hangup terminates all processes and releases the lock", async () => {
     const { cwd, type, hangUp } = openShell();
     type(`${KVNODE} lock hangup -- sh family.sh sleep 60\n`);
     const family = await startedFamily(cwd);
@@ -145,13 +145,16 @@ describe.skipIf(process.platform !== "linux")("at a terminal", () => {
   test.each([
     ["lock", "lock job -- sh family.sh sleep 60"],
     ["watch", "watch watched --state --exec 'sh family.sh sleep 60'"],
-  ])("kill -9 for the job of kvnode %s ends processes outside of it too", async (_, args) => {
-    await fetch(`${nodes.group.leader.url}/kv/watched`, { method: "PUT", body: '{"value":1}' });
-    const { cwd, type } = openShell();
-    type(`${KVNODE} ${args} &\n`);
-    const family = await startedFamily(cwd);
-    expect(family.running()).toHaveLength(4);
-    type("kill -9 %1\n");
-    await untilEnded(family);
-  });
+  ])(
+    "kill -9 of the job of kvnode %s also terminates processes outside the job",
+    async (_, args) => {
+      await fetch(`${nodes.group.leader.url}/kv/watched`, { method: "PUT", body: '{"value":1}' });
+      const { cwd, type } = openShell();
+      type(`${KVNODE} ${args} &\n`);
+      const family = await startedFamily(cwd);
+      expect(family.running()).toHaveLength(4);
+      type("kill -9 %1\n");
+      await untilEnded(family);
+    },
+  );
 });

@@ -1,4 +1,4 @@
-/** `kvnode lock` as people and scripts run it: real commands under locks at real nodes. */
+/** `kvnode lock` as users and scripts run it, with real commands and real nodes. */
 import { describe, expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ const newDirectory = temporaryDirectories();
 const command = longCommand("lock", { followers: 2 });
 const lock = command.start.bind(command);
 
-/** Works until the file `go` is there; fails where somebody else is at work. */
+/** Runs until the file `go` exists, and fails if another instance is running. */
 const WORK =
   "mkdir busy || exit 99; echo $1 >> log; until [ -e go ]; do sleep 0.02; done; rmdir busy";
 
@@ -26,14 +26,14 @@ function linesOf(file: string): string[] {
 }
 
 describe("kvnode lock", () => {
-  /** The version under which the key stands; undefined where it does not. */
+  /** Returns the version of the lock's key, or undefined if the key does not exist. */
   async function holding(name: string): Promise<string | undefined> {
     const answer = await fetch(`${command.group.leader.url}/kv/${name}`);
     const { version, value } = (await answer.json()) as { version?: string; value?: string };
     return value === undefined ? undefined : version;
   }
 
-  test("ends with the command's exit code, and the lock is free again", async () => {
+  test("exits with the command's exit code and releases the lock", async () => {
     const { code, stdout, stderr } = await lock([
       "code",
       "--",
@@ -48,14 +48,14 @@ describe("kvnode lock", () => {
     expect(await holding("code")).toBeUndefined();
   });
 
-  test("leaves the command the proxies that it does not ask itself", async () => {
+  test("passes proxy variables to the command without using them itself", async () => {
     const HTTP_PROXY = `http://127.0.0.1:${freePort()}`;
     const args = ["lock", "proxy", "--", "sh", "-c", "echo $HTTP_PROXY"];
     const { code, stdout } = await runKvnode(args, { env: { ...command.env, HTTP_PROXY } });
     expect({ code, stdout }).toEqual({ code: 0, stdout: `${HTTP_PROXY}\n` });
   });
 
-  test("lets one command work at a time, also those that ask a follower", async () => {
+  test("runs one command at a time, even when some connect to a follower", async () => {
     const cwd = newDirectory();
     const names = ["a", "b", "c", "d"];
     const { leader, followers } = command.group;
@@ -74,7 +74,7 @@ describe("kvnode lock", () => {
     expect(linesOf(join(cwd, "log")).sort()).toEqual(names);
   });
 
-  test("goes over when its holder was killed, under a higher token", async () => {
+  test("passes the lock on with a higher token when its holder is killed", async () => {
     const cwd = newDirectory();
     const killed = lock(["killed", "--ttl", "2s", "--", "sh", "-c", WORK, "sh", "a"], cwd);
     const first = await waitUntil(() => holding("killed"), { what: "the lock to be taken" });
@@ -87,7 +87,7 @@ describe("kvnode lock", () => {
     expect(compare(stdout.trim(), first)).toBe(1);
   });
 
-  test("is renewed for as long as the command runs", async () => {
+  test("renews the lock for as long as the command runs", async () => {
     const cwd = newDirectory();
     const holder = lock(["renewed", "--ttl", "2s", "--", "sh", "-c", WORK, "sh", "a"], cwd);
     const first = await waitUntil(() => holding("renewed"), { what: "the lock to be taken" });
@@ -99,7 +99,7 @@ describe("kvnode lock", () => {
     expect(await holder.finished).toMatchObject({ code: 0, stderr: "" });
   });
 
-  test("ends the command, and all that it has started, when the lock is lost", async () => {
+  test("terminates the command and all its children when the lock is lost", async () => {
     const cwd = newDirectory();
     const script = "sh -c \"trap 'touch told; exit' TERM; touch ready; sleep 60 & wait\" & wait";
     const holder = lock(["lost", "--ttl", "4s", "--", "sh", "-c", script], cwd);
@@ -110,10 +110,10 @@ describe("kvnode lock", () => {
     const reason = "its key was deleted or has expired";
     expect(stderr).toBe(`kvnode: The lock lost was lost (${reason}); terminating the command.
 `);
-    await waitUntil(() => existsSync(join(cwd, "told")), { what: "the inner command to end" });
+    await waitUntil(() => existsSync(join(cwd, "told")), { what: "the inner command to exit" });
   });
 
-  test("says when the lock was lost just before the command ended", async () => {
+  test("reports a lock that was lost just before the command exited", async () => {
     const cwd = newDirectory();
     const holder = lock(["late", "--ttl", "1h", "--", "sh", "-c", WORK, "sh", "a"], cwd);
     await waitUntil(() => existsSync(join(cwd, "log")), { what: "the command to run" });
@@ -124,13 +124,15 @@ describe("kvnode lock", () => {
     expect(stderr).toContain("The lock late was lost before the command exited");
   });
 
-  test("passes signals on to the command, and waits for its end", async () => {
+  test("forwards signals to the command and waits for it to exit", async () => {
     const cwd = newDirectory();
     const script = "trap 'exit 5' INT; touch ready; while :; do sleep 0.02; done";
     const holder = lock(["signal", "--", "sh", "-c", script], cwd);
     await waitUntil(() => existsSync(join(cwd, "ready")), { what: "the command to run" });
     const waiting = lock(["signal", "--", "touch", "never"], cwd);
-    await waitUntil(() => waiting.stderr().includes("Waiting"), { what: "the other to wait" });
+    await waitUntil(() => waiting.stderr().includes("Waiting"), {
+      what: "the second client to wait",
+    });
     waiting.kill("SIGINT");
     expect(await waiting.finished).toMatchObject({ code: 130 });
     holder.kill("SIGINT");
@@ -179,13 +181,13 @@ describe("kvnode lock", () => {
     expect(await holding("broken")).toBeUndefined();
   });
 
-  test("accepts a time to live and a wait beyond the range of timers", async () => {
+  test("accepts a TTL and a wait time beyond the range of timers", async () => {
     const args = ["years", "--ttl", "87600h", "--wait", "87600h", "--", "sleep", "0.1"];
     expect(await lock(args).finished).toMatchObject({ code: 0, stderr: "" });
   });
 });
 
-test("kvnode lock does not run the command where no node answers", async () => {
+test("kvnode lock does not run the command if no node responds", async () => {
   const node = `http://127.0.0.1:${freePort()}`;
   const { code, stdout, stderr } = await runKvnode([
     "lock",
@@ -200,7 +202,7 @@ test("kvnode lock does not run the command where no node answers", async () => {
   expect(stderr).toContain(`Can't connect to ${node}`);
 });
 
-test("kvnode lock ends the command when no node can renew the lock in time", async () => {
+test("kvnode lock terminates the command if the lock cannot be renewed in time", async () => {
   const node = await startAlone();
   const cwd = newDirectory();
   const env = { KVNODE_URL: node.url };
@@ -215,7 +217,7 @@ test("kvnode lock ends the command when no node can renew the lock in time", asy
   expect(stderr).toContain("The lock a was lost (it could not be renewed in time)");
 });
 
-test("kvnode lock outlives the leader that it was taken from", async () => {
+test("kvnode lock keeps its lock when the leader that granted it fails", async () => {
   const group = await startGroup({ followers: 2, env: { WRITE_QUORUM: "1" } });
   const { leader, followers } = group;
   const cwd = newDirectory();

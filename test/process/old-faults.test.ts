@@ -1,6 +1,6 @@
 /**
- * What the five lab reports get wrong, as tests with names, against real processes: one leader and
- * five followers, as the reports run them.
+ * Regression tests for the defects in five lab reports (000 to 004) on replicated stores. They use
+ * the reports' setup of one leader and five followers, as real processes.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
@@ -24,7 +24,7 @@ async function configure(group: Group, change: Record<string, unknown>): Promise
   expect((await call("PATCH", `${group.leader.url}/config`, change)).status).toBe(200);
 }
 
-/** Waits until all nodes hold the same, and gives the digest's answer. */
+/** Waits until all nodes have the same data, and returns the digest. */
 function waitUntilEqual(group: Group): Promise<{ keys: number; digest: string }> {
   return waitUntil(
     async () => {
@@ -33,13 +33,11 @@ function waitUntilEqual(group: Group): Promise<{ keys: number; digest: string }>
       const [first] = answers;
       return answers.every(({ text }) => text === first?.text) ? first?.body : undefined;
     },
-    { what: "all nodes to hold the same", timeoutMs: 20_000 },
+    { what: "all replicas to converge", timeoutMs: 20_000 },
   );
 }
 
-/**
- * Keeps `clients` writers busy until each has written `each` times; gives every answer's status.
- */
+/** Runs `clients` writers with `each` writes apiece, and returns the status of every response. */
 async function load(
   group: Group,
   { clients, each, keyOf }: { clients: number; each: number; keyOf: (write: number) => string },
@@ -64,7 +62,7 @@ async function meanMs(group: Group, writeQuorum: number, writes: number): Promis
   return (await Promise.all(latencies)).reduce((sum, ms) => sum + ms) / writes;
 }
 
-describe("the reports' old faults", () => {
+describe("defects from the lab reports", () => {
   let group: Group;
 
   beforeAll(async () => {
@@ -77,7 +75,7 @@ describe("the reports' old faults", () => {
   afterAll(() => group.stop());
 
   test("000, 001: quorum 1 is clearly faster than quorum 5", async () => {
-    // Long delays, so that a busy machine does not matter: theory says 68 and 334 ms.
+    // Use long delays so that machine load does not matter. The expected times are 68 and 334 ms.
     await configure(group, { minDelay: "1ms", maxDelay: "400ms" });
     const sums = new Map([1, 5].map((quorum) => [quorum, 0]));
     for (let round = 0; round < 4; round++) {
@@ -88,7 +86,7 @@ describe("the reports' old faults", () => {
   });
 
   for (const writeQuorum of FULL_SUITE ? [0, 1, 2, 3, 4, 5] : [0, 3]) {
-    test(`002: every node is equal after a pause (W=${writeQuorum})`, async () => {
+    test(`002: all nodes converge after writes stop (W=${writeQuorum})`, async () => {
       await configure(group, { writeQuorum });
       const statuses = await load(group, {
         clients: 15,
@@ -100,7 +98,7 @@ describe("the reports' old faults", () => {
     });
   }
 
-  test("002: every node is equal after a pause, also where a follower was slow (W=1)", async () => {
+  test("002: all nodes converge after writes stop, even with a slow follower (W=1)", async () => {
     await configure(group, { writeQuorum: 1 });
     const slow = group.followers[4] as GroupNode;
     slow.kill("SIGSTOP");
@@ -115,7 +113,7 @@ describe("the reports' old faults", () => {
     expect((await waitUntilEqual(group)).digest).toBe(held.body.digest);
   });
 
-  test("000, 001, 002: writers on one key end equal everywhere (W=1)", async () => {
+  test("000, 001, 002: concurrent writes to one key converge on all nodes (W=1)", async () => {
     await configure(group, { writeQuorum: 1, maxDelay: "5ms" });
     const statuses = await load(group, { clients: 20, each: 20, keyOf: () => "contended" });
     expect(new Set(statuses)).toEqual(new Set([200]));
@@ -128,7 +126,7 @@ describe("the reports' old faults", () => {
     expect(found.size).toBe(1);
   });
 
-  test("003: versions go on after a follower restarts", async () => {
+  test("003: versions keep increasing after a follower restarts", async () => {
     await configure(group, { writeQuorum: 3, maxDelay: "1ms" });
     const before = await put(group.leader, "restarted", "before");
     const [killed, ...others] = group.followers as [GroupNode, ...GroupNode[]];
@@ -147,7 +145,7 @@ describe("the reports' old faults", () => {
     expect(read.body).toMatchObject({ value: "after", version: after.body.version });
   });
 
-  test("all: a write that may still be there is never called failed", async () => {
+  test("all: a write that may have been applied is never reported as failed", async () => {
     await configure(group, { writeQuorum: 5 });
     const stopped = group.followers[1] as GroupNode;
     stopped.kill("SIGSTOP");

@@ -1,4 +1,4 @@
-/** The commands at a real partitioned cluster, which `kvnode cluster` has started. */
+/** The CLI commands against a real partitioned cluster started by `kvnode cluster`. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,7 +9,7 @@ import { waitUntil } from "../support/wait-until.ts";
 
 const MINUTE = 60_000;
 
-/** So that a worker that is gone is missed within a second or two. */
+/** Short timers, so that a failed worker is detected within a second or two. */
 const FAST = [
   ...["--heartbeat-interval", "250ms", "--heartbeat-timeout", "1500ms"],
   ...["--check-interval", "100ms"],
@@ -19,16 +19,16 @@ const makeDirectory = temporaryDirectories();
 
 interface LocalCluster {
   readonly process: KvnodeProcess;
-  /** URL of the controller. */
+  /** The controller's URL. */
   readonly controller: string;
-  /** URL of a worker, counted from 1. */
+  /** Returns a worker's URL. Workers are numbered from 1. */
   worker(number: number): string;
-  /** Process of a node, by its name. */
+  /** Returns a node's process ID. */
   pidOf(node: string): number;
   stop(): Promise<number>;
 }
 
-/** A cluster that has said that everybody is ready. */
+/** Starts a cluster and waits until it reports that all nodes are ready. */
 async function startCluster(
   args: readonly string[],
   nodes: number,
@@ -91,7 +91,7 @@ describe("the commands with a partitioned cluster of four", () => {
     await cluster.stop();
   });
 
-  test("the cluster says where its page is, and what to try", () => {
+  test("the cluster prints the URL of its web console and next steps", () => {
     const said = cluster.process.stdout();
     expect(said).toContain("16 partitions with 3 replicas each on 4 workers, write quorum 2");
     expect(said).toContain(`Web console: ${cluster.controller}/`);
@@ -113,7 +113,7 @@ describe("the commands with a partitioned cluster of four", () => {
     expect(listed.stdout.match(/^key\d+/gm)).toHaveLength(19);
   });
 
-  test("status shows the workers, whether the controller or a worker is asked", async () => {
+  test("status shows the workers, whether it queries the controller or a worker", async () => {
     await everythingIsOk(cluster);
     for (const url of [cluster.controller, cluster.worker(3)]) {
       const { code, stdout } = await runKvnode(["status", "--node", url]);
@@ -127,7 +127,7 @@ describe("the commands with a partitioned cluster of four", () => {
   });
 
   test.each([[["get", "a"]], [["put", "a", "1"]], [["delete", "a"]], [["list"]]])(
-    "%p at the controller says which node to name instead",
+    "%p against the controller names a node to use instead",
     async (args) => {
       const { code, stderr } = await runKvnode([...args, "--node", cluster.controller]);
       expect({ code, stderr }).toEqual({
@@ -137,14 +137,14 @@ describe("the commands with a partitioned cluster of four", () => {
     },
   );
 
-  test("check says that all copies are equal", async () => {
+  test("check reports that all replicas are equal", async () => {
     const { code, stdout } = await runKvnode(["check", "--node", cluster.worker(1)]);
     const sentence = "All 16 partitions are equal in all 48 replicas: 19 keys.";
     expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(sentence) });
   });
 
   test(
-    "drain empties a worker, and --undo gives it its share again",
+    "drain empties a worker, and --undo gives it partitions again",
     async () => {
       const drained = await runKvnode(["drain", "worker4", "--node", cluster.controller]);
       expect(drained).toMatchObject({ code: 0, stdout: "worker4 is empty and can be stopped.\n" });
@@ -160,20 +160,20 @@ describe("the commands with a partitioned cluster of four", () => {
           const { workers } = await statusOf(cluster);
           return (workers.find(({ id }) => id === "worker4")?.partitions ?? 0) > 0;
         },
-        { what: "worker4 to have its share again", timeoutMs: MINUTE },
+        { what: "worker4 to have partitions again", timeoutMs: MINUTE },
       );
       await everythingIsOk(cluster);
     },
     3 * MINUTE,
   );
 
-  test("drain of a worker that nobody knows is refused with one sentence", async () => {
+  test("draining an unknown worker is refused in one sentence", async () => {
     const { code, stderr } = await runKvnode(["drain", "nobody", "--node", cluster.controller]);
     expect(code).toBe(1);
     expect(stderr).toMatch(/^kvnode: .*nobody.*\n$/);
   });
 
-  test("a worker that is killed is missed, and its copies are made again elsewhere", async () => {
+  test("a killed worker is detected, and its replicas are rebuilt on other workers", async () => {
     process.kill(cluster.pidOf("worker2"), "SIGKILL");
     await waitUntil(
       async () => {
@@ -192,7 +192,7 @@ describe("the commands with a partitioned cluster of four", () => {
     expect(cluster.process.stderr()).toContain("NODE_ID=worker2");
   });
 
-  test("a drain that has nowhere to go says so, and goes on without who waits for it", async () => {
+  test("a drain with no target worker reports it, and outlasts the waiting command", async () => {
     const waiting = startKvnode(["drain", "worker3", "--node", cluster.worker(4)]);
     await waitUntil(() => waiting.stderr().includes("the drain needs another worker"), {
       what: "the reason",
@@ -210,7 +210,7 @@ describe("the commands with a partitioned cluster of four", () => {
 });
 
 describe("kvnode cluster --partitioned", () => {
-  test("ends whole, and leaves no directory of its controller behind", async () => {
+  test("stops all nodes and removes the controller's temporary directory", async () => {
     const ours = () => readdirSync(tmpdir()).filter((name) => name.startsWith("kvnode-cluster-"));
     const before = new Set(ours());
     const cluster = await startCluster(["--partitioned", "--workers", "1", "--partitions", "4"], 2);
@@ -222,10 +222,10 @@ describe("kvnode cluster --partitioned", () => {
     expect(ours().filter((name) => !before.has(name))).toEqual([]);
   });
 
-  test("has everything again from its directory", async () => {
+  test("recovers all data from its directory", async () => {
     const directory = `${makeDirectory()}/data`;
     const args = ["--partitioned", "--workers", "2", "--data-dir", directory];
-    // A worker is known by its address too.
+    // A worker is also identified by its address.
     const [port = 0] = freePorts(3);
     const first = await startCluster([...args, "--partitions", "4"], 3, port);
     expect((await runKvnode(["put", "kept", "1", "--node", first.worker(1)])).code).toBe(0);
@@ -239,7 +239,7 @@ describe("kvnode cluster --partitioned", () => {
     expect(await again.stop()).toBe(0);
   });
 
-  test("goes on with its data on other ports", async () => {
+  test("restarts with its data on different ports", async () => {
     const args = ["--partitioned", "--workers", "2", "--replicas", "2"];
     args.push("--data-dir", makeDirectory());
     const first = await startCluster([...args, "--partitions", "4"], 3);
@@ -252,7 +252,7 @@ describe("kvnode cluster --partitioned", () => {
     expect(await again.stop()).toBe(0);
   });
 
-  test("refuses by name another number of partitions over an existing directory", async () => {
+  test("refuses a different number of partitions for an existing directory", async () => {
     const directory = `${makeDirectory()}/data`;
     const args = ["--partitioned", "--workers", "2", "--data-dir", directory];
     const first = await startCluster([...args, "--partitions", "4"], 3);

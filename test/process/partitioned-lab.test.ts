@@ -1,4 +1,4 @@
-/** The laboratory of `kvnode cluster --partitioned`: faults of workers and of their controller. */
+/** The faults page of `kvnode cluster --partitioned`, with faults of workers and the controller. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { SeenNode } from "../../src/api/lab-view.ts";
 import { type LabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
@@ -17,21 +17,21 @@ afterAll(() => lab.stop());
 
 const write = (node: string, value: string) => lab.post("/lab/write", { node, key: KEY, value });
 
-/** The nodes by what they are to the key's partition. */
+/** Returns the nodes by their role in the key's partition. */
 async function copies() {
   const nodes = Object.values(await lab.see(KEY));
   const are = (role: SeenNode["copy"]) => nodes.filter(({ copy }) => copy === role);
   return { primary: are("primary"), replicas: are("replica"), without: are(null) };
 }
 
-/** What the controller says of a worker. */
+/** Returns a worker's status according to the controller. */
 async function statusOf(worker: string): Promise<string | undefined> {
   const { controller } = await lab.see();
   const workers = (controller?.status?.workers ?? []) as readonly Record<string, string>[];
   return workers.find(({ id }) => id === worker)?.status;
 }
 
-/** Resolves when three workers hold the value, and none another one. */
+/** Waits until three workers have this value and none has a different one. */
 async function allHold(value: string): Promise<void> {
   await waitUntil(
     async () => {
@@ -39,12 +39,12 @@ async function allHold(value: string): Promise<void> {
       const held = [...primary, ...replicas].map((node) => node.held?.value);
       return held.length === 3 && held.every((one) => one === value);
     },
-    { what: `three copies of ${value}`, timeoutMs: 30_000 },
+    { what: `three replicas of ${value}`, timeoutMs: 30_000 },
   );
 }
 
-describe("the laboratory of a partitioned cluster", () => {
-  test("shows what each copy of a key holds, and who has none", async () => {
+describe("the faults page of a partitioned cluster", () => {
+  test("shows a key's value on each replica, and which nodes have no replica", async () => {
     await write("worker1", "hello");
     await allHold("hello");
     const { primary, without } = await copies();
@@ -53,7 +53,7 @@ describe("the laboratory of a partitioned cluster", () => {
     expect(without[0]?.held).toBeUndefined();
   });
 
-  test("cuts a copy off, which keeps the old value until all is healed", async () => {
+  test("isolates a replica, which keeps the old value until its links are restored", async () => {
     const { primary, replicas } = await copies();
     const [from, to] = [primary[0]?.name ?? "", replicas[0]?.name ?? ""];
     await lab.post("/lab/link", { from, to, cut: true });
@@ -63,7 +63,7 @@ describe("the laboratory of a partitioned cluster", () => {
     await allHold("behind its back");
   });
 
-  test("takes no write that a worker can't pass on, and the next one after healing", async () => {
+  test("rejects a write that cannot be forwarded, and accepts one once links are restored", async () => {
     const { primary, without } = await copies();
     const [leads, asked] = [primary[0]?.name ?? "", without[0]?.name ?? ""];
     await lab.post("/lab/link", { from: asked, to: leads, cut: true });
@@ -74,16 +74,16 @@ describe("the laboratory of a partitioned cluster", () => {
     await allHold("passed on");
   });
 
-  test("has the controller miss a worker whose heartbeats are cut off", async () => {
+  test("makes the controller mark a worker as down by cutting off its heartbeats", async () => {
     await lab.post("/lab/link", { from: "worker2", to: "controller", cut: true });
-    const missed = { what: "the controller to miss worker2", timeoutMs: 20_000 };
+    const missed = { what: "the controller to mark worker2 as down", timeoutMs: 20_000 };
     await waitUntil(async () => (await statusOf("worker2")) === "down", missed);
     await lab.post("/lab/heal");
-    const back = { what: "the controller to hear worker2", timeoutMs: 20_000 };
+    const back = { what: "the controller to mark worker2 as up", timeoutMs: 20_000 };
     await waitUntil(async () => (await statusOf("worker2")) === "up", back);
   });
 
-  test("kills the controller, without which writes go on, and starts it again", async () => {
+  test("kills and restarts the controller while writes continue", async () => {
     await lab.post("/lab/node", { node: "controller", deed: "kill" });
     await write("worker3", "without a controller");
     await lab.post("/lab/heal");
@@ -92,7 +92,7 @@ describe("the laboratory of a partitioned cluster", () => {
     await allHold("without a controller");
   });
 
-  test("has no lessons, and says why", async () => {
+  test("has no lessons, and explains why", async () => {
     const { status, body } = await askLessons(lab.url, "run", { lesson: "lag" });
     expect(status).toBe(400);
     expect(body.message).toContain("need a single group");

@@ -1,4 +1,4 @@
-/** Wrong starts of a partitioned cluster's nodes, as the person meets them who made the mistake. */
+/** The errors that an operator sees after misconfiguring a node of a partitioned cluster. */
 import { describe, expect, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -26,7 +26,7 @@ function workerEnv(id: string, controller: GroupNode, directory: string) {
   };
 }
 
-/** Two workers that keep two copies of each partition. */
+/** Starts two workers, with two replicas of each partition. */
 async function startTwo() {
   const root = newDirectory();
   const controller = startController(join(root, "controller"));
@@ -39,7 +39,7 @@ async function startTwo() {
   return { root, controller, workers: workers as [GroupNode, GroupNode] };
 }
 
-/** The sentence with which the controller refuses this worker, as the worker tells it. */
+/** Returns the controller's reason for refusing this worker, as the worker reports it. */
 async function refusalOf(worker: GroupNode): Promise<string> {
   return waitUntil(
     async () => {
@@ -74,19 +74,19 @@ describe("a node of a partitioned cluster", () => {
     }
   });
 
-  test("does not start as a worker without a controller to ask", async () => {
+  test("does not start as a worker without CONTROLLER", async () => {
     const end = await runKvnode(["serve", "--role", "worker", "--port", String(freePort())]);
     expectOneLine(end, "CONTROLLER");
   });
 });
 
 describe("a running cluster", () => {
-  test("keeps its settings, its ids and its data apart from those of others", async () => {
+  test("protects its settings, node IDs and data from misconfigured nodes", async () => {
     const { root, controller, workers } = await startTwo();
     const [first, second] = workers;
     expect((await call("PUT", `${first.url}/kv/a`, { value: 1 })).status).toBe(200);
 
-    // An id that lives elsewhere is refused by name; the one who has it does not notice.
+    // An ID that is in use is refused by name, and the worker that has it is unaffected.
     const taken = startNode(workerEnv("w1", controller, join(root, "another")));
     const reason = await refusalOf(taken);
     expect(reason).toContain("w1");
@@ -99,18 +99,18 @@ describe("a running cluster", () => {
     expect(refused).toMatchObject([{ id: "w1", address: taken.url, error: "id_taken" }]);
     expect((await call("GET", `${second.url}/kv/a`)).body.value).toBe(1);
 
-    // So is one of another CLUSTER.
+    // A worker with a different CLUSTER is refused too.
     const env = { ...workerEnv("w3", controller, join(root, "w3")), CLUSTER: "other" };
     const stranger = startNode(env);
     expect(await refusalOf(stranger)).toContain("other");
     await stop(taken, stranger);
 
-    // Another number of partitions over a directory that has one: the start is refused.
+    // A worker does not start if PARTITIONS differs from the value in its directory.
     await stop(second);
     const changed = await runKvnode(["serve"], { env: { ...second.env, PARTITIONS: "16" } });
     expectOneLine(changed, "PARTITIONS", "16", "8");
 
-    // A controller that has lost its directory is another cluster's, and workers keep their data.
+    // A controller that lost its directory counts as another cluster, so workers keep their data.
     controller.kill("SIGKILL");
     await controller.finished;
     rmSync(join(root, "controller"), { recursive: true });
@@ -123,7 +123,9 @@ describe("a running cluster", () => {
     const status = await runKvnode(["status", "--node", blank.url]);
     expect(status.stdout).toContain(`w2 was rejected: ${advice}`);
     const local = () => call("GET", `${back.url}/kv/a?level=local`);
-    await waitUntil(async () => (await local()).body.value === 1, { what: "the data to be there" });
+    await waitUntil(async () => (await local()).body.value === 1, {
+      what: "the data to be readable",
+    });
     for (const node of [first, back, blank]) {
       node.kill("SIGKILL");
       await node.finished;

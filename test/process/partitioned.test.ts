@@ -20,7 +20,7 @@ import type { RestartableNode } from "./torture/restartable-node.ts";
 const PARTITIONS = 8;
 const REPLICAS = 3;
 
-/** What clients were told, in all tests. */
+/** The write outcomes that clients received, across all tests. */
 const ledger = new Ledger();
 let nodes: ClusterNodes;
 afterAll(() => nodes.end());
@@ -34,17 +34,17 @@ beforeAll(async () => {
   await placed();
 });
 
-/** What the controller says once all copies are where they should be. */
+/** Waits until all replicas are placed, and returns the controller's status. */
 async function placed(workers: readonly RestartableNode[] = nodes.regular): Promise<ClusterStatus> {
   const expected = { up: workers.map(({ id }) => id), replicas: REPLICAS, partitions: PARTITIONS };
-  let last: string | undefined = "the controller does not answer";
+  let last: string | undefined = "the controller does not respond";
   return waitUntil(
     async () => {
       const status = await nodes.status();
       if (status !== undefined) last = misplaced(status, expected);
       return last === undefined ? status : undefined;
     },
-    { what: "the copies to be placed", timeoutMs: 20_000 },
+    { what: "the replicas to be placed", timeoutMs: 20_000 },
   ).catch((error: Error) => {
     throw new Error(`${error.message} (${last})`);
   });
@@ -52,11 +52,11 @@ async function placed(workers: readonly RestartableNode[] = nodes.regular): Prom
 
 async function statusNow(): Promise<ClusterStatus> {
   const status = await nodes.status();
-  if (status === undefined) throw new Error("the controller does not answer");
+  if (status === undefined) throw new Error("the controller does not respond");
   return status;
 }
 
-/** Clients who ask any worker but this one, and what they were answered. */
+/** Clients that send requests to every worker but one, and record the responses. */
 class Traffic {
   readonly load: Load;
   readonly answers: Answered[] = [];
@@ -81,7 +81,7 @@ class Traffic {
     this.#fixture = { ...common, nodes, fillable: undefined, acknowledgers, present, generations };
   }
 
-  /** Calls that failed, as sentences. */
+  /** Returns a message for each failed request. */
   failures(among: (partition: number) => boolean = () => true): string[] {
     return this.answers
       .filter(({ operation }) => operation.outcome !== "ok")
@@ -91,7 +91,7 @@ class Traffic {
       );
   }
 
-  /** How long the longest time without an acknowledged write of these partitions was. */
+  /** Returns the longest time without an acknowledged write to these partitions. */
   longestPauseMs(partitions: readonly number[]): number {
     const atMs = this.answers
       .filter(({ operation: { kind, outcome } }) => kind !== "read" && outcome === "ok")
@@ -100,7 +100,7 @@ class Traffic {
     return Math.max(...atMs.slice(1).map((at, index) => at - (atMs[index] ?? at)));
   }
 
-  /** Ends it; sentences on all that is wrong with what the workers hold and what was read. */
+  /** Stops the clients and returns the violations in the workers' data and the read history. */
   async end(): Promise<readonly string[]> {
     const history = await this.load.stop();
     const wrong = await check({ fixture: this.#fixture, history, keys: this.load.keys });
@@ -109,7 +109,7 @@ class Traffic {
 }
 
 describe("a controller and four workers", () => {
-  test("keep what is written at one worker, and any other one answers it", async () => {
+  test("store a write sent to one worker and return it from any other", async () => {
     const keys = Array.from({ length: 32 }, (_, index) => `path/${index}`);
     for (const [index, key] of keys.entries()) {
       const { url } = nodes.regular[index % 4] as RestartableNode;
@@ -133,7 +133,7 @@ describe("a controller and four workers", () => {
     }
   });
 
-  test("lose no acknowledged write with a primary, while other partitions go on", async () => {
+  test("lose no acknowledged write when a primary dies, while other partitions continue", async () => {
     const { partitions } = await statusNow();
     const victim = nodes.worker(partitions[0]?.primary ?? "") as RestartableNode;
     const itsOwn = partitions
@@ -148,7 +148,7 @@ describe("a controller and four workers", () => {
     await placed(nodes.regular.filter((worker) => worker !== victim));
     expect(traffic.failures((partition) => !itsOwn.includes(partition))).toEqual([]);
 
-    // It comes back, catches up, and gets its share: everybody waits a little and nobody fails.
+    // The worker restarts, catches up and gets its partitions back. Requests wait but do not fail.
     traffic.answers.splice(0);
     victim.start();
     const back = await placed();
@@ -158,7 +158,7 @@ describe("a controller and four workers", () => {
     expect(await traffic.end()).toEqual([]);
   });
 
-  test("go on without their controller, which goes on where it was", async () => {
+  test("keep working without their controller, which resumes from its stored state", async () => {
     const decided = ({ partitions }: ClusterStatus) =>
       partitions.map(({ partition, generation, primary, members }) => {
         return { partition, generation, primary, members: members.map(({ id }) => id) };
@@ -171,7 +171,7 @@ describe("a controller and four workers", () => {
     const { url } = nodes.regular[0] as RestartableNode;
     await waitUntil(
       async () => (await call("GET", `${url}/status`)).body.controllerState === "lost",
-      { what: "a worker to miss its controller" },
+      { what: "a worker to lose its controller" },
     );
     expect((await call("GET", `${url}/ready`)).status).toBe(200);
     await traffic.load.everywhere(10_000);
@@ -182,7 +182,7 @@ describe("a controller and four workers", () => {
     expect(await traffic.end()).toEqual([]);
   });
 
-  test("fail no call when one of them is told to stop, nor when it is back", async () => {
+  test("fail no request when a worker shuts down or rejoins", async () => {
     const leaver = nodes.regular[1] as RestartableNode;
     const traffic = new Traffic("stopping", leaver);
     await traffic.load.everywhere(10_000);

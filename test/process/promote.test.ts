@@ -1,4 +1,4 @@
-/** `kvnode promote`, and the commands that follow a leader: what they make of each answer. */
+/** How `kvnode promote` and commands that follow a leader handle each kind of response. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { freePort } from "../support/free-port.ts";
 import { runKvnode, startGroup } from "../support/kvnode-process.ts";
@@ -19,7 +19,7 @@ function scripted(answer: Parameters<typeof startScriptedNode>[0]): ScriptedNode
 const promote = (url: string, ...args: string[]) => runKvnode(["promote", "--node", url, ...args]);
 
 describe("kvnode promote", () => {
-  test("at the node that leads says so, also to programs", async () => {
+  test("reports that the node is already the leader, also as JSON", async () => {
     const group = await startGroup({ followers: 1 });
     const { url } = group.leader;
     const status = await fetch(`${url}/status`);
@@ -36,7 +36,7 @@ describe("kvnode promote", () => {
     await group.stop();
   });
 
-  test("warns of what --force-unclean may cost, before it does it", async () => {
+  test("warns about possible data loss before it uses --force-unclean", async () => {
     const group = await startGroup({ followers: 0 });
     const { code, stderr } = await promote(group.leader.url, "--force-unclean");
     expect(code).toBe(0);
@@ -44,7 +44,7 @@ describe("kvnode promote", () => {
     await group.stop();
   });
 
-  test("says what the node says where it is not safe, also to programs", async () => {
+  test("prints the node's error if promotion is unsafe, also as JSON", async () => {
     const missing = ["http://a:5000", "http://b:5000"];
     const error = { error: "unsafe", message: "Start a.", outcome: "refused", missing };
     const node = scripted(() => Response.json(error, { status: 409 }));
@@ -55,14 +55,14 @@ describe("kvnode promote", () => {
     expect(JSON.parse(json.stdout)).toEqual(error);
   });
 
-  test("whose answer is lost asks the node until it leads", async () => {
+  test("polls the node until it is leader if the response is lost", async () => {
     let asked = 0;
     const listener = Bun.listen({
       hostname: "127.0.0.1",
       port: freePort(),
       socket: {
         data(socket, bytes) {
-          // The takeover's own answer is lost; then it still takes a while.
+          // The response to the promotion is lost, and the election takes a while longer.
           if (bytes.toString().startsWith("POST")) return void socket.end();
           asked += 1;
           const role = asked < 3 ? "candidate" : "leader";
@@ -81,11 +81,11 @@ describe("kvnode promote", () => {
       code: 0,
       stdout: "n (http://n:1) is the leader in epoch 2.\n",
     });
-    // Once more: does it take writes?
+    // The last request checks whether the node accepts writes.
     expect(asked).toBe(4);
   });
 
-  test("gives up in time, and says that it does not know", async () => {
+  test("times out and reports that the outcome is unknown", async () => {
     const listener = Bun.listen({ hostname: "127.0.0.1", port: freePort(), socket: { data() {} } });
     const { code, stderr } = await promote(`127.0.0.1:${listener.port}`, "--timeout", "300ms");
     listener.stop(true);
@@ -93,21 +93,21 @@ describe("kvnode promote", () => {
     expect(stderr).toContain("may still be trying: see kvnode status");
   });
 
-  test("says in one sentence that no node answers", async () => {
+  test("reports an unreachable node in one sentence", async () => {
     const { code, stderr } = await promote(`http://127.0.0.1:${freePort()}`);
     expect(code).toBe(3);
     expect(stderr).toMatch(/^kvnode: Can't connect to [^\n]+\n$/);
   });
 });
 
-describe("a command that is sent from one leader to the next", () => {
+describe("a command that is redirected from one leader to the next", () => {
   const notLeader = (leader: string) =>
     Response.json(
       { error: "not_leader", message: "Another one leads.", outcome: "refused", leader },
       { status: 403 },
     );
 
-  test("goes on to the last of them", async () => {
+  test("follows the redirects to the last leader", async () => {
     const group = await startGroup({ followers: 0 });
     const second = scripted(() => notLeader(group.leader.url));
     const first = scripted(() => notLeader(second.url));
@@ -122,7 +122,7 @@ describe("a command that is sent from one leader to the next", () => {
     await group.stop();
   });
 
-  test("ends where they send it around in a circle", async () => {
+  test("stops if the redirects form a loop", async () => {
     const urls: string[] = [];
     const nodes = [0, 1].map((index) => scripted(() => notLeader(urls[1 - index] ?? "")));
     urls.push(...nodes.map(({ url }) => url));

@@ -1,4 +1,4 @@
-/** `kvnode prove` against real nodes: what is sound passes, what lies is found. */
+/** `kvnode prove` passes on correct real nodes and detects incorrect behavior. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ async function keysAt(url: string): Promise<unknown> {
 }
 
 describe("kvnode prove, with faults", () => {
-  test("kills who leads, promotes another, and finds every promise kept", async () => {
+  test("kills the leader, promotes another node and finds no violation", async () => {
     const group = await startGroup({ followers: 3, env: { WRITE_QUORUM: "2" } });
     const { kill, start, stop } = restartable(group);
     const desk = startFaultDesk({ kill, start });
@@ -34,7 +34,7 @@ describe("kvnode prove, with faults", () => {
     await Promise.all([desk.stop(), stop()]);
   });
 
-  test("mends and removes everything when Ctrl-C ends it", async () => {
+  test("reverts all faults and cleans up on Ctrl-C", async () => {
     const group = await startGroup({ followers: 3, env: { WRITE_QUORUM: "2" } });
     const { freeze, thaw, stop } = restartable(group);
     const desk = startFaultDesk({ freeze, thaw });
@@ -52,7 +52,7 @@ describe("kvnode prove, with faults", () => {
     await Promise.all([desk.stop(), stop()]);
   });
 
-  test("breaks a local cluster by its page", async () => {
+  test("injects faults into a local cluster through its faults page", async () => {
     const lab = await startLabCluster();
     const { leader } = await lab.see();
     const options = ["--node", leader?.url ?? "", "--lab", lab.url, "--for", "4s"];
@@ -67,7 +67,7 @@ describe("kvnode prove, with faults", () => {
     await lab.stop();
   });
 
-  test("breaks a local partitioned cluster by its page", async () => {
+  test("injects faults into a local partitioned cluster through its faults page", async () => {
     const lab = await startPartitionedLab();
     const { controller } = await lab.see();
     const options = ["--node", controller?.url ?? "", "--lab", lab.url, "--for", "4s"];
@@ -82,7 +82,7 @@ describe("kvnode prove, with faults", () => {
     await lab.stop();
   });
 
-  test("kills workers of a partitioned cluster, whose controller sees to the rest", async () => {
+  test("kills workers of a partitioned cluster, whose controller handles failover", async () => {
     const cluster = await startCluster({ workers: 4, partitions: 8, makeDirectory: newDirectory });
     const desk = startFaultDesk({ kill: cluster.kill, start: cluster.restart });
     const options = ["--node", cluster.url, "--for", "3s"];
@@ -105,7 +105,7 @@ describe("kvnode prove", () => {
 
   afterAll(() => group.stop());
 
-  test("finds a node that answers with old values, and draws it", async () => {
+  test("detects a node that returns stale values, and draws the violation", async () => {
     const first = new Map<string, string>();
     const forgetful = Bun.serve({
       hostname: "127.0.0.1",
@@ -136,7 +136,7 @@ describe("kvnode prove", () => {
     expect(await keysAt(group.leader.url)).toEqual([]);
   });
 
-  test("refuses what would break something without a way back", async () => {
+  test("refuses a fault that it could not revert", async () => {
     const refused = async (...args: readonly string[]) => {
       const { code, stderr } = await runKvnode(["prove", "--node", group.leader.url, ...args]);
       return `${code} ${stderr}`;
@@ -147,7 +147,7 @@ describe("kvnode prove", () => {
     expect(await refused("--report", newDirectory())).toMatch(/^2 .*it is a directory/);
   });
 
-  test("ends with 3 where no node answers", async () => {
+  test("exits with 3 if no node responds", async () => {
     const node = `http://127.0.0.1:${freePort()}`;
     const { code, stderr } = await runKvnode(["prove", "--node", node]);
     expect({ code, stderr }).toEqual({ code: 3, stderr: expect.stringContaining("connect to") });

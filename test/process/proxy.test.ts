@@ -1,4 +1,4 @@
-/** A proxy for the web in a person's environment is no way to nodes: nobody asks it for them. */
+/** HTTP proxy variables in the environment are ignored for connections to nodes. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import type { Server } from "node:net";
@@ -31,7 +31,7 @@ afterAll(() => {
   proxy.close();
 });
 
-test("a group and its commands speak to nodes directly", async () => {
+test("a group and the CLI connect to nodes directly", async () => {
   const group = await startGroup({ followers: 1, env });
   const follower = group.followers[0]?.url ?? "";
   const put = await runKvnode(["put", "k", "1", "--node", follower], { env });
@@ -42,7 +42,7 @@ test("a group and its commands speak to nodes directly", async () => {
   expect(asked).toBe(0);
 });
 
-test("workers and their controller speak to each other directly", async () => {
+test("workers and their controller connect to each other directly", async () => {
   const [port = 0, ...workerPorts] = freePorts(3);
   const common = { ...env, HOST: "127.0.0.1", REPLICAS: "1", PARTITIONS: "4" };
   const controller = startNode({
@@ -62,7 +62,7 @@ test("workers and their controller speak to each other directly", async () => {
     }),
   );
   for (const worker of workers) await waitUntilReady(worker);
-  // Some of these keys are the other worker's, who is asked over HTTP.
+  // Some of these keys belong to the other worker, so they are forwarded over HTTP.
   for (const key of ["a", "b", "c", "d", "e", "f"]) {
     const put = await runKvnode(["put", key, "1", "--node", workers[0]?.url ?? ""], { env });
     expect(put).toMatchObject({ code: 0 });

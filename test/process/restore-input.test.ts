@@ -68,7 +68,7 @@ function unfinishedZstd(text: string): Buffer {
 test.each([
   ["a pipe without a writer", "mkfifo p; kvnode restore p"],
   ["a writer that stalls", "mkfifo p; exec 3<>p; head -c 20 $GZIP >&3; kvnode restore - <p"],
-])("restore gives up on %s", async (_, script) => {
+])("restore times out on %s", async (_, script) => {
   const launch = { cwd: newDirectory(), env: { KVNODE_URL: url, GZIP: join(cwd, "gzip") } };
   const { code, stderr } = await runShell(`${script} --timeout 300ms`, launch);
   expect(stderr).toMatch(/^kvnode: .* was silent for 300ms: .*--timeout\.\n$/);

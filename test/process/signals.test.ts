@@ -1,4 +1,4 @@
-/** What ends a process and what does not: signals from the first moment, closed terminals. */
+/** Which events stop a process: signals from the moment it starts, and closed terminals. */
 
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { waitUntil } from "../support/wait-until.ts";
 
 const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: process.env.HOME ?? "" };
 
-/** Runs `kvnode ARGS…` as a shell does after this line of it; its output goes nowhere. */
+/** Runs `kvnode ARGS…` in a shell after this command line, and discards its output. */
 function startAfter(line: string, args: readonly string[]) {
   const command = ["sh", "-c", `${line}; exec "$@"`, "sh", ...KVNODE_COMMAND, ...args];
   return Bun.spawn(command, { env: ENVIRONMENT, stdin: "ignore", stdout: "ignore" });
@@ -20,8 +20,8 @@ async function untilReady(port: number): Promise<void> {
   await waitUntil(async () => (await fetch(url)).ok, { what: `port ${port} to be ready` });
 }
 
-describe("the end of the terminal (SIGHUP)", () => {
-  test("ends a cluster that was started plainly, and all of its nodes", async () => {
+describe("closing the terminal (SIGHUP)", () => {
+  test("stops a cluster that was started without nohup, and all its nodes", async () => {
     const [port = 0] = freePorts(2);
     const args = ["cluster", "--port", String(port), "--followers", "1"];
     const cluster = startAfter("true", args);
@@ -34,7 +34,7 @@ describe("the end of the terminal (SIGHUP)", () => {
   test.each([
     ["a cluster", (port: number) => ["cluster", "--port", String(port), "--followers", "1"]],
     ["a node", (port: number) => ["serve", "--port", String(port)]],
-  ])("leaves %s alone that was started with nohup", async (_what, argsOf) => {
+  ])("does not stop %s started with nohup", async (_what, argsOf) => {
     const [port = 0] = freePorts(2);
     const started = startAfter("trap '' HUP", argsOf(port));
     await untilReady(port);
@@ -49,7 +49,7 @@ describe("the end of the terminal (SIGHUP)", () => {
 test.each([
   ["a cluster", (port: number) => ["cluster", "--port", String(port), "--followers", "0"]],
   ["a node", (port: number) => ["serve", "--port", String(port)]],
-])("%s outlives who reads its output", async (_what, argsOf) => {
+])("%s keeps running after the reader of its output exits", async (_what, argsOf) => {
   const port = freePort();
   const command = [...KVNODE_COMMAND, ...argsOf(port)];
   const started = Bun.spawn(command, { env: ENVIRONMENT, stdout: "pipe", stderr: "pipe" });
@@ -63,7 +63,7 @@ test.each([
   expect(await started.exited).toBe(0);
 });
 
-/** Only there does the kernel drop signals that nobody listens for; it takes root, or a right. */
+/** The kernel drops unhandled signals only for PID 1. This needs root or a capability. */
 const AS_FIRST = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const canBeFirst =
   process.env.KVNODE_BINARY !== undefined &&
@@ -82,19 +82,19 @@ describe.skipIf(!canBeFirst)("process 1 of a container", () => {
   test.each([
     ["SIGTERM", 143],
     ["SIGINT", 130],
-  ] as const)("is ended by %s before the program has begun", async (signal, code) => {
+  ] as const)("is stopped by %s before the program has started", async (signal, code) => {
     const command = [...AS_FIRST, ...KVNODE_COMMAND, "serve", "--port", String(freePort())];
     const parent = Bun.spawn(command, { env: ENVIRONMENT, stdout: "ignore", stderr: "ignore" });
     const children = `/proc/${parent.pid}/task/${parent.pid}/children`;
     let pid = "";
-    // Without a pause: a moment later the program would listen itself, and end with 0.
+    // Poll without sleeping. A moment later the program would handle the signal and exit with 0.
     while (!hears(pid, signal)) pid = readFileSync(children, "utf8").trim();
     process.kill(Number(pid), signal);
     expect(await parent.exited).toBe(code);
   });
 });
 
-test("a follower that is told to stop ends without waiting for FAILOVER_TIMEOUT", async () => {
+test("a follower exits on SIGTERM without waiting for FAILOVER_TIMEOUT", async () => {
   const { leader, followers } = await startGroup({
     followers: 1,
     env: { FAILOVER_TIMEOUT: "600s" },

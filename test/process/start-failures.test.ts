@@ -1,4 +1,4 @@
-/** A start that fails for a passing reason ends with a code after which systemd tries again. */
+/** A temporary startup failure exits with a code that makes systemd try again. */
 import { afterAll, expect, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -42,7 +42,7 @@ test.skipIf(typeof disk === "string")("a full disk is temporary in every role", 
   await untilLogged(nodes.start({ DATA_DIR: join(disk.path, "leader") }), "node.started");
 });
 
-test("a certificate that is not valid yet is temporary, a misspelt path is not", async () => {
+test("a certificate that is not yet valid is temporary, but a misspelled path is not", async () => {
   credentials.renew({ notBefore: new Date(Date.now() + 3_600_000) });
   const starts = [credentials.tls, { ...credentials.tls, TLS_CERT: join(makeDirectory(), "no") }];
   const ends = await Promise.all(starts.map((env) => nodes.start(env).finished));

@@ -1,4 +1,4 @@
-/** A leader is lost, replaced and comes back, as a person at the command line sees it. */
+/** A leader fails, is replaced and rejoins, as an operator sees it from the command line. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -26,7 +26,7 @@ async function kill(...nodes: readonly GroupNode[]): Promise<void> {
   await Promise.all(nodes.map(({ finished }) => finished));
 }
 
-/** Five followers, quorum 3: R is 3 of 6. */
+/** Five followers with write quorum 3, so an election needs 3 of 6 votes. */
 async function startSix(): Promise<Group & { followers: GroupNode[] }> {
   const group = await startGroup({ followers: 5, env: { WRITE_QUORUM: "3" } });
   for (let index = 0; index < 50; index++) {
@@ -47,14 +47,14 @@ async function expectAllThere(node: GroupNode): Promise<void> {
 }
 
 describe("a leader that was killed", () => {
-  test("is replaced by promote; commands follow; it comes back as a follower", async () => {
+  test("is replaced by promote, commands find the new leader, and it rejoins as follower", async () => {
     const group = await startSix();
     const [first, second] = group.followers as [GroupNode, GroupNode];
     await kill(group.leader);
 
     const lost = await on(second, "status");
     expect(lost.code).toBe(0);
-    // All six as any of them knows them, the lost one too.
+    // Any node lists all six members, including the failed one.
     expect(lost.stdout.match(/http:\/\/127/g)).toHaveLength(6);
     expect(lost.stdout).toContain("unreachable");
     expect(lost.stderr).toContain("kvnode promote --node");
@@ -74,7 +74,7 @@ describe("a leader that was killed", () => {
 
     await waitUntil(
       async () => (await call("GET", `${second.url}/status?data=false`)).body.leader === first.url,
-      { what: "the others to hear of it" },
+      { what: "the other nodes to learn of the new leader" },
     );
     const put = await on(second, "put", "after", "1");
     expect(put).toMatchObject({ code: 0 });
@@ -95,7 +95,7 @@ describe("a leader that was killed", () => {
     await group.stop();
   });
 
-  test("may be replaced by one with too few followers for writes, who says so", async () => {
+  test("can be replaced by a node with too few followers for writes, with a warning", async () => {
     const group = await startSix();
     const [first, second, third, ...others] = group.followers as [...GroupNode[], GroupNode];
     await kill(group.leader, ...others);
@@ -104,7 +104,7 @@ describe("a leader that was killed", () => {
     expect(promoted.stderr).toContain(
       "2 of 3 required followers are connected and synced; start any",
     );
-    // What it advises for those that are gone for good is of use.
+    // The advice for permanently lost nodes must work.
     const [, url = "", body = "{}"] = /PATCH (\S+) -d '(.+)'/.exec(promoted.stderr) ?? [];
     expect((await call("PATCH", url, JSON.parse(body))).status).toBe(200);
     expect((await on(second as GroupNode, "put", "after", "1")).code).toBe(0);
@@ -112,7 +112,7 @@ describe("a leader that was killed", () => {
     await group.stop();
   });
 
-  test("is not replaced where a write could be lost, unless forced", async () => {
+  test("is not replaced if a write could be lost, unless forced", async () => {
     const group = await startSix();
     const [first, second, ...others] = group.followers as [GroupNode, GroupNode, ...GroupNode[]];
     await kill(group.leader, ...others);
@@ -137,15 +137,16 @@ describe("a leader that was killed", () => {
     await group.stop();
   });
 
-  test("says indeterminate to who waits when it is fenced, and follows", async () => {
+  test("reports pending writes as indeterminate when it is fenced, and becomes a follower", async () => {
     const env = { WRITE_QUORUM: "2", REPLICATION_TIMEOUT: "20s" };
     const group = await startGroup({ followers: 2, env });
     const [first, second] = group.followers as [GroupNode, GroupNode];
-    // The write waits for the second one, which hears of the new leader before it could answer.
+    // The write waits for the second follower, which learns of the new leader before it can
+    // respond.
     second.kill("SIGSTOP");
     const waiting = call("PUT", `${group.leader.url}/kv/waits`, { value: 1 });
     await waitUntil(async () => (await call("GET", `${first.url}/kv/waits`)).status === 200, {
-      what: "the write to be under way",
+      what: "the write to be in flight",
     });
     const promoted = await on(first, "promote");
     expect(promoted.code).toBe(0);
@@ -163,7 +164,7 @@ describe("a leader that was killed", () => {
 });
 
 describe("a lower quorum that can't be committed", () => {
-  test("names who is missing, and holds at once where it is forced", async () => {
+  test("names the missing nodes, and takes effect immediately if forced", async () => {
     const group = await startGroup({ followers: 2, env: { WRITE_QUORUM: "2" } });
     const [first] = group.followers as [GroupNode, GroupNode];
     await kill(first);
@@ -195,7 +196,7 @@ describe("kvnode cluster --data-dir", () => {
     return { cluster, ready };
   }
 
-  test("has everything again after all six were killed hard", async () => {
+  test("recovers all data after all six nodes are killed with SIGKILL", async () => {
     const directory = mkdtempSync(join(tmpdir(), "kvnode-cluster-"));
     directories.push(directory);
     const [port = 0] = freePorts(6);

@@ -9,7 +9,7 @@ import { waitUntil } from "../support/wait-until.ts";
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());
 
-test("a warm-up leaves nothing in the node, its metrics or its process", async () => {
+test("a warm-up leaves no trace in the node's data, metrics or process", async () => {
   await using nodes = new GuardedNodes(credentials);
   const own = { WARM_UP: "1500ms", REDIS_PORT: String(freePort()), DATA_DIR: makeDirectory() };
   const node = nodes.start({ ...credentials.env, ...own });
@@ -22,7 +22,7 @@ test("a warm-up leaves nothing in the node, its metrics or its process", async (
   expect(logged(node, "node.warmed")[0]?.writes).toBeGreaterThan(0);
 });
 
-test("a node that is told to stop while it warms up ends without opening its port", async () => {
+test("a node that is stopped during warm-up exits without opening its port", async () => {
   await using nodes = new GuardedNodes(credentials);
   const node = nodes.start({ WARM_UP: "60s" });
   await untilLogged(node, "node.warming");
@@ -31,7 +31,7 @@ test("a node that is told to stop while it warms up ends without opening its por
   expect(logged(node, "node.started")).toEqual([]);
 });
 
-test("a follower warms up too, and is blank afterwards", async () => {
+test("a follower also warms up, and is empty afterward", async () => {
   await using nodes = new GuardedNodes(credentials);
   const node = nodes.start({ ...credentials.env, WARM_UP: "1500ms", ROLE: "follower" });
   await untilLogged(node, "node.started");
@@ -40,10 +40,12 @@ test("a follower warms up too, and is blank afterwards", async () => {
   expect(body).toMatchObject({ blank: true, keys: 0 });
 });
 
-test("a local cluster says that its nodes warm up, and can be stopped meanwhile", async () => {
+test("a local cluster reports that its nodes are warming up, and can be stopped then", async () => {
   const line = `cluster --followers 0 --port ${freePorts(2)[0]}`;
   const cluster = startKvnode(line.split(" "), { env: { WARM_UP: "60" } });
-  await waitUntil(() => cluster.stderr().includes("warm up for 60s"), { what: "the note" });
+  await waitUntil(() => cluster.stderr().includes("warm up for 60s"), {
+    what: "the warm-up message",
+  });
   cluster.kill("SIGTERM");
   expect((await cluster.finished).code).toBe(0);
 });

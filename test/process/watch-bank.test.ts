@@ -1,4 +1,4 @@
-/** Bank transfers at real nodes, with network delay, a paused follower and a killed leader. */
+/** Bank transfers on real nodes, with network delay, a paused follower and a killed leader. */
 import { expect, test } from "bun:test";
 import { connect } from "../../src/client/connect.ts";
 import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../support/bank.ts";

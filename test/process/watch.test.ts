@@ -1,4 +1,4 @@
-/** `kvnode watch` as people and scripts run it, at real nodes that end and come back. */
+/** `kvnode watch` as users and scripts run it, against real nodes that stop and restart. */
 import { describe, expect, test } from "bun:test";
 import { freePort, freePorts } from "../support/free-port.ts";
 import {
@@ -22,14 +22,14 @@ interface Line {
   readonly version?: string;
 }
 
-/** Resolves when it hears of changes, for the first time or again after a broken connection. */
+/** Waits until the watch has connected this many times, counting reconnects. */
 async function untilWatching({ stderr }: KvnodeProcess, times = 1): Promise<void> {
   await waitUntil(() => stderr().split("Watching http").length > times, {
-    what: `watch ${times} to begin`,
+    what: `watch ${times} to start`,
   });
 }
 
-/** Its first lines, once there are so many. */
+/** Waits for `count` lines of output and returns them. */
 async function linesOf(watching: KvnodeProcess, count: number): Promise<string[]> {
   return waitUntil(
     () => {
@@ -41,8 +41,8 @@ async function linesOf(watching: KvnodeProcess, count: number): Promise<string[]
 }
 
 /**
- * Waits for a change of this key, and gives each key that was told until then once: after a broken
- * connection a change may come twice.
+ * Waits for a change to this key and returns the keys reported so far, without duplicates. A change
+ * may be delivered twice after a reconnect.
  */
 async function keysUntil(watching: KvnodeProcess, key: string): Promise<string[]> {
   const told = await waitUntil(
@@ -98,7 +98,7 @@ describe("kvnode watch", () => {
     expect(watching.stderr()).toBe(`Watching ${url}.\n`);
   });
 
-  test("begins with what stands where --state asks for it", async () => {
+  test("starts with the current state if --state is given", async () => {
     for (const key of ["state/1", "state/2"]) await write(key, '{"value":1}');
     const watching = watch("state/", "--state");
     await untilWatching(watching);
@@ -138,7 +138,7 @@ describe("kvnode watch", () => {
     expect(watching.stderr()).toMatch(/^Watching \S+\nran held\/1\nran held\/2\n/);
   });
 
-  test("goes on at another node of the group when its own ends, and misses nothing", async () => {
+  test("resumes on another node when its node stops, and misses no change", async () => {
     const pair = await startGroup({ followers: 2, env: { WRITE_QUORUM: "1" } });
     const [gone] = pair.followers;
     const watching = watch("--node", gone!.url);
@@ -157,7 +157,7 @@ describe("kvnode watch", () => {
   });
 });
 
-test("kvnode watch goes on where it was when its only node comes back", async () => {
+test("kvnode watch resumes from its position when its only node restarts", async () => {
   const first = await startAlone({ DATA_DIR: newDirectory() });
   await put(first.url, "old", '{"value":1}');
   const watching = startKvnode(["watch", "--node", first.url]);
@@ -170,7 +170,7 @@ test("kvnode watch goes on where it was when its only node comes back", async ()
   await waitUntilReady(second);
   await put(second.url, "after", '{"value":1}');
   const told = await keysUntil(watching, "after");
-  // What the node had not yet stored as committed may come twice.
+  // Changes that the node had not yet stored as committed may be delivered twice.
   expect([told[0], told.at(-1)]).toEqual(["before", "after"]);
   expect(["old", "before", "after"]).toEqual(expect.arrayContaining(told));
   await end(watching);
@@ -178,7 +178,7 @@ test("kvnode watch goes on where it was when its only node comes back", async ()
   await second.finished;
 });
 
-test("kvnode watch shows a partitioned cluster, and goes on when its worker ends", async () => {
+test("kvnode watch covers a partitioned cluster, and continues when its worker stops", async () => {
   const workers = 3;
   const [port = 0] = freePorts(workers + 1);
   const args = ["cluster", "--partitioned", "--workers", String(workers), "--partitions", "8"];
@@ -206,7 +206,7 @@ test("kvnode watch shows a partitioned cluster, and goes on when its worker ends
   await cluster.finished;
 });
 
-test("kvnode watch says that no node answers", async () => {
+test("kvnode watch reports an unreachable node", async () => {
   const node = `http://127.0.0.1:${freePort()}`;
   const { code, stderr } = await runKvnode(["watch", "--node", node]);
   expect(code).toBe(3);
