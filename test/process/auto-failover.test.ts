@@ -22,11 +22,11 @@ describe("a cluster with --auto-failover", () => {
   afterAll(() => cluster.stop());
 
   test("lists six nodes on the usual ports and no controller", () => {
-    const said = cluster.process.stdout();
-    expect(said).toContain("one leader and 5 followers");
-    expect(said).toContain(`Web console: ${cluster.url}/\n`);
-    expect(said.match(/^worker\d +http\S+ +\d+ +(leader|follower)$/gm)).toHaveLength(6);
-    expect(said).not.toMatch(/^controller /m);
+    const output = cluster.process.stdout();
+    expect(output).toContain("one leader and 5 followers");
+    expect(output).toContain(`Web console: ${cluster.url}/\n`);
+    expect(output.match(/^worker\d +http\S+ +\d+ +(leader|follower)$/gm)).toHaveLength(6);
+    expect(output).not.toMatch(/^controller /m);
   });
 
   test("returns a write immediately from any other node", async () => {
@@ -79,8 +79,8 @@ describe("a cluster with --auto-failover", () => {
     const other = cluster.worker(leader === "worker1" ? 2 : 1);
     expect((await call("PUT", `${other}/kv/kept`, { value: 1 })).status).toBe(200);
     process.kill(cluster.pidOf(leader), "SIGKILL");
-    const said = () => /^(worker\d) is now the leader .*: [\d.]+ s without writes.*$/m;
-    const line = await waitUntil(() => said().exec(cluster.process.stdout()) ?? undefined, {
+    const output = () => /^(worker\d) is now the leader .*: [\d.]+ s without writes.*$/m;
+    const line = await waitUntil(() => output().exec(cluster.process.stdout()) ?? undefined, {
       what: "the time without writes",
       timeoutMs: 30_000,
     });

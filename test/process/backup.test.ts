@@ -84,10 +84,10 @@ describe("a backup", () => {
       [whole.replace('"format":1', '"format":2'), "was made by a newer kvnode"],
       ["key,value\na,1\n", "is not a kvnode backup"],
     ];
-    for (const [content = "", sentence] of cases) {
+    for (const [content = "", expectedMessage] of cases) {
       await Bun.write(`${file}.wrong`, content);
       const refused = await runKvnode(["restore", `${file}.wrong`, "--node", to.leader.url]);
-      expect(refused.stderr).toContain(sentence!);
+      expect(refused.stderr).toContain(expectedMessage!);
       expect(refused.code).toBe(2);
     }
     expect(await contentsOf(to.leader.url)).toEqual([]);

@@ -78,11 +78,11 @@ describe("the command line", () => {
     [["cluster", "--followers", "31"], "Expected a whole number from 0 to 30"],
     [["cluster", "--write-quorum", "6"], "is not allowed"],
     [["cluster", "--min-delay", "0.0001"], "write 0.1ms"],
-  ])("refuses %p with one sentence and exit code 2", async (args, sentence) => {
+  ])("refuses %p with one sentence and exit code 2", async (args, expectedMessage) => {
     const { code, stdout, stderr } = await runKvnode(args);
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(REFUSED);
-    expect(stderr).toContain(sentence);
+    expect(stderr).toContain(expectedMessage);
   });
 
   test("refuses a key that is not valid UTF-8 instead of using a different key", async () => {
@@ -151,9 +151,9 @@ describe("the command line", () => {
     const { code, stdout } = await check;
     node.kill("SIGTERM");
     await node.finished;
-    expect({ code, said: stdout.trimEnd().split("\n").at(-1) }).toEqual({
+    expect({ code, output: stdout.trimEnd().split("\n").at(-1) }).toEqual({
       code: 0,
-      said: "All 1 node are equal: 0 keys.",
+      output: "All 1 node are equal: 0 keys.",
     });
   });
 
@@ -177,7 +177,7 @@ describe("the command line", () => {
     expect(stderr).not.toContain("promote");
   });
 
-  test("reports a write as indeterminate if the connection breaks before the response", async () => {
+  test("reports a write as indeterminate if the connection breaks midway", async () => {
     const server = Bun.listen({
       hostname: "127.0.0.1",
       port: freePort(),
@@ -323,10 +323,10 @@ describe("the commands with a group of three", () => {
     const headers = { "content-type": "application/json" };
     const reply = await fetch(`${follower}/replicate`, { method: "POST", headers, body });
     expect(reply.status).toBe(200);
-    const people = await run(["check", "--wait", "0s"]);
-    expect(people.code).toBe(1);
-    expect(people.stdout).toContain("follower1 extra: by hand\n");
-    expect(people.stderr).toBe("kvnode: The nodes differ.\n");
+    const textOutput = await run(["check", "--wait", "0s"]);
+    expect(textOutput.code).toBe(1);
+    expect(textOutput.stdout).toContain("follower1 extra: by hand\n");
+    expect(textOutput.stderr).toBe("kvnode: The nodes differ.\n");
     const { stdout } = await run(["check", "--wait", "0s", "--json"]);
     const { equal, nodes } = JSON.parse(stdout);
     expect(equal).toBe(false);
@@ -343,9 +343,9 @@ describe("the commands with a group of three", () => {
       code: 0,
       stdout: `${follower} is ready\n`,
     });
-    const nobody = await runKvnode(["health"], { env: { PORT: String(freePort()) } });
-    expect(nobody.code).toBe(1);
-    expect(nobody.stderr).toMatch(REFUSED);
+    const unreachable = await runKvnode(["health"], { env: { PORT: String(freePort()) } });
+    expect(unreachable.code).toBe(1);
+    expect(unreachable.stderr).toMatch(REFUSED);
   });
 
   test("writes are refused while a follower is down, and status and check show why", async () => {

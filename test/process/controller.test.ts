@@ -30,9 +30,9 @@ function refusalIn(directory: string, env: Record<string, string> = {}) {
   return runKvnode([...args, "--data-dir", directory], { env });
 }
 
-function expectRefusal({ code, stderr }: Finished, sentence: string): void {
+function expectRefusal({ code, stderr }: Finished, expectedMessage: string): void {
   expect(stderr).toMatch(ONE_LINE);
-  expect(stderr).toContain(sentence);
+  expect(stderr).toContain(expectedMessage);
   expect(code).toBe(2);
 }
 
@@ -78,13 +78,13 @@ describe("a controller", () => {
     expectRefusal(twice, `is in use by the node controller (process ${first.pid})`);
     first.kill("SIGTERM");
     await first.finished;
-    for (const [env, sentence] of [
+    for (const [env, expectedMessage] of [
       [{ PARTITIONS: "9" }, `PARTITIONS="9" is not allowed: this cluster was created with 8`],
       [{ REPLICAS: "4" }, `REPLICAS="4" is not allowed: this cluster was created with 3`],
       [{ WRITE_QUORUM: "3" }, `WRITE_QUORUM="3" is not allowed: this cluster was created with 2`],
     ] as const) {
       const refused = await refusalIn(directory, env);
-      expectRefusal(refused, sentence);
+      expectRefusal(refused, expectedMessage);
     }
     const same = { PARTITIONS: String(SETTINGS.partitions), REPLICAS: "3", WRITE_QUORUM: "2" };
     const again = await startIn(directory, same);

@@ -84,11 +84,11 @@ test("another user's directory is refused with instructions to fix it", () => {
     return;
   }
   const refused = run("serve", "--port", String(freePort()), "--data-dir", directory);
-  const said = refused?.stderr.toString() ?? "";
+  const output = refused?.stderr.toString() ?? "";
   expect(refused?.exitCode).toBe(2);
-  expect(said).toMatch(ONE_LINE);
-  expect(said).toContain(
+  expect(output).toMatch(ONE_LINE);
+  expect(output).toContain(
     `${directory} is not readable and writable (EACCES); kvnode runs as user ${user}`,
   );
-  expect(said).toContain(`${isRoot ? `chown -R ${user}` : "chmod -R u+rwX"} ${directory}`);
+  expect(output).toContain(`${isRoot ? `chown -R ${user}` : "chmod -R u+rwX"} ${directory}`);
 });

@@ -36,7 +36,7 @@ async function followerSeen(): Promise<Record<string, unknown> | undefined> {
 }
 
 /** Whether the leader knows that follower1 has caught up. */
-const leaderHasHeard = async () => (await followerSeen())?.lagEntries === 0;
+const leaderSeesCaughtUp = async () => (await followerSeen())?.lagEntries === 0;
 
 describe("the faults page", () => {
   beforeAll(async () => {
@@ -48,14 +48,14 @@ describe("the faults page", () => {
   test("cuts a link in one direction and leaves the other direction working", async () => {
     await write("way", "before");
     await allHold("way", "before");
-    await waitUntil(leaderHasHeard, { what: "the leader to receive the acknowledgement" });
+    await waitUntil(leaderSeesCaughtUp, { what: "the leader to receive the acknowledgement" });
     const before = await followerSeen();
     await lab.post("/lab/link", { from: "follower1", to: "leader", cut: true });
     await write("way", "after");
     await allHold("way", "after");
     expect((await followerSeen())?.watermark).toBe(before?.watermark);
     await lab.post("/lab/heal");
-    await waitUntil(leaderHasHeard, {
+    await waitUntil(leaderSeesCaughtUp, {
       what: "the leader to see that follower1 has caught up",
       timeoutMs: 20_000,
     });
@@ -151,7 +151,7 @@ describe("the faults page", () => {
     ["a page from another port", { "sec-fetch-site": "same-site" }],
     ["a cross-site page in an old browser", { origin: "http://other.example" }],
     ["a host name rebound to this address", { host: "other.example" }],
-  ])("refuses %s", async (_who, headers) => {
+  ])("refuses %s", async (_name, headers) => {
     const body = '{"node":"follower1","deed":"kill"}';
     const answer = await fetch(`${lab.url}/lab/node`, { method: "POST", headers, body });
     expect(answer.status).toBe(403);

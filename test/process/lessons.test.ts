@@ -45,8 +45,8 @@ describe("a lesson", () => {
   }
 
   test("on write latency waits for zero, one and all followers", async () => {
-    const told = await play("cost-of-a-write");
-    const quickest = [...told.matchAll(/([\d.]+) ms to .* each/g)].map(([, ms]) => Number(ms));
+    const reported = await play("cost-of-a-write");
+    const quickest = [...reported.matchAll(/([\d.]+) ms to .* each/g)].map(([, ms]) => Number(ms));
     expect(quickest).toHaveLength(3);
     // A write cannot be faster than the delays of the followers that it waits for.
     expect(quickest[1]).toBeGreaterThanOrEqual(40);
@@ -54,38 +54,38 @@ describe("a lesson", () => {
   });
 
   test("on lag reads an old value after a newer one was acknowledged", async () => {
-    const told = await play("lag");
-    expect(told).toMatch(/leader: Write "new price": 200 .*\nbad follower3: .* "old price"/);
-    expect(told).toMatch(/good follower3: .* "new price" after/);
+    const reported = await play("lag");
+    expect(reported).toMatch(/leader: Write "new price": 200 .*\nbad follower3: .* "old price"/);
+    expect(reported).toMatch(/good follower3: .* "new price" after/);
   });
 
   test("on read-your-writes misses a write, then finds it with atleast", async () => {
-    const told = await play("own-writes");
-    expect(told).toMatch(/bad follower3: .* "no comment".*\ngood follower3: .* "my comment"/);
+    const reported = await play("own-writes");
+    expect(reported).toMatch(/bad follower3: .* "no comment".*\ngood follower3: .* "my comment"/);
   });
 
   test("on monotonic reads shows a read going back in time, and two fixes", async () => {
-    const told = await play("monotonic-reads");
-    expect(told).toMatch(/follower1: .* "1:0".*\nbad follower3: .* "0:0".*\ngood .* "1:0".*\ngood/);
+    const reported = await play("monotonic-reads");
+    expect(reported).toMatch(/follower1: .* "1:0".*\nbad follower3: .* "0:0".*\ngood .* "1:0".*\ngood/);
   });
 
   test("on failover loses an acknowledged write, but keeps it with a quorum of 1", async () => {
-    const told = await play("lost-write");
-    expect(told).toMatch(/Write "order 1" with a quorum of 0: 200/);
-    expect(told).toMatch(/bad follower1: Read the key from the new leader: "no order"/);
-    expect(told).toMatch(/follower3: Promote it: it is the leader\ngood follower3: .* "order 2"/);
+    const reported = await play("lost-write");
+    expect(reported).toMatch(/Write "order 1" with a quorum of 0: 200/);
+    expect(reported).toMatch(/bad follower1: Read the key from the new leader: "no order"/);
+    expect(reported).toMatch(/follower3: Promote it: it is the leader\ngood follower3: .* "order 2"/);
   });
 
   test("on split brain shows that the old leader acknowledges nothing", async () => {
-    const told = await play("split-brain");
-    expect(told).toMatch(/follower1: Ann writes .*: 200 .*\ngood leader: Bob writes .*: 50[34]/);
-    expect(told).toMatch(/good leader: Restore the network: .*Ann/);
+    const reported = await play("split-brain");
+    expect(reported).toMatch(/follower1: Ann writes .*: 200 .*\ngood leader: Bob writes .*: 50[34]/);
+    expect(reported).toMatch(/good leader: Restore the network: .*Ann/);
   });
 
   test("on a stale leader returns an old value for local but not linearizable reads", async () => {
-    const told = await play("stale-leader");
-    expect(told).toMatch(/bad leader: Local read .*: 100,.*\ngood leader: Linear.*: 50[34]/);
-    expect(told).toMatch(/good follower3: .*: 20,/);
+    const reported = await play("stale-leader");
+    expect(reported).toMatch(/bad leader: Local read .*: 100,.*\ngood leader: Linear.*: 50[34]/);
+    expect(reported).toMatch(/good follower3: .*: 20,/);
   });
 
   test("that is canceled midway restores the cluster, and the next lesson runs", async () => {

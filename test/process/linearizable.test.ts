@@ -37,7 +37,7 @@ describe("a real group's history (N=6, W=3)", () => {
     return group.followers[number - 1] as GroupNode;
   }
 
-  test("of linearizable reads is linearizable while followers pause, crash and restart", async () => {
+  test("of linearizable reads is linearizable as followers pause, crash and restart", async () => {
     const recording = startRecording({
       ...CLIENTS,
       targetOf: () => group.leader.url,

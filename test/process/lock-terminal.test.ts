@@ -146,7 +146,7 @@ describe.skipIf(process.platform !== "linux")("at a terminal", () => {
     ["lock", "lock job -- sh family.sh sleep 60"],
     ["watch", "watch watched --state --exec 'sh family.sh sleep 60'"],
   ])(
-    "kill -9 of the job of kvnode %s also terminates processes outside the job",
+    "kill -9 of a kvnode %s job also kills processes outside the job",
     async (_, args) => {
       await fetch(`${nodes.group.leader.url}/kv/watched`, { method: "PUT", body: '{"value":1}' });
       const { cwd, type } = openShell();

@@ -158,11 +158,11 @@ describe("kvnode lock", () => {
     [["a", "ls", "-l"], "put -- before the command"],
     [["a", "--ttl", "10ms", "--", "true"], "Expected a duration from 1s"],
     [["a", "--wait", "soon", "--", "true"], "Expected a duration"],
-  ])("refuses %j with one sentence and exit code 2", async (args, sentence) => {
+  ])("refuses %j with one sentence and exit code 2", async (args, expectedMessage) => {
     const { code, stdout, stderr } = await lock(args).finished;
     expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
     expect(stderr).toMatch(/^kvnode: [^\n]+\n$/);
-    expect(stderr).toContain(sentence);
+    expect(stderr).toContain(expectedMessage);
     expect(await holding("a")).toBeUndefined();
   });
 
@@ -170,14 +170,14 @@ describe("kvnode lock", () => {
     ["no-such-command", "There is no command no-such-command."],
     ["./plain", "./plain can't be started: it is not an executable file"],
     ["./broken", "the interpreter in its #! line"],
-  ])("fails for %s with exit code 2, and leaves the lock free", async (file, sentence) => {
+  ])("fails for %s with exit code 2, and leaves the lock free", async (file, expectedMessage) => {
     const cwd = newDirectory();
     writeFileSync(join(cwd, "plain"), "true\n");
     writeFileSync(join(cwd, "broken"), "#!/no/such/interpreter\n", { mode: 0o755 });
     const { code, stderr } = await lock(["broken", "--", file], cwd).finished;
     expect(code).toBe(2);
     expect(stderr).toMatch(/^kvnode: [^\n]+\n$/);
-    expect(stderr).toContain(sentence);
+    expect(stderr).toContain(expectedMessage);
     expect(await holding("broken")).toBeUndefined();
   });
 

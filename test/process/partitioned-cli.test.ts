@@ -92,11 +92,11 @@ describe("the commands with a partitioned cluster of four", () => {
   });
 
   test("the cluster prints the URL of its web console and next steps", () => {
-    const said = cluster.process.stdout();
-    expect(said).toContain("16 partitions with 3 replicas each on 4 workers, write quorum 2");
-    expect(said).toContain(`Web console: ${cluster.controller}/`);
-    expect(said).toMatch(/^controller +http/m);
-    expect(said).toMatch(/^worker4 +http/m);
+    const output = cluster.process.stdout();
+    expect(output).toContain("16 partitions with 3 replicas each on 4 workers, write quorum 2");
+    expect(output).toContain(`Web console: ${cluster.controller}/`);
+    expect(output).toMatch(/^controller +http/m);
+    expect(output).toMatch(/^worker4 +http/m);
   });
 
   test("write, read, remove and list through any worker", async () => {
@@ -139,8 +139,8 @@ describe("the commands with a partitioned cluster of four", () => {
 
   test("check reports that all replicas are equal", async () => {
     const { code, stdout } = await runKvnode(["check", "--node", cluster.worker(1)]);
-    const sentence = "All 16 partitions are equal in all 48 replicas: 19 keys.";
-    expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(sentence) });
+    const expectedMessage = "All 16 partitions are equal in all 48 replicas: 19 keys.";
+    expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(expectedMessage) });
   });
 
   test(
@@ -186,8 +186,8 @@ describe("the commands with a partitioned cluster of four", () => {
     const put = await runKvnode(["put", "after", "1", "--node", cluster.worker(1)]);
     expect(put.code).toBe(0);
     const { code, stdout } = await runKvnode(["check", "--node", cluster.controller]);
-    const sentence = "All 16 partitions are equal in all 48 replicas: 20 keys.";
-    expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(sentence) });
+    const expectedMessage = "All 16 partitions are equal in all 48 replicas: 20 keys.";
+    expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(expectedMessage) });
     expect(stdout).toMatch(/^worker2 +\S+ +0 +0 .* down$/m);
     expect(cluster.process.stderr()).toContain("NODE_ID=worker2");
   });

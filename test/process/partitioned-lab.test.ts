@@ -63,7 +63,7 @@ describe("the faults page of a partitioned cluster", () => {
     await allHold("behind its back");
   });
 
-  test("rejects a write that cannot be forwarded, and accepts one once links are restored", async () => {
+  test("rejects writes that cannot be forwarded until the link is restored", async () => {
     const { primary, without } = await copies();
     const [leads, asked] = [primary[0]?.name ?? "", without[0]?.name ?? ""];
     await lab.post("/lab/link", { from: asked, to: leads, cut: true });

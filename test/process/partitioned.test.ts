@@ -133,7 +133,7 @@ describe("a controller and four workers", () => {
     }
   });
 
-  test("lose no acknowledged write when a primary dies, while other partitions continue", async () => {
+  test("lose no acknowledged write when a primary dies, and other partitions continue", async () => {
     const { partitions } = await statusNow();
     const victim = nodes.worker(partitions[0]?.primary ?? "") as RestartableNode;
     const itsOwn = partitions

@@ -64,31 +64,31 @@ test.each([
 });
 
 /** The kernel drops unhandled signals only for PID 1. This needs root or a capability. */
-const AS_FIRST = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"];
-const canBeFirst =
+const AS_PID_1 = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"];
+const canBePid1 =
   process.env.KVNODE_BINARY !== undefined &&
   process.platform === "linux" &&
-  Bun.spawnSync([...AS_FIRST, "true"], { stderr: "ignore" }).success;
+  Bun.spawnSync([...AS_PID_1, "true"], { stderr: "ignore" }).success;
 
 /** Whether the process `pid` is a kvnode that has a handler for this signal. */
-function hears(pid: string, signal: "SIGTERM" | "SIGINT"): boolean {
+function hasHandler(pid: string, signal: "SIGTERM" | "SIGINT"): boolean {
   const status = pid === "" ? "" : readFileSync(`/proc/${pid}/status`, "utf8");
   const caught = /^SigCgt:\s*(\w+)/m.exec(status)?.[1] ?? "0";
   const mask = 1n << BigInt(constants.signals[signal] - 1);
   return status.startsWith("Name:\tkvnode\n") && (BigInt(`0x${caught}`) & mask) !== 0n;
 }
 
-describe.skipIf(!canBeFirst)("process 1 of a container", () => {
+describe.skipIf(!canBePid1)("process 1 of a container", () => {
   test.each([
     ["SIGTERM", 143],
     ["SIGINT", 130],
   ] as const)("is stopped by %s before the program has started", async (signal, code) => {
-    const command = [...AS_FIRST, ...KVNODE_COMMAND, "serve", "--port", String(freePort())];
+    const command = [...AS_PID_1, ...KVNODE_COMMAND, "serve", "--port", String(freePort())];
     const parent = Bun.spawn(command, { env: ENVIRONMENT, stdout: "ignore", stderr: "ignore" });
     const children = `/proc/${parent.pid}/task/${parent.pid}/children`;
     let pid = "";
     // Poll without sleeping. A moment later the program would handle the signal and exit with 0.
-    while (!hears(pid, signal)) pid = readFileSync(children, "utf8").trim();
+    while (!hasHandler(pid, signal)) pid = readFileSync(children, "utf8").trim();
     process.kill(Number(pid), signal);
     expect(await parent.exited).toBe(code);
   });

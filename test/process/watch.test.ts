@@ -45,7 +45,7 @@ async function linesOf(watching: KvnodeProcess, count: number): Promise<string[]
  * may be delivered twice after a reconnect.
  */
 async function keysUntil(watching: KvnodeProcess, key: string): Promise<string[]> {
-  const told = await waitUntil(
+  const reported = await waitUntil(
     () => {
       const lines = watching.stdout().split("\n").slice(0, -1);
       const keys = lines.flatMap((line) => (JSON.parse(line) as Line).key ?? []);
@@ -53,7 +53,7 @@ async function keysUntil(watching: KvnodeProcess, key: string): Promise<string[]
     },
     { what: `a change of ${key}` },
   );
-  return [...new Set(told)];
+  return [...new Set(reported)];
 }
 
 async function end(watching: KvnodeProcess): Promise<void> {
@@ -86,14 +86,14 @@ describe("kvnode watch", () => {
     expect(lines[0]).toMatch(
       /^\{"event":"put","key":"a\/1","value":\{"price":1\.10\},"version":"\d+\.\d+"\}$/,
     );
-    const told = lines.map((line) => JSON.parse(line) as Line);
-    expect(told.map(({ event, key }) => `${event} ${key}`)).toEqual([
+    const reported = lines.map((line) => JSON.parse(line) as Line);
+    expect(reported.map(({ event, key }) => `${event} ${key}`)).toEqual([
       "put a/1",
       "delete a/1",
       "put a/2",
       "delete a/old",
     ]);
-    expect(told.slice(2).map((line) => line.version)).toEqual([version, version]);
+    expect(reported.slice(2).map((line) => line.version)).toEqual([version, version]);
     await end(watching);
     expect(watching.stderr()).toBe(`Watching ${url}.\n`);
   });
@@ -103,8 +103,8 @@ describe("kvnode watch", () => {
     const watching = watch("state/", "--state");
     await untilWatching(watching);
     await write("state/3", '{"value":1}');
-    const told = (await linesOf(watching, 3)).map((line) => JSON.parse(line) as Line);
-    expect(told.map(({ key }) => key)).toEqual(["state/1", "state/2", "state/3"]);
+    const reported = (await linesOf(watching, 3)).map((line) => JSON.parse(line) as Line);
+    expect(reported.map(({ key }) => key)).toEqual(["state/1", "state/2", "state/3"]);
     await end(watching);
   });
 
@@ -116,10 +116,10 @@ describe("kvnode watch", () => {
     const keys = ["e/1", "e/2", "e/\0", "e/$(echo no)"];
     for (const key of keys) await write(key, '{"value":1.0}');
     const lines = await linesOf(watching, 3 * keys.length);
-    const told = keys.map((_, index) => JSON.parse(lines[3 * index + 1] ?? "") as Line);
-    expect(told.map(({ key }) => key)).toEqual(keys);
+    const reported = keys.map((_, index) => JSON.parse(lines[3 * index + 1] ?? "") as Line);
+    expect(reported.map(({ key }) => key)).toEqual(keys);
     expect(lines).toEqual(
-      told.flatMap(({ key = "", version }, index) => [
+      reported.flatMap(({ key = "", version }, index) => [
         `begin put ${key === "e/\0" ? "" : key} ${version}`,
         lines[3 * index + 1] ?? "",
         "end",
@@ -169,10 +169,10 @@ test("kvnode watch resumes from its position when its only node restarts", async
   const second = startNode(first.env);
   await waitUntilReady(second);
   await put(second.url, "after", '{"value":1}');
-  const told = await keysUntil(watching, "after");
+  const reported = await keysUntil(watching, "after");
   // Changes that the node had not yet stored as committed may be delivered twice.
-  expect([told[0], told.at(-1)]).toEqual(["before", "after"]);
-  expect(["old", "before", "after"]).toEqual(expect.arrayContaining(told));
+  expect([reported[0], reported.at(-1)]).toEqual(["before", "after"]);
+  expect(["old", "before", "after"]).toEqual(expect.arrayContaining(reported));
   await end(watching);
   second.kill("SIGTERM");
   await second.finished;

@@ -14,9 +14,9 @@ import { openSlowClients } from "../support/slow-clients.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-const HALF_A_HEAD = "PUT /kv/slow HTTP/1.1\r\nHost: node\r\nX-Padding: ";
-const HALF_A_BODY = 'PUT /kv/slow HTTP/1.1\r\nHost: node\r\nContent-Length: 1000\r\n\r\n{"value":"';
-const WHOLE_READ = "GET /health HTTP/1.1\r\nHost: node\r\n\r\n";
+const PARTIAL_HEADERS = "PUT /kv/slow HTTP/1.1\r\nHost: node\r\nX-Padding: ";
+const PARTIAL_BODY = 'PUT /kv/slow HTTP/1.1\r\nHost: node\r\nContent-Length: 1000\r\n\r\n{"value":"';
+const COMPLETE_READ = "GET /health HTTP/1.1\r\nHost: node\r\n\r\n";
 
 const portOf = (node: GroupNode) => Number(new URL(node.url).port);
 
@@ -61,14 +61,14 @@ test.if(FULL_SUITE)(
 );
 
 describe.if(FULL_SUITE)("a node with 2,000 slow clients", () => {
-  test("serves other clients promptly, reconnects followers and times the slow ones out", async () => {
+  test("serves others promptly, reconnects followers and times the slow clients out", async () => {
     const env = { WRITE_QUORUM: "1", IDLE_TIMEOUT: "1s", REPLICATION_TIMEOUT: "1s" };
     const group = await startGroup({ followers: 2, env });
     const [follower, other] = group.followers as [GroupNode, GroupNode];
     const slow = await openSlowClients(portOf(group.leader), 2_000, (index) =>
-      index % 4 === 0 ? HALF_A_BODY : HALF_A_HEAD,
+      index % 4 === 0 ? PARTIAL_BODY : PARTIAL_HEADERS,
     );
-    const idle = await openSlowClients(portOf(group.leader), 1, () => WHOLE_READ);
+    const idle = await openSlowClients(portOf(group.leader), 1, () => COMPLETE_READ);
     const dribble = setInterval(() => slow.send("x"), 500);
 
     const slowest: number[] = [];
@@ -81,7 +81,7 @@ describe.if(FULL_SUITE)("a node with 2,000 slow clients", () => {
     expect(slowest.sort((a, b) => a - b)[190]).toBeLessThan(100);
 
     // A restarted follower reconnects to its leader despite the slow clients.
-    const slowAtFollower = await openSlowClients(portOf(other), 500, () => HALF_A_HEAD);
+    const slowAtFollower = await openSlowClients(portOf(other), 500, () => PARTIAL_HEADERS);
     follower.kill("SIGKILL");
     await follower.finished;
     const again = startNode(follower.env);
@@ -110,7 +110,7 @@ describe("more connections than MAX_CONNECTIONS", () => {
     const { leader } = group;
     const [follower] = group.followers as [GroupNode];
 
-    const idle = await openSlowClients(portOf(leader), 300, () => WHOLE_READ);
+    const idle = await openSlowClients(portOf(leader), 300, () => COMPLETE_READ);
     await waitUntil(() => idle.open() <= 60, { what: "the idle connections to be closed" });
     expect(idle.received.every((text) => text.startsWith("HTTP/1.1 200"))).toBe(true);
     idle.close();

@@ -47,7 +47,7 @@ async function expectAllThere(node: GroupNode): Promise<void> {
 }
 
 describe("a leader that was killed", () => {
-  test("is replaced by promote, commands find the new leader, and it rejoins as follower", async () => {
+  test("is replaced by promote, which commands follow, and rejoins as a follower", async () => {
     const group = await startSix();
     const [first, second] = group.followers as [GroupNode, GroupNode];
     await kill(group.leader);
@@ -60,9 +60,9 @@ describe("a leader that was killed", () => {
     expect(lost.stderr).toContain("kvnode promote --node");
     const { reason } = (await call("GET", `${second.url}/ready`)).body;
     expect(lost.stderr).toContain(`not ready: ${reason} (reported by follower1, `);
-    const unheard = await on(second, "put", "before", "1");
-    expect(unheard.code).toBe(3);
-    expect(unheard.stderr).toContain(`The leader at ${group.leader.url} is not responding: start`);
+    const unacknowledged = await on(second, "put", "before", "1");
+    expect(unacknowledged.code).toBe(3);
+    expect(unacknowledged.stderr).toContain(`The leader at ${group.leader.url} is not responding: start`);
 
     const promoted = await on(first, "promote");
     expect(promoted.stderr).toBe("");
@@ -137,7 +137,7 @@ describe("a leader that was killed", () => {
     await group.stop();
   });
 
-  test("reports pending writes as indeterminate when it is fenced, and becomes a follower", async () => {
+  test("reports pending writes as indeterminate when fenced, then becomes a follower", async () => {
     const env = { WRITE_QUORUM: "2", REPLICATION_TIMEOUT: "20s" };
     const group = await startGroup({ followers: 2, env });
     const [first, second] = group.followers as [GroupNode, GroupNode];

@@ -22,12 +22,12 @@ describe("a leader that receives SIGTERM", () => {
     await waitUntil(async () => (await call("GET", `${group.leader.url}/status`)).body.keys === 5, {
       what: "the writes to be in flight",
     });
-    const toldAtMs = performance.now();
+    const signaledAtMs = performance.now();
     group.leader.kill("SIGTERM");
     const answers = await Promise.all(writes);
     expect(answers.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
     expect((await group.leader.finished).code).toBe(0);
-    expect(performance.now() - toldAtMs).toBeLessThan(STOP_MS_MAX);
+    expect(performance.now() - signaledAtMs).toBeLessThan(STOP_MS_MAX);
     await group.stop();
   });
 
@@ -40,13 +40,13 @@ describe("a leader that receives SIGTERM", () => {
     await waitUntil(async () => (await call("GET", `${group.leader.url}/status`)).body.keys === 1, {
       what: "the write to be in flight",
     });
-    const toldAtMs = performance.now();
+    const signaledAtMs = performance.now();
     group.leader.kill("SIGTERM");
     const answer = await write;
     expect(answer.status).toBe(504);
     expect(answer.body).toMatchObject({ error: "quorum_unreachable", outcome: "indeterminate" });
     expect((await group.leader.finished).code).toBe(0);
-    expect(performance.now() - toldAtMs).toBeLessThan(STOP_MS_MAX);
+    expect(performance.now() - signaledAtMs).toBeLessThan(STOP_MS_MAX);
     follower.kill("SIGCONT");
     await group.stop();
   });
