@@ -93,13 +93,13 @@ describe("a cluster with --auto-failover", () => {
 
   test("moves leadership away from a drained node", async () => {
     const drain = (...args: string[]) => runKvnode(["drain", ...args, "--node", cluster.url]);
-    const look = async () => (await call("GET", `${cluster.url}/status`)).body;
-    const id = (await look()).partitions[0].primary;
+    const fetchStatus = async () => (await call("GET", `${cluster.url}/status`)).body;
+    const id = (await fetchStatus()).partitions[0].primary;
     expect(await drain(id)).toMatchObject({ code: 0, stdout: expect.stringContaining("stopped") });
     const drained = expect.objectContaining({ id, status: "draining", primaries: 0 });
-    expect((await look()).workers).toContainEqual(drained);
+    expect((await fetchStatus()).workers).toContainEqual(drained);
     expect((await drain(id, "--undo")).code).toBe(0);
-    expect((await look()).workers).toContainEqual(expect.objectContaining({ id, status: "up" }));
+    expect((await fetchStatus()).workers).toContainEqual(expect.objectContaining({ id, status: "up" }));
     expect((await drain("nobody")).stderr).toContain("GET /workers lists them");
   });
 });

@@ -81,7 +81,7 @@ describe("the faults page", () => {
 
   test("blocks a write that a follower forwards to a leader it cannot reach", async () => {
     const { leader, follower1 } = await lab.see();
-    const passOn = async (value: string) => {
+    const forward = async (value: string) => {
       const answer = await fetch(`${follower1?.url}/via/leader/kv/passed`, {
         method: "PUT",
         body: JSON.stringify({ value }),
@@ -90,14 +90,14 @@ describe("the faults page", () => {
     };
     // After a failure, a node waits briefly before it reconnects.
     const passes = (value: string) =>
-      waitUntil(async () => (await passOn(value)) === "done", { what: "forwarding to work again" });
+      waitUntil(async () => (await forward(value)) === "done", { what: "forwarding to work again" });
     for (const [from, to] of [
       ["leader", "follower1"],
       ["follower1", "leader"],
     ]) {
       await passes("before");
       await lab.post("/lab/link", { from, to, cut: true });
-      expect(await passOn("meanwhile")).toBe("leader_unreachable");
+      expect(await forward("meanwhile")).toBe("leader_unreachable");
       await lab.post("/lab/heal");
     }
     const held = await (await fetch(`${leader?.url}/kv/passed`)).json();
@@ -169,7 +169,7 @@ describe("the faults page", () => {
     ["/lab/link", { from: "leader", to: "leader", cut: true }],
     ["/lab/link", { from: "leader", to: "follower1", delayMs: -1 }],
     ["/lab/write", { node: "nobody", key: "a", value: "b" }],
-  ])("refuses an invalid request: %s %j", async (path, wish) => {
-    await expect(lab.post(path, wish)).rejects.toThrow('"outcome":"refused"');
+  ])("refuses an invalid request: %s %j", async (path, request) => {
+    await expect(lab.post(path, request)).rejects.toThrow('"outcome":"refused"');
   });
 });

@@ -66,19 +66,25 @@ describe("a lesson", () => {
 
   test("on monotonic reads shows a read going back in time, and two fixes", async () => {
     const reported = await play("monotonic-reads");
-    expect(reported).toMatch(/follower1: .* "1:0".*\nbad follower3: .* "0:0".*\ngood .* "1:0".*\ngood/);
+    expect(reported).toMatch(
+      /follower1: .* "1:0".*\nbad follower3: .* "0:0".*\ngood .* "1:0".*\ngood/,
+    );
   });
 
   test("on failover loses an acknowledged write, but keeps it with a quorum of 1", async () => {
     const reported = await play("lost-write");
     expect(reported).toMatch(/Write "order 1" with a quorum of 0: 200/);
     expect(reported).toMatch(/bad follower1: Read the key from the new leader: "no order"/);
-    expect(reported).toMatch(/follower3: Promote it: it is the leader\ngood follower3: .* "order 2"/);
+    expect(reported).toMatch(
+      /follower3: Promote it: it is the leader\ngood follower3: .* "order 2"/,
+    );
   });
 
   test("on split brain shows that the old leader acknowledges nothing", async () => {
     const reported = await play("split-brain");
-    expect(reported).toMatch(/follower1: Ann writes .*: 200 .*\ngood leader: Bob writes .*: 50[34]/);
+    expect(reported).toMatch(
+      /follower1: Ann writes .*: 200 .*\ngood leader: Bob writes .*: 50[34]/,
+    );
     expect(reported).toMatch(/good leader: Restore the network: .*Ann/);
   });
 

@@ -15,7 +15,8 @@ import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const PARTIAL_HEADERS = "PUT /kv/slow HTTP/1.1\r\nHost: node\r\nX-Padding: ";
-const PARTIAL_BODY = 'PUT /kv/slow HTTP/1.1\r\nHost: node\r\nContent-Length: 1000\r\n\r\n{"value":"';
+const PARTIAL_BODY =
+  'PUT /kv/slow HTTP/1.1\r\nHost: node\r\nContent-Length: 1000\r\n\r\n{"value":"';
 const COMPLETE_READ = "GET /health HTTP/1.1\r\nHost: node\r\n\r\n";
 
 const portOf = (node: GroupNode) => Number(new URL(node.url).port);

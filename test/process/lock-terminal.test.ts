@@ -145,16 +145,13 @@ describe.skipIf(process.platform !== "linux")("at a terminal", () => {
   test.each([
     ["lock", "lock job -- sh family.sh sleep 60"],
     ["watch", "watch watched --state --exec 'sh family.sh sleep 60'"],
-  ])(
-    "kill -9 of a kvnode %s job also kills processes outside the job",
-    async (_, args) => {
-      await fetch(`${nodes.group.leader.url}/kv/watched`, { method: "PUT", body: '{"value":1}' });
-      const { cwd, type } = openShell();
-      type(`${KVNODE} ${args} &\n`);
-      const family = await startedFamily(cwd);
-      expect(family.running()).toHaveLength(4);
-      type("kill -9 %1\n");
-      await untilEnded(family);
-    },
-  );
+  ])("kill -9 of a kvnode %s job also kills processes outside the job", async (_, args) => {
+    await fetch(`${nodes.group.leader.url}/kv/watched`, { method: "PUT", body: '{"value":1}' });
+    const { cwd, type } = openShell();
+    type(`${KVNODE} ${args} &\n`);
+    const family = await startedFamily(cwd);
+    expect(family.running()).toHaveLength(4);
+    type("kill -9 %1\n");
+    await untilEnded(family);
+  });
 });

@@ -60,9 +60,11 @@ describe("a leader that was killed", () => {
     expect(lost.stderr).toContain("kvnode promote --node");
     const { reason } = (await call("GET", `${second.url}/ready`)).body;
     expect(lost.stderr).toContain(`not ready: ${reason} (reported by follower1, `);
-    const unacknowledged = await on(second, "put", "before", "1");
-    expect(unacknowledged.code).toBe(3);
-    expect(unacknowledged.stderr).toContain(`The leader at ${group.leader.url} is not responding: start`);
+    const leaderless = await on(second, "put", "before", "1");
+    expect(leaderless.code).toBe(3);
+    expect(leaderless.stderr).toContain(
+      `The leader at ${group.leader.url} is not responding: start`,
+    );
 
     const promoted = await on(first, "promote");
     expect(promoted.stderr).toBe("");

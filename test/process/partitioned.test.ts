@@ -30,7 +30,7 @@ beforeAll(async () => {
   const shape = { partitions: PARTITIONS, replicas: REPLICAS, writeQuorum: 2 };
   const settings = { ...shape, ballast: false, durable: true, env: { REPLICATION_TIMEOUT: "2s" } };
   nodes = new ClusterNodes({ directory: newDirectory(), settings });
-  for (const life of [nodes.controller, ...nodes.regular]) life.start();
+  for (const node of [nodes.controller, ...nodes.regular]) node.start();
   await placed();
 });
 
@@ -133,16 +133,16 @@ describe("a controller and four workers", () => {
     }
   });
 
-  test("lose no acknowledged write when a primary dies, and other partitions continue", async () => {
+  test("lose no acknowledged write when a primary dies; other partitions continue", async () => {
     const { partitions } = await statusNow();
     const victim = nodes.worker(partitions[0]?.primary ?? "") as RestartableNode;
     const itsOwn = partitions
       .filter(({ primary }) => primary === victim.id)
       .map(({ partition }) => partition);
     const traffic = new Traffic("killed", victim);
-    await traffic.load.everywhere(10_000);
+    await traffic.load.writeAllKeys(10_000);
     await victim.kill();
-    await traffic.load.everywhere(10_000);
+    await traffic.load.writeAllKeys(10_000);
     const pauseMs = traffic.longestPauseMs(itsOwn);
     process.stderr.write(`without writes after a kill -9: ${pauseMs.toFixed(0)} ms\n`);
     await placed(nodes.regular.filter((worker) => worker !== victim));
@@ -153,7 +153,7 @@ describe("a controller and four workers", () => {
     victim.start();
     const back = await placed();
     expect(back.partitions[0]?.primary).toBe(victim.id);
-    await traffic.load.everywhere(10_000);
+    await traffic.load.writeAllKeys(10_000);
     expect(traffic.failures()).toEqual([]);
     expect(await traffic.end()).toEqual([]);
   });
@@ -165,16 +165,16 @@ describe("a controller and four workers", () => {
       });
     const before = decided(await placed());
     const traffic = new Traffic("alone", undefined);
-    await traffic.load.everywhere(10_000);
+    await traffic.load.writeAllKeys(10_000);
     await nodes.controller.kill();
-    await traffic.load.everywhere(10_000);
+    await traffic.load.writeAllKeys(10_000);
     const { url } = nodes.regular[0] as RestartableNode;
     await waitUntil(
       async () => (await call("GET", `${url}/status`)).body.controllerState === "lost",
       { what: "a worker to lose its controller" },
     );
     expect((await call("GET", `${url}/ready`)).status).toBe(200);
-    await traffic.load.everywhere(10_000);
+    await traffic.load.writeAllKeys(10_000);
     nodes.controller.start();
     const after = await placed();
     expect(decided(after)).toEqual(before);
@@ -185,12 +185,12 @@ describe("a controller and four workers", () => {
   test("fail no request when a worker shuts down or rejoins", async () => {
     const leaver = nodes.regular[1] as RestartableNode;
     const traffic = new Traffic("stopping", leaver);
-    await traffic.load.everywhere(10_000);
+    await traffic.load.writeAllKeys(10_000);
     await leaver.stop();
     await placed(nodes.regular.filter((worker) => worker !== leaver));
     leaver.start();
     await placed();
-    await traffic.load.everywhere(10_000);
+    await traffic.load.writeAllKeys(10_000);
     expect(traffic.failures()).toEqual([]);
     expect(await traffic.end()).toEqual([]);
   });

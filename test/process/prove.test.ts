@@ -107,7 +107,7 @@ describe("kvnode prove", () => {
 
   test("detects a node that returns stale values, and draws the violation", async () => {
     const first = new Map<string, string>();
-    const forgetful = Bun.serve({
+    const staleServer = Bun.serve({
       hostname: "127.0.0.1",
       port: 0,
       async fetch(request) {
@@ -123,10 +123,10 @@ describe("kvnode prove", () => {
       },
     });
     const report = join(newDirectory(), "report.html");
-    const node = forgetful.url.origin;
+    const node = staleServer.url.origin;
     const options = ["--node", node, "--for", "1s", "--report", report];
     const { code, stdout } = await runKvnode(["prove", ...options]);
-    await forgetful.stop(true);
+    await staleServer.stop(true);
     const [, key = ""] =
       /violated: the results for (\S+) are not linearizable\.\n$/.exec(stdout) ?? [];
     expect({ code, key }).toEqual({ code: 1, key: expect.stringMatching(/^kvnode-prove\//) });

@@ -35,8 +35,8 @@ export class ClusterTally extends Counts {
       `full disks: ${this.fullDisks}, storage_failed responses: ${this.refusedByFullDisks}`,
       `SIGTERM: ${this.leaves} workers; drains: ${this.drains}; joins of a fifth worker: ` +
         `${this.joins}; generations: ${this.generations}`,
-      `writes during planned changes: ${this.plannedWrites} in ${this.plannedRounds} rounds, none ` +
-        `failed (${this.disturbedRounds} more rounds were inconclusive because the machine ` +
+      `writes during planned changes: ${this.plannedWrites} in ${this.plannedRounds} rounds, ` +
+        `none failed (${this.disturbedRounds} more rounds were inconclusive because the machine ` +
         "was too busy)",
     ];
   }
