@@ -99,7 +99,9 @@ describe("a cluster with --auto-failover", () => {
     const drained = expect.objectContaining({ id, status: "draining", primaries: 0 });
     expect((await fetchStatus()).workers).toContainEqual(drained);
     expect((await drain(id, "--undo")).code).toBe(0);
-    expect((await fetchStatus()).workers).toContainEqual(expect.objectContaining({ id, status: "up" }));
+    expect((await fetchStatus()).workers).toContainEqual(
+      expect.objectContaining({ id, status: "up" }),
+    );
     expect((await drain("nobody")).stderr).toContain("GET /workers lists them");
   });
 });

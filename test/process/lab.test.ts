@@ -90,7 +90,9 @@ describe("the faults page", () => {
     };
     // After a failure, a node waits briefly before it reconnects.
     const passes = (value: string) =>
-      waitUntil(async () => (await forward(value)) === "done", { what: "forwarding to work again" });
+      waitUntil(async () => (await forward(value)) === "done", {
+        what: "forwarding to work again",
+      });
     for (const [from, to] of [
       ["leader", "follower1"],
       ["follower1", "leader"],
