@@ -45,7 +45,8 @@ const TASKS = {
     const built = await buildIfStale();
     if (built !== 0) return built;
     return printTotals([
-      await runTests(["./test/upgrade/upgrade.ts"], { KVNODE_BINARY: EXECUTABLE }),
+      await runTests(["./test/upgrade/first-release.ts"], { KVNODE_BINARY: EXECUTABLE }),
+      await runTests(["./test/upgrade/second-release.ts"], { KVNODE_BINARY: EXECUTABLE }),
     ]);
   },
   bench: (args) => runMeasurement("quorum", args),

@@ -1,87 +1,28 @@
 /**
- * Groups and clusters of the first release, as real processes, that are upgraded node by node while
- * clients write. `npm run test:upgrade`: it builds that release from the history, which takes a
- * clone that has it.
+ * Upgrades groups and clusters of the first release node by node, under load. `npm run
+ * test:upgrade` builds that release from the git history, so it needs a full clone.
  */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { takeBuilds } from "../../bench/guard/builds.ts";
+import { beforeAll, describe, expect, test } from "bun:test";
 import { startHealing } from "../support/auto-failover.ts";
 import { call } from "../support/call.ts";
-import { freePorts } from "../support/free-port.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { Fleet, type Place } from "./fleet.ts";
+import {
+  BUILD_MS,
+  buildRelease,
+  clusterOf,
+  groupOf,
+  KINDS,
+  newDirectory,
+  UPGRADE_MS,
+} from "./deployments.ts";
 import { Writer } from "./writer.ts";
 
-const FIRST_RELEASE = "c7471e3";
-const BUILD_MS = 300_000;
-const UPGRADE_MS = 120_000;
-
-const newDirectory = temporaryDirectories();
 let old: readonly string[];
-const fleets: Fleet[] = [];
 
 beforeAll(async () => {
-  const [executable = ""] = KVNODE_COMMAND;
-  const { other } = await takeBuilds({ executable, against: FIRST_RELEASE }, newDirectory());
-  old = [other.executable];
+  old = await buildRelease("c7471e3");
 }, BUILD_MS);
-afterAll(() => Promise.all(fleets.map((fleet) => fleet.stop())));
-
-const KINDS = ["in memory", "on disk"] as const;
-type Kind = (typeof KINDS)[number];
-
-const dataIn = (kind: Kind) => (kind === "on disk" ? { DATA_DIR: newDirectory() } : {});
-
-/** A leader and two followers, each with its own settings. */
-function groupOf(kind: Kind): Fleet {
-  const ports = freePorts(3).map(String);
-  const [leader = "", ...followers] = ports;
-  const common = { HOST: "127.0.0.1", LOG_FORMAT: "json", WRITE_QUORUM: "1" };
-  const places: Place[] = followers.map((port, index) => {
-    const id = `follower${index + 1}`;
-    const env = { ...common, ...dataIn(kind), ROLE: "follower", NODE_ID: id, PORT: port };
-    return { id, url: `http://127.0.0.1:${port}`, env };
-  });
-  const addresses = followers.map((port) => `127.0.0.1:${port}`).join(",");
-  const env = { ...common, ...dataIn(kind), ROLE: "leader", NODE_ID: "leader", PORT: leader };
-  places.push({
-    id: "leader",
-    url: `http://127.0.0.1:${leader}`,
-    env: { ...env, FOLLOWERS: addresses },
-  });
-  return newFleet(places);
-}
-
-/** A controller and four workers. */
-function clusterOf(kind: Kind): Fleet {
-  const [controller = "", ...workers] = freePorts(5).map(String);
-  const url = `http://127.0.0.1:${controller}`;
-  const common = {
-    HOST: "127.0.0.1",
-    LOG_FORMAT: "json",
-    PARTITIONS: "8",
-    CHECK_INTERVAL: "500ms",
-  };
-  const places: Place[] = workers.map((port, index) => {
-    const id = `w${index + 1}`;
-    const env = { ...common, ...dataIn(kind), ROLE: "worker", NODE_ID: id, PORT: port };
-    return { id, url: `http://127.0.0.1:${port}`, env: { ...env, CONTROLLER: url } };
-  });
-  const env = { ...common, ROLE: "controller", NODE_ID: "controller", PORT: controller };
-  // Without its directory, it would create a new cluster.
-  return newFleet([
-    { id: "controller", url, env: { ...env, DATA_DIR: newDirectory() } },
-    ...places,
-  ]);
-}
-
-function newFleet(places: readonly Place[]): Fleet {
-  const fleet = new Fleet(places);
-  fleets.push(fleet);
-  return fleet;
-}
 
 const conditional = (url: string, key: string) =>
   call("PUT", `${url}/kv/${key}`, { value: 1 }, { "if-none-match": "*" });

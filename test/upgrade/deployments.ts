@@ -1,0 +1,90 @@
+/** The deployments that the upgrade tests start, and the releases that they start them with. */
+import { afterAll } from "bun:test";
+import { takeBuilds } from "../../bench/guard/builds.ts";
+import { freePorts } from "../support/free-port.ts";
+import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { Fleet, type Place } from "./fleet.ts";
+
+export const BUILD_MS = 300_000;
+export const UPGRADE_MS = 120_000;
+
+export const newDirectory = temporaryDirectories();
+const fleets: Fleet[] = [];
+
+afterAll(() => Promise.all(fleets.map((fleet) => fleet.stop())));
+
+/** Builds a release from the git history, and returns the command that runs it. */
+export async function buildRelease(commit: string): Promise<readonly string[]> {
+  const [executable = ""] = KVNODE_COMMAND;
+  const { other } = await takeBuilds({ executable, against: commit }, newDirectory());
+  return [other.executable];
+}
+
+export const KINDS = ["in memory", "on disk"] as const;
+type Kind = (typeof KINDS)[number];
+
+const dataIn = (kind: Kind) => (kind === "on disk" ? { DATA_DIR: newDirectory() } : {});
+
+/** A leader and two followers, each with its own settings. */
+export function groupOf(kind: Kind): Fleet {
+  const ports = freePorts(3).map(String);
+  const [leader = "", ...followers] = ports;
+  const common = { HOST: "127.0.0.1", LOG_FORMAT: "json", WRITE_QUORUM: "1" };
+  const places: Place[] = followers.map((port, index) => {
+    const id = `follower${index + 1}`;
+    const env = { ...common, ...dataIn(kind), ROLE: "follower", NODE_ID: id, PORT: port };
+    return { id, url: `http://127.0.0.1:${port}`, env };
+  });
+  const addresses = followers.map((port) => `127.0.0.1:${port}`).join(",");
+  const env = { ...common, ...dataIn(kind), ROLE: "leader", NODE_ID: "leader", PORT: leader };
+  places.push({
+    id: "leader",
+    url: `http://127.0.0.1:${leader}`,
+    env: { ...env, FOLLOWERS: addresses },
+  });
+  return newFleet(places);
+}
+
+/** Three nodes with automatic failover. */
+export function failoverGroupOf(kind: Kind): Fleet {
+  const ports = freePorts(3).map(String);
+  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join(",");
+  const common = { HOST: "127.0.0.1", LOG_FORMAT: "json", FAILOVER_TIMEOUT: "1s", MEMBERS };
+  return newFleet(
+    ports.map((port, index) => {
+      const id = `node${index + 1}`;
+      const env = { ...common, ...dataIn(kind), NODE_ID: id, PORT: port };
+      return { id, url: `http://127.0.0.1:${port}`, env };
+    }),
+  );
+}
+
+/** A controller and four workers. */
+export function clusterOf(kind: Kind): Fleet {
+  const [controller = "", ...workers] = freePorts(5).map(String);
+  const url = `http://127.0.0.1:${controller}`;
+  const common = {
+    HOST: "127.0.0.1",
+    LOG_FORMAT: "json",
+    PARTITIONS: "8",
+    CHECK_INTERVAL: "500ms",
+  };
+  const places: Place[] = workers.map((port, index) => {
+    const id = `w${index + 1}`;
+    const env = { ...common, ...dataIn(kind), ROLE: "worker", NODE_ID: id, PORT: port };
+    return { id, url: `http://127.0.0.1:${port}`, env: { ...env, CONTROLLER: url } };
+  });
+  const env = { ...common, ROLE: "controller", NODE_ID: "controller", PORT: controller };
+  // Without its directory, it would create a new cluster.
+  return newFleet([
+    { id: "controller", url, env: { ...env, DATA_DIR: newDirectory() } },
+    ...places,
+  ]);
+}
+
+function newFleet(places: readonly Place[]): Fleet {
+  const fleet = new Fleet(places);
+  fleets.push(fleet);
+  return fleet;
+}
