@@ -197,9 +197,8 @@ function partitionDetail(partition: PartitionView, key: string | undefined): Tre
 function memberInWords({ role, state, lagEntries }: PartitionView["members"][number]): string {
   const lag = lagEntries ?? 0;
   const behind = lag > 0 ? `, ${count(lag, "entry", "entries")} behind` : "";
-  const name = role === "learner" ? "learner" : role;
   const redundant = role === "primary" && state === "synced";
-  return redundant ? name : `${name}, ${state}${behind}`;
+  return redundant ? role : `${role}, ${state}${behind}`;
 }
 
 const MOVES_SHOWN = 8;

@@ -60,7 +60,7 @@ function takenAsSelect(): TreeElement {
 
 function takenHint({ typed }: KeyForms): string {
   if (typed.value === "" && typed.as !== "text")
-    return "7, true and {…} are stored as JSON, hello as a string.";
+    return "7, true and {…} are JSON; hello is a string.";
   const taken = takeValue(typed.value, typed.as);
   return "problem" in taken ? taken.problem : `Stored as ${describeValue(taken)}.`;
 }
