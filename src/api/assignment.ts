@@ -9,7 +9,7 @@
  */
 
 /** One worker's replica of a partition. */
-export interface Copy {
+export interface AssignedReplica {
   /** The worker's ID. */
   readonly worker: string;
   /** The worker's URL. */
@@ -26,7 +26,7 @@ export interface Copy {
 /** A set of members, and the generation in which it was assigned. */
 export interface Configuration {
   readonly generation: number;
-  readonly members: readonly Copy[];
+  readonly members: readonly AssignedReplica[];
 }
 
 /** The controller's decision for one partition. Later decisions have higher generations. */
@@ -44,9 +44,9 @@ export interface Assignment extends Configuration {
    */
   readonly begun: boolean;
   /** Replicas that are catching up and do not count toward a quorum yet. */
-  readonly learners: readonly Copy[];
+  readonly learners: readonly AssignedReplica[];
   /** Former members that are offline. Tombstones are kept so that they can return. */
-  readonly retained: readonly Copy[];
+  readonly retained: readonly AssignedReplica[];
 }
 
 /** The properties that are fixed when a cluster is created. They are the same on every node. */
@@ -84,9 +84,9 @@ export function isFirst({ revision }: Pick<Assignment, "revision">): boolean {
 }
 
 /** Returns each worker's newest replica of the partition that may still be needed. */
-export function replicasOf(assignment: Assignment): readonly Copy[] {
+export function replicasOf(assignment: Assignment): readonly AssignedReplica[] {
   const { members, learners, retained, earlier } = assignment;
-  const known = new Map<string, Copy>();
+  const known = new Map<string, AssignedReplica>();
   for (const copy of [members, learners, retained, ...earlier.map((one) => one.members)].flat()) {
     const other = known.get(copy.worker);
     if (other === undefined || other.copy < copy.copy) {

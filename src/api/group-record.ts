@@ -39,7 +39,7 @@ export interface GroupRecord {
   readonly slot: number;
   /** A random ID that is regenerated whenever the node starts empty, and stored with its data. */
   readonly incarnation: string;
-  /** The replica number (see Copy), or 0 without a controller. */
+  /** The replica number (see AssignedReplica), or 0 without a controller. */
   readonly copy: number;
   /** The highest epoch that it has voted for or followed, or 0. */
   readonly promised: number;

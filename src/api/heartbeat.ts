@@ -14,7 +14,7 @@ export const WORKER_BUILD = 2;
 export interface FollowerReport {
   /** The worker's ID. */
   readonly worker: string;
-  /** The replica number that the primary's link refers to (see Copy). */
+  /** The replica number that the primary's link refers to (see AssignedReplica). */
   readonly copy: number;
   readonly connected: boolean;
   /** The follower has everything that its primary has, except for `lagEntries`. */
@@ -25,7 +25,7 @@ export interface FollowerReport {
 /** A worker's report on its replica of one partition. */
 export interface ReplicaReport {
   readonly partition: number;
-  /** The replica number (see Copy). */
+  /** The replica number (see AssignedReplica). */
   readonly copy: number;
   /** The replica is empty. */
   readonly blank: boolean;

@@ -4,7 +4,7 @@
  */
 
 /** The faults in one direction between two nodes. */
-export interface WayFault {
+export interface LinkFaultRule {
   /** All messages are dropped. */
   readonly cut: boolean;
   /** The extra delay of every message. */
@@ -12,11 +12,11 @@ export interface WayFault {
 }
 
 /** The faults from this node to another local node. */
-export interface LinkRule extends WayFault {
+export interface LinkRule extends LinkFaultRule {
   /** The other node's port. */
   readonly port: number;
   /** The faults in the opposite direction. */
-  readonly back: WayFault;
+  readonly back: LinkFaultRule;
 }
 
 /** Calls `take` with all current rules whenever they change. A link without a rule is healthy. */

@@ -148,7 +148,7 @@ export interface KvService {
    * Leader only (else `not_leader`). Returns the last write trace, if any, and enables tracing for
    * the next write. Workers of a partitioned cluster do not implement it.
    */
-  lookAtWrite?(): WriteTrace | undefined;
+  traceWrite?(): WriteTrace | undefined;
   config(): LabConfig;
   /**
    * Leader only (else `not_leader`). The change is atomic; `invalid_request` names an invalid
@@ -173,7 +173,7 @@ export interface KvService {
    * `not_follower` (403). The default version is one more than the key's last manual version. If
    * the stored version is newer, nothing changes. Resolves once the entry is stored.
    */
-  replicateByHand(item: { key: string; value: string; version?: number }): Promise<void>;
+  replicateManually(item: { key: string; value: string; version?: number }): Promise<void>;
   /** The local-only service, which never forwards. Set if this node forwards to the leader. */
   readonly here?: KvService;
   /** Gives a group member the `keys` and `pull` operations that a worker has. */

@@ -46,10 +46,10 @@ export interface SeenWrite {
   readonly storedMs: number | null;
   readonly answeredMs: number | null;
   readonly releasedBy: string | null;
-  readonly copies: readonly SeenCopy[];
+  readonly copies: readonly ObservedReplica[];
 }
 
-export interface SeenCopy {
+export interface ObservedReplica {
   readonly node: string;
   readonly delayMs: number | null;
   readonly leftMs: number | null;

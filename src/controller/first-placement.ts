@@ -1,5 +1,5 @@
 /** The initial assignment of partitions to workers. */
-import type { Assignment, Copy } from "../api/assignment.ts";
+import type { AssignedReplica, Assignment } from "../api/assignment.ts";
 import type { ClusterState } from "./cluster-state.ts";
 
 /**
@@ -27,7 +27,7 @@ export function isTimeToPlace(state: ClusterState): boolean {
 
 /** A partition's first assignment, or undefined if there are too few workers for a write quorum. */
 export function firstAssignment(state: ClusterState, partition: number): Assignment | undefined {
-  const members = state.ideals.of(partition).map((slot): Copy => {
+  const members = state.ideals.of(partition).map((slot): AssignedReplica => {
     const { id, address } = state.workers[slot]?.record ?? { id: "", address: "" };
     return { worker: id, address, slot, copy: 1 };
   });

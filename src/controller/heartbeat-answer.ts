@@ -1,5 +1,5 @@
 /** Builds the parts of the response to a heartbeat. */
-import type { Assignment, Copy } from "../api/assignment.ts";
+import type { AssignedReplica, Assignment } from "../api/assignment.ts";
 import type { ClusterState, Partition } from "./cluster-state.ts";
 import { isSynced, viewOf } from "./view.ts";
 
@@ -38,7 +38,7 @@ function isReliedOn(of: {
   readonly state: ClusterState;
   readonly partition: Partition;
   readonly assignment: Assignment;
-  readonly stays: (copy: Copy) => boolean;
+  readonly stays: (copy: AssignedReplica) => boolean;
 }): boolean {
   const { state, partition, assignment, stays } = of;
   const { writeQuorum } = state.identity;

@@ -2,7 +2,7 @@
  * Changes a partition's members. A new replica starts as a learner, becomes a member once the
  * primary reports it synced, and replaces an unwanted member. The member count never decreases.
  */
-import { type Copy, replicasOf } from "../api/assignment.ts";
+import { type AssignedReplica, replicasOf } from "../api/assignment.ts";
 import { isWorthKeeping, nextGeneration, revise, type Step } from "./step.ts";
 import {
   hasData,
@@ -37,8 +37,8 @@ export function promote(view: View): Step | undefined {
     return undefined;
   }
   const members = [...assignment.members];
-  const joined: Copy[] = [];
-  const left: Copy[] = [];
+  const joined: AssignedReplica[] = [];
+  const left: AssignedReplica[] = [];
   for (const copy of ready) {
     if (members.length >= state.identity.replicas) {
       const leaver = leaverOf(view, members);
@@ -109,7 +109,7 @@ export function isShort(view: View): boolean {
   return living.length < view.state.identity.replicas;
 }
 
-function isWanted(view: View, copy: Copy): boolean {
+function isWanted(view: View, copy: AssignedReplica): boolean {
   return workerOf(view, copy).liveness !== "down" && view.ideal.includes(copy.slot);
 }
 
@@ -138,9 +138,9 @@ function mayChangeMembers({ assignment, lead, state }: View): boolean {
  * Picks the member to replace: first one that is down, then one that is draining, then any other
  * outside the ideal placement. The primary comes last.
  */
-function leaverOf(view: View, members: readonly Copy[]): Copy | undefined {
+function leaverOf(view: View, members: readonly AssignedReplica[]): AssignedReplica | undefined {
   const unwanted = members.filter((copy) => !view.ideal.includes(copy.slot));
-  const weight = (copy: Copy) => {
+  const weight = (copy: AssignedReplica) => {
     const { liveness, record } = workerOf(view, copy);
     const own = copy.worker === view.assignment.primary ? -4 : 0;
     return own + (liveness === "down" ? 2 : 0) + (record.draining ? 1 : 0);
@@ -152,7 +152,7 @@ function leaverOf(view: View, members: readonly Copy[]): Copy | undefined {
  * Picks the next primary: the ideal one if it is synced, otherwise the current one, otherwise any
  * member that can lead.
  */
-function primaryOf(view: View, members: readonly Copy[]): Copy | undefined {
+function primaryOf(view: View, members: readonly AssignedReplica[]): AssignedReplica | undefined {
   const able = inIdealOrder(view, members).filter((copy) => isSynced(view, copy));
   const fit = able.filter((copy) => isFit(view, copy));
   const first = fit.find((copy) => copy.slot === view.ideal[0]);
@@ -161,7 +161,7 @@ function primaryOf(view: View, members: readonly Copy[]): Copy | undefined {
 }
 
 /** Whether an election can succeed and enough of the new members are synced for a write quorum. */
-function canServe(view: View, members: readonly Copy[]): boolean {
+function canServe(view: View, members: readonly AssignedReplica[]): boolean {
   const sets = [...nextEarlier(view).map((one) => one.members), members];
   const synced = members.filter((copy) => isSynced(view, copy));
   return (

@@ -1,5 +1,5 @@
 /** The status of workers and partitions, as the API reports it. */
-import { type Assignment, type Copy, isFirst } from "../api/assignment.ts";
+import { type AssignedReplica, type Assignment, isFirst } from "../api/assignment.ts";
 import type { MemberView, PartitionState, PartitionView, WorkerView } from "../api/status.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import { nameOf } from "./cluster-state.ts";
@@ -10,8 +10,8 @@ export function partitionStatus(state: ClusterState, partition: Partition): Part
   const { assignment } = partition;
   const number = partition.partition;
   if (assignment === undefined) {
-    const nobody = { epoch: null, primary: null, members: [], missing: [], needed: 0 };
-    return { partition: number, state: "unplaced", generation: 0, ...nobody };
+    const unassigned = { epoch: null, primary: null, members: [], missing: [], needed: 0 };
+    return { partition: number, state: "unplaced", generation: 0, ...unassigned };
   }
   const view = viewOf(state, partition, assignment);
   const condition = conditionOf(view);
@@ -116,7 +116,8 @@ function membersOf(view: View): MemberView[] {
     .flatMap((one) => one.members)
     .filter((copy) => !assignment.members.some((member) => member.worker === copy.worker));
   const away = new Map([...former, ...assignment.retained].map((copy) => [copy.worker, copy]));
-  const toStatus = (role: MemberView["role"]) => (copy: Copy) => memberOf(view, copy, role);
+  const toStatus = (role: MemberView["role"]) => (copy: AssignedReplica) =>
+    memberOf(view, copy, role);
   return [
     ...assignment.members.map((copy) => {
       return memberOf(view, copy, copy.worker === assignment.primary ? "primary" : "replica");
@@ -128,7 +129,7 @@ function membersOf(view: View): MemberView[] {
   ];
 }
 
-function memberOf(view: View, copy: Copy, role: MemberView["role"]): MemberView {
+function memberOf(view: View, copy: AssignedReplica, role: MemberView["role"]): MemberView {
   const { lead } = view;
   const { id, address } = workerOf(view, copy).record;
   const followed = lead?.followers.find((one) => {
@@ -144,7 +145,7 @@ function memberOf(view: View, copy: Copy, role: MemberView["role"]): MemberView 
   };
 }
 
-function memberState(view: View, copy: Copy): MemberView["state"] {
+function memberState(view: View, copy: AssignedReplica): MemberView["state"] {
   if (workerOf(view, copy).liveness === "down") {
     return "down";
   }
@@ -154,6 +155,6 @@ function memberState(view: View, copy: Copy): MemberView["state"] {
   return view.lead !== undefined || hasData(view, copy) ? "catching up" : "unknown";
 }
 
-function primaryCopy(assignment: Assignment): Copy {
-  return assignment.members.find((copy) => copy.worker === assignment.primary) as Copy;
+function primaryCopy(assignment: Assignment): AssignedReplica {
+  return assignment.members.find((copy) => copy.worker === assignment.primary) as AssignedReplica;
 }

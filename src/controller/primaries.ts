@@ -1,6 +1,6 @@
 /** Replaces a partition's primary when it fails, and restores the ideal one when possible. */
 
-import { type Copy, isFirst } from "../api/assignment.ts";
+import { type AssignedReplica, isFirst } from "../api/assignment.ts";
 import type { Want } from "../base/words.ts";
 import { nextGeneration, type Step } from "./step.ts";
 import { isOverdue } from "./timeouts.ts";
@@ -88,7 +88,7 @@ export function missingForElection(view: View): Want {
   return missingVotes(view, setsOf(view), (copy) => hasData(view, copy));
 }
 
-function setsOf(view: View): (readonly Copy[])[] {
+function setsOf(view: View): (readonly AssignedReplica[])[] {
   return [...nextEarlier(view).map((one) => one.members), view.assignment.members];
 }
 
@@ -113,7 +113,7 @@ function troubleOf(view: View): Trouble | undefined {
  * Picks the best other member, by fitness, then by whether the last leader saw it synced, then by
  * ideal order. A primary that is still leading hands over only to a synced member.
  */
-function successorOf(view: View, trouble: Trouble): Copy | undefined {
+function successorOf(view: View, trouble: Trouble): AssignedReplica | undefined {
   const { assignment, partition } = view;
   const others = inIdealOrder(view, assignment.members).filter((copy) => {
     return copy.worker !== assignment.primary && hasData(view, copy);
@@ -121,7 +121,7 @@ function successorOf(view: View, trouble: Trouble): Copy | undefined {
   if (trouble === "leaving") {
     return others.find((copy) => isFit(view, copy) && isSynced(view, copy));
   }
-  const worth = (copy: Copy) => {
+  const worth = (copy: AssignedReplica) => {
     const synced = partition.lastSynced.includes(copy.worker);
     return (isFit(view, copy) ? 2 : 0) + (synced ? 1 : 0);
   };
@@ -132,7 +132,8 @@ function successorOf(view: View, trouble: Trouble): Copy | undefined {
 /** Whether another primary could do better than the assigned one. */
 function isWorthwhile(view: View, trouble: Trouble): boolean {
   const { assignment, state } = view;
-  const others = (copy: Copy) => copy.worker !== assignment.primary && hasData(view, copy);
+  const others = (copy: AssignedReplica) =>
+    copy.worker !== assignment.primary && hasData(view, copy);
   if (trouble === "starved") {
     const reachable = assignment.members.filter(others).length;
     return reachable >= state.identity.writeQuorum && hasEnoughVotes(view, setsOf(view), others);

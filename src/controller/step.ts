@@ -1,5 +1,5 @@
 /** One change to a partition's assignment, and helpers for the rules that produce it. */
-import type { Assignment, Copy } from "../api/assignment.ts";
+import type { AssignedReplica, Assignment } from "../api/assignment.ts";
 import type { MoveKind } from "./cluster-state.ts";
 import type { ClusterChange } from "./plan-events.ts";
 import { nextEarlier, type View, workerOf } from "./view.ts";
@@ -40,7 +40,7 @@ export function nextGeneration(
 }
 
 /** Whether a non-member's replica may be useful later, such as when its worker comes back. */
-export function isWorthKeeping(view: View, copy: Copy): boolean {
+export function isWorthKeeping(view: View, copy: AssignedReplica): boolean {
   const worker = workerOf(view, copy);
   return !worker.record.draining && (worker.liveness === "down" || view.ideal.includes(copy.slot));
 }

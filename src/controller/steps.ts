@@ -2,7 +2,7 @@
  * The rules that choose a partition's next step, in priority order. Each step is safe on its own,
  * and the next one waits until the workers have reported its result.
  */
-import type { Copy } from "../api/assignment.ts";
+import type { AssignedReplica } from "../api/assignment.ts";
 import type { ClusterState, Partition } from "./cluster-state.ts";
 import { addLearner, promote, withoutLearners } from "./membership.ts";
 import { canElect, replacePrimary, restoreIdealPrimary } from "./primaries.ts";
@@ -37,12 +37,12 @@ export function nextStep(state: ClusterState, partition: Partition): Step | "los
  */
 function updateAddresses(view: View): Step | undefined {
   const { members, learners, retained, earlier } = view.assignment;
-  const isThere = (copy: Copy) => copy.address === workerOf(view, copy).record.address;
+  const isThere = (copy: AssignedReplica) => copy.address === workerOf(view, copy).record.address;
   const all = [members, learners, retained, ...earlier.map((one) => one.members)].flat();
   if (all.every(isThere) || !canElect(view)) {
     return undefined;
   }
-  const now = (copies: readonly Copy[]): readonly Copy[] =>
+  const now = (copies: readonly AssignedReplica[]): readonly AssignedReplica[] =>
     copies.map((copy) => ({ ...copy, address: workerOf(view, copy).record.address }));
   const next = nextGeneration(view, { members: now(members), learners: now(learners) });
   return {
@@ -65,7 +65,7 @@ function dropEarlier(view: View): Step | undefined {
     return undefined;
   }
   const named = [...assignment.members, ...assignment.learners, ...assignment.retained];
-  const former = new Map<string, Copy>();
+  const former = new Map<string, AssignedReplica>();
   for (const copy of assignment.earlier.flatMap((one) => one.members)) {
     if (!named.some((other) => other.worker === copy.worker)) {
       former.set(copy.worker, copy);

@@ -1,6 +1,6 @@
 /** One partition, with everything that the rules need to know about it. */
 
-import type { Assignment, Configuration, Copy } from "../api/assignment.ts";
+import type { AssignedReplica, Assignment, Configuration } from "../api/assignment.ts";
 import type { LeadReport } from "../api/heartbeat.ts";
 import { allWants, type Want } from "../base/words.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
@@ -23,12 +23,12 @@ export function viewOf(state: ClusterState, partition: Partition, assignment: As
   return { state, partition, assignment, lead: partition.lead, primary, ideal };
 }
 
-export function workerOf(view: View, copy: Copy): Worker {
+export function workerOf(view: View, copy: AssignedReplica): Worker {
   return view.state.workers[copy.slot] as Worker;
 }
 
 /** Whether the worker is up and has reported this replica, with this copy number, as not empty. */
-export function hasData(view: View, copy: Copy): boolean {
+export function hasData(view: View, copy: AssignedReplica): boolean {
   const report = view.partition.copies.find(({ slot }) => slot === copy.slot)?.report;
   return (
     workerOf(view, copy).liveness === "up" &&
@@ -39,7 +39,7 @@ export function hasData(view: View, copy: Copy): boolean {
 }
 
 /** Whether the worker has reported that it has no data for this copy number. */
-export function reportsEmpty(view: View, copy: Copy): boolean {
+export function reportsEmpty(view: View, copy: AssignedReplica): boolean {
   const report = view.partition.copies.find(({ slot }) => slot === copy.slot)?.report;
   return report === undefined
     ? workerOf(view, copy).reported
@@ -47,7 +47,7 @@ export function reportsEmpty(view: View, copy: Copy): boolean {
 }
 
 /** Whether the primary reports this replica as connected and synced. Its own always is. */
-export function isSynced(view: View, copy: Copy): boolean {
+export function isSynced(view: View, copy: AssignedReplica): boolean {
   if (view.lead === undefined) {
     return false;
   }
@@ -72,7 +72,10 @@ export function nextEarlier({ assignment, lead }: View): readonly Configuration[
   return [...assignment.earlier.filter((one) => !sameMembers(one.members, members)), own];
 }
 
-function sameMembers(some: readonly Copy[], others: readonly Copy[]): boolean {
+function sameMembers(
+  some: readonly AssignedReplica[],
+  others: readonly AssignedReplica[],
+): boolean {
   return (
     some.length === others.length &&
     some.every((one) => others.some((o) => o.worker === one.worker && o.copy === one.copy))
@@ -82,8 +85,8 @@ function sameMembers(some: readonly Copy[], others: readonly Copy[]): boolean {
 /** Whether enough members of each set can vote for an election to succeed. */
 export function hasEnoughVotes(
   view: View,
-  sets: readonly (readonly Copy[])[],
-  counts: (copy: Copy) => boolean,
+  sets: readonly (readonly AssignedReplica[])[],
+  counts: (copy: AssignedReplica) => boolean,
 ): boolean {
   const { writeQuorum } = view.state.identity;
   return sets.every((members) => {
@@ -94,8 +97,8 @@ export function hasEnoughVotes(
 /** The workers that must come back, with their data, before each set has enough votes. */
 export function missingVotes(
   view: View,
-  sets: readonly (readonly Copy[])[],
-  counts: (copy: Copy) => boolean,
+  sets: readonly (readonly AssignedReplica[])[],
+  counts: (copy: AssignedReplica) => boolean,
 ): Want {
   const { writeQuorum } = view.state.identity;
   const wants = sets.map((members) => {
@@ -111,15 +114,15 @@ export function missingVotes(
  * may report it synced first. If it were assigned then, its last report would still say that it is
  * empty, and it would be replaced immediately.
  */
-export function isFit(view: View, copy: Copy): boolean {
+export function isFit(view: View, copy: AssignedReplica): boolean {
   const worker = workerOf(view, copy);
   const avoided = view.partition.avoided.some((one) => one.slot === copy.slot);
   return hasData(view, copy) && !worker.stopping && !worker.record.draining && !avoided;
 }
 
 /** Sorts replicas in the order of the ideal placement, followed by the rest. */
-export function inIdealOrder(view: View, copies: readonly Copy[]): Copy[] {
-  const place = (copy: Copy) => {
+export function inIdealOrder(view: View, copies: readonly AssignedReplica[]): AssignedReplica[] {
+  const place = (copy: AssignedReplica) => {
     const index = view.ideal.indexOf(copy.slot);
     return index < 0 ? view.ideal.length : index;
   };

@@ -33,7 +33,7 @@ export interface GroupOptions {
   readonly group: number;
   /** URL of this node. */
   readonly address: string;
-  /** This replica's number (see Copy); 0 without a controller. */
+  /** This replica's number (see AssignedReplica); 0 without a controller. */
   readonly copy: number;
   /** Set if this node bootstraps the group. `members` lists all URLs, this node's first. */
   readonly bootstrap:

@@ -297,11 +297,11 @@ export class Group implements Participant {
   }
 
   /** Inserts an entry manually, below all of the group's versions. Resolves when it is stored. */
-  putByHand(item: { key: string; value: string; version?: number }): Promise<void> {
+  putManually(item: { key: string; value: string; version?: number }): Promise<void> {
     const current = this.replica.get(item.key);
     const next = current?.epoch === 0 ? current.sequence + 1 : 1;
     const { key, value, version: sequence = next } = item;
-    this.follower.core.putByHand({ key, value, epoch: 0, sequence });
+    this.follower.core.putManually({ key, value, epoch: 0, sequence });
     return this.#state.stored();
   }
 

@@ -75,7 +75,7 @@ export interface LeadMessage extends OfEpoch {
   readonly identity: GroupIdentity;
   /** The receiver's slot. */
   readonly slot: number;
-  /** The receiver's replica number (see Copy); 0 without a controller. */
+  /** The receiver's replica number (see AssignedReplica); 0 without a controller. */
   readonly copy: number;
   /** The leader has everything that earlier epochs committed up to this sequence number. */
   readonly vouched: number;

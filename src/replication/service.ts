@@ -175,8 +175,8 @@ export class NodeService implements KvService {
     };
   }
 
-  lookAtWrite(): WriteTrace | undefined {
-    return this.#leader().lookAtWrite(this.nodeId);
+  traceWrite(): WriteTrace | undefined {
+    return this.#leader().traceWrite(this.nodeId);
   }
 
   config(): LabConfig {
@@ -260,7 +260,7 @@ export class NodeService implements KvService {
     return { ready: false, reason, error: "recovering" };
   }
 
-  async replicateByHand(item: { key: string; value: string; version?: number }): Promise<void> {
+  async replicateManually(item: { key: string; value: string; version?: number }): Promise<void> {
     const group = this.#group;
     if (group.role !== "follower") {
       throw new KvError({
@@ -269,7 +269,7 @@ export class NodeService implements KvService {
         outcome: "refused",
       });
     }
-    await group.putByHand(item);
+    await group.putManually(item);
   }
 
   #followers(leader: GroupLeader): FollowerStatus[] {

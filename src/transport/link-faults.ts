@@ -5,10 +5,10 @@
  * the queue is limited, and the connection closes if it overflows. No new connection can be opened
  * while either direction is cut.
  */
-import type { LinkRule, WayFault } from "../api/link-rules.ts";
+import type { LinkFaultRule, LinkRule } from "../api/link-rules.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 
-const NO_FAULT: WayFault = { cut: false, delayMs: 0 };
+const NO_FAULT: LinkFaultRule = { cut: false, delayMs: 0 };
 
 /** One direction of a route. */
 class Direction {
@@ -16,7 +16,7 @@ class Direction {
   /** The sockets that have queued data. */
   readonly waiting = new Set<FaultySocket>();
 
-  follow(rule: WayFault): void {
+  follow(rule: LinkFaultRule): void {
     this.rule = rule;
     for (const socket of [...this.waiting]) socket.flush();
   }

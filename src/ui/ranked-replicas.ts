@@ -1,11 +1,11 @@
 /**
  * Orders a traced write's replicas by confirmation time and adds the expected delay of each rank.
  */
-import type { SeenCopy, SeenWrite } from "../api/write-trace.ts";
+import type { ObservedReplica, SeenWrite } from "../api/write-trace.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { meanOfKth } from "../base/order-statistic.ts";
 
-export interface RankedReplica extends SeenCopy {
+export interface RankedReplica extends ObservedReplica {
   /** The expected delay of the replica at this rank. Undefined if no delay was simulated. */
   readonly theoryMs: number | undefined;
 }
@@ -19,7 +19,7 @@ export function rankedReplicas(write: SeenWrite): RankedReplica[] {
 }
 
 /** Whether the follower was disconnected, so that it gets the write only through catch-up. */
-export function wasDisconnected({ delayMs, leftMs }: SeenCopy): boolean {
+export function wasDisconnected({ delayMs, leftMs }: ObservedReplica): boolean {
   return delayMs === null && leftMs === null;
 }
 
@@ -35,7 +35,7 @@ export function theoryMs(write: SeenWrite, k: number): number | undefined {
   return k > delayed || k === 0 ? undefined : meanOfKth(numbers, k);
 }
 
-function rank(copy: SeenCopy): number {
+function rank(copy: ObservedReplica): number {
   return copy.confirmedMs ?? (wasDisconnected(copy) ? Number.MAX_VALUE : Number.MAX_SAFE_INTEGER);
 }
 

@@ -34,13 +34,13 @@ export interface Failure {
 export function explain(reply: Reply, { isWrite }: { readonly isWrite: boolean }): Failure {
   const { message, outcome, error } = reply.body;
   if (reply.status === 0) {
-    const nobody = "Check that this page's server is still running.";
+    const advice = "Check that this page's server is still running.";
     return isWrite
       ? uncertain(
-          `There was no response, so the write may or may not have been applied. ${nobody} Then ` +
+          `There was no response, so the write may or may not have been applied. ${advice} Then ` +
             "read the key to find out.",
         )
-      : { kind: "failed", title: "No response", sentence: nobody };
+      : { kind: "failed", title: "No response", sentence: advice };
   }
   const sentence =
     typeof message === "string" ? message : `The server responded with status ${reply.status}.`;

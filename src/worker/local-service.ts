@@ -268,7 +268,7 @@ export class LocalService implements KvService {
     return readinessOf(this.options);
   }
 
-  async replicateByHand(item: { key: string; value: string; version?: number }): Promise<void> {
+  async replicateManually(item: { key: string; value: string; version?: number }): Promise<void> {
     const partition = this.partitionOf(item.key);
     const group = this.#copyOf(partition);
     if (group.leader !== undefined) {
@@ -278,7 +278,7 @@ export class LocalService implements KvService {
           "of the other replicas.",
       );
     }
-    await group.putByHand(item);
+    await group.putManually(item);
   }
 
   /** Returns one key of the transaction. Throws `many_partitions` if its keys span partitions. */

@@ -129,7 +129,7 @@ function answerOf<T>(sent: Sent<T>, to: string): T | undefined {
 async function put(options: PullOptions, entry: Entry): Promise<void> {
   const group = copyFor(options, entry.key);
   if (group !== undefined && group.leader === undefined && entry.value !== undefined) {
-    await group.putByHand({ key: entry.key, value: entry.value, version: entry.sequence });
+    await group.putManually({ key: entry.key, value: entry.value, version: entry.sequence });
   }
 }
 

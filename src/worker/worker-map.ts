@@ -5,7 +5,12 @@
  * An assignment takes effect when it arrives, before it is durable. That is safe because whatever a
  * replica does in response is stored in the same transaction.
  */
-import { type Assignment, type ClusterIdentity, type Copy, isNewer } from "../api/assignment.ts";
+import {
+  type AssignedReplica,
+  type Assignment,
+  type ClusterIdentity,
+  isNewer,
+} from "../api/assignment.ts";
 import { blankRecord } from "../api/group-record.ts";
 import type { HeartbeatAnswer } from "../api/heartbeat.ts";
 import type { GroupChange, StoredGroup } from "../api/storage.ts";
@@ -74,7 +79,7 @@ export class WorkerMap implements Participant {
   }
 
   /** The partition's primary according to this map. */
-  primaryOf(partition: number): Copy | undefined {
+  primaryOf(partition: number): AssignedReplica | undefined {
     const assignment = this.#assignments.get(partition);
     return assignment?.members.find(({ worker }) => worker === assignment.primary);
   }

@@ -4,9 +4,9 @@
  */
 
 import {
+  type AssignedReplica,
   type Assignment,
   type ClusterIdentity,
-  type Copy,
   replicasOf,
 } from "../../src/api/assignment.ts";
 import type { Storage } from "../../src/api/storage.ts";
@@ -133,7 +133,7 @@ export class AppointedWorkers extends VirtualWorld {
 }
 
 /** A replica at each of these workers: "a" is slot 0, "b" is slot 1, and so on. */
-export function copies(workers: string, copy = 1): readonly Copy[] {
+export function copies(workers: string, copy = 1): readonly AssignedReplica[] {
   return [...workers].map((worker) => ({
     worker,
     address: addressOf(worker),

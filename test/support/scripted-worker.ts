@@ -2,7 +2,7 @@
  * A fake worker that sends heartbeats and holds no data. It follows assignments at once: it leads
  * the partitions assigned to it, and reports every member as synced.
  */
-import type { Assignment, Copy } from "../../src/api/assignment.ts";
+import type { AssignedReplica, Assignment } from "../../src/api/assignment.ts";
 import {
   HEARTBEAT_PROTOCOL,
   type Heartbeat,
@@ -67,7 +67,7 @@ export class ScriptedWorker {
 
   #reportOf(assignment: Assignment): ReplicaReport[] {
     const { partition, generation, members, learners, primary } = assignment;
-    const isOwn = ({ worker }: Copy) => worker === this.id;
+    const isOwn = ({ worker }: AssignedReplica) => worker === this.id;
     const own = members.find(isOwn) ?? learners.find(isOwn);
     if (own === undefined) return [];
     const others = [...members, ...learners].filter((copy) => !isOwn(copy));

@@ -30,7 +30,7 @@ export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" 
     const fields = parseFields(await readBody(request, parts));
     const value = valueField(fields, parts);
     const version = readVersion(fields.get("version"));
-    await service.replicateByHand({ key, value, ...(version === undefined ? {} : { version }) });
+    await service.replicateManually({ key, value, ...(version === undefined ? {} : { version }) });
     return jsonOf({ success: true, key, status: "replicated" });
   });
 

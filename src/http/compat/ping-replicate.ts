@@ -20,7 +20,7 @@ export function pingReplicate(parts: HttpParts) {
   const replicate = answering(parts, replicateError, async (request) => {
     const { key, value, fields } = await readItemOrQuery(request, parts);
     const version = readVersion(fields.get("version"));
-    await service.replicateByHand({ key, value, ...(version === undefined ? {} : { version }) });
+    await service.replicateManually({ key, value, ...(version === undefined ? {} : { version }) });
     return jsonOf({ success: true, key, status: "replicated" });
   });
 

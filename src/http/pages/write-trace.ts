@@ -15,7 +15,7 @@ export function writeTrace({ service }: HttpParts) {
     "/lab/write",
     ({ request }) => {
       strictQuery(request.url, []);
-      if (service.lookAtWrite === undefined) {
+      if (service.traceWrite === undefined) {
         throw new KvError({
           code: "not_found",
           message:
@@ -23,7 +23,7 @@ export function writeTrace({ service }: HttpParts) {
             "group, such as one started by `kvnode cluster`.",
         });
       }
-      return jsonOf(answerOf(service.lookAtWrite()));
+      return jsonOf(answerOf(service.traceWrite()));
     },
     { detail: DOC },
   );

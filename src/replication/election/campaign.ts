@@ -2,7 +2,7 @@
  * The parameters of an election campaign, which is automatic, started by an operator, or assigned
  * by the controller.
  */
-import type { Copy } from "../../api/assignment.ts";
+import type { AssignedReplica } from "../../api/assignment.ts";
 import type { GroupRecord } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { randomId } from "../../base/random.ts";
@@ -94,7 +94,7 @@ export function assignedCampaign(state: GroupState): Campaign | undefined {
   }
   const earlier = INJECTED_BUG === "earlier-forgotten" ? [] : assignment.earlier;
   const configurations = [...earlier, assignment];
-  const everyone = new Map<number, Copy>();
+  const everyone = new Map<number, AssignedReplica>();
   for (const copy of configurations.flatMap(({ members }) => members)) {
     everyone.set(copy.slot, copy);
   }

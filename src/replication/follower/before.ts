@@ -45,7 +45,7 @@ export class Before implements Shown {
   }
 
   /** Makes a manually inserted entry visible immediately. */
-  putByHand(entry: Entry): void {
+  putManually(entry: Entry): void {
     if (this.#changed.get(entry.key) !== undefined) {
       this.#changed.apply(entry);
     }

@@ -274,8 +274,8 @@ export class Follower {
   }
 
   /** Inserts an entry manually, with a version below all of the group's (see Version). */
-  putByHand(entry: Entry): void {
-    this.#before?.putByHand(entry);
+  putManually(entry: Entry): void {
+    this.#before?.putManually(entry);
     this.#apply(this.#base, entry);
   }
 

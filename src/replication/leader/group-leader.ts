@@ -5,7 +5,7 @@
  * parallel, and the leader counts as a holder of a write only once it has stored it.
  */
 
-import type { Copy } from "../../api/assignment.ts";
+import type { AssignedReplica } from "../../api/assignment.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { RemoveAnswer } from "../../api/service.ts";
 import type { GroupChange } from "../../api/storage.ts";
@@ -198,7 +198,7 @@ export class GroupLeader {
   }
 
   /** Returns the trace of the last traced write, and traces the next one. */
-  lookAtWrite(nodeId: string): WriteTrace | undefined {
+  traceWrite(nodeId: string): WriteTrace | undefined {
     const { tracer } = this.#sender;
     tracer.arm();
     const followers = this.#options.links.peers.map(({ peer, address, roundTripMs }) => {
@@ -231,7 +231,7 @@ export class GroupLeader {
   }
 
   /** Replaces the set of learners that this leader replicates to. */
-  setLearners(learners: readonly Copy[]): void {
+  setLearners(learners: readonly AssignedReplica[]): void {
     this.#joining.setLearners(learners);
   }
 

@@ -4,7 +4,7 @@
  * wait until other members have recorded its new incarnation (group-admission.ts). Learners join
  * the same way, and catch up in order to become members later.
  */
-import type { Copy } from "../../api/assignment.ts";
+import type { AssignedReplica } from "../../api/assignment.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
@@ -17,7 +17,7 @@ export class Joining {
   readonly #parts: PagingParts;
   readonly #admission: GroupAdmission;
   /** The learners by index. They come after the members, and indexes are never reused. */
-  readonly #learners = new Map<number, Copy>();
+  readonly #learners = new Map<number, AssignedReplica>();
 
   constructor(parts: PagingParts) {
     this.#parts = parts;
@@ -25,7 +25,7 @@ export class Joining {
   }
 
   /** Replaces the set of learners. */
-  setLearners(learners: readonly Copy[]): void {
+  setLearners(learners: readonly AssignedReplica[]): void {
     for (const [index, known] of this.#learners) {
       if (!learners.some((learner) => isSameCopy(learner, known))) {
         this.#removeLearner(index);
@@ -102,7 +102,7 @@ export class Joining {
     links.remove(index);
   }
 
-  #addLearner(learner: Copy): void {
+  #addLearner(learner: AssignedReplica): void {
     const { leader, sender, links } = this.#parts;
     // Add the learner before its link, which closes at once if two addresses point to one node.
     leader.addLearner();
@@ -206,6 +206,6 @@ function hasMetadata(replica: Replica): boolean {
   return replica.get(METADATA_KEY)?.value !== undefined;
 }
 
-function isSameCopy(one: Copy, other: Copy): boolean {
+function isSameCopy(one: AssignedReplica, other: AssignedReplica): boolean {
   return one.slot === other.slot && one.copy === other.copy && one.address === other.address;
 }

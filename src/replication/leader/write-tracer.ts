@@ -15,7 +15,7 @@ import type { PendingWrite } from "./pending-writes.ts";
 import type { Acknowledgement } from "./progress.ts";
 
 /** The leader's observations of one follower, in ms on the leader's clock. */
-interface Copy {
+interface AssignedReplica {
   delayMs?: number;
   leftAtMs?: number;
   confirmedAtMs?: number;
@@ -28,7 +28,7 @@ interface TracedWrite {
   readonly maxDelayMs: number;
   readonly takenAtMs: number;
   /** Indexed by follower. */
-  readonly copies: Copy[];
+  readonly copies: AssignedReplica[];
   storedAtMs?: number;
   answeredAtMs?: number;
   /** The index of the follower that released the response, or -1 for the leader's own storage. */
@@ -137,7 +137,7 @@ export class WriteTracer {
     };
   }
 
-  #see(follower: number, seen: Copy): void {
+  #see(follower: number, seen: AssignedReplica): void {
     const copy = this.#traced?.copies[follower];
     if (copy !== undefined) {
       Object.assign(copy, seen);

@@ -43,7 +43,7 @@ function listen(routes: Routes): string {
   return server.url.origin;
 }
 
-interface Copy {
+interface AssignedReplica {
   readonly keys: number;
   readonly digest: string;
   readonly dump?: Json;
@@ -53,7 +53,7 @@ interface Copy {
  * Starts three workers with the given replicas of one partition. Undefined means a worker is down.
  */
 function startCluster(
-  copies: readonly (Copy | undefined)[],
+  copies: readonly (AssignedReplica | undefined)[],
   partition: Partial<ControllerStatus["partitions"][number]> = {},
   hidden = false,
 ) {

@@ -1,6 +1,6 @@
 /** What must hold of every assignment that replaces another, whatever happened before. */
 import { expect } from "bun:test";
-import type { Assignment, Configuration, Copy } from "../../../src/api/assignment.ts";
+import type { AssignedReplica, Assignment, Configuration } from "../../../src/api/assignment.ts";
 import { replicasOf } from "../../../src/api/assignment.ts";
 import type { ModelWorkers } from "./model-workers.ts";
 
@@ -80,10 +80,10 @@ export class DecisionRules {
   }
 }
 
-function nameOf(copy: Copy): string {
+function nameOf(copy: AssignedReplica): string {
   return `${copy.worker} ${copy.copy}`;
 }
 
-function namesOf(copies: readonly Copy[]): string {
+function namesOf(copies: readonly AssignedReplica[]): string {
   return copies.map(nameOf).sort().join();
 }

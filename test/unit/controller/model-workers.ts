@@ -4,7 +4,7 @@
  * takes messages and turns in truth happens here at once, by the same rules: a takeover needs the
  * promises of its own members and of each earlier set, a write enough members that hold it.
  */
-import type { Assignment, Copy } from "../../../src/api/assignment.ts";
+import type { AssignedReplica, Assignment } from "../../../src/api/assignment.ts";
 import type { FollowerReport, Heartbeat, ReplicaReport } from "../../../src/api/heartbeat.ts";
 
 export interface ModelCopy {
@@ -205,7 +205,7 @@ export class ModelWorkers {
       own.leads = generation;
       return;
     }
-    const givers = new Map<Copy, ModelCopy>();
+    const givers = new Map<AssignedReplica, ModelCopy>();
     for (const copy of [members, ...earlier.map((one) => one.members)].flat()) {
       const state = this.#promise(worker, partition, generation, copy);
       if (state !== undefined) {
@@ -217,7 +217,7 @@ export class ModelWorkers {
       Object.assign(own, { leads: generation, led: generation });
       return;
     }
-    const counts = (one: Copy) => givers.get(one)?.blank === false;
+    const counts = (one: AssignedReplica) => givers.get(one)?.blank === false;
     const enough = [members, ...earlier.map((one) => one.members)].every((set) => {
       return set.filter(counts).length >= set.length - this.#writeQuorum + 1;
     });
@@ -236,7 +236,7 @@ export class ModelWorkers {
     }
   }
 
-  #promise(asker: ModelWorker, partition: number, generation: number, copy: Copy) {
+  #promise(asker: ModelWorker, partition: number, generation: number, copy: AssignedReplica) {
     const giver = this.all.find((one) => one.id === copy.worker);
     if (giver === undefined || !this.#sees(asker, giver)) {
       return undefined;

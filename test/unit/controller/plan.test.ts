@@ -1,6 +1,6 @@
 /** One example for each rule of the plan, with workers that do as they are told. */
 import { describe, expect, test } from "bun:test";
-import type { Copy } from "../../../src/api/assignment.ts";
+import type { AssignedReplica } from "../../../src/api/assignment.ts";
 import type { LeadReport } from "../../../src/api/heartbeat.ts";
 import { hasSuccessors } from "../../../src/controller/heartbeat-answer.ts";
 import { receiveHeartbeat } from "../../../src/controller/receive-heartbeat.ts";
@@ -143,7 +143,7 @@ describe("plan", () => {
     const [one, other] =
       assignment?.members.filter((copy) => copy.worker !== assignment.primary) ?? [];
     const { lead } = world.state.partitions[0] as { lead: LeadReport };
-    const followedBy = (synced: readonly (Copy | undefined)[]) => {
+    const followedBy = (synced: readonly (AssignedReplica | undefined)[]) => {
       const followers = lead.followers.map((follower) => {
         return { ...follower, synced: synced.some((copy) => copy?.worker === follower.worker) };
       });

@@ -8,12 +8,12 @@ import { MemoryCluster } from "../../support/memory-cluster.ts";
 async function cluster(options: { writeQuorum: number; minDelayMs?: number; maxDelayMs?: number }) {
   const group = new MemoryCluster({ followers: 5, ...options });
   await group.start();
-  expect(group.leader.service.lookAtWrite()).toBeUndefined();
+  expect(group.leader.service.traceWrite()).toBeUndefined();
   return group;
 }
 
 function look(group: MemoryCluster): WriteTrace {
-  const trace = group.leader.service.lookAtWrite();
+  const trace = group.leader.service.traceWrite();
   if (trace === undefined) throw new Error("nothing was seen");
   return trace;
 }
@@ -58,7 +58,7 @@ test("only the first write after a look is looked at", async () => {
 test("a change of the quorum is no write that anybody asked for", async () => {
   const group = await cluster({ writeQuorum: 1 });
   await group.outcome(group.leader.service.configure({ writeQuorum: 2 }));
-  expect(group.leader.service.lookAtWrite()).toBeUndefined();
+  expect(group.leader.service.traceWrite()).toBeUndefined();
 });
 
 test("with a quorum of 0 the leader's own storage releases the answer", async () => {

@@ -1,11 +1,11 @@
 /** The text and chart of a write trace, for each possible outcome. */
 import { expect, test } from "bun:test";
-import type { SeenCopy, SeenWrite } from "../../../src/api/write-trace.ts";
+import type { ObservedReplica, SeenWrite } from "../../../src/api/write-trace.ts";
 import { findAll, textOf } from "../../../src/ui/tree.ts";
 import { WriteTracePoller } from "../../../src/ui/write-trace.ts";
 import { writeTraceCard } from "../../../src/ui/write-trace-view.ts";
 
-const copy = (node: string, delayMs: number, confirmed = true): SeenCopy => ({
+const copy = (node: string, delayMs: number, confirmed = true): ObservedReplica => ({
   ...{ node, delayMs, leftMs: delayMs },
   arrivedMs: confirmed ? delayMs + 1 : null,
   heldMs: confirmed ? delayMs + 2 : null,

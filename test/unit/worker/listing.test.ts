@@ -89,7 +89,7 @@ describe("the list", () => {
       ({ service, worker }) =>
         worker !== primary.worker && worker.node.groups.has(service.partitionOf(key)),
     )!;
-    await group.outcome(copy.service.replicateByHand({ key, value: "1" }));
+    await group.outcome(copy.service.replicateManually({ key, value: "1" }));
     primary.stop();
     await group.untilHolds(() => group.controllerSays(key) !== primary.id);
     const reader = group.otherThan(primary, copy);

@@ -1,12 +1,12 @@
 /** The watchers of a cluster by themselves: what they must notice, and what they must let pass. */
 import { describe, expect, test } from "bun:test";
-import type { Assignment, Copy } from "../../../../src/api/assignment.ts";
+import type { AssignedReplica, Assignment } from "../../../../src/api/assignment.ts";
 import type { HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
 import type { Rule } from "../../truth/violation.ts";
 import { Decisions } from "./decisions.ts";
 import { Leaderships } from "./leaderships.ts";
 
-function copyAt(worker: string): Copy {
+function copyAt(worker: string): AssignedReplica {
   return { worker, address: `http://${worker}`, slot: 0, copy: 1 };
 }
 

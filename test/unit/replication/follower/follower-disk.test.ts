@@ -88,7 +88,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
     arbitrary: entry.map(
       (each): Step =>
         (follower) =>
-          follower.putByHand({ ...each, key: `${each.key}!`, epoch: 0 }),
+          follower.putManually({ ...each, key: `${each.key}!`, epoch: 0 }),
     ),
   },
   {
@@ -96,7 +96,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
     arbitrary: entry.map(
       (each): Step =>
         (follower) =>
-          follower.putByHand({ ...each, epoch: 0 }),
+          follower.putManually({ ...each, epoch: 0 }),
     ),
   },
 );
