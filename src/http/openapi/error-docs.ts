@@ -34,8 +34,8 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     { field: "key" },
   ],
   many_partitions: [
-    "a and b are in different partitions, but a batch must stay in one; give both keys the " +
-      "same tag in braces, such as {user7}/a and {user7}/b.",
+    "a and b are in different partitions, but a batch must stay within one; give both keys " +
+      "the same hash tag in braces, such as {user7}/a and {user7}/b.",
     "refused",
     { keys: ["a", "b"] },
   ],
@@ -49,7 +49,10 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     "refused",
     { leader: "http://127.0.0.1:5000" },
   ],
-  not_follower: ["This node is the leader; only followers accept manual entries.", "refused"],
+  not_follower: [
+    "This node is the leader; only followers accept manually inserted entries.",
+    "refused",
+  ],
   foreign_page: [
     "A page from https://example.org sent this cross-site request; use kvnode's own page or " +
       "CLI instead.",
@@ -58,18 +61,20 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
   not_found: ["There is no such key.", undefined, { key: "greeting", version: "1.42" }],
   method_not_allowed: ["POST is not allowed here; allowed: GET.", "refused", { allow: ["GET"] }],
   unsafe: [
-    "Promoting this node could lose acknowledged writes; start http://127.0.0.1:5002 first.",
+    "Acknowledged writes could be lost if this node became leader now: start " +
+      "http://127.0.0.1:5002. If they are permanently lost, repeat kvnode promote with " +
+      "--force-unclean; writes stored only there will be lost.",
     "refused",
     { missing: ["http://127.0.0.1:5002"] },
   ],
   id_taken: [
-    "The ID w1 belongs to the worker at http://worker1:8001; give this worker a different " +
-      "NODE_ID.",
+    "The ID w1 belongs to the worker at http://worker1:8001: give this one another NODE_ID.",
     "refused",
     { reason: "id_taken" },
   ],
   not_member: [
-    "This worker has no replica of partition 7; the controller's /map lists the workers that do.",
+    "This worker has no replica of partition 7; see the controller's /map for the workers " +
+      "that do.",
     "refused",
     { partition: 7 },
   ],
@@ -78,23 +83,24 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     "refused",
   ],
   upgrade_first: [
-    "http://127.0.0.1:5002 runs a kvnode version that does not support this; upgrade it first.",
+    "http://127.0.0.1:5002 runs an older kvnode, which can't take part in a backup: upgrade " +
+      "it first.",
     "refused",
     { nodes: ["http://127.0.0.1:5002"] },
   ],
   settled_void: [
-    "POST /settle declared this request void, so it was not applied; to retry it, use a new " +
-      "Idempotency-Key.",
+    "POST /settle has declared this request void, so it was not applied; to apply it, send " +
+      "it again with a new Idempotency-Key.",
     "refused",
   ],
   condition_failed: [
-    "The precondition failed: the key has version 1.43. Nothing was changed; read the key " +
-      "and try again.",
+    "The condition on the key failed: its current version is 1.43. Nothing was changed; " +
+      "read the key and try again.",
     "refused",
     { key: "greeting", version: "1.43", value: "hello" },
   ],
   key_reused: [
-    "This Idempotency-Key was used for a different request; use a new key for each request.",
+    "This Idempotency-Key belongs to another request; use a new key for each request.",
     "refused",
   ],
   too_large: [
@@ -117,12 +123,13 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     "refused",
   ],
   overloaded: [
-    "Too many writes are waiting for followers; try again soon, or raise PENDING_BYTES.",
+    "Too many writes are waiting for their quorum; try again in a moment, or raise " +
+      "PENDING_BYTES.",
     "refused",
   ],
   storage_failed: [
-    "The disk that holds /data/kvnode.db is full (ENOSPC); free some space. The node then " +
-      "resumes automatically.",
+    "The disk that holds /data/kvnode.db is full (ENOSPC); free some space. This node " +
+      "recovers automatically once that is fixed.",
     "refused",
   ],
   stopping: [
@@ -130,19 +137,19 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     "refused",
   ],
   quorum_timeout: [
-    "2 of 3 followers acknowledged within 2000 ms; the write may have been applied, so read " +
-      "the key before you retry.",
+    "2 of 3 followers confirmed within 2000 ms; the write may still be applied, so read the " +
+      "key before you retry.",
     "indeterminate",
     { acks: 2, required: 3, version: "1.42" },
   ],
   quorum_unreachable: [
-    "Followers disconnected after 2 of 3 required acknowledgements; the write may have been " +
+    "The quorum became unreachable after 2 of 3 followers confirmed; the write may still be " +
       "applied, so read the key before you retry.",
     "indeterminate",
     { acks: 2, required: 3, version: "1.42" },
   ],
   leader_changed: [
-    "This node lost leadership after 2 of 3 followers acknowledged; the write may have been " +
+    "This node lost its leadership after 2 of 3 followers confirmed; the write may still be " +
       "applied, so read the key from the new leader before you retry.",
     "indeterminate",
     { acks: 2, required: 3, version: "1.42" },
@@ -153,8 +160,8 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     { leader: "http://127.0.0.1:5000" },
   ],
   forward_lost: [
-    "The write was sent to http://worker1:8001, which did not respond; it may have been " +
-      "applied, so read the key before you retry.",
+    "The write was forwarded to http://worker1:8001, which did not respond; it may have " +
+      "been applied, so read the key before you write it again.",
     "indeterminate",
     { partition: 7, primary: "http://worker1:8001" },
   ],
