@@ -98,9 +98,8 @@ async function checkGroup(options: CheckOptions): Promise<void> {
     );
   }
   if (!options.json) {
-    printLine(
-      `All ${count(nodes.length, "node")} are equal: ${count(nodes[0]?.keys ?? 0, "key")}.`,
-    );
+    const all = nodes.length === 1 ? "The only node has" : `All ${nodes.length} nodes are equal:`;
+    printLine(`${all} ${count(nodes[0]?.keys ?? 0, "key")}.`);
   }
 }
 

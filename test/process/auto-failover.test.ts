@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { type HealingCluster, startHealing } from "../support/auto-failover.ts";
+import { type AutoFailoverCluster, startAutoFailover } from "../support/auto-failover.ts";
 import { call } from "../support/call.ts";
 import { freePorts } from "../support/free-port.ts";
 import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
@@ -12,11 +12,11 @@ import { waitUntil } from "../support/wait-until.ts";
 const makeDirectory = temporaryDirectories();
 
 describe("a cluster with --auto-failover", () => {
-  let cluster: HealingCluster;
+  let cluster: AutoFailoverCluster;
 
   beforeAll(async () => {
     const flags = ["--heartbeat-interval", "250ms", "--heartbeat-timeout", "1s"];
-    cluster = await startHealing([...flags, "--check-interval", "100ms"]);
+    cluster = await startAutoFailover([...flags, "--check-interval", "100ms"]);
   });
 
   afterAll(() => cluster.stop());
@@ -109,10 +109,10 @@ describe("a cluster with --auto-failover", () => {
 describe("the data of a cluster with --auto-failover", () => {
   test("survives a restart, even on different ports", async () => {
     const directory = makeDirectory();
-    const first = await startHealing(["--data-dir", directory]);
+    const first = await startAutoFailover(["--data-dir", directory]);
     expect((await call("PUT", `${first.worker(1)}/kv/kept`, { value: 1 })).status).toBe(200);
     expect((await first.stop()).code).toBe(0);
-    const again = await startHealing(["--data-dir", directory]);
+    const again = await startAutoFailover(["--data-dir", directory]);
     expect((await call("GET", `${again.worker(5)}/kv/kept`)).body.value).toBe(1);
     expect((await again.stop()).code).toBe(0);
     expect(existsSync(join(directory, "controller"))).toBe(false);
@@ -134,7 +134,7 @@ describe("the data of a cluster with --auto-failover", () => {
     before.kill("SIGINT");
     await before.finished;
 
-    const cluster = await startHealing(["--data-dir", directory], { port });
+    const cluster = await startAutoFailover(["--data-dir", directory], { port });
     expect(cluster.process.stdout()).toMatch(/^controller +http.* controller$/m);
     expect((await call("GET", `${cluster.worker(3)}/kv/kept`)).body.value).toBe(1);
     expect((await cluster.stop()).code).toBe(0);

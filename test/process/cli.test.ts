@@ -153,7 +153,7 @@ describe("the command line", () => {
     await node.finished;
     expect({ code, output: stdout.trimEnd().split("\n").at(-1) }).toEqual({
       code: 0,
-      output: "All 1 node are equal: 0 keys.",
+      output: "The only node has 0 keys.",
     });
   });
 

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { startCluster } from "../browser/cluster-processes.ts";
 import { call } from "../support/call.ts";
-import { restartable, startFaultDesk } from "../support/fault-desk.ts";
+import { restartable, startFaultServer } from "../support/fault-server.ts";
 import { freePort } from "../support/free-port.ts";
 import { type Group, runKvnode, startGroup, startKvnode } from "../support/kvnode-process.ts";
 import { startLabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
@@ -21,7 +21,7 @@ describe("kvnode prove, with faults", () => {
   test("kills the leader, promotes another node and finds no violation", async () => {
     const group = await startGroup({ followers: 3, env: { WRITE_QUORUM: "2" } });
     const { kill, start, stop } = restartable(group);
-    const desk = startFaultDesk({ kill, start });
+    const desk = startFaultServer({ kill, start });
     const report = join(newDirectory(), "report.html");
     const options = ["--node", group.leader.url, "--for", "4s", "--report", report];
     const { code, stdout, stderr } = await runKvnode(["prove", ...options, ...desk.flags]);
@@ -37,7 +37,7 @@ describe("kvnode prove, with faults", () => {
   test("reverts all faults and cleans up on Ctrl-C", async () => {
     const group = await startGroup({ followers: 3, env: { WRITE_QUORUM: "2" } });
     const { freeze, thaw, stop } = restartable(group);
-    const desk = startFaultDesk({ freeze, thaw });
+    const desk = startFaultServer({ freeze, thaw });
     const options = ["--node", group.leader.url, "--for", "10m"];
     const proving = startKvnode(["prove", ...options, ...desk.flags]);
     await waitUntil(() => desk.done.length > 0, { what: "a frozen node", timeoutMs: 20_000 });
@@ -84,7 +84,7 @@ describe("kvnode prove, with faults", () => {
 
   test("kills workers of a partitioned cluster, whose controller handles failover", async () => {
     const cluster = await startCluster({ workers: 4, partitions: 8, makeDirectory: newDirectory });
-    const desk = startFaultDesk({ kill: cluster.kill, start: cluster.restart });
+    const desk = startFaultServer({ kill: cluster.kill, start: cluster.restart });
     const options = ["--node", cluster.url, "--for", "3s"];
     const { code, stdout } = await runKvnode(["prove", ...options, ...desk.flags]);
     expect({ code, stdout }).toEqual({

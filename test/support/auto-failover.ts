@@ -3,7 +3,7 @@ import { freePorts } from "./free-port.ts";
 import { type Finished, type KvnodeProcess, type Launch, startKvnode } from "./kvnode-process.ts";
 import { waitUntil } from "./wait-until.ts";
 
-export interface HealingCluster {
+export interface AutoFailoverCluster {
   readonly process: KvnodeProcess;
   readonly port: number;
   /** The URL of the cluster's entry port. The nodes use the following ports. */
@@ -21,10 +21,10 @@ export interface HealingCluster {
 /**
  * Resolves when it reports that all nodes are ready. It uses one extra port for the faults page.
  */
-export async function startHealing(
+export async function startAutoFailover(
   args: readonly string[],
   { port = freePorts(8)[0] ?? 0, ...launch }: Launch & { readonly port?: number } = {},
-): Promise<HealingCluster> {
+): Promise<AutoFailoverCluster> {
   const command = ["cluster", "--auto-failover", "--port", String(port), ...args];
   const process = startKvnode(command, launch);
   await waitUntil(() => process.stdout().includes("Ctrl-C stops all nodes."), {

@@ -3,7 +3,7 @@
  * test:upgrade` builds that release from the git history, so it needs a full clone.
  */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { startHealing } from "../support/auto-failover.ts";
+import { startAutoFailover } from "../support/auto-failover.ts";
 import { call } from "../support/call.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -151,13 +151,13 @@ test(
   "the directory of kvnode cluster --auto-failover opens whole, with the controller it had",
   async () => {
     const args = ["--data-dir", newDirectory()];
-    const before = await startHealing(args, { command: old });
+    const before = await startAutoFailover(args, { command: old });
     const keys = Array.from({ length: 100 }, (_, index) => `key${index}`);
     for (const key of keys) {
       expect((await call("PUT", `${before.worker(1)}/kv/${key}`, { value: key })).status).toBe(200);
     }
     await before.stop();
-    const after = await startHealing(args, { port: before.port });
+    const after = await startAutoFailover(args, { port: before.port });
     expect(after.process.stdout()).toMatch(/^controller +http/m);
     for (const key of keys) {
       expect((await call("GET", `${after.worker(4)}/kv/${key}`)).body.value).toBe(key);

@@ -66,7 +66,6 @@ export class ClusterNodes {
       new RestartableNode({
         env: {
           NODE_ID: id,
-          DATA_DIR: elsewhere?.get(id) ?? join(directory, id),
           ...common,
           ...env,
         },

@@ -4,7 +4,7 @@ import { type Group, type GroupNode, startNode } from "./kvnode-process.ts";
 /** The fault actions. Each takes a node ID and resolves when it is done. */
 export type FaultActions = Readonly<Record<string, (id: string) => unknown>>;
 
-export interface FaultDesk {
+export interface FaultServer {
   /** `--kill COMMAND --start COMMAND …`. */
   readonly flags: readonly string[];
   /** The actions so far, such as `kill leader`. */
@@ -13,7 +13,7 @@ export interface FaultDesk {
 }
 
 /** Starts a server through which the commands trigger these actions. */
-export function startFaultDesk(deeds: FaultActions): FaultDesk {
+export function startFaultServer(deeds: FaultActions): FaultServer {
   const done: string[] = [];
   const server = Bun.serve({
     hostname: "127.0.0.1",
