@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { maxOf, minOf, pushAll } from "../../../src/base/arrays.ts";
 
-test("the array helpers take more items than a call takes arguments", () => {
+test("the array helpers accept more items than a function call accepts arguments", () => {
   const numbers = Array.from({ length: 2_000_000 }, (_, index) => index + 5);
   const target = [1];
   pushAll(target, numbers);

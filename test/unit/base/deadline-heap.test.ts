@@ -1,14 +1,14 @@
-/** The heap against sorting. */
+/** Compares the heap with a sorted array. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { DeadlineHeap } from "../../../src/base/deadline-heap.ts";
 
 const deadline = fc.oneof(fc.nat(20), fc.double({ min: 0, noNaN: true }));
-/** A number goes in; undefined takes one out. */
+/** A number is pushed, and undefined means a pop. */
 const step = fc.option(deadline, { freq: 3, nil: undefined });
 
 describe("a deadline heap", () => {
-  test("gives what sorting gives, however pushes and pops alternate", () => {
+  test("returns items in sorted order, however pushes and pops alternate", () => {
     const steps = fc.array(step, { maxLength: 300, size: "max" });
     const property = fc.property(steps, (taken) => {
       const heap = new DeadlineHeap<{ deadline: number }>();
@@ -27,7 +27,7 @@ describe("a deadline heap", () => {
     fc.assert(property, { numRuns: 300 });
   });
 
-  test("loses no item among those of one deadline", () => {
+  test("loses no item when deadlines are equal", () => {
     const heap = new DeadlineHeap<number>();
     for (let item = 0; item < 100; item++) {
       heap.push(5, item);

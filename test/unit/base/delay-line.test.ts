@@ -18,7 +18,7 @@ function virtualLine() {
 }
 
 describe("a delay line on a virtual clock", () => {
-  test("hands over each item at its own deadline, earliest first", async () => {
+  test("delivers each item at its own deadline, earliest first", async () => {
     const hold = fc.record({
       waitMs: fc.nat(5),
       delayMs: fc.double({ min: 0, max: 9, noNaN: true }),
@@ -44,7 +44,7 @@ describe("a delay line on a virtual clock", () => {
     await fc.assert(property, { numRuns: 50 });
   });
 
-  test("hands over together what is due together, and never an empty list", async () => {
+  test("delivers items that are due together in one list, and never an empty list", async () => {
     const { clock, line, batches } = virtualLine();
     line.hold(3, 1);
     line.hold(5, 2);
@@ -53,7 +53,7 @@ describe("a delay line on a virtual clock", () => {
     expect(batches.map((batch) => batch.toSorted())).toEqual([[1, 3], [2]]);
   });
 
-  test("hands over what is overdue at once, but never from within the call", async () => {
+  test("delivers overdue items immediately, but never synchronously", async () => {
     const { clock, line, handed } = virtualLine();
     await clock.advance(10);
     line.hold(4, 1);
@@ -62,7 +62,7 @@ describe("a delay line on a virtual clock", () => {
     expect(handed).toEqual([{ item: 1, atMs: 10 }]);
   });
 
-  test("costs no timer while it holds nothing, and one however much it holds", async () => {
+  test("uses no timer when it is empty, and only one otherwise", async () => {
     const { clock, line } = virtualLine();
     expect(clock.waiting).toBe(0);
     for (let item = 0; item < 100; item++) {
@@ -75,7 +75,7 @@ describe("a delay line on a virtual clock", () => {
     expect(clock.waiting).toBe(0);
   });
 
-  test("drops all that it holds when it is cleared, and is usable again", async () => {
+  test("drops all items when it is cleared, and is usable again", async () => {
     const { clock, line, handed } = virtualLine();
     line.hold(3, 1);
     line.hold(1, 2);
@@ -86,7 +86,7 @@ describe("a delay line on a virtual clock", () => {
     expect(handed).toEqual([{ item: 3, atMs: 5 }]);
   });
 
-  test("takes new items from within a delivery", async () => {
+  test("accepts new items during a delivery", async () => {
     const clock = new VirtualClock();
     const atMs: number[] = [];
     const line = new DelayLine<number>(clock, ([left = 0]) => {
@@ -102,7 +102,7 @@ describe("a delay line on a virtual clock", () => {
 });
 
 describe("a delay line on the real clock", () => {
-  test("is never early, and at 0.1–1 ms true to hundredths at the median", async () => {
+  test("is never early, and has a median error below 0.25 ms for delays of 0.1–1 ms", async () => {
     const random = createSeededRandom(1);
     const errorsMs: number[] = [];
     for (let round = 0; round < 300; round++) {
@@ -116,7 +116,8 @@ describe("a delay line on the real clock", () => {
       });
     }
     expect(Math.min(...errorsMs)).toBeGreaterThanOrEqual(0);
-    // A timer of 1 ms grain would be off by about 0.5; a busy machine moves the tail, not this.
+    // A timer with 1 ms resolution would be off by about 0.5 ms. A busy machine affects the tail,
+    // not the median.
     expect(errorsMs.sort((a, b) => a - b)[150]).toBeLessThan(0.25);
   });
 });

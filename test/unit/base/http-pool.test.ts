@@ -1,4 +1,4 @@
-/** Requests that are never sent twice: each is answered, certainly unsent, or lost. */
+/** Requests are never sent twice. Each one is answered, certainly unsent, or lost. */
 import { afterEach, describe, expect, test } from "bun:test";
 import type { Socket, TCPSocketListener } from "bun";
 import { DIALS_MAX } from "../../../src/base/dial.ts";
@@ -9,7 +9,7 @@ import { waitUntil } from "../../support/wait-until.ts";
 const REQUEST = new TextEncoder().encode("GET / HTTP/1.1\r\nhost: x\r\n\r\n");
 const OK = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
 
-/** A server of few words: it hands each request's socket and number to the test. */
+/** A minimal server that passes each request's socket and number to the test. */
 class ScriptedServer {
   readonly #listener: TCPSocketListener<unknown>;
   requests = 0;
@@ -60,7 +60,7 @@ function serve(answer: (socket: Socket<unknown>, request: number) => void) {
 }
 
 describe("a request to another node", () => {
-  test("is answered, one after the other over one connection", async () => {
+  test("is answered, and consecutive requests share one connection", async () => {
     const { server, ask } = serve((socket) => void socket.write(OK));
     for (let request = 0; request < 5; request++) {
       expect(await ask()).toMatchObject({ kind: "answer", status: 200, body: "ok" });
@@ -68,7 +68,7 @@ describe("a request to another node", () => {
     expect([server.requests, server.connections]).toEqual([5, 1]);
   });
 
-  test("at once with others takes a connection of its own, which is kept", async () => {
+  test("gets its own connection when sent concurrently, and the connection is kept", async () => {
     const waiting: Socket<unknown>[] = [];
     const { server, ask } = serve((socket) => void waiting.push(socket));
     const asked = [ask(), ask(), ask()];
@@ -82,13 +82,13 @@ describe("a request to another node", () => {
     expect(server.connections).toBe(3);
   });
 
-  test("is unsent where nobody listens", async () => {
+  test("is unsent if nothing is listening", async () => {
     const { server, ask } = serve(() => {});
     server.stop();
     expect(await ask()).toEqual({ kind: "unsent" });
   });
 
-  test("is lost, and not sent again, when a connection that was kept closes under it", async () => {
+  test("is lost, and not sent again, when a reused connection closes", async () => {
     const { server, ask } = serve((socket, request) => {
       if (request === 1) socket.write(OK);
       else socket.end();
@@ -101,7 +101,7 @@ describe("a request to another node", () => {
     expect(server.requests).toBe(requests + 1);
   });
 
-  test("is lost when no answer comes in time, and its connection is not used again", async () => {
+  test("is lost when it times out, and its connection is not reused", async () => {
     const { server, ask } = serve((socket, request) => {
       if (request > 1) socket.write(OK);
     });
@@ -110,7 +110,7 @@ describe("a request to another node", () => {
     expect(server.connections).toBe(2);
   });
 
-  test("has its answer in whatever pieces it comes", async () => {
+  test("gets its response however the response is split", async () => {
     const body = "é".repeat(40_000);
     const head = `HTTP/1.1 503 Unavailable\r\ncontent-length:${Buffer.byteLength(body)}\r\n\r\n`;
     const bytes = Buffer.from(head + body);
@@ -125,7 +125,7 @@ describe("a request to another node", () => {
     expect(await ask()).toMatchObject({ kind: "answer", status: 503, body });
   });
 
-  test("is lost where what comes back is no answer of a node", async () => {
+  test("is lost if the response is not a valid one from a node", async () => {
     for (const rubbish of [
       "SSH-2.0-OpenSSH_9\r\n\r\n",
       "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\nno length\r\n\r\n",
@@ -136,7 +136,7 @@ describe("a request to another node", () => {
     }
   });
 
-  test("takes no connection that the other end is about to close", async () => {
+  test("does not reuse a connection that the other end is about to close", async () => {
     const { server, ask } = serve((socket) => {
       socket.write(OK.replace("\r\n\r\n", "\r\nConnection: close\r\n\r\n"));
     });
@@ -145,7 +145,7 @@ describe("a request to another node", () => {
     expect(server.connections).toBe(2);
   });
 
-  test("waits for its turn behind very many others, and is unsent if none comes", async () => {
+  test("queues behind many others, and is unsent if it times out in the queue", async () => {
     const waiting: Socket<unknown>[] = [];
     const { server, ask } = serve((socket) => void waiting.push(socket));
     const first = Array.from({ length: 128 }, () => ask());
@@ -153,15 +153,15 @@ describe("a request to another node", () => {
     expect(await ask(50)).toEqual({ kind: "unsent" });
     const behind = ask();
     waiting[0]!.write(OK);
-    await waitUntil(() => waiting.length === 129, { what: "the one behind them" });
+    await waitUntil(() => waiting.length === 129, { what: "the queued request" });
     for (const socket of waiting.slice(1)) socket.write(OK);
     await Promise.all([...first, behind]);
     expect(server.connections).toBe(128);
   });
 });
 
-describe.skipIf(process.platform !== "linux")("a node whose network swallows packets", () => {
-  test("costs few connects at a time, and none is left when they are given up", async () => {
+describe.skipIf(process.platform !== "linux")("a node whose network drops packets", () => {
+  test("gets few connection attempts at a time, and none remains after a timeout", async () => {
     const hole = await openBlackHole();
     const pool = new HttpPool();
     pools.push(pool);

@@ -1,4 +1,4 @@
-/** An answer that goes on, from real servers. */
+/** Streamed responses from real servers. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { createServer, type Server } from "node:net";
 import { streamFrom } from "../../../src/base/http-stream.ts";
@@ -12,7 +12,7 @@ afterEach(() => {
 const GET = { method: "GET", path: "/", headers: [] };
 const HEAD = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
 
-/** A server that writes these pieces one after the other, however they cut the answer. */
+/** Starts a server that writes these pieces in order, wherever they split the response. */
 async function answering(pieces: readonly string[]): Promise<string> {
   const server: Server = createServer(async (socket) => {
     socket.on("error", () => {});
@@ -33,10 +33,10 @@ async function textFrom(url: string): Promise<string> {
   return text;
 }
 
-describe("a streamed answer", () => {
+describe("a streamed response", () => {
   const whole = `${HEAD}5\r\nhello\r\na;x=y\r\n, world\r\n!\r\n0\r\n\r\n`;
 
-  test("is the same however it is cut", async () => {
+  test("is the same however it is split", async () => {
     const cuts = [[whole], [...whole], whole.split(/(?<=\r)/), whole.split(/(?<=\n)/)];
     for (const pieces of cuts) {
       expect(await textFrom(await answering(pieces))).toBe("hello, world\r\n!");
@@ -44,15 +44,15 @@ describe("a streamed answer", () => {
   });
 
   test.each([
-    ["is broken off", [whole.slice(0, -10)]],
+    ["is truncated", [whole.slice(0, -10)]],
     ["has a chunk without a length", [`${HEAD}\r\n`]],
-    ["is another one", ["HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n"]],
+    ["has another status", ["HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n"]],
   ])("that %s is an error", async (_how, pieces) => {
     const url = await answering(pieces);
     await expect(textFrom(url)).rejects.toThrow(/stream/);
   });
 
-  test("waits for a slow reader, and is closed when he has gone", async () => {
+  test("waits for a slow reader, and is closed when the reader stops", async () => {
     let [sent, isClosed] = [0, false];
     const chunk = new Uint8Array(1024 * 1024);
     const server = Bun.serve({
@@ -86,6 +86,6 @@ describe("a streamed answer", () => {
     );
     expect(sent).toBeLessThan(64);
     end.abort();
-    await waitUntil(() => isClosed, { what: "the server to hear of it" });
+    await waitUntil(() => isClosed, { what: "the server to notice" });
   });
 });

@@ -7,7 +7,7 @@ import {
   memberTexts,
 } from "../../../src/base/json-text.ts";
 
-describe("a number is kept when a reader with doubles gets what was written", () => {
+describe("a number is accepted if parsing it as a double preserves its value", () => {
   const kept = [
     "0",
     "-0",
@@ -29,7 +29,7 @@ describe("a number is kept when a reader with doubles gets what was written", ()
     `1${"0".repeat(22)}`,
   ];
   for (const literal of kept) {
-    test(`${literal} is kept`, () => expect(isKeptByDouble(literal)).toBe(true));
+    test(`${literal} is accepted`, () => expect(isKeptByDouble(literal)).toBe(true));
   }
 
   const lost = [
@@ -52,12 +52,12 @@ describe("a number is kept when a reader with doubles gets what was written", ()
     test(`${literal.slice(0, 40)} is refused`, () => expect(isKeptByDouble(literal)).toBe(false));
   }
 
-  test("every double is kept as JSON prints it", () => {
+  test("every double is accepted as JSON prints it", () => {
     const doubles = fc.double({ noNaN: true, noDefaultInfinity: true });
     fc.assert(fc.property(doubles, (number) => isKeptByDouble(JSON.stringify(number))));
   });
 
-  test("a whole number is kept exactly when it survives the way through a double and back", () => {
+  test("an integer is accepted exactly when it survives a round trip through a double", () => {
     const wholes = fc.bigInt({ min: -(2n ** 70n), max: 2n ** 70n });
     fc.assert(
       fc.property(wholes, (whole) => {
@@ -69,8 +69,8 @@ describe("a number is kept when a reader with doubles gets what was written", ()
   });
 });
 
-describe("a value's text", () => {
-  test("may hold digits and brackets in strings and names, however many", () => {
+describe("a value's JSON text", () => {
+  test("may have any number of digits and brackets in strings and names", () => {
     const text = JSON.stringify({
       "9007199254740993": '9007199254740993 1e400 \\" " 18446744073709551615',
       brackets: '[{"'.repeat(2000),
@@ -78,7 +78,7 @@ describe("a value's text", () => {
     expect(findUnkeepable(text)).toBeUndefined();
   });
 
-  test("is refused for a lost number wherever it stands", () => {
+  test("is refused for a number that loses precision, wherever it appears", () => {
     for (const text of [
       "1e400",
       '{"a":[1,{"b":1e400}]}',
@@ -89,7 +89,7 @@ describe("a value's text", () => {
     }
   });
 
-  test(`may nest ${MAX_NESTING} deep and no deeper`, () => {
+  test(`may be nested ${MAX_NESTING} levels deep, but no deeper`, () => {
     const nested = (depth: number) => "[".repeat(depth) + "]".repeat(depth);
     expect(findUnkeepable(nested(MAX_NESTING))).toBeUndefined();
     expect(findUnkeepable(nested(MAX_NESTING + 1))).toContain("is nested more than");
@@ -97,7 +97,7 @@ describe("a value's text", () => {
     expect(findUnkeepable(wide)).toBeUndefined();
   });
 
-  test("is never refused when its numbers are doubles and it is not deep", () => {
+  test("is never refused if its numbers are doubles and it is not too deep", () => {
     fc.assert(
       fc.property(fc.json({ maxDepth: 5 }), (text) => {
         expect(findUnkeepable(text)).toBeUndefined();
@@ -107,7 +107,7 @@ describe("a value's text", () => {
 });
 
 describe("the members of an object", () => {
-  test("come as the text that was written", () => {
+  test("are returned as their original text", () => {
     const members = memberTexts(' { "a" : 1.0 ,"b":\t{"c": [1, 2]} , "\\u0063":"}," }\n');
     expect([...members]).toEqual([
       ["a", "1.0"],
@@ -116,12 +116,12 @@ describe("the members of an object", () => {
     ]);
   });
 
-  test("of an empty object are none, and of a repeated name the last counts", () => {
+  test("are none for an empty object, and the last one wins for a repeated name", () => {
     expect([...memberTexts(" { } ")]).toEqual([]);
     expect([...memberTexts('{"a":1,"a":2}')]).toEqual([["a", "2"]]);
   });
 
-  test("parse to what the whole object parses to", () => {
+  test("parse to the same values as the whole object", () => {
     const objects = fc.dictionary(fc.string({ unit: "binary" }), fc.jsonValue({ maxDepth: 2 }));
     const spaces = fc.constantFrom(0, 1, "\t", 4);
     fc.assert(

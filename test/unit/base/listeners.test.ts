@@ -3,7 +3,7 @@ import { Listeners } from "../../../src/base/listeners.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 test.skipIf(process.platform !== "linux")(
-  "new connections go to the newest listener, while older ones end",
+  "new connections go to the newest listener, while older listeners shut down",
   async () => {
     const open = (name: string, port: number, reusePort: boolean) =>
       Bun.serve({ hostname: "127.0.0.1", port, reusePort, fetch: () => new Response(name) });

@@ -1,4 +1,4 @@
-/** One list of events: the log, the metrics and docs/events.md all come from it. */
+/** The log, the metrics and docs/events.md are all based on one list of events. */
 import { expect, test } from "bun:test";
 import { resolve } from "node:path";
 import type { ControllerStatus, NodeStatus } from "../../../src/api/status.ts";
@@ -17,13 +17,13 @@ const NOTHING = { heartbeats: {}, events: {}, assignments: 0, commits: 0, failur
 
 const lineOf = (event: string, count: number) => `kvnode_events_total{event="${event}"} ${count}`;
 
-test("docs/events.md has the events of the list, each with what it means", async () => {
+test("docs/events.md lists every event with its meaning", async () => {
   const page = await Bun.file(resolve(SRC, "../docs/events.md")).text();
   const table = page.split(/<!-- (?:events:|end of events).*-->/)[1];
   expect(table?.trim()).toBe(eventsTable());
 });
 
-test("every event of the list is told somewhere in the sources", async () => {
+test("every listed event is logged somewhere in the source", async () => {
   const files = [...new Bun.Glob("**/*.ts").scanSync(SRC)].filter((file) => {
     return file !== "base/log-events.ts" && !file.startsWith("ui/");
   });
@@ -38,7 +38,7 @@ test("every event of the list is told somewhere in the sources", async () => {
 test.each([
   ["leader", "node"],
   ["worker", "worker"],
-] as const)("a %s shows a series for each event from the start, at 0", async (role, source) => {
+] as const)("a %s exposes a series for each event from the start, at 0", async (role, source) => {
   const text = await createMetrics({ role, events: new Map() }).render({
     status: NODE,
     ready: true,
@@ -46,7 +46,7 @@ test.each([
   for (const event of eventsOf(source).keys()) expect(text).toContain(lineOf(event, 0));
 });
 
-test("a controller shows a series for each event from the start, at 0", async () => {
+test("a controller exposes a series for each event from the start, at 0", async () => {
   const text = await createControllerMetrics().render(CONTROLLER, NOTHING);
   for (const event of eventsOf("controller").keys()) expect(text).toContain(lineOf(event, 0));
   for (const type of Object.keys(CLUSTER_EVENTS)) {
@@ -55,7 +55,7 @@ test("a controller shows a series for each event from the start, at 0", async ()
   expect(text).toContain('kvnode_heartbeats_total{outcome="id_taken"} 0');
 });
 
-test("what the log is told is counted, whatever its level", async () => {
+test("every logged event is counted, whatever its level", async () => {
   const logger = countingLogger(silentLogger);
   const metrics = createMetrics({ events: logger.counts });
   logger.debug("follower.lost");

@@ -1,4 +1,4 @@
-/** What a log line looks like, for programs and for people. */
+/** The JSON and human-readable formats of a log line. */
 import { describe, expect, test } from "bun:test";
 import { createLogger, type LoggerOptions } from "../../../src/base/log-output.ts";
 
@@ -12,8 +12,8 @@ function linesOf(
   return lines;
 }
 
-describe("a log line as JSON", () => {
-  test("has its level as number and word, the time in ms, the node, the fields, the event", () => {
+describe("a JSON log line", () => {
+  test("has the level as number and name, the time in ms, the node, fields and event", () => {
     const [line = ""] = linesOf({}, (log) => log.warn("leader.lost", { leader: "a b" }));
     const { time, ...rest } = JSON.parse(line);
     expect(time).toBeNumber();
@@ -30,7 +30,7 @@ describe("a log line as JSON", () => {
     ["debug", ["debug", "info", "warn", "error"]],
     ["warn", ["warn", "error"]],
     ["silent", []],
-  ])("is written from the level %s on", (logLevel, written) => {
+  ])("is written at level %s and above", (logLevel, written) => {
     const lines = linesOf({ logLevel }, (log) => {
       for (const level of ["debug", "info", "warn", "error"] as const) log[level]("node.stopped");
     });
@@ -38,7 +38,7 @@ describe("a log line as JSON", () => {
   });
 });
 
-describe("a log line for people", () => {
+describe("a human-readable log line", () => {
   const isDetail = (field: string) => field === "PORT";
   const start = (log: ReturnType<typeof createLogger>) =>
     log.info("node.started", { ROLE: "leader", DATA_DIR: "none: in memory", PORT: "5000" });
@@ -51,12 +51,12 @@ describe("a log line for people", () => {
     );
   });
 
-  test("has them at the level debug", () => {
+  test("includes the details at debug level", () => {
     const [line] = linesOf({ logFormat: "pretty", logLevel: "debug", isDetail }, start);
     expect(line).toEndWith("PORT=5000");
   });
 
-  test("shows a text that would steer a terminal, or seem to be two fields, as JSON", () => {
+  test("quotes a string as JSON if it has control characters or looks like two fields", () => {
     const leader = "a\u001b[2J b=1";
     const [line] = linesOf({ logFormat: "pretty" }, (log) => {
       log.info("leader.lost", { leader, reason: "\u009bK", nobody: undefined });

@@ -7,8 +7,8 @@ const draw = (seed: number, count: number) => {
   return Array.from({ length: count }, () => random.next());
 };
 
-describe("a seeded random", () => {
-  test("repeats itself for the same seed and differs for another", () => {
+describe("a seeded random generator", () => {
+  test("gives the same numbers for the same seed, and different ones for another", () => {
     const seeds = fc.integer({ min: 0, max: 2 ** 32 - 2 });
     const property = fc.property(seeds, (seed) => {
       expect(draw(seed, 20)).toEqual(draw(seed, 20));
@@ -34,11 +34,11 @@ describe("a seeded random", () => {
   });
 });
 
-describe("a whole number below a limit", () => {
+describe("a random integer below a limit", () => {
   test.each([
     ["seeded", createSeededRandom(3)],
-    ["of the system", systemRandom],
-  ])("takes every value and no other, %s", (_, random) => {
+    ["with the system generator", systemRandom],
+  ])("covers exactly the allowed values, %s", (_, random) => {
     const seen = new Set(Array.from({ length: 1_000 }, () => randomBelow(random, 5)));
     expect([...seen].sort()).toEqual([0, 1, 2, 3, 4]);
   });

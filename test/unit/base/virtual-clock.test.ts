@@ -1,9 +1,9 @@
-/** The tests' own clock: other tests rest on its order. */
+/** The clock used in tests. Other tests depend on the order in which it runs callbacks. */
 import { describe, expect, test } from "bun:test";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 describe("a virtual clock", () => {
-  test("runs what is due in order of time, then of insertion, and stands still", async () => {
+  test("runs callbacks by time, then by insertion, and never advances on its own", async () => {
     const clock = new VirtualClock();
     const ran: string[] = [];
     const note = (name: string) => () => ran.push(`${name} at ${clock.nowMs()}`);
@@ -20,7 +20,7 @@ describe("a virtual clock", () => {
     expect(ran.at(-1)).toBe("later at 2");
   });
 
-  test("lets every promise go on before the next thing that is due", async () => {
+  test("lets all promises continue before it runs the next callback", async () => {
     const clock = new VirtualClock();
     const ran: string[] = [];
     clock.after(1, () => {
@@ -36,7 +36,7 @@ describe("a virtual clock", () => {
     expect(ran).toEqual(["chain", "next"]);
   });
 
-  test("repeats, and cancels, and repeating keeps nobody from being idle", async () => {
+  test("repeats and cancels timers, and a repeating timer does not prevent idleness", async () => {
     const clock = new VirtualClock();
     const atMs: number[] = [];
     const stop = clock.every(10, () => atMs.push(clock.nowMs()));
@@ -50,7 +50,7 @@ describe("a virtual clock", () => {
     expect(atMs.length).toBe(3);
   });
 
-  test("fails rather than run for ever", async () => {
+  test("fails instead of running forever", async () => {
     const clock = new VirtualClock();
     clock.after(1_000, () => {});
     await expect(clock.runUntilIdle(10)).rejects.toThrow("still not idle");

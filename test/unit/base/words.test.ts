@@ -1,4 +1,4 @@
-/** Numbers and lists as people say them. */
+/** Formatting of numbers and lists for messages. */
 import { expect, test } from "bun:test";
 import { allWants, anyOf } from "../../../src/base/words.ts";
 
@@ -7,11 +7,11 @@ test.each([
   [["a", "b"], 2, "a and b"],
   [["a", "b", "c"], 1, "any one of a, b and c"],
   [["a", "b", "c", "d", "e", "f"], 2, "any 2 of a, b, c, d and 2 more"],
-])("of %j %i are needed: %s", (names, needed, said) => {
+])("from %j with %i needed: %s", (names, needed, said) => {
   expect(anyOf(names, needed)).toBe(said);
 });
 
-test("so many are enough for all that whichever come, each gets what it needs", () => {
+test("the combined count satisfies every requirement, whichever members are chosen", () => {
   const one = { missing: ["a", "b"], needed: 1 };
   expect(allWants([one, one])).toEqual(one);
   expect(allWants([one, { missing: ["b", "c"], needed: 1 }])).toEqual({

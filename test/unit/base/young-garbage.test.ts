@@ -1,10 +1,10 @@
-/** When garbage is collected: after so many bytes, at the end of a turn, and not all the time. */
+/** Garbage is collected at the end of a turn, after enough bytes, and at a limited rate. */
 import { describe, expect, test } from "bun:test";
 import { YoungGarbage } from "../../../src/base/young-garbage.ts";
 
 const BYTES = 6_000_000;
 
-/** A clock that is moved by hand, and a collection that takes `costMs`. */
+/** Creates a collector with a manual clock, where each collection takes `costMs`. */
 function createCollector(costMs: number) {
   const turns: (() => void)[] = [];
   const state = { nowMs: 0, collections: 0 };
@@ -18,7 +18,7 @@ function createCollector(costMs: number) {
     state.collections += 1;
     state.nowMs += costMs;
   });
-  /** How many were asked for. */
+  /** Returns how many collections were requested. */
   const endTurn = () => {
     const asked = turns.splice(0);
     for (const run of asked) run();
@@ -28,7 +28,7 @@ function createCollector(costMs: number) {
 }
 
 describe("young garbage", () => {
-  test("is collected once at the end of a turn that made enough of it", () => {
+  test("is collected once at the end of a turn that allocated enough", () => {
     const { garbage, state, endTurn } = createCollector(0);
     garbage.made(BYTES - 1);
     expect(endTurn()).toBe(0);
@@ -39,7 +39,7 @@ describe("young garbage", () => {
     expect(state.collections).toBe(1);
   });
 
-  test("counts anew after each collection", () => {
+  test("is counted from zero after each collection", () => {
     const { garbage, state, endTurn } = createCollector(0);
     for (let part = 0; part < 20; part++) {
       garbage.made(BYTES / 2);
@@ -48,7 +48,7 @@ describe("young garbage", () => {
     expect(state.collections).toBe(10);
   });
 
-  test("takes a twentieth of the time at most", () => {
+  test("takes at most 5% of the time to collect", () => {
     const { garbage, state, endTurn } = createCollector(5);
     let spentMs = 0;
     while (state.nowMs < 10_000) {
@@ -75,7 +75,7 @@ describe("young garbage", () => {
       }
     })();
     return new Promise<void>((resolve) => {
-      // What a WeakRef was made of lives to the end of its turn.
+      // A WeakRef's target stays alive until the end of the turn that created it.
       setTimeout(() => {
         garbage.made(BYTES);
         turn();

@@ -1,6 +1,6 @@
 /**
- * Settings as people type, copy and keep them: the meant thing happens, or the refusal says what is
- * in the way.
+ * Settings as users type and paste them. Each is either read as intended, or refused with an
+ * explanation.
  */
 import { afterAll, describe, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -12,7 +12,7 @@ import type { SettingName } from "../../../src/config/table.ts";
 
 const FIVE = "f1:1,f2:1,f3:1,f4:1,f5:1";
 
-/** What the start line of the log says of a setting. */
+/** How the startup log line shows a setting. */
 function understood(name: SettingName, text: string, env: Record<string, string> = {}): string {
   const { described } = readSettings({ env: { FOLLOWERS: FIVE, ...env, [name]: text } });
   return described[name] ?? "";
@@ -27,7 +27,7 @@ function refusalOf(name: SettingName, text: string, env: Record<string, string> 
   }
 }
 
-describe("a setting is understood as it was meant", () => {
+describe("a setting is read as intended", () => {
   test.each<[SettingName, string, string]>([
     ["WRITE_QUORUM", '"3"', "3"],
     ["WRITE_QUORUM", "'3'", "3"],
@@ -63,17 +63,17 @@ describe("a setting is understood as it was meant", () => {
     '["[::1]:5001","http://[::1]:5002/"]',
     "['[::1]:5001', '[::1]:5002']",
     '\'["[::1]:5001","[::1]:5002"]\'',
-  ])("FOLLOWERS=%p as two", (text) => {
+  ])("FOLLOWERS=%p as two followers", (text) => {
     expect(understood("FOLLOWERS", text)).toBe("http://[::1]:5001,http://[::1]:5002");
   });
 
-  test("two ways to write one value agree", () => {
+  test("two spellings of the same value agree", () => {
     const env = { REPL_TIMEOUT: "2", REQUEST_TIMEOUT: '"2s"' };
     expect(readSettings({ env }).described.REPLICATION_TIMEOUT).toBe("2s");
   });
 });
 
-describe("a setting that is refused says what is in the way", () => {
+describe("a refused setting explains the problem", () => {
   test.each<[SettingName, string, string]>([
     ["WRITE_QUORUM", '"3', "it contains a stray quote"],
     ["WRITE_QUORUM", "\uff13", "the character U+FF13 is not an ASCII 3"],
@@ -108,7 +108,7 @@ describe("a setting that is refused says what is in the way", () => {
   });
 });
 
-describe("DATA_DIR as people type it", () => {
+describe("DATA_DIR as users type it", () => {
   const place = mkdtempSync(join(tmpdir(), "kvnode-typed-"));
   afterAll(() => rmSync(place, { recursive: true, force: true }));
   const env = { HOME: "/home/ada" };
@@ -148,7 +148,7 @@ describe("DATA_DIR as people type it", () => {
     expect(refusalOf("DATA_DIR", text, env)).toContain(sentence);
   });
 
-  test("is taken by its letters where exactly that directory is there: it may hold data", () => {
+  test("is taken literally if that exact directory exists, because it may hold data", () => {
     for (const name of ["disk #1", "$RECYCLE", "a\\b"]) {
       const directory = join(place, name);
       mkdirSync(directory);
@@ -158,7 +158,7 @@ describe("DATA_DIR as people type it", () => {
   });
 });
 
-describe("a variable that is no setting", () => {
+describe("a variable that is not a setting", () => {
   const ignored = (env: Record<string, string>) => readSettings({ env }).ignored;
 
   test.each([
@@ -167,13 +167,13 @@ describe("a variable that is no setting", () => {
     ["KVNODE_WRITE_QUORUM", "WRITE_QUORUM"],
     ["FOLLOWER", "FOLLOWERS"],
     ["DATADIR", "DATA_DIR"],
-  ])("%s is named where %s may be meant", (variable, meant) => {
+  ])("%s is reported as a possible typo for %s", (variable, meant) => {
     expect(ignored({ [variable]: "x" })).toEqual([
       `${variable} is not a setting: did you mean ${meant}?`,
     ]);
   });
 
-  test("is left alone where it means something else, or the right one is there too", () => {
+  test("is ignored if it means something else, or if the correct one is also set", () => {
     const shell = {
       HOME: "/",
       HOSTNAME: "a",
@@ -187,10 +187,10 @@ describe("a variable that is no setting", () => {
   });
 });
 
-describe("an ADDRESS that leads others astray", () => {
+describe("an ADDRESS that other nodes can't use", () => {
   const misleading = (env: Record<string, string>) => readSettings({ env }).misleading;
 
-  test("is named where others are on other machines", () => {
+  test("is reported if the other nodes are on other machines", () => {
     expect(misleading({ FOLLOWERS: "follower1:5000", NODE_ID: "kv1" })).toBe(
       "ADDRESS is http://127.0.0.1:5000, which http://follower1:5000 can't use to reach " +
         "this node: " +
@@ -201,7 +201,7 @@ describe("an ADDRESS that leads others astray", () => {
     expect(misleading({ ...controller, ADDRESS: "0.0.0.0:8000" })).toContain("http://0.0.0.0:8000");
   });
 
-  test("is none where all are on this machine, or it is set", () => {
+  test("is not reported if all nodes are on this machine, or if it is set explicitly", () => {
     expect(misleading({ FOLLOWERS: "localhost:5001,127.0.0.1:5002,[::1]:5003" })).toBeUndefined();
     expect(misleading({ FOLLOWERS: "f1:5000", ADDRESS: "leader:5000" })).toBeUndefined();
     expect(misleading({ ROLE: "follower" })).toBeUndefined();

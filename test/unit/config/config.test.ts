@@ -1,4 +1,4 @@
-/** The settings: every value that is refused, with its line, and how the others are understood. */
+/** The settings: the error for every invalid value, and how valid values are read. */
 import { describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { readSettings, withListeningPort } from "../../../src/config/read-settings.ts";
@@ -23,7 +23,7 @@ function refusalOf(env: Texts, flags: Texts = {}): string {
     if (error instanceof SettingError) return error.message;
     throw error;
   }
-  throw new Error(`nothing refuses ${JSON.stringify({ env, flags })}`);
+  throw new Error(`expected a refusal of ${JSON.stringify({ env, flags })}`);
 }
 
 const WHOLE_5 = "expected a whole number from 0 to 5, the number of followers in FOLLOWERS.";
@@ -35,21 +35,29 @@ const NAME = "expected 1 to 64 letters, digits, dots, hyphens or underscores.";
 const EMPTY = "is not allowed: it is empty: give it a value or leave it unset";
 const ADDRESS = "expected host:port or http://host:port, such as";
 
-/** What is wrong, the environment, and the whole line or how it goes on behind the value. */
+/** Columns: the mistake, the environment, and the whole message or the part after the value. */
 const REFUSED: readonly (readonly [string, Texts, string])[] = [
-  ["a quorum above the followers", { FOLLOWERS: FIVE, WRITE_QUORUM: "6" }, WHOLE_5],
-  ["a quorum of a leader alone", { WRITE_QUORUM: "1" }, "expected a whole number from 0 to 0"],
+  ["a quorum above the number of followers", { FOLLOWERS: FIVE, WRITE_QUORUM: "6" }, WHOLE_5],
+  [
+    "a quorum for a leader without followers",
+    { WRITE_QUORUM: "1" },
+    "expected a whole number from 0 to 0",
+  ],
   ["a negative quorum", { WRITE_QUORUM: "-1" }, `WRITE_QUORUM="-1" ${WHOLE_30}`],
   ["half a quorum", { WRITE_QUORUM: "2.5" }, `WRITE_QUORUM="2.5" ${WHOLE_30}`],
   ["a quorum in words", { WRITE_QUORUM: "three" }, `WRITE_QUORUM="three" ${WHOLE_30}`],
   ["a quorum in hexadecimal", { WRITE_QUORUM: "0x3" }, `WRITE_QUORUM="0x3" ${WHOLE_30}`],
   ["a quorum with an exponent", { WRITE_QUORUM: "1e0" }, `WRITE_QUORUM="1e0" ${WHOLE_30}`],
   ["an empty quorum", { WRITE_QUORUM: "" }, `WRITE_QUORUM="" ${EMPTY} (default 3; worker 2).`],
-  ["a blank quorum", { WRITE_QUORUM: "  " }, `WRITE_QUORUM="  " ${EMPTY} (default 3; worker 2).`],
+  [
+    "a quorum of only spaces",
+    { WRITE_QUORUM: "  " },
+    `WRITE_QUORUM="  " ${EMPTY} (default 3; worker 2).`,
+  ],
   ["a port in words", { PORT: "http" }, `PORT="http" ${PORT}`],
-  ["a port too high", { PORT: "65536" }, `PORT="65536" ${PORT}`],
+  ["a port that is too high", { PORT: "65536" }, `PORT="65536" ${PORT}`],
   ["a negative port", { PORT: "-5000" }, `PORT="-5000" ${PORT}`],
-  ["a port of two lines", { PORT: "50\n00" }, `PORT="50\\n00" ${PORT}`],
+  ["a port with a line break", { PORT: "50\n00" }, `PORT="50\\n00" ${PORT}`],
   [
     "an unknown role",
     { ROLE: "boss" },
@@ -59,18 +67,18 @@ const REFUSED: readonly (readonly [string, Texts, string])[] = [
   ["an empty data directory", { DATA_DIR: "" }, `DATA_DIR="" ${EMPTY}`],
   ["a data directory with a zero byte", { DATA_DIR: "a\0b" }, "expected a directory path"],
   ["a name with a space", { NODE_ID: "my node" }, `NODE_ID="my node" is not allowed: ${NAME}`],
-  ["a cluster's name too long", { CLUSTER: "x".repeat(65) }, NAME],
+  ["a cluster name that is too long", { CLUSTER: "x".repeat(65) }, NAME],
   ["a host with a path", { HOST: "0.0.0.0/x" }, "expected a host name or an IP address"],
   ["an address without a port", { ADDRESS: "http://leader" }, "the port is missing"],
   ["an address with a path", { ADDRESS: "http://leader:5000/kv" }, ADDRESS],
-  ["an address of another scheme", { ADDRESS: "ftp://leader:5000" }, ADDRESS],
+  ["an address with another scheme", { ADDRESS: "ftp://leader:5000" }, ADDRESS],
   ["an address with a password", { ADDRESS: "http://a:b@leader:5000" }, ADDRESS],
   ["a follower without a port", { FOLLOWERS: "f1" }, 'in "f1": the port is missing'],
-  ["a follower on a port too high", { FOLLOWERS: "f1:70000" }, `in "f1:70000": ${ADDRESS}`],
+  ["a follower whose port is too high", { FOLLOWERS: "f1:70000" }, `in "f1:70000": ${ADDRESS}`],
   ["a follower with a space", { FOLLOWERS: "f1 :1" }, 'in "f1": the port is missing'],
-  ["a follower of two lines", { FOLLOWERS: '["f1\\n:1"]' }, `in "f1\\n:1": ${ADDRESS}`],
+  ["a follower with a line break", { FOLLOWERS: '["f1\\n:1"]' }, `in "f1\\n:1": ${ADDRESS}`],
   ["a follower with an escape", { FOLLOWERS: "f1\x9b:1" }, `in "f1\\u009b:1": ${ADDRESS}`],
-  ["one follower twice", { FOLLOWERS: "f1:1,http://f1:1/" }, "http://f1:1 is listed twice"],
+  ["a duplicate follower", { FOLLOWERS: "f1:1,http://f1:1/" }, "http://f1:1 is listed twice"],
   [
     "a broken JSON array",
     { FOLLOWERS: '["f1:1"' },
@@ -88,32 +96,48 @@ const REFUSED: readonly (readonly [string, Texts, string])[] = [
   ],
   ["a delay in words", { MIN_DELAY: "fast" }, DELAY],
   ["a negative delay", { MIN_DELAY: "-1ms" }, DELAY],
-  ["a delay of an unknown unit", { MAX_DELAY: "1 fortnight" }, DELAY],
+  ["a delay with an unknown unit", { MAX_DELAY: "1 fortnight" }, DELAY],
   ["a delay above a minute", { MAX_DELAY: "61s" }, DELAY],
-  ["an endless delay", { MAX_DELAY: "Infinity" }, DELAY],
+  ["an infinite delay", { MAX_DELAY: "Infinity" }, DELAY],
   [
     "a bare delay that may mean seconds",
     { MIN_DELAY: "0.0001" },
     'MIN_DELAY="0.0001" is not allowed: without a unit this may mean seconds (write 0.1ms) or ' +
       "milliseconds (write 0.0001ms).",
   ],
-  ["delays the wrong way round", { MIN_DELAY: "2", MAX_DELAY: "1" }, "MAX_DELAY, which is 1ms."],
-  ["a time-out of 0", { REPLICATION_TIMEOUT: "0" }, TIMEOUT],
-  ["a time-out in words", { REPL_TIMEOUT: "soon" }, 'REPL_TIMEOUT="soon" is not allowed: '],
-  ["a bare time-out in ms", { REQUEST_TIMEOUT: "2000" }, "a bare number is seconds: write 2000ms."],
+  [
+    "a minimum delay above the maximum",
+    { MIN_DELAY: "2", MAX_DELAY: "1" },
+    "MAX_DELAY, which is 1ms.",
+  ],
+  ["a timeout of 0", { REPLICATION_TIMEOUT: "0" }, TIMEOUT],
+  ["a timeout in words", { REPL_TIMEOUT: "soon" }, 'REPL_TIMEOUT="soon" is not allowed: '],
+  [
+    "a timeout in ms without a unit",
+    { REQUEST_TIMEOUT: "2000" },
+    "a bare number is seconds: write 2000ms.",
+  ],
   ["a size in words", { MAX_VALUE_BYTES: "big" }, "expected a size from 1B to 64MiB"],
-  ["a size of an unknown unit", { MAX_VALUE_BYTES: "1MX" }, "expected a size from 1B to 64MiB"],
+  ["a size with an unknown unit", { MAX_VALUE_BYTES: "1MX" }, "expected a size from 1B to 64MiB"],
   ["half a byte", { MAX_VALUE_BYTES: "1.5" }, "expected a size from 1B to 64MiB"],
   ["a negative size", { LINK_QUEUE_BYTES: "-1MiB" }, "expected a size from 64KiB to 1GiB"],
-  ["a queue too small", { LINK_QUEUE_BYTES: "1KiB" }, "expected a size from 64KiB to 1GiB"],
+  ["a queue that is too small", { LINK_QUEUE_BYTES: "1KiB" }, "expected a size from 64KiB to 1GiB"],
   [
-    "too little for writes that wait",
+    "a limit for pending writes that is too small",
     { PENDING_BYTES: "1" },
     "expected a size from 64KiB to 16GiB",
   ],
-  ["no connections at all", { MAX_CONNECTIONS: "0" }, "a whole number from 1 to 1000000"],
-  ["an idle time too short", { IDLE_TIMEOUT: "100ms" }, "expected a duration from 1s to 255s"],
-  ["an idle time too long", { IDLE_TIMEOUT: "5m" }, "expected a duration from 1s to 255s"],
+  ["a connection limit of 0", { MAX_CONNECTIONS: "0" }, "a whole number from 1 to 1000000"],
+  [
+    "an idle timeout that is too short",
+    { IDLE_TIMEOUT: "100ms" },
+    "expected a duration from 1s to 255s",
+  ],
+  [
+    "an idle timeout that is too long",
+    { IDLE_TIMEOUT: "5m" },
+    "expected a duration from 1s to 255s",
+  ],
   ["an unknown level", { LOG_LEVEL: "loud" }, "expected one of debug, info, warn, error, silent."],
   ["an unknown format", { LOG_FORMAT: "xml" }, "expected one of pretty, json."],
   [
@@ -124,7 +148,7 @@ const REFUSED: readonly (readonly [string, Texts, string])[] = [
   ],
 ];
 
-describe("a setting that is refused", () => {
+describe("a refused setting", () => {
   test.each(REFUSED)("%s", (_what, env, line) => {
     const message = refusalOf(env);
     expect(message).toContain(line);
@@ -132,22 +156,22 @@ describe("a setting that is refused", () => {
     expect(message).toEndWith(".");
   });
 
-  test("is named by its flag when it came as a flag", () => {
+  test("is named by its flag if it was given as a flag", () => {
     expect(refusalOf({}, { WRITE_QUORUM: "x" })).toBe(`--write-quorum "x" ${WHOLE_30}`);
   });
 
-  test("is cut when it is very long", () => {
+  test("is truncated in the message if it is very long", () => {
     expect(refusalOf({ PORT: "9".repeat(10_000) }).length).toBeLessThan(300);
   });
 
-  test("names 31 followers as too many", () => {
+  test("reports 31 followers as too many", () => {
     const list = Array.from({ length: 31 }, (_, index) => `f${index}:5000`).join(",");
     expect(refusalOf({ FOLLOWERS: list })).toContain("expected at most 30 addresses, but found 31");
   });
 });
 
 describe("the settings", () => {
-  test("have defaults that work", () => {
+  test("have working defaults", () => {
     expect(settingsOf({})).toEqual({
       security: {
         tls: {},
@@ -178,31 +202,31 @@ describe("the settings", () => {
     });
   });
 
-  test("are pretty on a terminal unless told otherwise", () => {
+  test("use the pretty log format on a terminal by default", () => {
     const terminal = (env: Texts) => readSettings({ env, terminal: true }).settings.logFormat;
     expect([terminal({}), terminal({ LOG_FORMAT: "json" })]).toEqual(["pretty", "json"]);
   });
 
   test.each([
-    ["by commas", "f1:5000,f2:5001"],
+    ["separated by commas", "f1:5000,f2:5001"],
     ["with schemes and slashes", "http://f1:5000, http://f2:5001/"],
     ["as a JSON array", '["http://f1:5000", "f2:5001"]'],
-    ["with a comma at the end", "f1:5000,f2:5001,"],
-  ])("take followers %s", (_what, text) => {
+    ["with a trailing comma", "f1:5000,f2:5001,"],
+  ])("accept followers %s", (_what, text) => {
     expect(settingsOf({ FOLLOWERS: text }).followers).toEqual(["http://f1:5000", "http://f2:5001"]);
   });
 
-  test("take an empty list as no followers", () => {
+  test("read an empty list as no followers", () => {
     expect(settingsOf({ FOLLOWERS: "" }).followers).toEqual([]);
     expect(settingsOf({ FOLLOWERS: "[]" }).followers).toEqual([]);
   });
 
-  test("keep the port 80 that URLs leave out, and IPv6 in brackets", () => {
+  test("keep port 80, which URLs omit, and IPv6 brackets", () => {
     const { followers } = settingsOf({ FOLLOWERS: "f1:80,[::1]:5001" });
     expect(followers).toEqual(["http://f1:80", "http://[::1]:5001"]);
   });
 
-  test("bend the default quorum to fewer followers and say so, never one that was asked", () => {
+  test("lower the default quorum for fewer followers and report it, but not a given one", () => {
     const two = readSettings({ env: { FOLLOWERS: "f1:1,f2:1" } });
     expect(settingsOf({ FOLLOWERS: "f1:1,f2:1" }).writeQuorum).toBe(2);
     expect(two.described.WRITE_QUORUM).toStartWith("2 (the default 3 exceeds");
@@ -211,7 +235,7 @@ describe("the settings", () => {
     expect(settingsOf({ FOLLOWERS: FIVE, WRITE_QUORUM: "5" }).writeQuorum).toBe(5);
   });
 
-  test("let a follower know the group's quorum without knowing its followers", () => {
+  test("let a follower set the group's quorum without listing the followers", () => {
     expect(settingsOf({ ROLE: "follower", WRITE_QUORUM: "4" }).writeQuorum).toBe(4);
   });
 
@@ -236,7 +260,7 @@ describe("the settings", () => {
     ["0.5", 500],
     ["250ms", 250],
     ["1m", 60_000],
-  ])("read the time-out %p as %p ms", (text, ms) => {
+  ])("read the timeout %p as %p ms", (text, ms) => {
     expect(settingsOf({ REPL_TIMEOUT: text }).replicationTimeoutMs).toBe(ms);
   });
 
@@ -251,7 +275,7 @@ describe("the settings", () => {
     expect(settingsOf({ MAX_VALUE_BYTES: text }).maxValueBytes).toBe(bytes);
   });
 
-  test("make a constant delay of a shortest one alone", () => {
+  test("use a constant delay if only the minimum is set", () => {
     const { minDelayMs, maxDelayMs } = settingsOf({ MIN_DELAY: "5ms" });
     expect([minDelayMs, maxDelayMs]).toEqual([5, 5]);
     const { described } = readSettings({ env: { MIN_DELAY: "5ms" } });
@@ -264,7 +288,7 @@ describe("the settings", () => {
     expect(settingsOf({ ROLE: "leader" }, { NODE_TYPE: "follower" }).role).toBe("follower");
   });
 
-  test("take aliases, also two that agree", () => {
+  test("accept aliases, including two that agree", () => {
     expect(settingsOf({ NODE_TYPE: "Follower", ID: "a" })).toMatchObject({
       role: "follower",
       nodeId: "a",
@@ -274,7 +298,7 @@ describe("the settings", () => {
     );
   });
 
-  test("are those of each report's own set-up", () => {
+  test("accept the environments of the compatibility setups", () => {
     const report000 = { NODE_TYPE: "leader", PORT: "5000", WRITE_QUORUM: "3", FOLLOWERS: FIVE };
     expect(settingsOf(report000)).toMatchObject({ writeQuorum: 3 });
     const report001 = {
@@ -291,7 +315,7 @@ describe("the settings", () => {
     });
   });
 
-  test("tell others an address that the host names", () => {
+  test("derive the advertised address from the host", () => {
     expect(settingsOf({ HOST: "192.168.1.7", PORT: "80" }).address).toBe("http://192.168.1.7:80");
     expect(settingsOf({ HOST: "::" }).address).toBe("http://127.0.0.1:5000");
     expect(settingsOf({ HOST: "[::1]" })).toMatchObject({
@@ -301,28 +325,28 @@ describe("the settings", () => {
     expect(settingsOf({ ADDRESS: "leader:5000" }).address).toBe("http://leader:5000");
   });
 
-  test("take the port that was found for port 0, and the address with it", () => {
+  test("use the port assigned for port 0, also in the address", () => {
     const byDefault = withListeningPort(settingsOf({ PORT: "0" }), 6000);
     expect(byDefault).toMatchObject({ port: 6000, address: "http://127.0.0.1:6000" });
     const named = withListeningPort(settingsOf({ PORT: "0", ADDRESS: "leader:5000" }), 6000);
     expect(named).toMatchObject({ port: 6000, address: "http://leader:5000" });
   });
 
-  test("describe every setting of the role once, in the order of the table", () => {
+  test("describe every setting of the role once, in table order", () => {
     const { described } = readSettings({ env: { FOLLOWERS: FIVE, MAX_DELAY: "1" } });
     const others = /^(CONTROLLER|WORKERS|REPLICAS|PARTITIONS|CHECK_INTERVAL|HEARTBEAT_.*|REBAL.*)$/;
     expect(Object.keys(described)).toEqual(settingNames().filter((name) => !others.test(name)));
     expect(described).toMatchObject({ MAX_DELAY: "1ms", DATA_DIR: "none: in memory" });
   });
 
-  test("understand a data directory as an absolute path", () => {
+  test("resolve the data directory to an absolute path", () => {
     const { settings, described } = readSettings({ env: { DATA_DIR: " data/one/../two " } });
     expect(settings.dataDirectory).toBe(resolve("data/two"));
     expect(described.DATA_DIR).toBe(resolve("data/two"));
     expect(settingsOf({ DATA_DIR: "/data" }).dataDirectory).toBe("/data");
   });
 
-  test("stand in the table of the docs, one row each", () => {
+  test("each have one row in the table in the docs", () => {
     const rows = settingsTable().trim().split("\n").slice(2);
     expect(rows.map((row) => /`(\w+)`/.exec(row)?.[1])).toEqual([...settingNames()]);
   });

@@ -1,12 +1,12 @@
-/** FAILOVER_TIMEOUT: what changes with it, and what is refused. */
+/** The effects of FAILOVER_TIMEOUT, and the values that are refused. */
 import { describe, expect, test } from "bun:test";
 import { readSettings } from "../../../src/config/read-settings.ts";
 
 const MEMBERS = "127.0.0.1:6200,127.0.0.1:6201,127.0.0.1:6202";
 const read = (env: Record<string, string>) => readSettings({ env });
 
-describe("nodes with one environment", () => {
-  test("begin with the first of MEMBERS, which half of them confirm", () => {
+describe("nodes that share one environment", () => {
+  test("start with the first of MEMBERS as leader, and a quorum of half the nodes", () => {
     const roles = ["6200", "6201", "6202"].map((PORT) => {
       const { settings } = read({ PORT, MEMBERS, FAILOVER_TIMEOUT: "2s" });
       return [settings.role, settings.nodeId, settings.writeQuorum];
@@ -18,20 +18,20 @@ describe("nodes with one environment", () => {
     ]);
   });
 
-  test("must each stand in the list", () => {
+  test("must each be in the list", () => {
     expect(() => read({ PORT: "6203", MEMBERS, FAILOVER_TIMEOUT: "2s" })).toThrow(
       "this node's ADDRESS, http://127.0.0.1:6203, is missing",
     );
   });
 });
 
-test("a time shorter than nodes need to hear one another is refused", () => {
+test("a timeout too short for nodes to exchange heartbeats is refused", () => {
   expect(() => read({ FAILOVER_TIMEOUT: "300ms" })).toThrow(
     'FAILOVER_TIMEOUT="300ms" is not allowed: expected a duration from 1s to 600s',
   );
 });
 
-test("a worker and a controller are told that it means nothing to them", () => {
+test("a worker and a controller warn that the setting has no effect", () => {
   const CONTROLLER = "http://127.0.0.1:8000";
   for (const env of [{ ROLE: "worker", CONTROLLER }, { ROLE: "controller" }]) {
     const { ignored } = read({ ...env, FAILOVER_TIMEOUT: "2s" });

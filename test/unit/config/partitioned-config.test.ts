@@ -20,7 +20,7 @@ function refusalOf(env: Texts): string {
     if (error instanceof SettingError) return error.message;
     throw error;
   }
-  throw new Error(`nothing refuses ${JSON.stringify(env)}`);
+  throw new Error(`expected a refusal of ${JSON.stringify(env)}`);
 }
 
 const QUORUM_3 = "expected a whole number from 1 to 3, the value of REPLICAS";
@@ -40,32 +40,40 @@ const REFUSED: readonly (readonly [string, Texts, string])[] = [
   ],
   ["a controller as a worker", { ...CONTROLLER, WORKERS: "localhost:5000" }, "is this controller"],
   [
-    "more copies asked for than there are",
+    "a quorum above the number of replicas",
     { ...WORKER, WRITE_QUORUM: "4" },
     `${QUORUM_3} (3 by def`,
   ],
   [
-    "more copies asked for than a controller keeps",
+    "a quorum above the controller's number of replicas",
     { ...CONTROLLER, WRITE_QUORUM: "4", REPLICAS: "3" },
     `WRITE_QUORUM="4" is not allowed: ${QUORUM_3}.`,
   ],
-  ["a write that nobody confirms", { ...WORKER, WRITE_QUORUM: "0" }, QUORUM_3],
-  ["no copy at all", { ...WORKER, REPLICAS: "0" }, "a whole number from 1 to 31"],
-  ["no partition", { ...CONTROLLER, PARTITIONS: "0" }, "a whole number from 1 to 65536"],
+  ["a quorum of 0", { ...WORKER, WRITE_QUORUM: "0" }, QUORUM_3],
+  ["no replicas", { ...WORKER, REPLICAS: "0" }, "a whole number from 1 to 31"],
+  ["no partitions", { ...CONTROLLER, PARTITIONS: "0" }, "a whole number from 1 to 65536"],
   ["too many partitions", { ...CONTROLLER, PARTITIONS: "65537" }, "a whole number from 1 to 65536"],
   [
-    "a time-out that no heartbeat meets",
+    "a timeout that no heartbeat can meet",
     { ...CONTROLLER, HEARTBEAT_TIMEOUT: "1" },
     'HEARTBEAT_TIMEOUT="1s" is not allowed: it must be longer than HEARTBEAT_INTERVAL, which is 1s',
   ],
   ["an interval of 0", { ...WORKER, HEARTBEAT_INTERVAL: "0" }, "a duration from 10ms to 60s"],
-  ["a bare interval in ms", { ...CONTROLLER, CHECK_INTERVAL: "2000" }, "write 2000ms."],
-  ["a worker twice", { ...CONTROLLER, WORKERS: "a:1,http://a:1" }, "http://a:1 is listed twice"],
-  ["no partition at once", { ...CONTROLLER, REBALANCE_PARTITIONS: "0" }, "from 1 to 65536"],
-  ["a rate too low", { ...WORKER, REBALANCE_RATE: "1" }, "a rate from 64KiB/s to 16GiB/s"],
+  ["an interval in ms without a unit", { ...CONTROLLER, CHECK_INTERVAL: "2000" }, "write 2000ms."],
+  [
+    "a duplicate worker",
+    { ...CONTROLLER, WORKERS: "a:1,http://a:1" },
+    "http://a:1 is listed twice",
+  ],
+  [
+    "a limit of 0 concurrent moves",
+    { ...CONTROLLER, REBALANCE_PARTITIONS: "0" },
+    "from 1 to 65536",
+  ],
+  ["a rate that is too low", { ...WORKER, REBALANCE_RATE: "1" }, "a rate from 64KiB/s to 16GiB/s"],
 ];
 
-describe("a setting of the partitioned mode that is refused", () => {
+describe("a refused setting in partitioned mode", () => {
   test.each(REFUSED)("%s", (_what, env, line) => {
     const message = refusalOf(env);
     expect(message).toContain(line);
@@ -74,7 +82,7 @@ describe("a setting of the partitioned mode that is refused", () => {
 });
 
 describe("a worker's settings", () => {
-  test("have defaults that work", () => {
+  test("have working defaults", () => {
     expect(settingsOf(WORKER)).toMatchObject({
       role: "worker",
       nodeId: "worker",
@@ -90,11 +98,11 @@ describe("a worker's settings", () => {
     });
   });
 
-  test("are those of a node with CONTROLLER and without ROLE", () => {
+  test("apply to a node with CONTROLLER and without ROLE", () => {
     expect(settingsOf({ CONTROLLER: "controller:8000" }).role).toBe("worker");
   });
 
-  test("are those of report 004's own set-up", () => {
+  test("accept the environment of the compatibility setup", () => {
     const report = {
       CONTROLLER: "http://localhost:8000",
       ADDRESS: "http://localhost:8001",
@@ -115,7 +123,7 @@ describe("a worker's settings", () => {
     });
   });
 
-  test("bend the default quorum to one copy and say so", () => {
+  test("lower the default quorum for a single replica, and report it", () => {
     const { settings, described } = readSettings({ env: { ...WORKER, REPLICAS: "1" } });
     expect(settings).toMatchObject({ replicas: 1, writeQuorum: 1 });
     expect(described.WRITE_QUORUM).toBe("1 (the default 2 exceeds REPLICAS)");
@@ -125,13 +133,13 @@ describe("a worker's settings", () => {
     ["8MiB", 8_388_608],
     ["8MiB/s", 8_388_608],
     ["100000", 100_000],
-  ])("read the rate %p as %p bytes a second", (text, rebalanceBytesPerSecond) => {
+  ])("read the rate %p as %p bytes per second", (text, rebalanceBytesPerSecond) => {
     expect(settingsOf({ ...WORKER, REBALANCE_RATE: text })).toMatchObject({
       rebalanceBytesPerSecond,
     });
   });
 
-  test("name what was given and means nothing to a worker", () => {
+  test("report settings that have no effect on a worker", () => {
     const { ignored } = readSettings({
       env: { ...WORKER, FOLLOWERS: "f1:1", CHECK_INTERVAL: "2" },
     });
@@ -143,7 +151,7 @@ describe("a worker's settings", () => {
 });
 
 describe("a controller's settings", () => {
-  test("leave to the first worker what is the cluster's, and name a directory", () => {
+  test("leave cluster-wide values to the first worker, and have a default directory", () => {
     expect(settingsOf(CONTROLLER)).toMatchObject({
       role: "controller",
       nodeId: "controller",
@@ -161,14 +169,14 @@ describe("a controller's settings", () => {
     expect(described.MIN_DELAY).toBeUndefined();
   });
 
-  test("keep the directory by its name", () => {
+  test("name the default directory after the node, unless DATA_DIR is set", () => {
     const named = settingsOf({ ...CONTROLLER, ID: "main" });
     expect(named).toMatchObject({ dataDirectory: resolve("kvnode-data/main") });
     const given = settingsOf({ ...CONTROLLER, DATA_DIR: "/data" });
     expect(given).toMatchObject({ dataDirectory: "/data" });
   });
 
-  test("are those of report 004's own set-up", () => {
+  test("accept the environment of the compatibility setup", () => {
     const report = {
       ROLE: "controller",
       WORKERS: "http://worker1:8001,http://worker2:8002",
@@ -184,11 +192,11 @@ describe("a controller's settings", () => {
     });
   });
 
-  test("say one copy behind a write where REPLICAS leaves no other", () => {
+  test("use a write quorum of 1 if REPLICAS allows no other", () => {
     expect(settingsOf({ ...CONTROLLER, REPLICAS: "1" })).toMatchObject({ writeQuorum: 1 });
   });
 
-  test("take the port that was found for port 0", () => {
+  test("use the port assigned for port 0", () => {
     const settings = withListeningPort(settingsOf({ ...CONTROLLER, PORT: "0" }), 6000);
     expect(settings).toMatchObject({ role: "controller", address: "http://127.0.0.1:6000" });
   });

@@ -1,4 +1,4 @@
-/** Whom to start, where partitions can't be written. */
+/** The advice on which workers to start when partitions are not writable. */
 import { expect, test } from "bun:test";
 import { adviceOn } from "../../../src/controller/advice.ts";
 
@@ -9,16 +9,26 @@ const workers = (...down: readonly string[]) =>
 const stuck = (needed: number, ...missing: readonly string[]) => ({ needed, missing });
 
 test.each([
-  ["nobody is needed", [stuck(0, "w1"), stuck(0)], workers("w1"), undefined],
-  ["one is enough", [stuck(1, "w2", "w3")], workers("w2", "w3"), "Start any one of w2 and w3 with"],
+  ["no worker is needed", [stuck(0, "w1"), stuck(0)], workers("w1"), undefined],
   [
-    "partitions miss different ones",
+    "one worker is enough",
+    [stuck(1, "w2", "w3")],
+    workers("w2", "w3"),
+    "Start any one of w2 and w3 with",
+  ],
+  [
+    "partitions are missing different workers",
     [stuck(1, "w1", "w2"), stuck(1, "w2", "w3")],
     workers("w1", "w2", "w3"),
     "Start any 2 of w1, w2 and w3 with",
   ],
-  ["one is back without its data", [stuck(1, "w2", "w3")], workers("w3"), "Start w3 with"],
-  ["all are", [stuck(1, "w2", "w3")], workers(), "w2 and w3 lost their data:"],
+  ["one worker is back without its data", [stuck(1, "w2", "w3")], workers("w3"), "Start w3 with"],
+  [
+    "all workers are back without their data",
+    [stuck(1, "w2", "w3")],
+    workers(),
+    "w2 and w3 lost their data:",
+  ],
 ])("where %s", (_, partitions, all, said) => {
   const advice = adviceOn(partitions, all);
   if (said === undefined) expect(advice).toBeUndefined();

@@ -1,4 +1,4 @@
-/** The controller's shell: what is stored before anybody hears it, restarts, disks that fail. */
+/** The controller's I/O: storing decisions before announcing them, restarts, and disk failures. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
@@ -28,7 +28,7 @@ const newDirectory = temporaryDirectories(FAST_ROOT);
 const HEARTBEAT_MS = 1_000;
 const OPTIONS = { ...CONTROLLER_OPTIONS, heartbeatTimeoutMs: 6_000, checkIntervalMs: 2_000 };
 
-/** A disk that takes nothing while it is broken. */
+/** A store that rejects all commits while it is broken. */
 class BrittleStore implements ControllerStore {
   readonly inner: ControllerStore;
   broken = false;
@@ -51,7 +51,7 @@ class BrittleStore implements ControllerStore {
   }
 }
 
-/** A controller and its workers, on a clock of their own. */
+/** A controller and its workers on a virtual clock. */
 class World {
   readonly clock = new VirtualClock();
   readonly workers: ScriptedWorker[] = [];
@@ -87,20 +87,20 @@ class World {
     }
   }
 
-  /** The controller's process ends, at once, and another begins with what is stored. */
+  /** Kills the controller and starts a new one from the stored state. */
   restart(): void {
     this.controller.stop();
     this.controller = this.#start();
   }
 
-  /** One answer, or the error that it was refused with. */
+  /** Sends one heartbeat, and returns the answer or the error. */
   async say(worker: ScriptedWorker, change: Partial<Heartbeat> = {}) {
     const answer = this.controller.heartbeat(worker.heartbeat(change)).catch((error) => error);
     await this.clock.advance(0);
     return (await answer) as HeartbeatAnswer | KvError;
   }
 
-  /** All who live say that they do, once a second. */
+  /** Sends a heartbeat from every live worker once a second. */
   async live(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) {
       for (const worker of this.workers.filter(({ id }) => !this.dead.has(id))) {
@@ -133,7 +133,7 @@ async function placed(options: { readonly store?: ControllerStore } = {}) {
 }
 
 describe("a restart", () => {
-  test("goes on with the same cluster, slots, generations and map", async () => {
+  test("continues with the same cluster, slots, generations and map", async () => {
     const store = openControllerStore({ directory: newDirectory(), nodeId: "controller" });
     const world = await placed({ store });
     world.dead.add("w2");
@@ -154,7 +154,7 @@ describe("a restart", () => {
     store.close();
   });
 
-  test("gives everybody a whole HEARTBEAT_TIMEOUT before it judges", async () => {
+  test("waits a full HEARTBEAT_TIMEOUT before it marks any worker as down", async () => {
     const world = await placed();
     world.dead.add("w1");
     await world.live(5);
@@ -169,7 +169,7 @@ describe("a restart", () => {
     expect(world.liveness("w2")).toBe("up");
   });
 
-  test("in the middle of moves never issues a generation twice", async () => {
+  test("never issues a generation twice, even in the middle of moves", async () => {
     const world = await placed();
     const highest = new Map<number, number>();
     for (const [index, id] of ["w1", "w2", "w3", "w1"].entries()) {
@@ -177,7 +177,7 @@ describe("a restart", () => {
       world.dead.add(id);
       for (let second = 0; second < 15; second++) {
         await world.live(1);
-        // Soon after it was judged, in the midst of what follows from that.
+        // Restart soon after the worker is marked as down, while its replicas are being moved.
         if (second === 7 + index) world.restart();
         for (const assignment of world.assignments()) {
           if (assignment === undefined) continue;
@@ -191,7 +191,7 @@ describe("a restart", () => {
     expect(Math.max(...world.generations())).toBeGreaterThan(3);
   });
 
-  test("asks for all reports again, and tells the map again to who has none", async () => {
+  test("requests full reports again, and resends the map to workers that have none", async () => {
     const world = await placed();
     world.restart();
     const [worker] = world.workers as [ScriptedWorker];
@@ -203,8 +203,8 @@ describe("a restart", () => {
   });
 });
 
-describe("while the disk takes nothing", () => {
-  test("nobody hears of a decision, and it comes when the disk is back", async () => {
+describe("while the disk rejects writes", () => {
+  test("a decision is not announced until the disk works again", async () => {
     const store = new BrittleStore();
     const world = await placed({ store });
     const before = world.generations();
@@ -228,7 +228,7 @@ describe("while the disk takes nothing", () => {
     expect(world.controller.counters.failures).toBeGreaterThan(0);
   });
 
-  test("the workers that go on saying that they live are not taken for down", async () => {
+  test("workers that keep sending heartbeats are not marked as down", async () => {
     const store = new BrittleStore();
     const world = await placed({ store });
     store.broken = true;
@@ -242,7 +242,7 @@ describe("while the disk takes nothing", () => {
     );
   });
 
-  test("no cluster begins, and the next heartbeat tries again", async () => {
+  test("no cluster is created, and the next heartbeat tries again", async () => {
     const store = new BrittleStore();
     const world = new World({ store });
     store.broken = true;
@@ -254,7 +254,7 @@ describe("while the disk takes nothing", () => {
     expect(await world.say(worker)).toMatchObject({ cluster: { name: "kvnode", ...SETTINGS } });
   });
 
-  test("a drain is refused, and stored when the disk is back", async () => {
+  test("a drain is refused, and stored once the disk works again", async () => {
     const store = new BrittleStore();
     const world = await placed({ store });
     store.broken = true;
@@ -268,8 +268,8 @@ describe("while the disk takes nothing", () => {
   });
 });
 
-describe("what holds for a cluster", () => {
-  test("comes from the controller's settings, else from the first worker", async () => {
+describe("a cluster's configuration", () => {
+  test("comes from the controller's settings, or else from the first worker", async () => {
     const world = new World({ replicas: 2 });
     world.add("w1");
     const settings = { partitions: 16, replicas: 5, writeQuorum: 1 };
@@ -280,7 +280,7 @@ describe("what holds for a cluster", () => {
     expect(second).toMatchObject({ cluster: { partitions: 16, replicas: 2, writeQuorum: 1 } });
   });
 
-  test("is there before the first worker where the controller sets all of it", () => {
+  test("exists before the first worker joins if the controller sets all of it", () => {
     const world = new World({ partitions: 4, replicas: 2, writeQuorum: 2 });
     const identity = world.controller.state?.identity;
     expect(identity).toMatchObject({ name: "kvnode", partitions: 4, replicas: 2, writeQuorum: 2 });
@@ -289,10 +289,10 @@ describe("what holds for a cluster", () => {
   });
 
   describe.each([
-    ["the first worker begins the cluster", {}],
-    ["the controller has begun it", { partitions: 8, replicas: 3, writeQuorum: 2 }],
-  ])("are hash tags: where %s", (_how, settings) => {
-    test("and it knows of them, older ones are refused, report 004's clients not", async () => {
+    ["the first worker creates the cluster", {}],
+    ["the controller has created the cluster", { partitions: 8, replicas: 3, writeQuorum: 2 }],
+  ])("for hash tags, when %s", (_how, settings) => {
+    test("with tag support, refuses older workers but not compatibility clients", async () => {
       const directory = newDirectory();
       const store = openControllerStore({ directory, nodeId: "controller" });
       const world = new World({ ...settings, store });
@@ -308,7 +308,7 @@ describe("what holds for a cluster", () => {
       file.close();
     });
 
-    test("and it does not, there are none, and newer ones join", async () => {
+    test("without tag support, disables tags and lets newer workers join", async () => {
       const world = new World(settings);
       world.add("old", "new");
       const [older, newer] = world.workers as [ScriptedWorker, ScriptedWorker];
@@ -320,7 +320,7 @@ describe("what holds for a cluster", () => {
     });
   });
 
-  test("is no quorum above the copies", async () => {
+  test("cannot have a quorum above the number of replicas", async () => {
     const world = new World({ replicas: 2 });
     world.add("w1");
     const settings = { partitions: 16, replicas: 3, writeQuorum: 3 };
@@ -346,7 +346,7 @@ describe("what holds for a cluster", () => {
   }
 });
 
-describe("a directory that is an old copy", () => {
+describe("a directory restored from an old copy", () => {
   async function restored() {
     const world = await placed();
     const backup = new MemoryControllerStore();
@@ -361,7 +361,7 @@ describe("a directory that is an old copy", () => {
     return { world, newest };
   }
 
-  test("gives out no number a second time, though some know of no newer map", async () => {
+  test("never reuses a number, even if some workers know of no newer map", async () => {
     const { world, newest } = await restored();
     const before = world.assignments();
     await world.live(30);
@@ -369,7 +369,7 @@ describe("a directory that is an old copy", () => {
     expect(newest).not.toEqual(before);
   });
 
-  test("is told of by name to everybody, and no drain is taken", async () => {
+  test("is reported to every worker as the reason, and drains are refused", async () => {
     const { world } = await restored();
     await world.live(1);
     const behind = { code: "unsafe", details: { reason: "controller_behind" } };
@@ -383,16 +383,21 @@ describe("a directory that is an old copy", () => {
 
 describe("a heartbeat is refused, and changes nothing,", () => {
   const REFUSED: readonly (readonly [string, Partial<Heartbeat>, string, string])[] = [
-    ["of another cluster's name", { cluster: "other" }, "not_member", "CLUSTER=other"],
+    ["with another cluster's name", { cluster: "other" }, "not_member", "CLUSTER=other"],
     [
       "with the data of another cluster",
       { clusterId: "abc" },
       "not_member",
       "start the controller with the DATA_DIR of abc",
     ],
-    ["of another protocol", { protocol: 9 }, "invalid_request", "protocol 9"],
-    ["of a taken id", { id: "w1", address: "http://else:1" }, "id_taken", "The ID w1 belongs"],
-    ["that has heard of a newer map", { mapVersion: 1e6 }, "unsafe", "newest directory"],
+    ["with another protocol version", { protocol: 9 }, "invalid_request", "protocol 9"],
+    [
+      "with an ID that is in use",
+      { id: "w1", address: "http://else:1" },
+      "id_taken",
+      "The ID w1 belongs",
+    ],
+    ["from a worker that has seen a newer map", { mapVersion: 1e6 }, "unsafe", "newest directory"],
   ];
   for (const [what, change, code, sentence] of REFUSED) {
     test(what, async () => {
@@ -410,7 +415,7 @@ describe("a heartbeat is refused, and changes nothing,", () => {
     });
   }
 
-  test("with data of a cluster, where none has begun", async () => {
+  test("with a cluster's data, before any cluster exists", async () => {
     const world = new World({});
     world.add("w1");
     const answer = await world.say(world.workers[0] as ScriptedWorker, { clusterId: "abc" });
@@ -418,7 +423,7 @@ describe("a heartbeat is refused, and changes nothing,", () => {
     expect(world.controller.state).toBeUndefined();
   });
 
-  test("and what strangers are refused for does not fill memory", async () => {
+  test("and the refusals of unknown workers use bounded memory", async () => {
     const world = await placed();
     for (let index = 0; index < 100; index++) {
       await world.say(new ScriptedWorker(`stranger${index}`), { cluster: "other" });
@@ -427,8 +432,8 @@ describe("a heartbeat is refused, and changes nothing,", () => {
   });
 });
 
-describe("a claim makes nobody a copy:", () => {
-  test("a worker that says it holds and leads everything is given what others are", async () => {
+describe("claiming a replica does not assign it:", () => {
+  test("a worker that claims to hold and lead everything gets only its normal share", async () => {
     const world = await placed();
     const before = world.assignments();
     const liar = new ScriptedWorker("w0");
@@ -451,7 +456,7 @@ describe("a claim makes nobody a copy:", () => {
 });
 
 describe("events", () => {
-  test("are numbered, timed, and bounded, also in the store", async () => {
+  test("are numbered, timestamped and limited in number, also in the store", async () => {
     const world = await placed();
     for (let time = 0; time < 150; time++) {
       for (const draining of [true, false]) {

@@ -1,4 +1,4 @@
-/** What must hold of every assignment that replaces another, whatever happened before. */
+/** The invariants for every assignment that replaces another, whatever happened before. */
 import { expect } from "bun:test";
 import type { AssignedReplica, Assignment, Configuration } from "../../../src/api/assignment.ts";
 import { replicasOf } from "../../../src/api/assignment.ts";
@@ -8,9 +8,9 @@ export class DecisionRules {
   readonly #replicas: number;
   readonly #truth: ModelWorkers;
   readonly #last = new Map<number, Assignment>();
-  /** By partition and generation, what it was issued as. */
+  /** The assignment that was issued, by partition and generation. */
   readonly #issued = new Map<string, string>();
-  /** By partition and worker, the highest number of a copy. */
+  /** The highest replica number, by partition and worker. */
   readonly #numbers = new Map<string, number>();
 
   constructor(replicas: number, truth: ModelWorkers) {
@@ -23,12 +23,14 @@ export class DecisionRules {
     this.#checkGeneration(next);
     this.#checkNumbers(before, next);
     const named = [...next.members, ...next.learners, ...next.retained].map((one) => one.worker);
-    expect(new Set(named).size, "one copy at a worker").toBe(named.length);
+    expect(new Set(named).size, "one replica per worker").toBe(named.length);
     expect(named.slice(0, next.members.length)).toContain(next.primary);
     expect(next.members.length).toBeLessThanOrEqual(this.#replicas);
     if (before !== undefined) {
       expect(next.revision, "revision").toBeGreaterThan(before.revision);
-      expect(next.members.length, "never fewer").toBeGreaterThanOrEqual(before.members.length);
+      expect(next.members.length, "the number of members never drops").toBeGreaterThanOrEqual(
+        before.members.length,
+      );
       expect([0, 1]).toContain(next.generation - before.generation);
       this.#checkEarlier(before, next);
       this.#checkNewMembers(before, next);
@@ -61,10 +63,14 @@ export class DecisionRules {
       return next.earlier.some((other) => namesOf(other.members) === namesOf(one.members));
     };
     if (next.generation > before.generation) {
-      expect(has(before), "the generation before is kept").toBe(true);
-      expect(open || before.earlier.every(has), "what was not open is kept").toBe(true);
+      expect(has(before), "the previous generation is kept").toBe(true);
+      expect(open || before.earlier.every(has), "generations that never opened are kept").toBe(
+        true,
+      );
     } else {
-      expect(open || before.earlier.every(has), "only what is open drops earlier").toBe(true);
+      expect(open || before.earlier.every(has), "only an open generation drops earlier ones").toBe(
+        true,
+      );
     }
   }
 

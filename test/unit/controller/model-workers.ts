@@ -1,8 +1,9 @@
 /**
- * Workers as far as a controller's decisions concern them: what each knows of the map, and for each
- * partition a copy with its promise, the generation that its state comes from, and its writes. What
- * takes messages and turns in truth happens here at once, by the same rules: a takeover needs the
- * promises of its own members and of each earlier set, a write enough members that hold it.
+ * A model of workers, limited to what the controller's decisions affect. Each worker has its view
+ * of the map and, per partition, a replica with its vote, the generation that its state comes from,
+ * and its writes. What takes messages and turns in a real cluster happens instantly here, by the
+ * same rules: an election needs votes from the current members and from each earlier member set,
+ * and a write needs enough members to hold it.
  */
 import type { AssignedReplica, Assignment } from "../../../src/api/assignment.ts";
 import type { FollowerReport, Heartbeat, ReplicaReport } from "../../../src/api/heartbeat.ts";
@@ -11,10 +12,10 @@ export interface ModelCopy {
   copy: number;
   blank: boolean;
   promised: number;
-  /** The generation of the leader that it was last brought to the state of. */
+  /** The generation of the leader that it last synced with. */
   synced: number;
   writes: Set<number>;
-  /** The generation that it leads, has led last; 0 none. */
+  /** The generation that it leads or last led, or 0 if none. */
   leads: number;
   led: number;
 }
@@ -36,9 +37,11 @@ export class ModelWorkers {
   readonly #writeQuorum: number;
   /** By partition. */
   readonly acknowledged: Set<number>[];
-  /** `partition generation` that truly were open. */
+  /** The `partition generation` pairs that were actually open. */
   readonly opened = new Set<string>();
-  /** `partition generation worker copy` that truly were up to date with their leader. */
+  /**
+   * The `partition generation worker copy` tuples that were actually up to date with their leader.
+   */
   readonly upToDate = new Set<string>();
   #lastWrite = 0;
 
@@ -83,7 +86,7 @@ export class ModelWorkers {
     };
   }
 
-  /** Takes in what a controller answers. */
+  /** Applies a controller's answer. */
   told(worker: ModelWorker, mapVersion: number, assignments: readonly Assignment[]): void {
     for (const assignment of assignments) {
       if ((worker.map.get(assignment.partition)?.revision ?? 0) < assignment.revision) {
@@ -109,7 +112,10 @@ export class ModelWorkers {
     }
   }
 
-  /** It forgets its writes. (That a promise is not forgotten with them is the notes' matter.) */
+  /**
+   * Erases the worker's writes. Its votes are kept, because incarnation records protect those in a
+   * real cluster.
+   */
   wipe(worker: ModelWorker): void {
     this.crash(worker);
     for (const copy of worker.copies.values()) {
@@ -117,7 +123,9 @@ export class ModelWorkers {
     }
   }
 
-  /** What workers do about a partition: appointed ones take over, leaders bring others up. */
+  /**
+   * Advances a partition: assigned primaries run elections, and leaders catch up their followers.
+   */
   turn(partition: number): void {
     for (const worker of this.all) {
       const assignment = worker.map.get(partition);
@@ -133,7 +141,7 @@ export class ModelWorkers {
     }
   }
 
-  /** A write at whoever leads, to those that it reaches; `reached` says how many of them. */
+  /** Writes at the current leader, and replicates to `reached` of its followers. */
   write(partition: number, reached: number): void {
     for (const worker of this.all) {
       const assignment = worker.map.get(partition);
@@ -162,7 +170,7 @@ export class ModelWorkers {
     return this.opened.has(`${partition} ${generation}`);
   }
 
-  /** It keeps a copy where it is named, and deletes it where it is not any more. */
+  /** Keeps a replica if the assignment names the worker, and deletes it otherwise. */
   #follow(worker: ModelWorker, assignment: Assignment): void {
     const sets = [assignment, ...assignment.earlier].map((one) => one.members);
     const named = [...sets.flat(), ...assignment.learners, ...assignment.retained];
@@ -174,7 +182,10 @@ export class ModelWorkers {
     }
   }
 
-  /** Its copy under that number; undefined where it has a newer one. An older one is void. */
+  /**
+   * Returns the worker's replica with that number, or undefined if it has a newer one. An older one
+   * is discarded.
+   */
   #number(worker: ModelWorker, partition: number, number: number): ModelCopy | undefined {
     const own = worker.copies.get(partition);
     if (own === undefined || own.copy < number) {
@@ -273,7 +284,7 @@ export class ModelWorkers {
     }
   }
 
-  /** The copies that a leader's links lead to. */
+  /** The replicas that a leader can reach. */
   #reach(worker: ModelWorker, assignment: Assignment) {
     const { members, learners, partition } = assignment;
     return [...members, ...learners].flatMap((copy) => {
@@ -305,8 +316,8 @@ export class ModelWorkers {
 }
 
 /**
- * A worker that has heard of a newer generation refuses an older one. It is what is left of its
- * promise where it was dropped and has deleted its copy: an old leader would find a blank one.
+ * A worker that has seen a newer generation refuses an older one. This replaces its vote after it
+ * was dropped and deleted its replica. Otherwise an old leader would find an empty replica there.
  */
 function isOutdated(worker: ModelWorker, partition: number, generation: number): boolean {
   return (worker.map.get(partition)?.generation ?? 0) > generation;

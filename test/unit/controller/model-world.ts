@@ -1,4 +1,4 @@
-/** A controller's plan and model workers, and all that can go wrong between them. */
+/** A controller's plan, model workers, and the faults that can occur between them. */
 import { expect } from "bun:test";
 import type { ClusterIdentity } from "../../../src/api/assignment.ts";
 import type { Heartbeat } from "../../../src/api/heartbeat.ts";
@@ -103,7 +103,7 @@ export class ModelWorld {
     steps[kind]();
   }
 
-  /** Everybody speaks and acts once; two seconds. */
+  /** Every worker sends a heartbeat and acts once. A round takes two seconds. */
   round(): void {
     for (const worker of this.workers.all) {
       this.#beat(worker, true);
@@ -114,7 +114,7 @@ export class ModelWorld {
     this.#pass(2_000);
   }
 
-  /** Everything is mended and nobody is drained; rounds until nothing is decided any more. */
+  /** Fixes all faults, cancels all drains, and runs rounds until there are no more decisions. */
   calm(): void {
     for (const worker of this.workers.all) {
       this.workers.start(worker);
@@ -123,7 +123,7 @@ export class ModelWorld {
     }
     let quiet = 0;
     for (let rounds = 0; quiet < 3; rounds++) {
-      expect(rounds, "rounds until it is calm").toBeLessThan(600);
+      expect(rounds, "rounds until the cluster is stable").toBeLessThan(600);
       const { mapVersion } = this.state;
       this.round();
       const settled = this.statuses().every((one) => one.state === "ok");
@@ -147,7 +147,7 @@ export class ModelWorld {
     this.#decide();
   }
 
-  /** As many lose their memory as two copies of each write cover, and no more. */
+  /** Wipes only as many workers as two replicas of each write can tolerate. */
   #wipe(worker: ModelWorker): void {
     if (!this.#wiped && this.identity.writeQuorum >= 2) {
       this.#wiped = true;
@@ -167,7 +167,7 @@ export class ModelWorld {
     const heartbeat = this.workers.heartbeat(worker);
     const answer = receiveHeartbeat(this.state, heartbeat, this.#nowMs);
     if (answer.refused !== undefined) {
-      // A late heartbeat of an older instance came first.
+      // A late heartbeat from an older instance arrived first.
       expect(answer.refused.code).toBe("superseded");
       return;
     }

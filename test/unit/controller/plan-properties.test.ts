@@ -1,4 +1,7 @@
-/** Whatever happens to workers and heartbeats: decisions keep their rules, calm brings order. */
+/**
+ * Under any worker and heartbeat faults, decisions keep their invariants, and the cluster converges
+ * once the faults end.
+ */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { byTier } from "../../support/tier.ts";
@@ -32,7 +35,7 @@ describe("plan", () => {
     [5, 3],
     [5, 1],
   ] as const) {
-    test(`${workers} workers, WRITE_QUORUM ${writeQuorum}: rules hold, calm settles`, () => {
+    test(`${workers} workers, WRITE_QUORUM ${writeQuorum}: is safe and converges`, () => {
       fc.assert(
         fc.property(steps, (played) => {
           const world = new ModelWorld({ workers, partitions: 4, writeQuorum });

@@ -1,4 +1,4 @@
-/** One example for each rule of the plan, with workers that do as they are told. */
+/** One example for each rule of the plan, with well-behaved workers. */
 import { describe, expect, test } from "bun:test";
 import type { AssignedReplica } from "../../../src/api/assignment.ts";
 import type { LeadReport } from "../../../src/api/heartbeat.ts";
@@ -34,7 +34,7 @@ function states(world: ModelWorld): string[] {
 }
 
 describe("plan", () => {
-  test("places each partition in generation 1 on as many workers as REPLICAS says", () => {
+  test("places each partition on REPLICAS workers in generation 1", () => {
     const world = settled(4);
     for (const assignment of assignments(world)) {
       expect(assignment).toMatchObject({ generation: 1, earlier: [], learners: [], retained: [] });
@@ -44,13 +44,13 @@ describe("plan", () => {
     expect(states(world)).toEqual(["ok"]);
   });
 
-  test("places nothing on fewer workers than WRITE_QUORUM says", () => {
+  test("places nothing while there are fewer than WRITE_QUORUM workers", () => {
     const world = settled(4, { joined: 1 });
     rounds(world, 10);
     expect(states(world)).toEqual(["unplaced"]);
   });
 
-  test("two workers of REPLICAS 3 are enough after a while, and a third is added to them", () => {
+  test("with REPLICAS=3, two workers are enough after a while, and a third is added later", () => {
     const world = settled(3, { joined: 2 });
     expect(states(world)).toEqual(["under-replicated"]);
     world.workers.start(world.worker("worker3"));
@@ -59,7 +59,7 @@ describe("plan", () => {
     expect(membersOf(world).every((members) => members.length === 3)).toBe(true);
   });
 
-  test("a silent worker's primaries are taken over by members, and others learn its copies", () => {
+  test("a silent worker's primaries fail over to members, and its replicas are rebuilt", () => {
     const world = settled(4);
     const before = assignments(world);
     world.workers.crash(world.worker("worker2"));
@@ -74,7 +74,7 @@ describe("plan", () => {
     expect(states(world)).toEqual(["ok"]);
   });
 
-  test("who returns within RETAIN_MS keeps its copies' numbers and gets its share back", () => {
+  test("a worker that returns within RETAIN_MS keeps its replica numbers and its share", () => {
     const world = settled(4);
     const before = membersOf(world).map((members) => members.sort());
     world.workers.crash(world.worker("worker1"));
@@ -88,7 +88,7 @@ describe("plan", () => {
     expect(states(world)).toEqual(["ok"]);
   });
 
-  test("who has learned is made primary once it says itself that it remembers", () => {
+  test("a learner becomes primary only once it reports having data itself", () => {
     const world = settled(4);
     world.workers.crash(world.worker("worker4"));
     rounds(world, 60);
@@ -103,17 +103,17 @@ describe("plan", () => {
       }
     };
     for (let round = 0; round < 120; round++) {
-      // Its own word comes later than its primary's, which says at once that it is up to date.
+      // Its own report arrives after its primary's, which says at once that it is up to date.
       for (const worker of round % 3 === 0 ? [3, 0, 1, 2] : [0, 1, 2]) step("beat", worker);
       for (let partition = 0; partition < 8; partition++) step("turn", 0, partition);
-      // So seldom that nobody is late.
+      // Time passes rarely enough that no heartbeat is late.
       if (round % 9 === 0) step("pass");
     }
     expect([...primaries.values()]).toContain("worker4");
     expect(states(world)).toEqual(["ok"]);
   });
 
-  test("who returns later begins anew, with a higher number", () => {
+  test("a worker that returns later starts empty, with a higher replica number", () => {
     const world = settled(4);
     world.workers.crash(world.worker("worker1"));
     rounds(world, 60);
@@ -127,7 +127,7 @@ describe("plan", () => {
     expect(own).not.toContain("worker1 1");
   });
 
-  test("a worker that is about to stop hands its primaries over at once and stays a member", () => {
+  test("a stopping worker hands over its primaries at once and stays a member", () => {
     const world = settled(4);
     const before = membersOf(world);
     world.worker("worker3").stopping = true;
@@ -137,7 +137,7 @@ describe("plan", () => {
     expect(sorted(membersOf(world))).toEqual(sorted(before));
   });
 
-  test("a worker that is about to stop is asked to wait while a primary has nobody else", () => {
+  test("a stopping worker is asked to wait while a primary has no successor", () => {
     const world = settled(3, { partitions: 1 });
     const [assignment] = assignments(world);
     const [one, other] =
@@ -155,7 +155,7 @@ describe("plan", () => {
     expect(followedBy([other])).toBe(false);
   });
 
-  test("a drained worker ends up with nothing, and never fewer copies are there meanwhile", () => {
+  test("a drained worker ends up empty, and the number of replicas never drops", () => {
     const world = settled(5);
     world.drain("worker4", true);
     rounds(world, 60);
@@ -163,14 +163,14 @@ describe("plan", () => {
     expect(states(world)).toEqual(["ok"]);
   });
 
-  test("a primary that reaches nobody is replaced although its heartbeats come", () => {
+  test("a primary that reaches no member is replaced even though its heartbeats arrive", () => {
     const world = settled(4);
     world.worker("worker1").cutFromPeers = true;
     rounds(world, 12);
     expect(assignments(world).map((one) => one.primary)).not.toContain("worker1");
   });
 
-  test("with more members lost than the promise covers nothing changes, and they are named", () => {
+  test("if more members are lost than guaranteed, nothing changes and they are named", () => {
     const world = settled(3);
     const before = assignments(world);
     world.workers.crash(world.worker("worker1"));
@@ -186,7 +186,7 @@ describe("plan", () => {
     expect(generations(assignments(world))).toEqual(generations(before));
   });
 
-  test("a controller that itself stood still takes nobody for down", () => {
+  test("a controller that was paused marks no worker as down", () => {
     const world = settled(4);
     const { mapVersion } = world.state;
     world.step({ kind: "controller sleeps", a: 0, b: 0 });
@@ -194,7 +194,7 @@ describe("plan", () => {
     expect(world.state.mapVersion).toBe(mapVersion);
   });
 
-  test("after a restart the controller judges nobody for one time-out, and goes on", () => {
+  test("a restarted controller marks no worker as down for one timeout, then continues", () => {
     const world = settled(4);
     const before = assignments(world);
     world.step({ kind: "controller restart", a: 0, b: 0 });
@@ -204,7 +204,7 @@ describe("plan", () => {
     expect(states(world)).toEqual(["ok"]);
   });
 
-  test("at most so many partitions move at once for balance", () => {
+  test("rebalancing moves a limited number of partitions at once", () => {
     const world = settled(5, { joined: 4, partitions: 32 });
     world.workers.start(world.worker("worker5"));
     let most = 0;
@@ -216,7 +216,7 @@ describe("plan", () => {
     expect(states(world)).toEqual(["ok"]);
   });
 
-  test("a fifth worker is brought at most a fifth of the copies and 5 %", () => {
+  test("a fifth worker receives at most a fifth of the replicas, plus 5%", () => {
     const world = settled(5, { joined: 4, partitions: 64 });
     const before = membersOf(world);
     world.workers.start(world.worker("worker5"));
@@ -230,7 +230,7 @@ describe("plan", () => {
   });
 });
 
-describe("heard", () => {
+describe("a heartbeat", () => {
   const world = settled(3);
   const heartbeat = world.workers.heartbeat(world.worker("worker1"));
 
@@ -238,8 +238,8 @@ describe("heard", () => {
     ["another protocol", { protocol: 2 }, "other_protocol"],
     ["another CLUSTER", { cluster: "other" }, "other_cluster"],
     ["data of another cluster", { clusterId: "d" }, "other_cluster"],
-    ["an id that lives elsewhere", { address: "http://b:1" }, "id_taken"],
-    ["an address that lives under another id", { id: "worker9" }, "address_taken"],
+    ["an ID that is in use at another address", { address: "http://b:1" }, "id_taken"],
+    ["an address that is in use by another ID", { id: "worker9" }, "address_taken"],
     ["decisions that the controller has forgotten", { mapVersion: 1_000 }, "controller_behind"],
   ] as const)("refuses %s and changes nothing", (_, change, code) => {
     const { dirty, clusterChanges, workers } = world.state;
@@ -249,7 +249,7 @@ describe("heard", () => {
     expect([dirty.size, clusterChanges.length, workers.length]).toEqual(before);
   });
 
-  test("a process that was replaced is believed only when the newer one stays silent", () => {
+  test("a replaced process is accepted again only if the newer one stays silent", () => {
     const { state } = world;
     const newer = { ...heartbeat, instance: "newer" };
     expect(receiveHeartbeat(state, newer, state.nowMs).refused).toBeUndefined();

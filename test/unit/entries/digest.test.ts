@@ -1,4 +1,4 @@
-/** The digest tells two states apart if, and only if, they differ. */
+/** Two states have different digests if and only if they differ. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Digest } from "../../../src/entries/digest.ts";
@@ -26,7 +26,7 @@ function digestOf(entries: readonly Entry[]): string {
 const BASE: Entry = { key: "key", value: "1", epoch: 1, sequence: 2 };
 
 describe("a digest", () => {
-  test("forgets the order", () => {
+  test("does not depend on the order", () => {
     const shuffled = fc
       .array(entry, { maxLength: 20 })
       .chain((entries) =>
@@ -38,7 +38,7 @@ describe("a digest", () => {
     fc.assert(property);
   });
 
-  test("is 16 hexadecimal digits, 0 for nothing", () => {
+  test("is 16 hexadecimal digits, and 0 for an empty state", () => {
     expect(digestOf([])).toBe("0000000000000000");
     fc.assert(fc.property(fc.array(entry), (all) => /^[0-9a-f]{16}$/.test(digestOf(all))));
   });
@@ -48,22 +48,22 @@ describe("a digest", () => {
     ["the value", { value: "2" }],
     ["the epoch", { epoch: 2 }],
     ["the fraction of the epoch", { epoch: 1 + 2 ** -24 }],
-    ["the sequence", { sequence: 3 }],
-    ["epoch and sequence changed for one another", { epoch: 2, sequence: 1 }],
-    ["the sequence by 2^32", { sequence: 2 + 2 ** 32 }],
-    ["one letter from the value to the key", { key: "key1", value: "" }],
+    ["the sequence number", { sequence: 3 }],
+    ["the epoch and sequence number swapped", { epoch: 2, sequence: 1 }],
+    ["the sequence number plus 2^32", { sequence: 2 + 2 ** 32 }],
+    ["one character moved from the value to the key", { key: "key1", value: "" }],
     ["the epoch's sign bit", { epoch: 1 + 2 ** 31 }],
   ];
   test.each(changes)("changes with %s", (_, change) => {
     expect(digestOf([{ ...BASE, ...change }])).not.toBe(digestOf([BASE]));
   });
 
-  test("changes with how many entries there are, also when one comes twice or three times", () => {
+  test("changes with the number of entries, even if one is repeated two or three times", () => {
     const digests = [[], [BASE], [BASE, BASE], [BASE, BASE, BASE]].map(digestOf);
     expect(new Set(digests).size).toBe(4);
   });
 
-  test("tells any two different sets of entries apart", () => {
+  test("distinguishes any two different sets of entries", () => {
     const sets = fc.tuple(fc.array(entry, { maxLength: 4 }), fc.array(entry, { maxLength: 4 }));
     const normal = (entries: readonly Entry[]) =>
       entries
@@ -76,7 +76,7 @@ describe("a digest", () => {
     fc.assert(property, { numRuns: 2_000 });
   });
 
-  test("tells a hundred thousand neighbouring entries apart", () => {
+  test("distinguishes 100,000 similar entries", () => {
     const digests = new Set<string>();
     for (let sequence = 1; sequence <= 100_000; sequence++) {
       digests.add(digestOf([{ ...BASE, key: `key${sequence % 100}`, sequence }]));

@@ -1,4 +1,4 @@
-/** Epochs: no two leaderships ever use the same one. */
+/** No two leaderships ever use the same epoch. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import {
@@ -15,20 +15,20 @@ describe("an epoch", () => {
     ["the next member's", 1, 1, 6, 2],
     ["the last member's", 1, 5, 6, 6],
     ["after one of its own", 8, 1, 6, 14],
-    ["after a blank one's", 8.25, 2, 6, 9],
+    ["after an empty node's", 8.25, 2, 6, 9],
     ["of a group of one", 4, 0, 1, 5],
   ])("%s", (_, ...[seen, slot, members, epoch]) => {
     expect(generationOf(nextEpoch({ seen, slot, members, random: 0 }))).toBe(epoch);
   });
 
-  test("of a founder comes from the calendar, and is above all that was seen", () => {
+  test("of a new group comes from the wall clock, and is above all known epochs", () => {
     const timeOfDayMs = FIRST_EPOCH_MS + 60_999;
     expect(firstEpoch({ timeOfDayMs, seen: 0 })).toBe(61);
     expect(firstEpoch({ timeOfDayMs, seen: 99.5 })).toBe(100);
     expect(firstEpoch({ timeOfDayMs: 0, seen: 0 })).toBe(1);
   });
 
-  test("that begins a second time goes on above all that it can have written", () => {
+  test("of a group that is bootstrapped again is above all that it may have used", () => {
     const [first, second] = [5_000, 7_000].map((ms) => firstSequence(FIRST_EPOCH_MS + ms));
     expect((second ?? 0) - (first ?? 0)).toBe(2_000_000);
     expect(firstSequence(0)).toBe(1_000);
@@ -43,7 +43,7 @@ describe("an epoch", () => {
     })
     .map(({ slot, ...rest }) => ({ ...rest, slot: slot % rest.members }));
 
-  test("is the next of its slot above all that was seen", () => {
+  test("is the slot's next one above all known epochs", () => {
     const property = fc.property(options, (given) => {
       const { seen, members, slot } = given;
       const epoch = nextEpoch(given);
@@ -57,7 +57,7 @@ describe("an epoch", () => {
     fc.assert(property, { numRuns: 1_000 });
   });
 
-  test("of one that lost its memory keeps its fraction, however high it is", () => {
+  test("of a node that lost its data keeps its fraction, however high it is", () => {
     for (const random of [0, 0.5, 1 - Number.EPSILON]) {
       const epoch = nextEpoch({ seen: 2 ** 29 - 10, slot: 0, members: 3, random });
       const fraction = epoch - generationOf(epoch);
@@ -67,7 +67,7 @@ describe("an epoch", () => {
     }
   });
 
-  test("is another one for other random numbers", () => {
+  test("differs for different random numbers", () => {
     const epochs = Array.from({ length: 1_000 }, (_, at) =>
       nextEpoch({ seen: 12, slot: 0, members: 6, random: at / 1_000 }),
     );

@@ -33,7 +33,7 @@ test("returns the same expiry times as a sorted list, whatever is added and remo
   );
 });
 
-test("a follower that takes over after a month finds the earliest of a million sessions", () => {
+test("a follower elected after a month finds the earliest of a million sessions", () => {
   const index = new ExpiryIndex();
   const sessions = 1_000_000;
   // A follower never asks for expired keys, so nothing was cleaned up since its first session.

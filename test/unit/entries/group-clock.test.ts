@@ -1,10 +1,10 @@
-/** The group's time as a node reads it, while others lead or it leads itself. */
+/** The group clock as a node reads it, both as follower and as leader. */
 import { expect, test } from "bun:test";
 import { GroupClock } from "../../../src/entries/group-clock.ts";
 
-test("a node that was ahead goes by the clock of the leader of today", () => {
+test("a node whose clock was ahead adopts the current leader's clock", () => {
   const clock = new GroupClock();
-  // It led for an hour; nothing was to end, so nobody heard of its time.
+  // It was leader for an hour, but no key had a TTL, so its clock was never replicated.
   clock.observe({ clockMs: 1, epoch: 0 }, 0);
   clock.lead(1, 0);
   expect(clock.read(3_600_000)).toBe(3_600_001);
@@ -12,7 +12,7 @@ test("a node that was ahead goes by the clock of the leader of today", () => {
   expect(clock.read(3_600_010)).toBeCloseTo(60, 0);
 });
 
-test("a leader goes by its own clock, and what a takeover stores anew takes no time away", () => {
+test("a leader uses its own clock, and entries rewritten by an election do not set it back", () => {
   const clock = new GroupClock();
   clock.observe({ clockMs: 1_000, epoch: 1 }, 0);
   clock.lead(2, 0);
@@ -23,7 +23,7 @@ test("a leader goes by its own clock, and what a takeover stores anew takes no t
 });
 
 test.each([1.000_3, 0.999_7])(
-  "a follower's clock of speed %d is never ahead of its leader's",
+  "a follower's clock running at speed %d is never ahead of its leader's",
   (speed) => {
     const clock = new GroupClock();
     const weekMs = 7 * 24 * 3_600_000;
@@ -35,7 +35,7 @@ test.each([1.000_3, 0.999_7])(
       expect(behindMs).toBeGreaterThanOrEqual(0);
       expect(behindMs).toBeLessThan(20);
     }
-    // It leads: its own clock is the group's.
+    // As leader, its own clock is the group clock.
     const nowMs = weekMs * speed;
     const takenOverMs = clock.read(nowMs);
     clock.lead(2, nowMs);

@@ -1,4 +1,4 @@
-/** The write quorum as an entry: its two steps in numbers, and what stands in the entry. */
+/** The write quorum as a replicated entry: the two steps of a change, and the entry's contents. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import {
@@ -21,7 +21,7 @@ describe("the first step of a change", () => {
   const table: readonly [string, QuorumState, number, number | undefined, QuorumState][] = [
     ["raised from 2 to 4", stableQuorum(2), 4, 2, state(4, 2, 4)],
     ["lowered from 4 to 2", stableQuorum(4), 2, 4, state(4, 2, 2)],
-    ["asked for what it is", stableQuorum(3), 3, 3, state(3, 3, 3)],
+    ["set to its current value", stableQuorum(3), 3, 3, state(3, 3, 3)],
     [
       "raised to 4 and back to 2 by the leader that raised it",
       state(4, 2, 4),
@@ -42,7 +42,7 @@ describe("the first step of a change", () => {
     expect(jointQuorum(from, target, assumed)).toEqual(joint);
   });
 
-  test("never lets a write do with less than any takeover assumes, however changes follow", () => {
+  test("never lets a write use a lower quorum than an election assumes, for any changes", () => {
     const targets = fc.array(fc.nat(6), { minLength: 1, maxLength: 8 });
     const property = fc.property(fc.nat(6), targets, (first, wanted) => {
       let quorum = stableQuorum(first);
@@ -50,7 +50,7 @@ describe("the first step of a change", () => {
         quorum = jointQuorum(quorum, target, first);
         expect(quorum.target).toBe(target);
         expect(quorum.elections).toBeLessThanOrEqual(Math.min(quorum.writes, target));
-        // Nobody but this leader may have heard of any of it.
+        // It is possible that only this leader knows of any of these changes.
         expect(quorum.writes).toBeGreaterThanOrEqual(first);
         expect(isStable(quorum)).toBe(quorum.writes === target && quorum.elections === target);
       }
@@ -59,10 +59,10 @@ describe("the first step of a change", () => {
   });
 });
 
-describe("the entry of the quorum", () => {
+describe("the quorum entry", () => {
   const counts = fc.record({ writes: fc.nat(30), elections: fc.nat(30), target: fc.nat(30) });
 
-  test("says what was put into it", () => {
+  test("survives a round trip", () => {
     const property = fc.property(counts, (quorum) => {
       const entry = { key: QUORUM_KEY, value: quorumToValue(quorum), epoch: 1, sequence: 1 };
       expect(quorumOf(entry, 9)).toEqual(quorum);
@@ -70,7 +70,7 @@ describe("the entry of the quorum", () => {
     fc.assert(property);
   });
 
-  test("is the quorum of the first day where there is none", () => {
+  test("defaults to the initial quorum", () => {
     expect(quorumOf(undefined, 3)).toEqual(stableQuorum(3));
     expect(isStable(quorumOf(undefined, 3))).toBe(true);
   });

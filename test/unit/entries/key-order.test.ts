@@ -1,4 +1,4 @@
-/** Key order against the order of UTF-8 bytes. */
+/** Compares the key order with UTF-8 byte order. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { compareKeys } from "../../../src/entries/key-order.ts";
@@ -6,7 +6,7 @@ import { compareKeys } from "../../../src/entries/key-order.ts";
 const sign = (order: number) => Math.sign(order);
 const byBytes = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
-/** Where UTF-16 units and code points disagree: above FFFF against E000–FFFF. */
+/** UTF-16 order and code point order differ between U+E000–U+FFFF and characters above U+FFFF. */
 const tricky = fc.constantFrom("\ud7ff", "\ue000", "\uffff", "\u{10000}", "\u{10ffff}", "😀", "z");
 const key = fc.oneof(
   fc.string({ unit: "binary", maxLength: 6 }),
@@ -22,7 +22,7 @@ describe("the order of keys", () => {
     fc.assert(property, { numRuns: 2_000 });
   });
 
-  test("differs from the order of UTF-16 units for what stands above U+FFFF", () => {
+  test("differs from UTF-16 order for characters above U+FFFF", () => {
     expect("\uffff" > "\u{10000}").toBe(true);
     expect(compareKeys("\uffff", "\u{10000}")).toBeLessThan(0);
     expect(compareKeys("\ue000", "😀")).toBeLessThan(0);

@@ -1,4 +1,7 @@
-/** Entries as they come from other nodes: a replica takes them as if their texts were strings. */
+/**
+ * Entries received from other nodes hold bytes. A replica treats them the same as entries that hold
+ * strings.
+ */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { TextBytes } from "../../../src/base/utf8.ts";
@@ -8,7 +11,7 @@ import { NO_VALUE, PackedEntry, unpacked } from "../../../src/entries/packed-ent
 import { Replica } from "../../../src/entries/replica.ts";
 import { isSealed, seal } from "../../../src/entries/sealed-value.ts";
 
-/** Somewhere in a larger message, as where it was sent. */
+/** Packs the entry in the middle of a larger buffer, as in a received message. */
 function packed({ key, value, epoch, sequence }: Entry): PackedEntry {
   const bytes = Buffer.from(`before${key}between${value ?? ""}after`) as TextBytes;
   const keyLength = Buffer.byteLength(key);
@@ -29,22 +32,22 @@ const arbitraryEntry: fc.Arbitrary<Entry> = fc.record({
   ),
   value: fc.oneof(
     fc.constantFrom(undefined, "1", '""', '"\ufffd"', seal("1", { expiresAtMs: 5 })),
-    // What begins as a sealed value is one.
+    // A string that starts like a sealed value would be treated as one.
     fc.string({ unit: "binary", maxLength: 200 }).filter((text) => !isSealed(text)),
   ),
   epoch: fc.nat(3),
   sequence: fc.integer({ min: 1, max: 40 }),
 });
 
-describe("an entry whose texts are bytes", () => {
-  test("says what it was made of", () => {
+describe("a packed entry", () => {
+  test("returns the fields that it was built from", () => {
     const property = fc.property(arbitraryEntry, (entry) => {
       expect(unpacked(packed(entry))).toEqual(entry);
     });
     fc.assert(property, { numRuns: 1_000 });
   });
 
-  test("leaves a replica as the same entry of strings does, among entries of both kinds", () => {
+  test("has the same effect on a replica as a string entry, when both kinds are mixed", () => {
     const given = fc.array(fc.record({ entry: arbitraryEntry, asBytes: fc.boolean() }), {
       maxLength: 60,
     });
@@ -67,7 +70,7 @@ describe("an entry whose texts are bytes", () => {
   });
 });
 
-test("bytes are well-formed UTF-8 where a strict decoder takes them", () => {
+test("bytes are well-formed UTF-8 exactly when a strict decoder accepts them", () => {
   const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   const text = fc.string({ unit: "binary", maxLength: 80 }).map((it) => Buffer.from(it));
   const noise = fc.uint8Array({ maxLength: 5 });

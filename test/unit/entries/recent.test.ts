@@ -1,4 +1,4 @@
-/** What has changed lately, against a plain model of it. */
+/** Compares the record of recent changes with a simple model. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Entry } from "../../../src/entries/entry.ts";
@@ -6,7 +6,7 @@ import { Recent } from "../../../src/entries/recent.ts";
 
 const KEYS = ["a", "b", "c"];
 
-/** Every write has one to three keys, and one in four raises the floor up to some write before. */
+/** Every write has one to three keys, and one in four raises the floor to an earlier write. */
 const COURSE = fc.array(
   fc.record({
     keys: fc.subarray(KEYS, { minLength: 1 }),
@@ -16,7 +16,7 @@ const COURSE = fc.array(
 );
 
 describe("recent writes", () => {
-  test("say what stood at each key at each sequence above the floor", () => {
+  test("give each key's value at every sequence number above the floor", () => {
     fc.assert(
       fc.property(COURSE, (course) => {
         const recent = new Recent(0);
@@ -52,7 +52,7 @@ describe("recent writes", () => {
     );
   });
 
-  test("know a write that was overtaken, and none that never came", () => {
+  test("include a write that was overwritten, but none that never arrived", () => {
     const recent = new Recent(10);
     const entry = (sequence: number): Entry => ({ key: "a", value: "1", epoch: 1, sequence });
     recent.put(entry(500), undefined);

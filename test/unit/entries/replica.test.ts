@@ -1,4 +1,4 @@
-/** The replica against a slow, obvious version: the newest of each key, searched each time. */
+/** Compares the replica with a simple model that searches for the newest entry of each key. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Entry } from "../../../src/entries/entry.ts";
@@ -9,7 +9,7 @@ import { compareVersions } from "../../../src/entries/version.ts";
 const KEYS = ["a", "a/", "a/b", "ab", "b", "\uffff", "😀", "😀/x", "z"];
 const EVERYTHING = 1_000_000;
 
-/** Entries of a group: each sequence once, in some epoch that rises with it. */
+/** A group's entries: each sequence number occurs once, and epochs never decrease. */
 const history = fc
   .array(fc.tuple(fc.constantFrom(...KEYS), fc.option(fc.nat(99), { freq: 3 }), fc.nat(1)), {
     minLength: 1,
@@ -61,7 +61,7 @@ const byBytes = (a: Entry, b: Entry) => Buffer.compare(Buffer.from(a.key), Buffe
 const bySequence = (a: Entry, b: Entry) => a.sequence - b.sequence;
 
 describe("a replica", () => {
-  test("ends the same whatever order entries come in, and however often", () => {
+  test("reaches the same state for any order of entries, with or without duplicates", () => {
     const property = fc.property(arrivals, ({ entries, one, other }) => {
       const replica = replicaOf(one);
       const should = newest(entries);
@@ -76,7 +76,7 @@ describe("a replica", () => {
     fc.assert(property, { numRuns: 500 });
   });
 
-  test("says of each entry whether it was newer", () => {
+  test("reports whether each entry was newer", () => {
     const property = fc.property(arrivals, ({ one }) => {
       const replica = new Replica();
       for (const entry of one) {
@@ -89,7 +89,7 @@ describe("a replica", () => {
     fc.assert(property, { numRuns: 200 });
   });
 
-  test("lists in key order, page by page, what has a value", () => {
+  test("lists the keys that have a value, in order and page by page", () => {
     const where = fc.record({
       prefix: fc.constantFrom("", "a", "a/", "😀", "none"),
       after: fc.option(fc.constantFrom(...KEYS, "", "a0", "zz")),
@@ -106,7 +106,7 @@ describe("a replica", () => {
     fc.assert(property, { numRuns: 1_000 });
   });
 
-  test("gives every live entry once", () => {
+  test("returns every live entry once", () => {
     const property = fc.property(arrivals, ({ one }) => {
       const should = newest(one).filter(({ value }) => value !== undefined);
       expect([...replicaOf(one).live()].sort(bySequence)).toEqual(should.sort(bySequence));
@@ -114,7 +114,7 @@ describe("a replica", () => {
     fc.assert(property, { numRuns: 100 });
   });
 
-  test("gives what is newer than a sequence, also after it has grown and been asked before", () => {
+  test("returns the entries above a sequence number, also after more writes and queries", () => {
     const bounds = fc.tuple(fc.nat(60), fc.nat(70));
     const property = fc.property(arrivals, bounds, ({ one }, [from, upTo]) => {
       const half = one.slice(0, one.length / 2);
@@ -132,7 +132,7 @@ describe("a replica", () => {
     fc.assert(property, { numRuns: 500 });
   });
 
-  test("gives it in pages that together are the whole, each of one entry at least", () => {
+  test("returns those entries in non-empty pages that omit nothing", () => {
     const property = fc.property(arrivals, fc.integer({ min: 1, max: 120 }), ({ one }, budget) => {
       const replica = replicaOf(one);
       const pages: Entry[][] = [];
@@ -144,7 +144,7 @@ describe("a replica", () => {
     fc.assert(property, { numRuns: 200 });
   });
 
-  test("forgets tombstones up to a sequence and nothing else", () => {
+  test("purges tombstones up to a sequence number, and nothing else", () => {
     const property = fc.property(arrivals, fc.nat(60), ({ one }, upTo) => {
       const replica = replicaOf(one);
       replica.dropTombstones(upTo);
@@ -162,8 +162,8 @@ describe("a replica", () => {
   });
 });
 
-describe("a great many tombstones", () => {
-  test("go a part at a time, oldest first, and all of them in the end", () => {
+describe("large numbers of tombstones", () => {
+  test("are purged in batches, oldest first, until none is left", () => {
     const count = 100_000;
     const replica = new Replica();
     for (let sequence = 1; sequence <= count; sequence++) {
@@ -182,7 +182,7 @@ describe("a great many tombstones", () => {
     expect(replica.get("key-7")).toBeUndefined();
   });
 
-  test("go faster the more there are, so that they can't come faster than they go", () => {
+  test("are purged faster the more there are, so that they can't pile up", () => {
     const count = 400_000;
     const replica = new Replica();
     for (let sequence = 1; sequence <= count; sequence++) {
@@ -192,13 +192,13 @@ describe("a great many tombstones", () => {
   });
 });
 
-describe("the index by version", () => {
+describe("the version index", () => {
   const SWEEPING = 5_000;
 
   test.each([
     ["in order", (sequence: number) => sequence],
     ["out of order", (sequence: number) => (sequence * 2_003) % SWEEPING],
-  ])("loses nothing as rubbish is swept out of it, entries coming %s", (_, order) => {
+  ])("loses nothing when stale items are removed, with entries arriving %s", (_, order) => {
     const replica = new Replica();
     const entries: Entry[] = [];
     for (let at = 0; at < SWEEPING; at++) {
@@ -221,12 +221,12 @@ describe("the index by version", () => {
   });
 });
 
-describe("a digest that is made in steps", () => {
-  /** Of so much text that each step takes a few of them. */
+describe("a digest computed in steps", () => {
+  /** Values are large, so that each step covers only a few entries. */
   const VALUE = JSON.stringify("x".repeat(60_000));
   const KEYS_IN_ALL = 16;
 
-  test("is that of what stands when it ends, whatever is written meanwhile", () => {
+  test("matches the final state, whatever is written in the meantime", () => {
     const write = fc.record({
       key: fc.nat(KEYS_IN_ALL).map((at) => `key${at}`),
       what: fc.constantFrom("value", "tombstone", "forget", "drop"),
@@ -276,12 +276,12 @@ describe("a digest that is made in steps", () => {
   });
 });
 
-describe("entries made by hand", () => {
+describe("manually inserted entries", () => {
   const byHand = (key: string, sequence: number): Entry => ({
     ...{ key, value: `"${sequence}"`, epoch: 0, sequence },
   });
 
-  test("lose against every entry of a group, whichever comes first", () => {
+  test("lose to every replicated entry, whichever arrives first", () => {
     const ofGroup: Entry = { key: "a", value: "1", epoch: 1, sequence: 1 };
     for (const order of [
       [byHand("a", 99), ofGroup],
@@ -291,7 +291,7 @@ describe("entries made by hand", () => {
     }
   });
 
-  test("are listed, and are no part of a catch-up", () => {
+  test("are listed, but are not part of a catch-up", () => {
     const replica = replicaOf([byHand("a", 1), byHand("a", 3), byHand("a", 2)]);
     expect(replica.get("a")).toMatchObject({ sequence: 3 });
     expect(replica.list({ prefix: "", after: null, limit: 9 })).toHaveLength(1);
@@ -299,11 +299,11 @@ describe("entries made by hand", () => {
   });
 });
 
-describe("a replica that takes another leader's state over", () => {
+describe("a replica that adopts another leader's state", () => {
   const dead: Entry = { key: "a", value: '"dead"', epoch: 1, sequence: 9 };
   const older: Entry = { key: "a", value: '"older"', epoch: 1, sequence: 3 };
 
-  test("replaces an entry by an older one, in every view", () => {
+  test("replaces an entry with an older one, in every view", () => {
     const replica = replicaOf([dead]);
     replica.replace(older);
     expect(replica.get("a")).toEqual(older);
@@ -312,7 +312,7 @@ describe("a replica that takes another leader's state over", () => {
     expect(replica.digest().toHex()).toBe(replicaOf([older]).digest().toHex());
   });
 
-  test("replaces a tombstone, and by one", () => {
+  test("replaces a tombstone with a value, and a value with a tombstone", () => {
     const replica = replicaOf([{ ...dead, value: undefined }]);
     replica.replace(older);
     expect(replica).toMatchObject({ keys: 1, tombstones: 0 });
@@ -322,7 +322,7 @@ describe("a replica that takes another leader's state over", () => {
     expect(replica.get("a")).toBeUndefined();
   });
 
-  test("forgets a key as if it had never been there", () => {
+  test("removes a key without a trace", () => {
     const other: Entry = { key: "b", value: "1", epoch: 1, sequence: 1 };
     const replica = replicaOf([other, dead]);
     replica.forget("a");
@@ -334,7 +334,7 @@ describe("a replica that takes another leader's state over", () => {
     expect(replica.list({ prefix: "a", after: null, limit: 9 })).toEqual([older]);
   });
 
-  test("remembers the highest sequence that it ever held", () => {
+  test("remembers the highest sequence number that it ever held", () => {
     const replica = new Replica();
     expect(replica.newest).toBe(0);
     replica.apply({ key: "hand", value: "1", epoch: 0, sequence: 99 });
@@ -345,18 +345,18 @@ describe("a replica that takes another leader's state over", () => {
     expect(replica.newest).toBe(9);
   });
 
-  test("gives everything, tombstones and what was put in by hand too", () => {
+  test("returns everything, including tombstones and manually inserted entries", () => {
     const entries = [older, { key: "t", value: undefined, epoch: 1, sequence: 4 }];
     const hand = { key: "hand", value: "1", epoch: 0, sequence: 1 };
     expect([...replicaOf([...entries, hand]).all()]).toEqual([...entries, hand]);
   });
 });
 
-describe("the group's own entry", () => {
+describe("the group's internal entry", () => {
   const quorum: Entry = { key: QUORUM_KEY, value: "{}", epoch: 1, sequence: 2 };
   const key: Entry = { key: "a", value: "1", epoch: 1, sequence: 1 };
 
-  test("is no key: not in lists, counts and digests", () => {
+  test("is excluded from lists, counts and digests", () => {
     const replica = replicaOf([key, quorum]);
     expect(replica.keys).toBe(1);
     expect(replica.list({ prefix: "", after: null, limit: 9 })).toEqual([key]);
@@ -364,7 +364,7 @@ describe("the group's own entry", () => {
     expect(replica.digest().toHex()).toBe(replicaOf([key]).digest().toHex());
   });
 
-  test("is replicated as every other", () => {
+  test("is replicated like any other", () => {
     const replica = replicaOf([key, quorum]);
     expect(replica.get(QUORUM_KEY)).toEqual(quorum);
     expect(replica.above(0, EVERYTHING, EVERYTHING)).toEqual([key, quorum]);

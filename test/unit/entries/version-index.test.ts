@@ -1,4 +1,4 @@
-/** The index by version against an array that is sorted whenever it is asked. */
+/** Compares the version index with an array that is sorted on every query. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { createSeededRandom, randomBelow } from "../../../src/base/random.ts";
@@ -9,7 +9,7 @@ interface Known {
   readonly number: number;
 }
 
-/** What is above, by sequence; where several have one, in no order. */
+/** The items above `from`, by sequence number. The order of ties is unspecified. */
 function aboveOf(pairs: readonly Known[], from: number): Known[] {
   return pairs
     .filter(({ sequence }) => sequence > from)
@@ -28,7 +28,7 @@ function check(index: VersionIndex, pairs: readonly Known[], from: number): void
   expect(index.size).toBe(pairs.length);
 }
 
-/** Each step gives a record, new or known, a sequence; or takes it out. */
+/** Each step sets the sequence number of a new or existing record, or removes the record. */
 function run(steps: readonly { number: number; sequence: number | null }[], from: number): void {
   const index = new VersionIndex();
   const standing = new Map<number, number>();
@@ -59,8 +59,8 @@ const steps = fc.array(
   { maxLength: 120, size: "max" },
 );
 
-describe("the index by version", () => {
-  test("gives what is above any sequence in order, also where several have the same", () => {
+describe("the version index", () => {
+  test("returns the records above any sequence number in order, including ties", () => {
     fc.assert(
       fc.property(steps, sequence, (all, from) => run(all, from)),
       { numRuns: 1_000 },
@@ -71,11 +71,11 @@ describe("the index by version", () => {
     ["in order", 5_000, (at: number) => at + 1],
     ["in order, over few records", 40, (at: number) => at + 1],
     ["nearly in order", 5_000, (at: number) => at + 1 + ((at * 7_919) % 40)],
-    ["in no order", 5_000, (at: number) => 1 + ((at * 7_919) % 20_011)],
+    ["in random order", 5_000, (at: number) => 1 + ((at * 7_919) % 20_011)],
     ["backwards", 5_000, (at: number) => 30_000 - at],
     ["all the same", 600, () => 3],
     ["on both sides of 2^32", 3_000, (at: number) => 2 ** 32 - 5_000 + ((at * 7_919) % 9_973)],
-  ])("is right through thousands of changes that come %s", (_, records, sequenceAt) => {
+  ])("stays correct through thousands of changes that arrive %s", (_, records, sequenceAt) => {
     const property = fc.property(fc.integer({ min: 1, max: 99_991 }), fc.nat(9), (stride, gone) => {
       const changes = Array.from({ length: 20_000 }, (_unused, at) => ({
         number: 1 + ((at * stride) % records),
@@ -86,7 +86,7 @@ describe("the index by version", () => {
     fc.assert(property, { numRuns: 5 });
   });
 
-  test("is right while records chosen at random are overwritten and go", () => {
+  test("stays correct while random records are overwritten and removed", () => {
     const property = fc.property(fc.nat(), fc.nat(3), (seed, gone) => {
       const random = createSeededRandom(seed);
       const changes = Array.from({ length: 12_000 }, (_unused, at) => ({

@@ -24,7 +24,7 @@ describe("versions", () => {
     expect(Math.sign(compareVersions({ epoch, sequence }, other))).toBe(sign);
   });
 
-  test("are in one order, the same from both sides", () => {
+  test("have a total, antisymmetric order", () => {
     const property = fc.property(version, version, version, (a, b, c) => {
       expect(Math.sign(compareVersions(a, b)) + Math.sign(compareVersions(b, a))).toBe(0);
       if (compareVersions(a, b) <= 0 && compareVersions(b, c) <= 0) {

@@ -10,7 +10,7 @@ import { seal } from "../../../src/entries/sealed-value.ts";
 const ALL = 1e9;
 const RANGE = { prefix: "", after: null };
 
-/** By its type, a new member of Replica needs a row here. */
+/** The type forces a row here for every new member of Replica. */
 const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = {
   keys: (it) => it.keys,
   newest: (it) => it.newest,
@@ -68,7 +68,7 @@ test.each(Object.entries(USES))("%s finds buffered entries", (_, use) => {
   );
 });
 
-test("a higher sequence of an older epoch still loses", () => {
+test("a higher sequence number from an older epoch still loses", () => {
   const replica = new Replica();
   replica.apply({ key: "a", value: "1", epoch: 2, sequence: 1 });
   replica.apply({ key: "b", value: "1", epoch: 1, sequence: 2 });
@@ -76,7 +76,7 @@ test("a higher sequence of an older epoch still loses", () => {
   expect(replica.get("a")?.value).toBe("1");
 });
 
-test("a buffer that nobody flushes empties itself", () => {
+test("a buffer that is never flushed explicitly flushes itself", () => {
   const replica = new Replica();
   const flush = spyOn(replica, "flush");
   const flushes = Array.from({ length: 7 }, (_, at) => {

@@ -1,4 +1,7 @@
-/** Addresses that lead to another node than the one that is meant: what counts is who answers. */
+/**
+ * Addresses that point to the wrong node. A member is identified by who answers, not by its
+ * address.
+ */
 import { afterEach, describe, expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +19,7 @@ afterEach(() => {
   for (const storages of opened.splice(0)) storages.closeAll();
 });
 
-/** A group with disks that has formed; `rejected` takes why its leader sent followers away. */
+/** Starts a group with disks. `rejected` collects the reasons why its leader rejected followers. */
 async function withDisks(followers: number, writeQuorum: number) {
   const root = newDirectory();
   const storages = new KeptStorages(root);
@@ -33,8 +36,11 @@ async function withDisks(followers: number, writeQuorum: number) {
   return { group, storages, root, rejected };
 }
 
-describe("a follower that is found under another one's name (N=4, W=2)", () => {
-  /** follower1 is gone, and follower2 is back at its address, to which its name still leads. */
+describe("a follower reached at another member's address (N=4, W=2)", () => {
+  /**
+   * follower1 is down, and follower2 has restarted at the address that follower1's name resolves
+   * to.
+   */
   async function misnamed() {
     const { group } = await withDisks(3, 2);
     const [first, second] = [group.follower(0), group.follower(1)];
@@ -44,7 +50,7 @@ describe("a follower that is found under another one's name (N=4, W=2)", () => {
     second.start();
     const own = second.settings.address;
     const listen = (address: string) => group.network.listen(address, second.node.accept);
-    // Its own name leads to nobody.
+    // Nothing answers at follower2's own name.
     listen(own)();
     const end = listen(first.settings.address);
     await group.untilHolds(() => group.synced === 2);
@@ -55,7 +61,7 @@ describe("a follower that is found under another one's name (N=4, W=2)", () => {
     return { group, first, second, correct };
   }
 
-  test("is counted as one node when it is found under its own name again", async () => {
+  test("counts only once when it is reachable at its own address again", async () => {
     const { group, correct } = await misnamed();
     group.stall(2);
     const written = kvErrorOf(() => group.write("key", "1"));
@@ -70,7 +76,7 @@ describe("a follower that is found under another one's name (N=4, W=2)", () => {
     await group.outcome(group.write("key", "2"));
   });
 
-  test("leaves that name to its node when both are there, though its link stands", async () => {
+  test("gives the address back when its owner returns, despite the open link", async () => {
     const { group, first, correct } = await misnamed();
     correct();
     first.start();
@@ -78,7 +84,7 @@ describe("a follower that is found under another one's name (N=4, W=2)", () => {
     await group.untilEqual();
   });
 
-  test("knows its own place, so that it asks the right others when it is to lead", async () => {
+  test("knows its own slot, so it asks the right members for votes", async () => {
     const { group, first, second, correct } = await misnamed();
     group.leader.stop();
     correct();
@@ -89,7 +95,7 @@ describe("a follower that is found under another one's name (N=4, W=2)", () => {
   });
 });
 
-test("a data directory that was copied for a follower counts once, and is named", async () => {
+test("a follower with a copy of another's data directory counts once and is reported", async () => {
   const { group, storages, root, rejected } = await withDisks(2, 2);
   const members = [group.leader, ...group.followers];
   for (const member of members) member.stop();
@@ -110,11 +116,26 @@ describe("a member's slot", () => {
   const untold = "http://127.0.0.1:5000";
 
   test.each([
-    ["is that of its own address, wherever it is found", named, [c, a], 2],
-    ["is so on one machine too", oneMachine, ["http://127.0.0.1:5002", untold], 2],
-    ["is where it was looked for if its address is nobody's", named, ["http://d:5000", a], 1],
-    ["is so if all nodes say the same address", named, [a, a], 1],
-    ["is so if it knows no better than its own machine", [untold, b, c], [untold, c], 1],
+    ["is the slot of its own address, wherever it was reached", named, [c, a], 2],
+    [
+      "follows its own address on a single machine too",
+      oneMachine,
+      ["http://127.0.0.1:5002", untold],
+      2,
+    ],
+    [
+      "is the slot it was reached at if its address belongs to no member",
+      named,
+      ["http://d:5000", a],
+      1,
+    ],
+    ["is the slot it was reached at if all nodes report the same address", named, [a, a], 1],
+    [
+      "is the slot it was reached at if it only knows its loopback address",
+      [untold, b, c],
+      [untold, c],
+      1,
+    ],
   ])("%s", (_, members, [address = "", dialer = ""], expected) => {
     expect(ownSlot(members, 1, { address, dialer })).toBe(expected);
   });

@@ -1,4 +1,4 @@
-/** Groups whose leader and members a controller appoints: generation after generation. */
+/** Groups whose leader and members are assigned by a controller, one generation after another. */
 import { describe, expect, test } from "bun:test";
 import { AppointedWorkers, copies } from "../../support/assigned-workers.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";
@@ -24,7 +24,7 @@ const earlier = (...generations: readonly number[]) =>
   generations.map((generation) => ({ generation, members: ABC }));
 
 describe("a partition's group", () => {
-  test("is founded by its first primary, in an epoch of the generation", async () => {
+  test("is bootstrapped by its first primary, in an epoch of that generation", async () => {
     const workers = await founded();
     expect(Math.floor(workers.leader("a").epoch)).toBe(1);
     await write(workers, "a", "k");
@@ -37,14 +37,14 @@ describe("a partition's group", () => {
     });
   });
 
-  test("counts the primary's copy: with a write quorum of 1 it takes writes alone", async () => {
+  test("counts the primary's replica, which is enough at a write quorum of 1", async () => {
     const workers = await founded({ writeQuorum: 1 });
     workers.stop("b");
     workers.stop("c");
     await write(workers, "a", "k");
   });
 
-  test("has another primary when the controller says so, and loses nothing", async () => {
+  test("changes its primary when the controller assigns a new one, and loses nothing", async () => {
     const workers = await founded();
     await write(workers, "a", "k");
     workers.stop("a");
@@ -55,7 +55,7 @@ describe("a partition's group", () => {
     expect(Math.floor(workers.leader("c").epoch)).toBe(2);
   });
 
-  test("is not led by one that was appointed where too few promise", async () => {
+  test("is not led by an assigned primary that gets too few votes", async () => {
     const workers = await founded();
     workers.stop("a");
     workers.stop("b");
@@ -64,11 +64,11 @@ describe("a partition's group", () => {
     expect(workers.group("c").role).toBe("candidate");
     workers.start("a");
     await workers.clock.advance(30_000);
-    // The node came back without its memory.
+    // The node restarted without its data.
     expect(workers.group("c").role).toBe("candidate");
   });
 
-  test("is led as soon as one more member that remembers is back", async () => {
+  test("has a leader as soon as one more member with data is back", async () => {
     const storages = new KeptStorages(newDirectory());
     const { create: createStorage } = storages;
     const workers = new AppointedWorkers({ replicas: 3, writeQuorum: 2, createStorage });
@@ -86,7 +86,7 @@ describe("a partition's group", () => {
     expect(workers.valueAt("c", "k")).toBe('"k"');
   });
 
-  test("is led on by a primary that was restarted and remembers, with nobody's help", async () => {
+  test("is led again by a primary that restarted with its data, without other votes", async () => {
     const storages = new KeptStorages(newDirectory());
     const workers = new AppointedWorkers({
       replicas: 3,
@@ -108,11 +108,11 @@ describe("a partition's group", () => {
 describe("a new primary", () => {
   const large = `"${"x".repeat(20_000)}"`;
 
-  test("leaves a source whose large messages get lost for another one", async () => {
+  test("switches to another source if large messages from the first one are lost", async () => {
     const workers = await founded();
     const { network, clock } = workers;
     await write(workers, "a", "k");
-    // b lacks what a and c hold, and what a holds does not get to b.
+    // b lacks the data that a and c have, and large messages from a do not reach b.
     network.narrow("http://b", 15_000);
     await workers.outcome(workers.leader("a").write("l", large));
     network.narrow("http://a", 15_000);
@@ -124,7 +124,7 @@ describe("a new primary", () => {
     expect(workers.valueAt("b", "l")).toBe(large);
   });
 
-  test("waits for a source whose large messages get lost if nobody else has enough", async () => {
+  test("waits for a source whose large messages are lost if no other has enough data", async () => {
     const workers = await founded();
     const { network, clock } = workers;
     network.narrow("http://b", 15_000);
@@ -140,8 +140,8 @@ describe("a new primary", () => {
   });
 });
 
-describe("a partition that has taken writes, at workers with disks", () => {
-  test("is not begun anew while one who may hold them is away", async () => {
+describe("a partition with data, on workers with disks", () => {
+  test("is not bootstrapped again while a member that may have the data is down", async () => {
     const storages = new KeptStorages(newDirectory());
     const workers = new AppointedWorkers({
       replicas: 3,
@@ -161,14 +161,15 @@ describe("a partition that has taken writes, at workers with disks", () => {
     expect(workers.group("a").role).toBe("candidate");
     workers.start("b");
     await workers.clock.advance(30_000);
-    // Two of three remember nothing, more than the promise covers: it waits, and nothing is lost.
+    // Two of three members are empty, more than the guarantee covers. The candidate waits, so
+    // nothing is lost.
     expect(workers.group("a").role).toBe("candidate");
     expect(workers.valueAt("b", "k")).toBe('"k"');
   });
 });
 
 describe("a planned handover", () => {
-  test("fails no write: the old primary settles what it accepted, then refuses", async () => {
+  test("fails no write: the old primary commits pending writes, then refuses new ones", async () => {
     const workers = await founded();
     const accepted = Array.from({ length: 50 }, (_, at) =>
       workers.leader("a").write(`k${at}`, "1"),
@@ -182,7 +183,7 @@ describe("a planned handover", () => {
     }
   });
 
-  test("a primary that is asked to settle refuses writes as safe to retry", async () => {
+  test("a draining primary refuses writes as safe to retry", async () => {
     const workers = await founded();
     workers.leader("a").handOver(() => {});
     const error = await kvErrorOf(() => workers.leader("a").write("k", "1"));
@@ -191,7 +192,7 @@ describe("a planned handover", () => {
     await write(workers, "a", "k");
   });
 
-  test("goes through though the old primary does not answer any more", async () => {
+  test("completes even if the old primary stops answering", async () => {
     const workers = await founded();
     await write(workers, "a", "k");
     workers.network.stall("http://a");
@@ -201,10 +202,10 @@ describe("a planned handover", () => {
   });
 });
 
-describe("a copy that moves", () => {
+describe("a replica that moves", () => {
   const ABD = copies("abd");
 
-  test("is a learner first: brought up to date, counted for nothing", async () => {
+  test("starts as a learner, which catches up but does not count toward a quorum", async () => {
     const workers = await founded();
     await write(workers, "a", "k");
     workers.assign({ generation: 1, primary: "a", members: ABC, learners: copies("d") });
@@ -220,7 +221,7 @@ describe("a copy that moves", () => {
     expect(error).toMatchObject({ code: "not_enough_replicas" });
   });
 
-  test("counts from the next generation on, which needs promises of both", async () => {
+  test("counts from the next generation, which needs votes from both member sets", async () => {
     const workers = await founded();
     await write(workers, "a", "k");
     workers.assign({ generation: 1, primary: "a", members: ABC, learners: copies("d") });
@@ -235,7 +236,7 @@ describe("a copy that moves", () => {
     expect(() => workers.group("c")).toThrow();
   });
 
-  test("is thrown away under another number: it starts blank", async () => {
+  test("is discarded and starts empty when its replica number changes", async () => {
     const workers = await founded();
     await write(workers, "a", "k");
     await workers.untilHolds(() => workers.valueAt("c", "k") === '"k"');
@@ -247,7 +248,7 @@ describe("a copy that moves", () => {
     await workers.untilHolds(() => workers.valueAt("c", "k") === '"k"');
   });
 
-  test("that is away and retained is not overtaken by a removal", async () => {
+  test("does not miss a delete while it is down and retained", async () => {
     const workers = await founded();
     await write(workers, "a", "k");
     await workers.untilHolds(() => workers.valueAt("c", "k") === '"k"');
@@ -274,7 +275,7 @@ describe("a copy that moves", () => {
 });
 
 describe("linearizable reads", () => {
-  test("of a primary that was cut off are not answered once another leads", async () => {
+  test("are not answered by an isolated primary once there is a new one", async () => {
     const workers = await founded();
     await write(workers, "a", "k");
     workers.network.stall("http://a");
@@ -287,7 +288,7 @@ describe("linearizable reads", () => {
     );
   });
 
-  test("are confirmed by as many as a write needs, also where fewer promise", async () => {
+  test("are confirmed by a write quorum, even if an election needs fewer votes", async () => {
     const workers = await founded({ writeQuorum: 3 });
     await write(workers, "a", "k");
     const read = workers.leader("a").readLinearizable("k");

@@ -1,4 +1,7 @@
-/** What waits at a leader is bounded: beyond it a write is refused at once, and nothing changes. */
+/**
+ * A leader limits its pending writes. Beyond the limit, a write is refused at once and changes
+ * nothing.
+ */
 import { expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
@@ -28,7 +31,7 @@ test("a write beyond PENDING_BYTES is refused at once and changes nothing", asyn
   await group.outcome(group.write("key", "1"));
 });
 
-test("a write while too much is under way to the followers is refused as overload", async () => {
+test("a write is refused as overloaded while too much is in flight to the followers", async () => {
   const group = new MemoryCluster({ followers: 2, writeQuorum: 2 });
   for (const member of group.followers) member.start();
   group.leader.start({ linkQueueBytes: PENDING_BYTES });
@@ -50,7 +53,7 @@ test("a write while too much is under way to the followers is refused as overloa
   await group.outcome(group.write("key", "1"));
 });
 
-/** A leader of three; the first follower is connected and synced, and behind. */
+/** Starts a group of three whose first follower is connected and synced, but lagging. */
 async function withOneBehind(writeQuorum: number): Promise<MemoryCluster> {
   const group = new MemoryCluster({ followers: 3, writeQuorum, linkQueueBytes: PENDING_BYTES });
   await group.start();
@@ -61,7 +64,7 @@ async function withOneBehind(writeQuorum: number): Promise<MemoryCluster> {
   return group;
 }
 
-test("a follower that is behind is not one of those that are said to be missing", async () => {
+test("a lagging follower is not reported as missing", async () => {
   const group = await withOneBehind(2);
   group.follower(1).stop();
   group.follower(2).stop();
@@ -70,7 +73,7 @@ test("a follower that is behind is not one of those that are said to be missing"
   expect(error).toMatchObject({ code: "not_enough_replicas", details: { connected: 1 } });
 });
 
-test("a quorum is not lowered while it hangs on followers that are behind", async () => {
+test("the quorum is not lowered while the change depends on lagging followers", async () => {
   const group = await withOneBehind(2);
   group.follower(1).stop();
   await group.untilHolds(() => group.synced === 2);

@@ -1,4 +1,4 @@
-/** After writes stop, every node holds the same keys, values and versions (guarantees). */
+/** Checks the guarantee that all nodes have the same keys, values and versions once writes stop. */
 import { describe, expect, test } from "bun:test";
 import type { RemoveAnswer, WriteAnswer } from "../../../src/api/service.ts";
 import { createSeededRandom, randomBelow } from "../../../src/base/random.ts";
@@ -15,7 +15,7 @@ async function cluster(options: Partial<MemoryClusterOptions> = {}): Promise<Mem
 
 const QUORUMS = [0, 1, 2, 3, 4, 5];
 
-describe("every node is equal after a pause", () => {
+describe("all nodes converge after writes stop", () => {
   test.each(QUORUMS)("when two writers share one key, at quorum %i", async (writeQuorum) => {
     const group = await cluster({ writeQuorum, seed: writeQuorum + 10 });
     const writer = async (name: string) => {
@@ -42,7 +42,7 @@ describe("every node is equal after a pause", () => {
       await group.clock.advance(0.2);
     }
     if (writeQuorum < 5) {
-      // These writes are answered while the slow follower still knows nothing of them.
+      // These writes are acknowledged before the slow follower has received them.
       await group.outcome(Promise.all(writes));
       expect(group.follower(4).service.status().watermark).toBeLessThan(50);
     }
@@ -53,7 +53,7 @@ describe("every node is equal after a pause", () => {
     expect(group.leader.service.status()).toMatchObject({ commitWatermark: 200, watermark: 200 });
   });
 
-  test("when the delay is turned off while copies are under way", async () => {
+  test("when the delay is turned off while entries are in flight", async () => {
     const group = await cluster({ minDelayMs: 50, maxDelayMs: 100, writeQuorum: 1 });
     const writes: Promise<unknown>[] = [group.write("key", "1"), group.write("other", "1")];
     await group.clock.advance(1);
@@ -67,7 +67,7 @@ describe("every node is equal after a pause", () => {
 });
 
 describe("a write's latency", () => {
-  test("at quorum 1 is below that at quorum 5", async () => {
+  test("is lower at quorum 1 than at quorum 5", async () => {
     const meanMs = async (writeQuorum: number) => {
       const group = await cluster({ writeQuorum, seed: 5 });
       const startMs = group.clock.nowMs();
@@ -86,7 +86,7 @@ describe("a tombstone", () => {
   const tombstones = (group: MemoryCluster) =>
     [group.leader, ...group.followers].map(({ node }) => node.group.replica.tombstones);
 
-  test("is forgotten everywhere once every follower has it", async () => {
+  test("is purged everywhere once every follower has it", async () => {
     const group = await cluster();
     await group.outcome(group.write("key", "1"));
     await group.outcome(group.leader.service.remove("key"));
@@ -95,7 +95,7 @@ describe("a tombstone", () => {
     expect(group.leader.service.readLocal("key")).toBeUndefined();
   });
 
-  test("is kept while one follower is away, and the key does not come back with it", async () => {
+  test("is kept while a follower is down, so that the key does not come back with it", async () => {
     const group = await cluster();
     await group.outcome(group.write("key", "1"));
     await group.untilEqual();
@@ -114,7 +114,7 @@ describe("a tombstone", () => {
     }
   });
 
-  test("is not outlived by a copy that the network has kept for long", async () => {
+  test("is not undone by an entry that the network delayed for a long time", async () => {
     const group = await cluster({ writeQuorum: 0, minDelayMs: 20_000, maxDelayMs: 20_000 });
     await group.outcome(group.write("key", "1"));
     await group.clock.advance(10);
@@ -129,7 +129,7 @@ describe("a tombstone", () => {
     expect(new Set(group.digests()).size).toBe(1);
   });
 
-  test("is not undone by a copy of a lost connection at a follower that starts anew", async () => {
+  test("is not undone by a lost connection's entry at a follower that restarts empty", async () => {
     const group = await cluster({
       ...{ followers: 1, writeQuorum: 0, minDelayMs: 5_000, maxDelayMs: 5_000 },
     });
@@ -149,7 +149,7 @@ describe("a tombstone", () => {
     await group.untilHolds(
       () => group.leader.service.status().followers[0]?.connected === true && group.synced === 0,
     );
-    // The first page is on its way; the delayed entry is due before the second.
+    // The first page is in flight, and the delayed entry is due before the second.
     group.stall(0);
     await group.clock.advance(1_000);
     group.resume(0);
@@ -158,7 +158,7 @@ describe("a tombstone", () => {
   });
 });
 
-/** A few hundred random misfortunes while clients write; gives the group when all has healed. */
+/** Injects a few hundred random faults while clients write, and returns the recovered group. */
 async function misfortunes(seed: number): Promise<MemoryCluster> {
   const random = createSeededRandom(seed);
   const below = (limit: number) => randomBelow(random, limit);
@@ -208,9 +208,9 @@ async function misfortunes(seed: number): Promise<MemoryCluster> {
   return group;
 }
 
-describe("after random misfortunes", () => {
+describe("after random faults", () => {
   const seeds = Array.from({ length: Number(process.env.SEEDS ?? 12) }, (_, seed) => seed);
-  test.each(seeds)("no client waits and all nodes end equal (seed %i)", async (seed) => {
+  test.each(seeds)("no client is left waiting and all nodes converge (seed %i)", async (seed) => {
     const group = await misfortunes(seed);
     await group.untilEqual();
     await group.clock.advance(2_000);

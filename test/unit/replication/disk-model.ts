@@ -1,6 +1,6 @@
 /**
- * What a disk holds after some changes, done in the slowest and plainest way: two maps and a
- * record, as src/api/storage.ts describes them. A replica must always equal this model.
+ * A simple model of a disk's contents: two maps and a record, as described in src/api/storage.ts. A
+ * replica must always equal this model.
  */
 
 import type { GroupRecord } from "../../../src/api/group-record.ts";
@@ -20,12 +20,14 @@ export class DiskModel {
     }
   }
 
-  /** The process begins anew: a state that was never adopted is nobody's. */
+  /** Simulates a restart, which discards a staging snapshot that was never adopted. */
   reopen(): void {
     this.incoming = new Map();
   }
 
-  /** Where the replica differs from the current side; undefined: nowhere. */
+  /**
+   * Describes how the replica differs from the live snapshot, or returns undefined if it does not.
+   */
   differenceFrom(replica: Replica): string | undefined {
     const inMemory = new Map([...replica.all()].map((entry) => [entry.key, entry]));
     for (const key of new Set([...inMemory.keys(), ...this.current.keys()])) {

@@ -1,8 +1,8 @@
-/** What a transaction has written rests on the group's facts, so those are committed before. */
+/** A transaction's writes depend on the group's metadata, so the metadata is committed first. */
 import { expect, test } from "bun:test";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 
-test("a transaction waits for the facts that came with the one before", async () => {
+test("a transaction waits for the metadata written with the previous one", async () => {
   const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
   await group.start();
   group.stall(0);
@@ -13,14 +13,14 @@ test("a transaction waits for the facts that came with the one before", async ()
   const [first, second] = [put("a"), put("b")];
   await group.clock.advance(10);
   expect(service.readLocal("a")).toMatchObject({ value: "1" });
-  // Who took over with this one and without the facts would give it another version.
+  // A new leader with this entry but without the metadata would give it another version.
   expect(service.readLocal("b")).toBeUndefined();
   group.resume(0);
   await group.outcome(Promise.all([first, second]));
   expect(service.readLocal("b")).toMatchObject({ value: "1" });
 });
 
-test("with facts, a member that the next leader has never met stops no transaction", async () => {
+test("with metadata, a member unknown to the next leader blocks no transaction", async () => {
   const group = new MemoryCluster({ followers: 4, writeQuorum: 2 });
   await group.start();
   const add = { conditions: [], operations: [{ do: "add", key: "n", by: 1 }] } as const;

@@ -1,4 +1,7 @@
-/** A disk that takes nothing, as clients and people see it: what is refused, and how it ends. */
+/**
+ * A disk that rejects all writes, as clients and operators see it: what is refused, and how it
+ * recovers.
+ */
 import { afterEach, describe, expect, test } from "bun:test";
 import { KeptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
@@ -36,7 +39,7 @@ async function expectUnreadable({ service }: Member): Promise<void> {
 }
 
 describe("a leader whose disk fails", () => {
-  test("calls what waits indeterminate, refuses the rest, and goes on by itself", async () => {
+  test("reports pending writes as indeterminate, refuses new ones, and recovers", async () => {
     const { group, storages } = await withDisks(2);
     storages.fail("leader");
     const waiting = await group.outcome(kvErrorOf(() => group.write("key", "2")));
@@ -50,13 +53,13 @@ describe("a leader whose disk fails", () => {
     storages.mend("leader");
     await group.clock.advance(1_000);
     expect(group.leader.service.readiness()).toEqual({ ready: true });
-    // The write was tried again, as its client was told.
+    // The write was retried, as the error told its client.
     expect(group.leader.service.readLocal("key")?.value).toBe("2");
     await group.outcome(group.write("key", "4"));
     await group.untilEqual();
   });
 
-  test("does not count itself: what its followers hold is not acknowledged", async () => {
+  test("does not acknowledge a write that only its followers have stored", async () => {
     const { group, storages } = await withDisks(0);
     storages.fail("leader");
     const error = await group.outcome(kvErrorOf(() => group.write("key", "2")));
@@ -65,7 +68,7 @@ describe("a leader whose disk fails", () => {
 });
 
 describe("a follower whose disk fails", () => {
-  test("acknowledges nothing and shows nothing until it is mended", async () => {
+  test("acknowledges and exposes nothing new until the disk is fixed", async () => {
     const { group, storages } = await withDisks(2);
     storages.fail("follower1");
     const waiting = await group.outcome(kvErrorOf(() => group.write("key", "2")));

@@ -1,4 +1,4 @@
-/** How a leader without memory finds out whether this is a new group. */
+/** How an empty leader finds out whether to bootstrap a new group. */
 import { describe, expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
@@ -10,7 +10,7 @@ describe("a new group", () => {
     expect(group.clock.nowMs()).toBeLessThan(10);
   });
 
-  test("starts with those that are needed after a second", async () => {
+  test("starts after a second with only the required followers", async () => {
     const group = new MemoryCluster({ followers: 5, writeQuorum: 3 });
     for (const index of [0, 1, 2]) {
       group.follower(index).start();
@@ -22,7 +22,7 @@ describe("a new group", () => {
     await group.outcome(group.write("key", "1"));
   });
 
-  test("waits for as many followers as the quorum, however long", async () => {
+  test("waits indefinitely for a quorum of followers", async () => {
     const group = new MemoryCluster({ followers: 5, writeQuorum: 3 });
     group.follower(0).start();
     group.follower(1).start();
@@ -37,7 +37,7 @@ describe("a new group", () => {
     await group.outcome(group.write("key", "1"));
   });
 
-  test("has a follower that was just being asked as soon as the others", async () => {
+  test("includes a follower whose answer was in flight as quickly as the others", async () => {
     const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
     group.follower(0).start();
     group.leader.start();
@@ -52,7 +52,7 @@ describe("a new group", () => {
   });
 });
 
-describe("a leader without memory over followers that remember", () => {
+describe("an empty leader whose followers have data", () => {
   async function remembering(): Promise<MemoryCluster> {
     const group = new MemoryCluster({ followers: 5, writeQuorum: 3 });
     await group.start();
@@ -62,7 +62,7 @@ describe("a leader without memory over followers that remember", () => {
     return group;
   }
 
-  test("takes over from their copies, in a new epoch", async () => {
+  test("recovers from their replicas, in a new epoch", async () => {
     const group = await remembering();
     group.leader.start();
     await group.untilHolds(() => group.synced === 5, 5_000);
@@ -74,7 +74,7 @@ describe("a leader without memory over followers that remember", () => {
     expect(group.leader.service.status().possibleLoss).toEqual([]);
   });
 
-  test("waits as long as too few of them answer, and says who is missing", async () => {
+  test("waits while too few of them answer, and reports which are missing", async () => {
     const group = await remembering();
     for (const index of [0, 1, 2]) {
       group.follower(index).stop();
@@ -91,7 +91,7 @@ describe("a leader without memory over followers that remember", () => {
     expect(group.follower(3).service.readLocal("key")?.value).toBe("1");
   });
 
-  test("goes on with what there is once all have answered, and says what may be lost", async () => {
+  test("uses the remaining data once all have answered, and reports possible loss", async () => {
     const group = await remembering();
     for (const index of [0, 1, 2]) {
       group.follower(index).stop();
@@ -103,7 +103,7 @@ describe("a leader without memory over followers that remember", () => {
     expect(group.leader.service.status().possibleLoss[0]).toContain("too few votes");
   });
 
-  test("begins anew once they too have been restarted", async () => {
+  test("bootstraps a new group once they have restarted too", async () => {
     const group = await remembering();
     const before = group.follower(0).service.readLocal("key");
     await group.clock.advance(1_000);
@@ -115,11 +115,11 @@ describe("a leader without memory over followers that remember", () => {
     await group.untilHolds(() => group.synced === 5, 5_000);
     const { entry } = await group.outcome(group.write("key", "2"));
     expect(entry.sequence).toBe(1);
-    // A condition on the version that the first write had holds for no other.
+    // A precondition on the first write's version must not match any other write.
     expect(entry.epoch).toBeGreaterThan(before?.epoch ?? Number.POSITIVE_INFINITY);
   });
 
-  test("stands back when one of them leads", async () => {
+  test("does not campaign when one of them is leader", async () => {
     const group = await remembering();
     await group.outcome(group.follower(0).service.promote({ force: false }));
     group.leader.start();

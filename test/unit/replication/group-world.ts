@@ -1,21 +1,20 @@
 /**
- * One leader and its followers, with nothing between them but queues that a test turns by hand. In
- * this small world a test can have every order of events that the real shells can bring about, and
- * some more.
+ * A model of one leader and its followers, connected only by queues that the test advances step by
+ * step. It can produce every order of events that the real nodes can, and some more.
  *
- * After every step it checks what must always hold, and names the check that failed:
+ * These checks run after every step, and a failure names its check:
  *
- * - `covers`: a synced follower holds, for every sequence up to its watermark, that entry or a
- *   newer one of the same key. Catches a watermark that jumps too early, one that is the highest
- *   seen instead of contiguous, and a page that leaves something out.
- * - `acknowledges`: what a follower says that it holds it does hold at that moment. Catches words
- *   about an earlier state of the follower, and words of one that is not synced.
- * - `counts`: whom the leader counted as a holder of a committed write did say so, in this memory
- *   of its, while it held it. Catches a leader that counts a range too much, or counts a lost
- *   memory.
- * - `rises`: a reader of one key at one follower never sees an older version than before, nor a
- *   removed key come back. Catches old entries that are applied late, and tombstones dropped early.
- * - `commits`: the commit watermark is contiguous. Catches "the highest committed".
+ * - `covers`: for every sequence number up to its watermark, a synced follower has that entry or a
+ *   newer one of the same key. This catches a watermark that advances too early or skips gaps,
+ *   and a page that omits an entry.
+ * - `acknowledges`: a follower holds what it acknowledges at that moment. This catches
+ *   acknowledgments of an earlier state, and those from a follower that is not synced.
+ * - `counts`: every follower that the leader counted for a committed write acknowledged it in its
+ *   current incarnation while holding it. This catches a leader that counts too wide a range, or
+ *   a lost incarnation.
+ * - `rises`: a reader of one key at one follower never sees an older version than before, or a
+ *   deleted key come back. This catches old entries applied late, and tombstones purged early.
+ * - `commits`: the commit watermark has no gaps below it. This catches using the highest commit.
  */
 import type { Entry } from "../../../src/entries/entry.ts";
 import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
@@ -42,26 +41,26 @@ type Down =
   | { readonly type: "page"; readonly page: CatchUpPage }
   | { readonly type: "heartbeat"; readonly news: News };
 
-/** Faults built in on purpose, to see that the checks find them. */
+/** Injected bugs, which show that the checks can detect them. */
 export interface Sabotage {
   page?(page: CatchUpPage): CatchUpPage;
   ack?(ack: Acknowledgement): Acknowledgement;
   news?(news: News, leader: Leader<string>): News;
-  /** Copies of a connection that was lost still arrive on the next one. */
+  /** Entries from a lost connection still arrive on the next one. */
   readonly keepsOldCopies?: boolean;
 }
 
-/** A follower, its link to the leader, and what the checks remember of it. */
+/** A follower, its link to the leader, and the history that the checks keep for it. */
 class Seat {
   follower = new Follower(() => new Replica());
   state: "away" | "greeting" | "connected" = "away";
-  /** What it said as it was greeted. */
+  /** Its answer to the leader's greeting. */
   summary = this.follower.summary;
-  /** Copies that the network delays. */
+  /** Entries that the network delays. */
   held: Entry[] = [];
   down: Down[] = [];
   up: Acknowledgement[] = [];
-  /** What this memory of it truly held when it last spoke. */
+  /** What its current incarnation actually held when it last sent an acknowledgment. */
   spokenFor = new Set<number>();
   /** The newest version of each key that a reader has seen here. */
   seen = new Map<string, Entry>();
@@ -72,10 +71,10 @@ export class GroupWorld {
   readonly seats: readonly Seat[];
   readonly #replica = new Replica();
   readonly #sabotage: Sabotage;
-  /** Every entry there ever was; the one of sequence s stands at s − 1. */
+  /** Every entry ever written. Sequence number s is at index s − 1. */
   readonly #history: Entry[] = [];
   readonly #committed = new Set<number>();
-  /** Tombstones up to here may have been dropped. */
+  /** Tombstones up to this sequence number may have been purged. */
   #stable = 0;
   #turn: Entry[] = [];
   #round = 0;
@@ -100,7 +99,7 @@ export class GroupWorld {
     this.#turn.push(entry);
   }
 
-  /** The leader's turn ends: copies go out, its own storage has them. */
+  /** Ends the leader's turn: its entries are sent and stored locally. */
   endTurn(): void {
     const entries = this.#turn;
     this.#turn = [];
@@ -113,7 +112,7 @@ export class GroupWorld {
     this.#settled(this.leader.persisted(this.leader.sequence));
   }
 
-  /** The network lets one delayed copy go; with `twice` it will let it go once more. */
+  /** Releases one delayed entry. With `twice`, the entry will be delivered again later. */
   letGo(index: number, pick: number, twice: boolean): void {
     const seat = this.#seat(index);
     const at = pick % Math.max(1, seat.held.length);
@@ -126,7 +125,7 @@ export class GroupWorld {
     }
   }
 
-  /** The follower takes the next frame in. */
+  /** The follower receives the next frame. */
   takeIn(index: number): void {
     const { follower, down } = this.#seat(index);
     const next = down.shift();
@@ -140,7 +139,7 @@ export class GroupWorld {
     this.#checkFollower(index);
   }
 
-  /** The follower's turn ends. */
+  /** Ends the follower's turn. */
   say(index: number): void {
     const seat = this.#seat(index);
     const ack = seat.follower.takeAcknowledgement();
@@ -161,7 +160,9 @@ export class GroupWorld {
     seat.up.push(spoken);
   }
 
-  /** The leader hears the follower's next word; one that was behind may have caught breath. */
+  /**
+   * The leader receives the follower's next message. A lagging follower's queue may have drained.
+   */
   hear(index: number, breathes: boolean): void {
     const seat = this.#seat(index);
     const ack = seat.up.shift();
@@ -175,7 +176,7 @@ export class GroupWorld {
     this.#sendPage(index);
   }
 
-  /** Beats go out, and with them what may be forgotten. */
+  /** Sends heartbeats, which also say which tombstones may be purged. */
   round(): void {
     this.#round += 1;
     const news: News = {
@@ -206,7 +207,7 @@ export class GroupWorld {
     this.leader.left(index);
   }
 
-  /** The follower's process is replaced by one that remembers nothing. */
+  /** Restarts the follower without its data. */
   restartBlank(index: number): void {
     this.cut(index);
     const seat = this.#seat(index);
@@ -214,7 +215,7 @@ export class GroupWorld {
     seat.seen.clear();
   }
 
-  /** A connection, first half: the leader's greeting reaches the follower. */
+  /** First half of a handshake: the leader's greeting reaches the follower. */
   greet(index: number): void {
     const seat = this.#seat(index);
     if (seat.state === "away") {
@@ -224,7 +225,7 @@ export class GroupWorld {
     }
   }
 
-  /** A connection, second half: the follower's answer reaches the leader. */
+  /** Second half of a handshake: the follower's answer reaches the leader. */
   join(index: number): void {
     const seat = this.#seat(index);
     if (seat.state !== "greeting") {
@@ -256,7 +257,7 @@ export class GroupWorld {
     }
   }
 
-  /** Delivers all that is under way between the leader and this follower, both ways. */
+  /** Delivers everything in flight between the leader and this follower, in both directions. */
   settle(index: number): void {
     const seat = this.#seat(index);
     if (seat.state !== "connected") {
@@ -270,7 +271,7 @@ export class GroupWorld {
     }
   }
 
-  /** Connects whoever is away and delivers everything there is; then all must be the same. */
+  /** Reconnects all followers and delivers everything. All nodes must then be equal. */
   heal(): void {
     for (let round = 0; round < 10_000 && !this.#settledDown(); round++) {
       this.endTurn();
@@ -280,14 +281,14 @@ export class GroupWorld {
         this.settle(index);
       }
     }
-    check(this.#settledDown(), "ends: everybody is synced and nothing is under way");
+    check(this.#settledDown(), "ends: all followers are synced and nothing is in flight");
     check(this.leader.commitWatermark === this.leader.sequence, "ends: everything is committed");
     const digest = this.#replica.digest().toHex();
     this.seats.forEach(({ follower }, index) => {
       check(follower.replica.digest().toHex() === digest, `ends: follower ${index} is equal`);
-      check(follower.replica.tombstones === 0, `ends: follower ${index} forgot its tombstones`);
+      check(follower.replica.tombstones === 0, `ends: follower ${index} purged its tombstones`);
     });
-    check(this.#replica.tombstones === 0, "ends: the leader forgot its tombstones");
+    check(this.#replica.tombstones === 0, "ends: the leader purged its tombstones");
   }
 
   #settledDown(): boolean {
@@ -318,7 +319,7 @@ export class GroupWorld {
       this.seats.forEach(({ spokenFor }, index) => {
         if ((holders & (2 << index)) !== 0) {
           counted += 1;
-          check(spokenFor.has(sequence), `counts: follower ${index} has said it holds ${sequence}`);
+          check(spokenFor.has(sequence), `counts: follower ${index} has acknowledged ${sequence}`);
         }
       });
       check(counted === acks, `counts: each holder of ${sequence} once`);
@@ -349,7 +350,10 @@ export class GroupWorld {
     }
   }
 
-  /** This entry or a newer one of its key; or nothing, where that newer one was a tombstone. */
+  /**
+   * Whether the follower has this entry or a newer one of its key. A newer tombstone may be purged
+   * already.
+   */
   #holds({ follower }: Seat, sequence: number): boolean {
     const { key } = this.#history[sequence - 1] as Entry;
     const summary = follower.replica.get(key);

@@ -1,4 +1,4 @@
-/** How long a turn lasts while it gathers clients' writes. */
+/** How long a turn lasts while it collects client writes. */
 import { beforeEach, describe, expect, test } from "bun:test";
 import { silentLogger } from "../../../src/base/log.ts";
 import { Journal, type Participant } from "../../../src/replication/journal.ts";
@@ -7,7 +7,7 @@ import { VirtualClock } from "../../support/virtual-clock.ts";
 
 let clock: VirtualClock;
 let journal: Journal;
-/** The pass of the event loop in which each turn ended. */
+/** The event loop iteration in which each turn ended. */
 let ends: number[];
 let pass: number;
 const participant: Participant = {
@@ -31,7 +31,7 @@ beforeEach(() => {
   pass = 0;
 });
 
-/** Lets passes of the event loop go by; each of the first `bringing` ones brings a write. */
+/** Runs `count` event loop iterations. Each of the first `withWrites` adds a write. */
 async function passes(count: number, bringing: number): Promise<void> {
   for (pass = 1; pass <= count; pass++) {
     if (pass <= bringing) journal.gather(participant);
@@ -43,18 +43,18 @@ async function passes(count: number, bringing: number): Promise<void> {
   }
 }
 
-describe("a turn that clients' writes gather in", () => {
-  test("ends with the first pass of the event loop that brings none", async () => {
+describe("a turn that collects client writes", () => {
+  test("ends with the first event loop iteration that adds no write", async () => {
     await passes(6, 1);
     expect(ends).toEqual([2]);
   });
 
-  test("ends after three passes, however many more write", async () => {
+  test("ends after three iterations, even if more writes arrive", async () => {
     await passes(7, 6);
     expect(ends).toEqual([3, 6]);
   });
 
-  test("ends nothing for a node that has stopped meanwhile", async () => {
+  test("does not complete if the node has stopped in the meantime", async () => {
     journal.gather(participant);
     journal.stop();
     await passes(4, 0);
@@ -62,13 +62,13 @@ describe("a turn that clients' writes gather in", () => {
   });
 });
 
-test("a turn of anything else ends with the pass that it began in", async () => {
+test("any other turn ends in the iteration that started it", async () => {
   journal.schedule(participant);
   await passes(3, 0);
   expect(ends).toEqual([1]);
 });
 
-test("what is brought while a turn ends goes into the next one", async () => {
+test("a change added while a turn is ending goes into the next turn", async () => {
   const again: Participant = {
     ...participant,
     takeChanges: () => {

@@ -1,4 +1,4 @@
-/** How far a follower is behind, as its leader's status says it. */
+/** A follower's lag, as reported in its leader's status. */
 import { expect, test } from "bun:test";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 
@@ -10,7 +10,7 @@ async function cluster(writeQuorum: number): Promise<MemoryCluster> {
   return group;
 }
 
-test("counts from a change of the quorum, however long ago the last write was", async () => {
+test("is measured from a quorum change, however old the last write is", async () => {
   const group = await cluster(1);
   group.follower(2).stop();
   await group.clock.advance(60_000);
@@ -22,7 +22,7 @@ test("counts from a change of the quorum, however long ago the last write was", 
   expect(lagging?.lagMs).toBeLessThan(1_100);
 });
 
-test("is not 0 ms for who has never been there since another node leads", async () => {
+test("is not 0 ms for a follower that has never connected to the new leader", async () => {
   const group = await cluster(2);
   group.leader.stop();
   const { service } = group.follower(0);

@@ -1,11 +1,11 @@
-/** A leader and its followers under random schedules; group-world.ts says what is checked. */
+/** A leader and its followers under random schedules. group-world.ts lists the checks. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { byTier } from "../../support/tier.ts";
 import { GroupWorld, type Sabotage } from "./group-world.ts";
 
 const FOLLOWERS = 3;
-/** Few, so that overwriting is the rule. */
+/** There are few keys, so that most writes overwrite one. */
 const KEYS = ["a", "b", "c", "d"];
 
 interface Step {
@@ -14,7 +14,7 @@ interface Step {
   readonly pick: number;
 }
 
-/** How often each kind of step comes. */
+/** The relative frequency of each kind of step. */
 const WEIGHTS = {
   write: 10,
   remove: 4,
@@ -51,7 +51,6 @@ const schedule = fc.record({
   steps: fc.array(step, { minLength: 1, maxLength: 500, size: "max" }),
 });
 
-/** What each kind of step does. */
 const STEPS: Record<keyof typeof WEIGHTS, (world: GroupWorld, step: Step) => void> = {
   write: (world, { pick }) => world.write(keyOf(pick), String(pick)),
   remove: (world, { pick }) => world.write(keyOf(pick), undefined),
@@ -76,7 +75,7 @@ function keyOf(pick: number): string {
   return KEYS[pick % KEYS.length] as string;
 }
 
-/** Runs schedules until one breaks a check; `sabotage` builds a fault in. */
+/** Runs schedules until one fails a check. `sabotage` injects a bug. */
 function explore(runs: number, sabotage: Sabotage = {}, seed?: number) {
   const property = fc.property(schedule, ({ writeQuorum, steps }) => {
     const world = new GroupWorld({ followers: FOLLOWERS, writeQuorum, sabotage });
@@ -91,38 +90,38 @@ function explore(runs: number, sabotage: Sabotage = {}, seed?: number) {
 }
 
 describe("a leader and its followers", () => {
-  test("keep every promise in every schedule, and end equal", () => {
+  test("keep every guarantee in every schedule, and converge", () => {
     const found = explore(Number(process.env.SCHEDULES ?? byTier({ quick: 100, all: 300 })));
     if (found.failed) {
-      throw new Error(fc.defaultReportMessage(found) ?? "a schedule broke a promise");
+      throw new Error(fc.defaultReportMessage(found) ?? "a schedule violated a guarantee");
     }
   });
 });
 
-describe("the checks find", () => {
+describe("the checks detect", () => {
   const faults: readonly [string, RegExp, Sabotage][] = [
     [
-      "a watermark that jumps before the live entries of the catch-up are there",
+      "a watermark that advances before the live entries of a catch-up have arrived",
       /^(covers|acknowledges)/,
       { page: (page) => ({ ...page, needs: page.upTo }) },
     ],
     [
-      "the highest sequence seen that passes for a watermark",
+      "the highest sequence number seen being used as the watermark",
       /^acknowledges/,
       { ack: (ack) => ({ ...ack, watermark: Math.max(ack.watermark, ...ack.above) }) },
     ],
     [
-      "an acknowledgement of a follower that is not synced",
+      "an acknowledgment from a follower that is not synced",
       /^(acknowledges|ends)/,
       { ack: (ack) => ({ ...ack, synced: true, watermark: ack.pagedTo }) },
     ],
     [
-      "a tombstone that goes once the quorum has it",
+      "a tombstone that is purged as soon as a quorum has it",
       /^(covers|rises|ends)/,
       { news: (news, leader) => ({ ...news, stableWatermark: leader.commitWatermark }) },
     ],
     [
-      "a page that leaves one entry out",
+      "a page that omits an entry",
       /^(covers|acknowledges)/,
       { page: (page) => ({ ...page, entries: page.entries.slice(1) }) },
     ],
@@ -135,7 +134,7 @@ describe("the checks find", () => {
     expect((error as Error).message).toMatch(check);
   });
 
-  test("copies of a lost connection that come on the next", () => {
+  test("entries from a lost connection that arrive on the next one", () => {
     expect(() => lateCopy(new GroupWorld(late)).heal()).not.toThrow();
     const sabotaged = new GroupWorld({ ...late, sabotage: { keepsOldCopies: true } });
     expect(() => lateCopy(sabotaged).heal()).toThrow(/^(covers|ends)/);
@@ -145,8 +144,8 @@ describe("the checks find", () => {
 const late = { followers: 1, writeQuorum: 1 };
 
 /**
- * An entry of a removed key stays in the network while its tombstone is forgotten and the follower
- * loses its memory. It arrives between two pages of the catch-up.
+ * An entry of a deleted key is delayed in the network while its tombstone is purged and the
+ * follower loses its data. It then arrives between two pages of the catch-up.
  */
 function lateCopy(world: GroupWorld): GroupWorld {
   const exchange = () => {

@@ -1,4 +1,4 @@
-/** What people get wrong when they set a group up, and what they put in by hand. */
+/** Common mistakes in setting up a group, and entries that were inserted manually. */
 import { describe, expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
@@ -19,7 +19,7 @@ describe("a follower that is listed under two names", () => {
     expect(error.message).not.toContain("start");
   });
 
-  test("is of use under its other name when the first one leads nowhere any more", async () => {
+  test("is used under its second name when the first stops working", async () => {
     const group = new MemoryCluster({ followers: 1, writeQuorum: 1 });
     const first = group.follower(0);
     first.start();
@@ -34,8 +34,8 @@ describe("a follower that is listed under two names", () => {
   });
 });
 
-describe("an entry made by hand", () => {
-  test("stays at a blank follower that is synced for the first time", async () => {
+describe("a manually inserted entry", () => {
+  test("survives the first sync of an empty follower", async () => {
     const group = new MemoryCluster({ followers: 1, writeQuorum: 1 });
     const follower = group.follower(0);
     follower.start();
@@ -49,8 +49,8 @@ describe("an entry made by hand", () => {
   });
 });
 
-describe("a stranger who names a generation where nobody appoints", () => {
-  test("keeps the leader from nothing", async () => {
+describe("an unknown node that sends a generation to a group without a controller", () => {
+  test("does not disturb the leader", async () => {
     const group = new MemoryCluster({ followers: 1, writeQuorum: 1 });
     await group.start();
     const hello = { cluster: "test", node: "x", instance: "x", address: "http://x" };

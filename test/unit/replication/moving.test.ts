@@ -1,4 +1,4 @@
-/** Nodes that come back at another address than their group knows. */
+/** Nodes that restart at an address that their group does not know. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { type LogFields, silentLogger } from "../../../src/base/log.ts";
 import { settingsThatDiffer } from "../../../src/replication/members.ts";
@@ -13,7 +13,10 @@ afterEach(() => {
   for (const storages of opened.splice(0)) storages.closeAll();
 });
 
-/** A group with disks and one key; `missing` takes what followers say about a missing leader. */
+/**
+ * Starts a group with disks and one key. `missing` collects the followers' reports of a missing
+ * leader.
+ */
 async function started() {
   const storages = new KeptStorages(newDirectory());
   opened.push(storages);
@@ -35,7 +38,7 @@ function endAll(members: readonly Member[]): void {
 }
 
 describe("a follower that no leader reaches", () => {
-  test("says where its group looks for it, in the log, when asked and when read", async () => {
+  test("reports where its group expects it, in the log, in its status and on reads", async () => {
     const { group, missing } = await started();
     const moved = group.follower(0);
     moved.stop();
@@ -52,7 +55,7 @@ describe("a follower that no leader reaches", () => {
     expect(missing[0]).toEndWith(reason ?? "nothing");
   });
 
-  test("says when its leader is away, and takes it back when that one returns", async () => {
+  test("reports that its leader is down, and clears that when the leader returns", async () => {
     const { group, missing } = await started();
     group.leader.stop();
     await group.clock.advance(5_000);
@@ -63,7 +66,7 @@ describe("a follower that no leader reaches", () => {
     await group.untilHolds(() => group.follower(0).service.warning === undefined);
   });
 
-  test("repeats nothing in the log where that has told of the lost leader", async () => {
+  test("does not log again if it has already logged the loss of its leader", async () => {
     const { group, missing } = await started();
     for (const index of [0, 1]) group.cut(index);
     group.leader.stop();
@@ -73,12 +76,12 @@ describe("a follower that no leader reaches", () => {
   });
 });
 
-/** The list that a sentence says to give as MEMBERS. */
+/** Extracts the MEMBERS list that a message suggests. */
 function advised(sentence: string | undefined): readonly string[] {
   return /MEMBERS=([^ ;.]+)/.exec(sentence ?? "")?.[1]?.split(",") ?? [];
 }
 
-describe("what a node says to do where members have moved", () => {
+describe("a node's advice after members have moved", () => {
   test("brings a moved follower back", async () => {
     const { group, missing } = await started();
     const moved = group.follower(0);
@@ -96,7 +99,7 @@ describe("what a node says to do where members have moved", () => {
     expect(moved.service.readiness()).toEqual({ ready: true });
   });
 
-  test("brings a whole group back, and nobody is told to force anything", async () => {
+  test("brings a whole group back, without suggesting force", async () => {
     const { group } = await started();
     const all = [group.leader, ...group.followers];
     const elsewhere = (one: Member) => `${one.settings.address}-moved`;
@@ -120,8 +123,8 @@ describe("what a node says to do where members have moved", () => {
   });
 });
 
-describe("a group whose nodes are all started elsewhere", () => {
-  test("goes on there, also when nobody says again where they are", async () => {
+describe("a group whose nodes all restart at new addresses", () => {
+  test("keeps the new addresses, even if MEMBERS is not set again", async () => {
     const { group } = await started();
     const members = [group.leader, ...group.followers];
     const now = members.map(({ settings }) => `${settings.address}-moved`);
@@ -137,7 +140,7 @@ describe("a group whose nodes are all started elsewhere", () => {
     }
   });
 
-  test("keeps its members where the list is not of them", async () => {
+  test("keeps its members if the list names other nodes", async () => {
     const { group } = await started();
     const before = group.leader.service.status().members;
     for (const members of [["http://leader"], ["http://other", "http://leader", "http://x"]]) {
@@ -149,7 +152,7 @@ describe("a group whose nodes are all started elsewhere", () => {
   });
 });
 
-test("the names of this machine's loopback address are one place", () => {
+test("all names of the loopback address count as the same address", () => {
   const told = { members: ["http://localhost:5000", "http://[::1]:5001"], writeQuorum: 1 };
   const group = { members: ["http://127.0.0.1:5000", "http://127.0.0.1:5001"], writeQuorum: 1 };
   expect(settingsThatDiffer(told, group)).toEqual([]);

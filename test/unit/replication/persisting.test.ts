@@ -1,4 +1,4 @@
-/** The order of a turn: persist, then say so. Nobody acknowledges what its storage lacks. */
+/** A turn persists first and acknowledges second. No node acknowledges what it has not stored. */
 import { describe, expect, test } from "bun:test";
 import { type GroupChange, type Storage, StorageError } from "../../../src/api/storage.ts";
 import { silentLogger } from "../../../src/base/log.ts";
@@ -11,7 +11,7 @@ import { createMemoryNetwork } from "../../../src/transport/memory-network.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-/** Keeps nothing but the order in which it was asked. */
+/** Records only the order of the calls. */
 class RecordingStorage implements Storage {
   readonly transactions: number[][] = [];
 
@@ -55,7 +55,7 @@ class RecordingLink implements Link {
 
 const MEMBERS = ["http://leader", "http://follower"];
 
-/** A real follower, and links to it on which a test says what a leader would. */
+/** Opens a real follower, with links on which the test plays the leader. */
 function openFollower() {
   const clock = new VirtualClock();
   const storage = new RecordingStorage();
@@ -106,7 +106,7 @@ const entries = (epoch: number, ...sequences: number[]): PeerMessage => ({
 const typesOf = (link: RecordingLink) => link.sent.map(({ type }) => type);
 
 describe("a follower", () => {
-  test("persists what one turn brought in one transaction, and acknowledges after it", async () => {
+  test("persists a turn's entries in one transaction, then acknowledges them", async () => {
     const { clock, storage, open } = openFollower();
     const link = new RecordingLink();
     link.onSend = (message) => {
@@ -128,7 +128,7 @@ describe("a follower", () => {
     expect(typesOf(link)).toEqual(["hello", "state", "acknowledge", "acknowledge"]);
   });
 
-  test("acknowledges nothing while its storage fails, and is back when it is mended", async () => {
+  test("acknowledges nothing while its storage fails, and recovers when it is fixed", async () => {
     const { clock, storage, node, open } = openFollower();
     const link = new RecordingLink();
     const events = open(link, lead(1), firstPage(1));
@@ -156,7 +156,7 @@ describe("a follower", () => {
     expect(again.sent.at(-1)).toMatchObject({ type: "state", voteState: { watermark: 1 } });
   });
 
-  test("fences a leader of an older epoch than it has heard of, and keeps the newer", async () => {
+  test("fences a leader from an older epoch, and keeps following the newer one", async () => {
     const { clock, node, open } = openFollower();
     const [older, newer] = [new RecordingLink(), new RecordingLink()];
     const olderEvents = open(older, lead(1), firstPage(1));
@@ -174,7 +174,7 @@ describe("a follower", () => {
     expect(node.group.replica.keys).toBe(1);
   });
 
-  test("hears a leader on its newest link alone", async () => {
+  test("accepts a leader's messages only on its newest link", async () => {
     const { clock, node, open } = openFollower();
     const [first, second] = [new RecordingLink(), new RecordingLink()];
     const firstEvents = open(first, lead(1), firstPage(1));
@@ -193,7 +193,7 @@ describe("a follower", () => {
     expect(node.group.follower.leadership).toBeUndefined();
   });
 
-  test("answers a leader of another group, and does not follow it", async () => {
+  test("answers the leader of another group, but does not follow it", async () => {
     const { clock, node, open } = openFollower();
     const [own, foreign] = [new RecordingLink(), new RecordingLink()];
     const ownEvents = open(own, lead(1), firstPage(1));
@@ -209,7 +209,7 @@ describe("a follower", () => {
 });
 
 describe("a leader", () => {
-  test("answers a write when its own storage has it, and not before, at quorum 0 too", async () => {
+  test("acknowledges a write only after storing it, even at quorum 0", async () => {
     const storages = new Map<string, RecordingStorage>();
     const group = new MemoryCluster({
       ...{ followers: 2, writeQuorum: 0 },

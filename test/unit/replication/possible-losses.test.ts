@@ -21,7 +21,7 @@ async function join(group: MemoryCluster, index: number): Promise<void> {
   await group.untilHolds(() => group.follower(index).service.readiness().ready, 30_000);
 }
 
-describe("the warning about members absent at the founding", () => {
+describe("the warning about members absent at bootstrap", () => {
   test("ends when the last of them has joined empty", async () => {
     const group = await foundWithTwo(new MemoryCluster({ followers: 3, writeQuorum: 1 }));
     await group.outcome(group.write("key", "1"));
@@ -65,7 +65,7 @@ describe("the warning about members absent at the founding", () => {
     expect(losses.warnings).toEqual(["founded"]);
   });
 
-  test("takes no other warning with it", () => {
+  test("does not clear other warnings when it ends", () => {
     const losses = new PossibleLosses();
     losses.raise("founded", [2]);
     losses.raise("forced");

@@ -1,4 +1,7 @@
-/** Followers that were away, restarted, slow, silent or of somebody else. */
+/**
+ * Followers that were disconnected, restarted, slow or unresponsive, or that belong to another
+ * group.
+ */
 import { describe, expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
@@ -17,8 +20,8 @@ async function writeMany(group: MemoryCluster, count: number, value = "1"): Prom
 const seen = (group: MemoryCluster, index: number) =>
   group.leader.service.status().followers[index];
 
-describe("a follower that was away", () => {
-  test("catches up by itself when its link is back", async () => {
+describe("a follower that was disconnected", () => {
+  test("catches up automatically when its link is back", async () => {
     const group = await cluster();
     await writeMany(group, 10);
     group.stall(2);
@@ -32,10 +35,10 @@ describe("a follower that was away", () => {
     expect(seen(group, 2)).toMatchObject({ synced: true, watermark: 41, lagEntries: 0 });
   });
 
-  test("confirms, when it is back, also what it had before the link broke", async () => {
+  test("also acknowledges what it received before the link broke", async () => {
     const group = await cluster({ followers: 1 });
     const write = kvErrorOf(() => group.write("key", "1"));
-    // The entry gets there; the link breaks before the acknowledgement comes back.
+    // The entry arrives, but the link breaks before the acknowledgment is delivered.
     await group.untilHolds(() => group.follower(0).service.status().watermark === 1);
     group.cut(0);
     expect((await group.outcome(write)).outcome).toBe("indeterminate");
@@ -46,7 +49,7 @@ describe("a follower that was away", () => {
     expect(read).toMatchObject({ value: "1" });
   });
 
-  test("catches up from nothing after a restart, and versions go on", async () => {
+  test("catches up from scratch after a restart, and versions keep increasing", async () => {
     const group = await cluster();
     await writeMany(group, 20);
     group.follower(1).stop();
@@ -62,7 +65,7 @@ describe("a follower that was away", () => {
   });
 });
 
-describe("a follower that keeps silent", () => {
+describe("an unresponsive follower", () => {
   test("is dropped after 3 s and comes back", async () => {
     const group = await cluster();
     group.stall(2);
@@ -77,7 +80,7 @@ describe("a follower that keeps silent", () => {
     expect(seen(group, 2)).toMatchObject({ connected: true, synced: true, watermark: 5 });
   });
 
-  test("does not make the others seem silent", async () => {
+  test("does not make the others seem unresponsive", async () => {
     const group = await cluster();
     group.stall(0);
     let lost = 0;
@@ -96,7 +99,7 @@ describe("a follower that is too slow", () => {
   test.each([
     ["without a delay", 0],
     ["with a delay", 5],
-  ])("is left behind with bounded memory and catches up by pages, %s", async (_, delayMs) => {
+  ])("lags with bounded memory use and catches up in pages, %s", async (_, delayMs) => {
     const group = await cluster({
       linkQueueBytes: LINK_QUEUE_BYTES,
       minDelayMs: delayMs,
@@ -109,7 +112,7 @@ describe("a follower that is too slow", () => {
       queueBytesMax = Math.max(queueBytesMax, seen(group, 2)?.queueBytes ?? 0);
     }
     expect(queueBytesMax).toBeGreaterThan(LINK_QUEUE_BYTES);
-    // One turn may come on top, and the probe that shows whether large messages arrive.
+    // Allow for one extra turn, and for the probe that tests whether large messages arrive.
     expect(queueBytesMax).toBeLessThan(LINK_QUEUE_BYTES + 3_000 + 11_000);
     group.resume(2);
     await group.untilEqual();
@@ -118,7 +121,7 @@ describe("a follower that is too slow", () => {
     expect(seen(group, 2)?.queueBytes).toBeLessThan(200);
   });
 
-  test("is told nothing new also when the simulated network holds all that it lacks", async () => {
+  test("is sent nothing new even if the simulated network holds all that it lacks", async () => {
     const group = await cluster({
       ...{ writeQuorum: 0, linkQueueBytes: LINK_QUEUE_BYTES },
       ...{ minDelayMs: 1_000, maxDelayMs: 1_000 },
@@ -134,7 +137,7 @@ describe("a follower that is too slow", () => {
     expect(seen(group, 0)).toMatchObject({ synced: true, watermark: 100 });
   });
 
-  test("counts for no new write while it is behind", async () => {
+  test("does not count toward new writes while it lags", async () => {
     const group = await cluster({ writeQuorum: 3, linkQueueBytes: LINK_QUEUE_BYTES });
     group.stall(2);
     const writes = Array.from({ length: 30 }, (_, index) => group.write(`key${index}`, VALUE));
@@ -148,7 +151,7 @@ describe("a follower that is too slow", () => {
   });
 });
 
-describe("a follower of somebody else", () => {
+describe("a foreign follower", () => {
   test("that belongs to another cluster is refused, and writes do not count on it", async () => {
     const group = new MemoryCluster({ followers: 3, writeQuorum: 2 });
     group.follower(0).start({ cluster: "other" });
@@ -182,7 +185,7 @@ describe("a follower of somebody else", () => {
     group.follower(1).stop();
     group.follower(0).start();
     group.follower(1).start();
-    // The third node is cut off while the new group forms, and is found later.
+    // The third node is cut off while the new group forms, and is reached later.
     group.stall(2);
     group.leader.start();
     await group.untilHolds(() => group.synced === 2);

@@ -1,5 +1,6 @@
 /**
- * Nodes with a disk that start again: what they have, who leads, and what settings mean by then.
+ * Nodes that restart from disk: which data they have, which node leads, and which settings still
+ * apply.
  */
 import { afterEach, describe, expect, test } from "bun:test";
 import { type LogFields, silentLogger } from "../../../src/base/log.ts";
@@ -16,7 +17,7 @@ afterEach(() => {
   for (const storages of opened.splice(0)) storages.closeAll();
 });
 
-/** A group with disks that has formed; `differ` takes what its nodes say about their settings. */
+/** Starts a group with disks. `differ` collects its nodes' warnings about their settings. */
 async function withDisks(followers: number, writeQuorum: number) {
   const storages = new KeptStorages(newDirectory());
   opened.push(storages);
@@ -38,7 +39,7 @@ function stopAll(group: MemoryCluster): void {
 }
 
 describe("a group whose nodes have disks", () => {
-  test("has everything after all of them ended at once, and is led in a new epoch", async () => {
+  test("keeps all data after all nodes stop at once, and continues in a new epoch", async () => {
     const { group } = await withDisks(5, 3);
     for (let index = 0; index < 20; index++) {
       await group.outcome(group.write(`key${index}`, String(index)));
@@ -60,7 +61,7 @@ describe("a group whose nodes have disks", () => {
     expect(service.status().possibleLoss).toEqual([]);
   });
 
-  test("is led again by who led last once enough of them are back (N=6, W=3)", async () => {
+  test("elects its previous leader once enough nodes are back (N=6, W=3)", async () => {
     const { group } = await withDisks(5, 3);
     await group.outcome(group.write("key", "1"));
     await group.untilEqual();
@@ -79,7 +80,7 @@ describe("a group whose nodes have disks", () => {
     await group.outcome(group.write("key", "2"));
   });
 
-  test("a leader that starts again leads in a new epoch, though all others stayed", async () => {
+  test("a restarted leader uses a new epoch, even if all other nodes kept running", async () => {
     const { group } = await withDisks(2, 2);
     for (let epoch = 1; epoch < 4; epoch++) {
       await group.untilHolds(() => group.leader.service.readiness().ready);
@@ -92,7 +93,7 @@ describe("a group whose nodes have disks", () => {
     }
   });
 
-  test("a node whose directory is gone is blank, and gets everything from the others", async () => {
+  test("a node that lost its directory is empty, and gets all data from the others", async () => {
     const { group, storages } = await withDisks(2, 2);
     await group.outcome(group.write("key", "1"));
     group.follower(0).stop();
@@ -106,7 +107,7 @@ describe("a group whose nodes have disks", () => {
   });
 });
 
-describe("a node that starts with other settings than its group has", () => {
+describe("a node whose settings differ from its group's", () => {
   async function startedWith(change: Partial<NodeSettings>) {
     const { group, differ } = await withDisks(2, 1);
     await group.outcome(group.write("key", "1"));
@@ -117,7 +118,7 @@ describe("a node that starts with other settings than its group has", () => {
     return { group, differ };
   }
 
-  test("warns of another write quorum, once, and keeps the group's", async () => {
+  test("warns once about a different write quorum, and keeps the group's", async () => {
     const { group, differ } = await startedWith({ writeQuorum: 2 });
     expect(group.leader.service.config().writeQuorum).toBe(1);
     expect(differ).toEqual([
@@ -126,7 +127,7 @@ describe("a node that starts with other settings than its group has", () => {
     ]);
   });
 
-  test("warns of other followers, and keeps the group's", async () => {
+  test("warns about different followers, and keeps the group's", async () => {
     const followers = ["http://follower1", "http://follower3"];
     const { group, differ } = await startedWith({ followers });
     const members = ["http://leader", "http://follower1", "http://follower2"];
@@ -137,7 +138,7 @@ describe("a node that starts with other settings than its group has", () => {
     expect(differ[0]).toContain(members.join(", "));
   });
 
-  test("says nothing where they are the same, or what the quorum was turned to", async () => {
+  test("does not warn if they match, including a quorum that was changed at run time", async () => {
     const { group, differ } = await startedWith({});
     await group.outcome(group.leader.service.configure({ writeQuorum: 2 }));
     await group.untilEqual();
@@ -147,7 +148,7 @@ describe("a node that starts with other settings than its group has", () => {
     expect(differ).toEqual([]);
   });
 
-  test("in memory, warns as soon as it has taken over from the others", async () => {
+  test("without a disk, warns as soon as it has recovered the state from the others", async () => {
     const differ: string[] = [];
     const warn = (event: string) => void differ.push(event);
     const logger = { ...silentLogger, warn };

@@ -1,4 +1,7 @@
-/** A takeover that a person forced: what only the missing held is lost, and everybody learns it. */
+/**
+ * A forced election loses the writes that only the missing nodes held, and all nodes and watchers
+ * learn of it.
+ */
 import { describe, expect, test } from "bun:test";
 import type { WatchEvent } from "../../../src/api/watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
@@ -6,13 +9,13 @@ import { kvErrorOf } from "../../support/kv-error.ts";
 import { lastOf } from "../../support/last-of.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 
-describe("a forced takeover (N=4, W=2)", () => {
-  test("leaves nothing of what it lost at those who held it, also one takeover later", async () => {
+describe("a forced election (N=4, W=2)", () => {
+  test("removes the lost writes from nodes that held them, even one election later", async () => {
     const group = new MemoryCluster({ followers: 3, writeQuorum: 2 });
     await group.start();
     await group.outcome(group.write("everywhere", "1"));
     await group.untilEqual();
-    // The third node is away, and the group goes on without it.
+    // The third node is cut off, and the group continues without it.
     group.stall(2);
     for (const key of ["lost", "everywhere", "more"]) {
       await group.outcome(group.write(key, "2"));
@@ -44,7 +47,7 @@ describe("a forced takeover (N=4, W=2)", () => {
     }
   });
 
-  test("has those who watch forget what it lost", async () => {
+  test("makes watchers discard the lost writes", async () => {
     const group = new MemoryCluster({ followers: 3, writeQuorum: 2 });
     await group.start();
     await group.outcome(group.write("everywhere", "1"));

@@ -1,4 +1,6 @@
-/** A node that stops finishes what is under way, takes nothing new and leaves no timer behind. */
+/**
+ * A stopping node finishes its pending requests, accepts no new ones and leaves no timers running.
+ */
 import { describe, expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
@@ -9,8 +11,8 @@ async function cluster(): Promise<MemoryCluster> {
   return group;
 }
 
-describe("a leader that drains", () => {
-  test("waits for the writes that are under way and refuses new ones", async () => {
+describe("a draining leader", () => {
+  test("waits for pending writes and refuses new ones", async () => {
     const group = await cluster();
     group.stall(1);
     const write = group.write("key", "1");
@@ -27,7 +29,7 @@ describe("a leader that drains", () => {
     await group.outcome(drain, 10);
   });
 
-  test("gives up after its patience", async () => {
+  test("gives up after its timeout", async () => {
     const group = await cluster();
     group.stall(1);
     const write = kvErrorOf(() => group.write("key", "1"));
@@ -37,7 +39,7 @@ describe("a leader that drains", () => {
     expect((await group.outcome(write)).outcome).toBe("indeterminate");
   });
 
-  test("that has nothing under way is done at once", async () => {
+  test("finishes at once if nothing is pending", async () => {
     const group = await cluster();
     const before = group.clock.nowMs();
     await group.outcome(group.leader.node.drain(1_500));
@@ -46,7 +48,7 @@ describe("a leader that drains", () => {
 });
 
 describe("a stopped leader", () => {
-  test("leaves nothing waiting, also with a write that was never committed", async () => {
+  test("leaves nothing waiting, even with a write that was never committed", async () => {
     const group = await cluster();
     group.stall(1);
     await group.outcome(kvErrorOf(() => group.write("key", "1")));
@@ -56,7 +58,7 @@ describe("a stopped leader", () => {
     await group.clock.runUntilIdle(0);
   });
 
-  test("leaves nothing waiting, also with a write and a read under way", async () => {
+  test("leaves nothing waiting, even with a write and a read in flight", async () => {
     const group = await cluster();
     group.stall(0);
     group.stall(1);
@@ -78,7 +80,7 @@ describe("a stopped leader", () => {
     await group.clock.runUntilIdle(0);
   });
 
-  test("leaves nothing waiting while copies are delayed", async () => {
+  test("leaves nothing waiting while entries are delayed", async () => {
     const group = new MemoryCluster({
       followers: 1,
       writeQuorum: 0,

@@ -1,4 +1,4 @@
-/** A watcher that goes on by the last id that it has read has missed nothing. */
+/** A watcher that resumes from the last ID it read misses nothing. */
 import { describe, expect, test } from "bun:test";
 import type { Watch, WatchEvent } from "../../../src/api/watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
@@ -13,7 +13,7 @@ async function groupWithKeys(): Promise<MemoryCluster> {
   return group;
 }
 
-/** All that it is told until it has caught up. */
+/** Collects all events until the watcher has caught up. */
 async function untilCaughtUp(group: MemoryCluster, watching: Watch): Promise<WatchEvent[]> {
   const events: WatchEvent[] = [];
   while (events.at(-1)?.type !== "caught-up") {
@@ -23,8 +23,8 @@ async function untilCaughtUp(group: MemoryCluster, watching: Watch): Promise<Wat
   return events;
 }
 
-describe("a watcher that goes on by its last id", () => {
-  test.each(["leader", "follower"])("is told at the %s only what has changed", async (place) => {
+describe("a watcher that resumes from its last ID", () => {
+  test.each(["leader", "follower"])("receives only the changes from the %s", async (place) => {
     const group = await groupWithKeys();
     const first = group.leader.service.watch({ prefix: "", after: undefined });
     const after = (await untilCaughtUp(group, first)).at(-1)?.token;
@@ -40,7 +40,7 @@ describe("a watcher that goes on by its last id", () => {
   });
 });
 
-test("a watcher that knows an empty group gets its first batch as one event", async () => {
+test("a watcher of an empty group receives the first batch as one event", async () => {
   const group = new MemoryCluster({ followers: 1, writeQuorum: 1 });
   await group.start();
   const { service } = group.leader;
@@ -56,13 +56,13 @@ test("a watcher that knows an empty group gets its first batch as one event", as
   ]);
 });
 
-describe("a watcher whose connection breaks in the middle of the first state", () => {
+describe("a watcher whose connection breaks during the initial snapshot", () => {
   const places = [1, 2, 3, 4, 5].flatMap((read) => [
     { read, removed: "" },
     { read, removed: "a" },
   ]);
 
-  test.each(places)("ends with what stands: %j", async ({ read, removed }) => {
+  test.each(places)("ends up with the current state: %j", async ({ read, removed }) => {
     const group = await groupWithKeys();
     const { service } = group.leader;
     const first = await untilCaughtUp(group, service.watch({ prefix: "", after: undefined }));

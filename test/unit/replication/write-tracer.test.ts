@@ -1,4 +1,4 @@
-/** What a leader sees of one write, on a virtual clock: each time is known to the digit. */
+/** A leader's trace of one write. The virtual clock makes every time exact. */
 import { expect, test } from "bun:test";
 import type { ReplicaTrace, WriteTrace } from "../../../src/api/write-trace.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
@@ -14,16 +14,16 @@ async function cluster(options: { writeQuorum: number; minDelayMs?: number; maxD
 
 function look(group: MemoryCluster): WriteTrace {
   const trace = group.leader.service.traceWrite();
-  if (trace === undefined) throw new Error("nothing was seen");
+  if (trace === undefined) throw new Error("no write was traced");
   return trace;
 }
 
 const byConfirmation = (one: ReplicaTrace, other: ReplicaTrace) =>
   (one.confirmedMs ?? Number.POSITIVE_INFINITY) - (other.confirmedMs ?? Number.POSITIVE_INFINITY);
 
-test("the k-th confirmation releases the answer, and each delay is seen", async () => {
+test("the k-th acknowledgment releases the answer, and each delay is recorded", async () => {
   const group = await cluster({ writeQuorum: 3, minDelayMs: 10, maxDelayMs: 100 });
-  // The links' round trips are measured by then.
+  // By then the links' round-trip times have been measured.
   await group.clock.advance(2_000);
   const { entry } = await group.outcome(group.write("key", "1"));
   const answered = look(group);
@@ -38,7 +38,7 @@ test("the k-th confirmation releases the answer, and each delay is seen", async 
   expect(storedMs).toBe(0);
   for (const { delayMs, leftMs, arrivedMs, heldMs, confirmedMs } of copies) {
     expect(delayMs).toBeWithin(10, 100);
-    // The way takes no time in this world but the delay.
+    // In this test, the simulated delay is the only network latency.
     expect(leftMs).toBeCloseTo(delayMs!, 6);
     expect(confirmedMs).toBeCloseTo(delayMs!, 6);
     expect([arrivedMs, heldMs]).toEqual([leftMs, confirmedMs]);
@@ -46,7 +46,7 @@ test("the k-th confirmation releases the answer, and each delay is seen", async 
   expect(new Set(copies.map(({ delayMs }) => delayMs)).size).toBe(5);
 });
 
-test("only the first write after a look is looked at", async () => {
+test("only the first write after each request for a trace is traced", async () => {
   const group = await cluster({ writeQuorum: 5 });
   await group.outcome(group.write("first", "1"));
   await group.outcome(group.write("second", "1"));
@@ -55,7 +55,7 @@ test("only the first write after a look is looked at", async () => {
   expect(look(group).entry).toMatchObject({ key: "second", value: undefined });
 });
 
-test("a change of the quorum is no write that anybody asked for", async () => {
+test("a quorum change is not traced as a client write", async () => {
   const group = await cluster({ writeQuorum: 1 });
   await group.outcome(group.leader.service.configure({ writeQuorum: 2 }));
   expect(group.leader.service.traceWrite()).toBeUndefined();
@@ -67,7 +67,7 @@ test("with a quorum of 0 the leader's own storage releases the answer", async ()
   expect(look(group)).toMatchObject({ releasedBy: "leader", answeredMs: 0 });
 });
 
-test("to who was away no copy left, and it is seen when it has caught up", async () => {
+test("a disconnected follower is sent nothing, and its catch-up is recorded", async () => {
   const group = await cluster({ writeQuorum: 2 });
   group.cut(4);
   await group.untilHolds(() => group.synced === 4);
@@ -79,7 +79,7 @@ test("to who was away no copy left, and it is seen when it has caught up", async
   expect(confirmedMs).toBeGreaterThan(0);
 });
 
-test("a write that times out has no answer, whatever comes later", async () => {
+test("a write that times out has no answer, whatever arrives later", async () => {
   const group = await cluster({ writeQuorum: 5 });
   group.stall(0);
   await expect(group.outcome(group.write("key", "1"))).rejects.toMatchObject({
@@ -92,7 +92,7 @@ test("a write that times out has no answer, whatever comes later", async () => {
   expect(copies[0]!.confirmedMs).toBeGreaterThan(1_000);
 });
 
-test("a copy arrives half a round trip after it left, and is held as long before its word", () => {
+test("an entry arrives half a round trip after it is sent, and so does its acknowledgment", () => {
   const entry: Entry = { key: "key", value: "1", epoch: 1, sequence: 7 };
   const microscope = new WriteTracer();
   microscope.arm();
@@ -105,7 +105,7 @@ test("a copy arrives half a round trip after it left, and is held as long before
   }
   const trace = microscope.look("leader", [
     { node: "near", roundTripMs: 4 },
-    // This round trip was quicker than any before it.
+    // This round trip was faster than any earlier one.
     { node: "lucky", roundTripMs: 20 },
     { node: "unmeasured", roundTripMs: undefined },
   ]);

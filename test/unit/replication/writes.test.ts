@@ -1,4 +1,4 @@
-/** A write's ends: acknowledged, refused, indeterminate (guarantees, "three outcomes"). */
+/** The three outcomes of a write: acknowledged, refused and indeterminate. */
 import { describe, expect, test } from "bun:test";
 import { list } from "../../../src/base/words.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
@@ -11,20 +11,25 @@ async function cluster(options: Partial<ConstructorParameters<typeof MemoryClust
 }
 
 describe("an acknowledged write", () => {
-  test.each([1, 2, 3, 4, 5])("is settled by acknowledgement %i of 5, not later", async (quorum) => {
-    const group = await cluster({ writeQuorum: quorum });
-    for (let silent = quorum; silent < 5; silent++) {
-      group.stall(silent);
-    }
-    const before = group.clock.nowMs();
-    const answer = await group.outcome(group.write("key", "1"));
-    expect(answer).toMatchObject({ acks: quorum, required: quorum });
-    expect(group.clock.nowMs()).toBe(before);
-    const holders = group.followers.slice(0, quorum).map(({ service }) => service.readLocal("key"));
-    expect(holders).toEqual(Array(quorum).fill(answer.entry));
-  });
+  test.each([1, 2, 3, 4, 5])(
+    "commits with acknowledgment %i of 5, not later",
+    async (quorum) => {
+      const group = await cluster({ writeQuorum: quorum });
+      for (let silent = quorum; silent < 5; silent++) {
+        group.stall(silent);
+      }
+      const before = group.clock.nowMs();
+      const answer = await group.outcome(group.write("key", "1"));
+      expect(answer).toMatchObject({ acks: quorum, required: quorum });
+      expect(group.clock.nowMs()).toBe(before);
+      const holders = group.followers
+        .slice(0, quorum)
+        .map(({ service }) => service.readLocal("key"));
+      expect(holders).toEqual(Array(quorum).fill(answer.entry));
+    },
+  );
 
-  test("waits while one acknowledgement is missing", async () => {
+  test("waits while one acknowledgment is missing", async () => {
     const group = await cluster({ writeQuorum: 3 });
     for (const silent of [2, 3, 4]) {
       group.stall(silent);
@@ -39,7 +44,7 @@ describe("an acknowledged write", () => {
     expect(await group.outcome(write)).toMatchObject({ acks: 3, required: 3 });
   });
 
-  test("is settled one by one, in whatever order the acknowledgements come", async () => {
+  test("is committed on its own, in whatever order the acknowledgments arrive", async () => {
     const group = await cluster({ writeQuorum: 1, minDelayMs: 0.1, maxDelayMs: 1, seed: 3 });
     const settled: number[] = [];
     const writes = Array.from({ length: 50 }, (_, index) =>
@@ -51,7 +56,7 @@ describe("an acknowledged write", () => {
     expect(settled).not.toEqual(inOrder);
   });
 
-  test("at quorum 0 waits for nobody", async () => {
+  test("waits for no follower at quorum 0", async () => {
     const group = await cluster({ writeQuorum: 0 });
     for (const silent of [0, 1, 2, 3, 4]) {
       group.stall(silent);
@@ -61,7 +66,7 @@ describe("an acknowledged write", () => {
     expect(group.clock.nowMs()).toBe(before);
   });
 
-  test("without followers is the leader's own", async () => {
+  test("needs only the leader if there are no followers", async () => {
     const group = new MemoryCluster({ followers: 0, writeQuorum: 0 });
     await group.start();
     expect(await group.outcome(group.write("key", "1"))).toMatchObject({ acks: 0, required: 0 });
@@ -70,7 +75,7 @@ describe("an acknowledged write", () => {
     });
   });
 
-  test("waits no longer for a quorum that was forced down since", async () => {
+  test("stops waiting when the quorum is forced down", async () => {
     const group = await cluster({ writeQuorum: 5 });
     group.stall(4);
     const old = group.write("old", "1");
@@ -84,7 +89,7 @@ describe("an acknowledged write", () => {
 });
 
 describe("an indeterminate write", () => {
-  test("is called so when the quorum does not answer in time, and arrives in the end", async () => {
+  test("is reported when the quorum times out, and is replicated eventually", async () => {
     const group = await cluster({ replicationTimeoutMs: 1_000 });
     for (const silent of [2, 3, 4]) {
       group.stall(silent);
@@ -105,7 +110,7 @@ describe("an indeterminate write", () => {
     expect(group.leader.service.status().commitWatermark).toBe(1);
   });
 
-  test("is called so at once when lost followers put the quorum out of reach", async () => {
+  test("is reported at once when too many followers are lost to reach the quorum", async () => {
     const group = await cluster({ writeQuorum: 4 });
     for (const silent of [2, 3, 4]) {
       group.stall(silent);
@@ -122,7 +127,7 @@ describe("an indeterminate write", () => {
     expect(group.clock.nowMs() - before).toBeLessThan(30);
   });
 
-  test("is not given up while a lost follower had acknowledged it before", async () => {
+  test("is not reported if a lost follower had already acknowledged the write", async () => {
     const group = await cluster({ followers: 2, writeQuorum: 2 });
     group.stall(1);
     const write = group.write("key", "1");
@@ -153,7 +158,7 @@ describe("a refused write", () => {
     expect(group.leader.service.readiness().ready).toBe(false);
   });
 
-  test("is one that a follower is asked for", async () => {
+  test("is the result of writing to a follower", async () => {
     const group = await cluster();
     const error = await kvErrorOf(() => group.follower(0).service.write("key", "1"));
     expect(error).toMatchObject({ code: "not_leader", outcome: "refused" });
@@ -162,7 +167,7 @@ describe("a refused write", () => {
 });
 
 describe("a removal", () => {
-  test("of a key that is there leaves a tombstone everywhere", async () => {
+  test("of an existing key leaves a tombstone on every node", async () => {
     const group = await cluster();
     await group.outcome(group.write("key", "1"));
     const answer = await group.outcome(group.leader.service.remove("key"));
@@ -171,14 +176,14 @@ describe("a removal", () => {
     expect(group.follower(0).service.readLocal("key")).toMatchObject({ value: undefined });
   });
 
-  test("of an absent key makes no entry", async () => {
+  test("of an absent key creates no entry", async () => {
     const group = await cluster();
     const answer = await group.outcome(group.leader.service.remove("key"));
     expect(answer).toEqual({ existed: false, entry: undefined, acks: 0, required: 0 });
     expect(group.leader.service.status().watermark).toBe(0);
   });
 
-  test("of a key that another removal has just removed waits for that one", async () => {
+  test("of a key that was just deleted waits for the first delete", async () => {
     const group = await cluster({ writeQuorum: 5 });
     await group.outcome(group.write("key", "1"));
     group.stall(4);
@@ -196,7 +201,7 @@ describe("a removal", () => {
 });
 
 describe("a linearizable read", () => {
-  test("waits until what it gives is committed", async () => {
+  test("waits until its result is committed", async () => {
     const group = await cluster({ writeQuorum: 5 });
     await group.outcome(group.write("key", "1"));
     group.stall(4);
@@ -223,7 +228,7 @@ describe("a linearizable read", () => {
     expect(error).toMatchObject({ code: "not_enough_replicas" });
   });
 
-  test("fails in time when too few followers answer", async () => {
+  test("times out when too few followers answer", async () => {
     const group = await cluster({ replicationTimeoutMs: 700 });
     for (const silent of [0, 1, 2, 3]) {
       group.stall(silent);
@@ -236,7 +241,7 @@ describe("a linearizable read", () => {
     expect(group.clock.nowMs() - before).toBeLessThan(750);
   });
 
-  test("is not served by an answer to an earlier question", async () => {
+  test("is not confirmed by the answer to an earlier request", async () => {
     const group = await cluster();
     await group.outcome(group.leader.service.readLinearizable("key"));
     for (const silent of [0, 1, 2, 3, 4]) {

@@ -1,4 +1,6 @@
-/** A file stays one that the first release opens until it holds what that one would misread. */
+/**
+ * A file stays readable by the first release until it holds data that this release would misread.
+ */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
@@ -15,7 +17,7 @@ import { changeOf, entriesOf, StorageModel } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 
-/** The version of a file as any SQLite reads it, with what is in its WAL. */
+/** The file's format version as any SQLite reads it, including its WAL. */
 function versionIn(directory: string): number {
   const database = new Database(join(directory, "kvnode.db"));
   try {
@@ -29,21 +31,18 @@ const entry = (key: string, value: string | undefined, sequence: number, epoch =
   return { key, value, epoch, sequence };
 };
 
-/** What the first release writes too. */
+/** Entries that the first release also writes. */
 const KNOWN: readonly (readonly [string, readonly Entry[]])[] = [
   ["plain values and tombstones", [entry("a", '"\\u0001"', 1), entry("b", undefined, 2)]],
   ["a quorum", [entry(QUORUM_KEY, quorumToValue(stableQuorum(1)), 1)]],
-  ["entries that were put in by hand", [entry("a", "1", 1, 0), entry("b", "2", 1, 0)]],
-  ["one sequence in two epochs", [entry("a", "1", 1, 1), entry("b", "2", 1, 2)]],
+  ["manually inserted entries", [entry("a", "1", 1, 0), entry("b", "2", 1, 0)]],
+  ["one sequence number in two epochs", [entry("a", "1", 1, 1), entry("b", "2", 1, 2)]],
 ];
 
 const NEWS: readonly (readonly [string, readonly Entry[]])[] = [
   ["a batch", [entry("a", "1", 7), entry("b", "2", 7)]],
-  ["a value that ends", [entry("a", seal("1", { expiresAtMs: 5 }), 7)]],
-  [
-    "a key of the group's own",
-    [entry(METADATA_KEY, metadataToValue({ clockMs: 1, forgottenMs: 0 }), 7)],
-  ],
+  ["a value with a TTL", [entry("a", seal("1", { expiresAtMs: 5 }), 7)]],
+  ["an internal key", [entry(METADATA_KEY, metadataToValue({ clockMs: 1, forgottenMs: 0 }), 7)]],
 ];
 
 describe("a file stays at version 2", () => {
@@ -63,7 +62,7 @@ describe("a file stays at version 2", () => {
 describe("a file becomes version 3 in the same transaction", () => {
   const ways: readonly (readonly [string, (entries: readonly Entry[]) => GroupChange])[] = [
     ["among others", (entries) => changeOf([entry("x", "0", 6), ...entries], 8)],
-    ["in a page of catch-up", (incoming) => ({ ...changeOf([], 0), incoming })],
+    ["in a catch-up page", (incoming) => ({ ...changeOf([], 0), incoming })],
   ];
   for (const [what, entries] of NEWS) {
     for (const [how, changeFor] of ways) {
@@ -81,7 +80,7 @@ describe("a file becomes version 3 in the same transaction", () => {
         ] as const) {
           storage.commit(changes);
           model.commit(changes);
-          // As kill -9 leaves it.
+          // This is the state that kill -9 leaves.
           const killed = copyTo(newDirectory(), directory);
           expect(versionIn(copyTo(newDirectory(), killed))).toBe(version);
           expect(keptIn(killed)).toEqual(model.kept());
@@ -94,7 +93,7 @@ describe("a file becomes version 3 in the same transaction", () => {
     }
   }
 
-  test("and not where that transaction fails, until it comes through", () => {
+  test("but not until that transaction succeeds", () => {
     const directory = newDirectory();
     const storage = openSqliteStorage({ directory, nodeId: "node", pagesMax: 40 });
     storage.commit([changeOf(entriesOf("k", 5), 5)]);

@@ -1,4 +1,4 @@
-/** How rows are brought into the order of the tree, a few at a time. */
+/** How a checkpoint sorts rows into B-tree order, a few at a time. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { CheckpointBacklog } from "../../../src/storage/checkpoint-backlog.ts";
@@ -21,7 +21,7 @@ function keysOf(steps: readonly CheckpointStep[], side: number): string[] {
   return steps.filter((step) => step.side === side).flatMap(({ keys }) => keys);
 }
 
-test("every key of every side comes once and in order, and the work is what was said", () => {
+test("every key of every snapshot appears once and in order, and the work is as estimated", () => {
   const keys = fc.uniqueArray(fc.string({ maxLength: 4 }), { maxLength: 700, size: "max" });
   fc.assert(
     fc.property(keys, keys, (one, two) => {
@@ -38,22 +38,22 @@ test("every key of every side comes once and in order, and the work is what was 
   );
 });
 
-test("no step has much more than its share, whatever the order of the keys", () => {
+test("no step does much more than its share, whatever the order of the keys", () => {
   const count = 128 * 160;
   const inOrder = Array.from({ length: count }, (_, index) => String(index).padStart(6, "0"));
   const scattered = inOrder.map((_, index) => Bun.hash(String(index)).toString(16));
-  // The number of a bucket's keys is a multiple of that of those who take turns.
+  // The number of keys in a bucket is a multiple of the number of interleaved writers.
   const byTurns = inOrder.map((key, index) => `user${index % 64}-${key}`);
   for (const keys of [inOrder, inOrder.toReversed(), scattered, byTurns]) {
     const steps = [...checkpointSteps(unfoldedOf(new Map([[1, keys]])))];
     expect(Math.max(...steps.map((step) => step.keys.length))).toBeLessThanOrEqual(256);
-    // Nor are there many more steps than it takes.
+    // There are also not many more steps than necessary.
     expect(steps.filter((step) => step.keys.length > 0).length).toBeLessThan(2 * 160);
     expect(keysOf(steps, 1)).toEqual([...keys].sort());
   }
 });
 
-test("no step has much more text than one large value", () => {
+test("no step has much more data than one large value", () => {
   const backlog = new CheckpointBacklog();
   const entries = Array.from({ length: 300 }, (_, index) => ({
     ...{ key: `key${index}`, value: "x".repeat(50_000), epoch: 1, sequence: index + 1 },

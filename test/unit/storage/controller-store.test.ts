@@ -1,4 +1,4 @@
-/** What a controller stores: one suite over both stores, and what the file is told apart from. */
+/** The controller's storage: one suite for both stores, and the files that it refuses to open. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { copyFileSync, existsSync, truncateSync } from "node:fs";
@@ -19,7 +19,7 @@ const databaseIn = (directory: string) => join(directory, "kvnode.db");
 
 const open = (directory: string) => openControllerStore({ directory, nodeId: "controller" });
 
-/** By kind and id, in an order of their own. */
+/** The stored records, sorted by kind and ID. */
 function kept(store: ControllerStore): [string, unknown][] {
   const records = [...store.load()].map(({ kind, id, value }): [string, unknown] => [
     `${kind} ${id}`,
@@ -43,7 +43,7 @@ const worker = (id: string, slot: number): RecordChange => ({
   value: { slot, address: `http://${id}:5000` },
 });
 
-/** A store, and how it looks to the next process. */
+/** Each store, with a function that reopens it as the next process would. */
 const STORES: readonly [string, () => { store: ControllerStore; again: () => ControllerStore }][] =
   [
     [
@@ -59,7 +59,7 @@ const STORES: readonly [string, () => { store: ControllerStore; again: () => Con
       },
     ],
     [
-      "the store in memory",
+      "the in-memory store",
       () => {
         const store = new MemoryControllerStore();
         return { store, again: () => store };
@@ -79,13 +79,13 @@ const arbitraryChange: fc.Arbitrary<RecordChange> = fc.record({
 
 for (const [name, create] of STORES) {
   describe(name, () => {
-    test("begins empty", () => {
+    test("starts empty", () => {
       const { store } = create();
       expect(kept(store)).toEqual([]);
       store.close();
     });
 
-    test("keeps the newest of each kind and id, also for the next process", () => {
+    test("keeps the newest record of each kind and ID, also after a restart", () => {
       const commits = fc.array(fc.array(arbitraryChange, { maxLength: 5 }), { maxLength: 8 });
       fc.assert(
         fc.property(commits, (all) => {
@@ -107,7 +107,7 @@ for (const [name, create] of STORES) {
       );
     });
 
-    test("what was given to it may change afterwards", () => {
+    test("is not affected by later changes to the objects passed to it", () => {
       const { store, again } = create();
       const value = { members: [1] };
       store.commit([{ kind: "partition", id: "0", value }]);
@@ -120,7 +120,7 @@ for (const [name, create] of STORES) {
 }
 
 describe("the file", () => {
-  test("holds what was committed, as a crash leaves it, and nothing of what was not", () => {
+  test("holds exactly what was committed after a crash", () => {
     const directory = newDirectory();
     const store = open(directory);
     store.commit([worker("w1", 0)]);
@@ -140,7 +140,7 @@ describe("the file", () => {
     expect(keptIn(directory).map(([id]) => id)).toEqual(["worker w1", "worker w2"]);
   });
 
-  test("that is full refuses a commit whole, and takes it when there is room", () => {
+  test("refuses a whole commit when it is full, and accepts it once there is space", () => {
     const directory = newDirectory();
     const store = openControllerStore({ directory, nodeId: "controller", pagesMax: 20 });
     const large = "x".repeat(200_000);
@@ -158,10 +158,10 @@ describe("the file", () => {
 
 const RECOVERY_ADVICE = "restore the latest copy of its directory";
 
-/** What is done to a directory with a few records, and what is said of it. */
+/** Ways to damage a directory that has a few records, and the expected messages. */
 const REFUSED: readonly (readonly [string, (directory: string) => void, string])[] = [
   [
-    "a record that was changed by hand",
+    "a manually edited record",
     (directory) => {
       const database = new Database(databaseIn(directory));
       database.run("UPDATE records SET value = replace(value, '5000', '5001') WHERE id = 'w2'");
@@ -169,11 +169,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     },
     `is damaged (the worker w2 failed verification); ${RECOVERY_ADVICE}`,
   ],
-  [
-    "a file without its end",
-    (directory) => truncateSync(databaseIn(directory), 4_096),
-    `is damaged (`,
-  ],
+  ["a truncated file", (directory) => truncateSync(databaseIn(directory), 4_096), `is damaged (`],
   [
     "an empty file",
     (directory) => truncateSync(databaseIn(directory), 0),
@@ -194,7 +190,7 @@ describe("a controller does not start", () => {
     });
   }
 
-  test("in the directory of a node, nor a node in that of a controller", () => {
+  test("in a node's directory, nor a node in a controller's", () => {
     const ofNode = newDirectory();
     openSqliteStorage({ directory: ofNode, nodeId: "node" }).close();
     expect(() => open(ofNode)).toThrow(
@@ -207,7 +203,7 @@ describe("a controller does not start", () => {
     );
   });
 
-  test("in a directory that another one holds", () => {
+  test("in a directory that another controller is using", () => {
     const directory = newDirectory();
     const store = open(directory);
     expect(() => open(directory)).toThrow(/is in use by the node controller \(process \d+\)/);

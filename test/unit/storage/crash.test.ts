@@ -1,6 +1,6 @@
 /**
- * What a crash or a bad disk leaves: the files as they were at any moment, a WAL without its end, a
- * process killed in the middle of a commit, a bit that has flipped.
+ * Recovery after a crash or disk fault: files copied at any moment, a truncated WAL, a process
+ * killed during a commit, and a flipped bit.
  */
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
@@ -18,7 +18,7 @@ const copyOf = (directory: string) => copyTo(newDirectory(), directory);
 
 const arbitraryCommits = fc.array(arbitraryChanges, { minLength: 1, maxLength: 12 });
 
-test("the files at any moment hold all that was committed, and nothing else", () => {
+test("the files hold exactly what was committed at any moment", () => {
   fc.assert(
     fc.property(arbitraryCommits, fc.constantFrom(...SPANS), (commits, span) => {
       const directory = newDirectory();
@@ -34,7 +34,7 @@ test("the files at any moment hold all that was committed, and nothing else", ()
   );
 });
 
-test("a WAL without its end holds the commits before the tear, each of them whole", () => {
+test("a truncated WAL holds all complete commits before the cut", () => {
   const share = fc.double({ min: 0, max: 1, noNaN: true });
   fc.assert(
     fc.property(arbitraryCommits, share, (commits, share) => {
@@ -47,7 +47,7 @@ test("a WAL without its end holds the commits before the tear, each of them whol
         const walBytes = existsSync(walIn(copy)) ? statSync(walIn(copy)).size : 0;
         states.push({ walBytes, kept });
       };
-      // Without a log: where there is one, it is overwritten once the WAL has what was in it.
+      // Disable the commit log, which would be overwritten once the WAL has its contents.
       commitAll(directory, commits, look, 0);
       const walBytes = Math.floor((states.at(-1)?.walBytes ?? 0) * share);
       if (existsSync(walIn(copy))) truncateSync(walIn(copy), walBytes);
@@ -60,7 +60,7 @@ test("a WAL without its end holds the commits before the tear, each of them whol
   );
 });
 
-test("a bit that has flipped is found or changes nothing", () => {
+test("a flipped bit is detected or has no effect", () => {
   const directory = newDirectory();
   const storage = open(directory);
   storage.commit([changeOf(entriesOf("key", 200), 200)]);
@@ -93,7 +93,7 @@ test("a bit that has flipped is found or changes nothing", () => {
   expect(refused).toBeGreaterThan(10);
 });
 
-test("a process that is killed leaves whole transactions, and all it has reported", async () => {
+test("a killed process leaves whole transactions, including all that it reported", async () => {
   const directory = newDirectory();
   let last = 0;
   for (const reports of [1, 40, 200]) {
@@ -109,7 +109,9 @@ test("a process that is killed leaves whole transactions, and all it has reporte
   }
 });
 
-/** Kills a committing process that has reported this transaction; gives the last reported. */
+/**
+ * Kills a committing process once it has reported this transaction. Returns the last one reported.
+ */
 async function commitUntilKilled(directory: string, transaction: number): Promise<number> {
   const script = resolve(import.meta.dir, "../../support/commit-forever.ts");
   const child = Bun.spawn([process.execPath, script, directory], { stdout: "pipe" });

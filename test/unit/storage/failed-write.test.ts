@@ -1,6 +1,6 @@
 /**
- * A write that fails and is on the disk all the same, as where the confirmation alone failed: what
- * is committed after it is kept, and nothing that failed takes its place.
+ * A write can fail and still reach the disk, for example if only its confirmation fails. Later
+ * commits must be kept, and the failed write must not replace them.
  */
 import { afterEach, expect, spyOn, test } from "bun:test";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
@@ -23,7 +23,7 @@ afterEach(() => {
 
 const failure = () => Object.assign(new Error("EIO"), { code: "EIO", syscall: "fdatasync" });
 
-/** The next call does what it should, and then says that it could not. */
+/** Makes the next call do its work and then throw. */
 function failAfterwards<Name extends string>(
   owner: { readonly prototype: Record<Name, (...given: never[]) => void> },
   name: Name,
@@ -42,7 +42,7 @@ const FAILING = {
   transaction: () => failAfterwards(Tables, "transaction"),
 } as const;
 
-/** What a start finds that follows on a crash at this moment. */
+/** The state that a restart would find after a crash at this moment. */
 function keptAfterCrash(directory: string) {
   const copy = newDirectory();
   cpSync(directory, copy, { recursive: true });
@@ -65,17 +65,17 @@ function opened(model: StorageModel): Opened {
     storage.commit(changes);
     model.commit(changes);
   };
-  // The first makes a side, in the tables; the second is the log's first.
+  // The first commit creates a snapshot in the tables. The second is the first one in the log.
   commit(changeOf(entriesOf("a", 2), 2));
   commit(changeOf(entriesOf("b", 2), 4));
   return { directory, storage, commit };
 }
 
-test("an append that failed hides nothing, whether the next has room in its span or not", () => {
+test("a failed append hides nothing, whether or not the next one fits in its span", () => {
   for (const count of [1, 5, 10, 15, 20, 30]) {
     const model = new StorageModel();
     const { directory, storage, commit } = opened(model);
-    // Most of a span, which is not folded at once when the next one begins.
+    // Fill most of a span, so that it is not checkpointed as soon as the next one starts.
     commit(changeOf(entriesOf("b", 26), 26));
     FAILING.append();
     const lost = [changeOf(entriesOf("lost", 2), 28)];
@@ -88,7 +88,7 @@ test("an append that failed hides nothing, whether the next has room in its span
   }
 });
 
-test("a transaction that failed hides nothing that is committed after it", () => {
+test("a failed transaction hides nothing that is committed after it", () => {
   const model = new StorageModel();
   const { directory, storage, commit } = opened(model);
   FAILING.transaction();
@@ -98,7 +98,10 @@ test("a transaction that failed hides nothing that is committed after it", () =>
   storage.close();
 });
 
-/** What the WAL would have, had this been done to the directory's tables and not come through. */
+/**
+ * Returns the WAL as it would be if this work on the tables had been written but reported as
+ * failed.
+ */
 function walAfter(directory: string, work: (sides: Sides) => void): Buffer {
   const copy = newDirectory();
   cpSync(directory, copy, { recursive: true });
@@ -110,7 +113,7 @@ function walAfter(directory: string, work: (sides: Sides) => void): Buffer {
   return wal;
 }
 
-test("a transaction that failed does not come back under what was committed after it", () => {
+test("a failed transaction does not reappear underneath later commits", () => {
   for (const before of ["the log's", "the tables'"]) {
     const model = new StorageModel();
     const { directory, storage, commit } = opened(model);
@@ -125,7 +128,7 @@ test("a transaction that failed does not come back under what was committed afte
     );
     expect(() => storage.commit([{ group: 0, adopt: true }])).toThrow(StorageError);
     commit(changeOf(entriesOf("c", 2), 6));
-    // Its pages are in the WAL until the tables' next transaction is written over them.
+    // Its pages stay in the WAL until the next table transaction overwrites them.
     const crashed = newDirectory();
     cpSync(directory, crashed, { recursive: true });
     if (readFileSync(wal).equals(known)) writeFileSync(join(crashed, "kvnode.db-wal"), failed);

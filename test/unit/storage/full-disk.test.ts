@@ -1,4 +1,4 @@
-/** The disk is full: nothing of that commit is kept, and the same one works when there is room. */
+/** On a full disk, a commit stores nothing, and the same commit succeeds once there is space. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -24,7 +24,7 @@ function refusalOf(storage: Storage, changes: readonly GroupChange[]): string {
     if (error instanceof StorageError) return error.message;
     throw error;
   }
-  throw new Error("nothing refuses it");
+  throw new Error("expected a refusal");
 }
 
 function keptIn(directory: string): Kept {
@@ -34,7 +34,7 @@ function keptIn(directory: string): Kept {
   return kept;
 }
 
-/** Takes all the room there is; calling the result gives it back. */
+/** Uses up all free space. Returns a function that frees it again. */
 function fillDisk(path: string): () => void {
   const ballast = join(path, "ballast");
   const { bavail, bsize } = statfsSync(path);
@@ -45,7 +45,7 @@ function fillDisk(path: string): () => void {
 describe.if(disk !== undefined)("on a real disk that is full", () => {
   const root = disk?.path ?? "";
 
-  test("a commit is refused again and again, and works when there is room", () => {
+  test("a commit is refused repeatedly, and succeeds once there is space", () => {
     const directory = join(root, "commit");
     const model = new StorageModel();
     const storage = openSqliteStorage({ directory, nodeId: "node" });
@@ -73,7 +73,7 @@ describe.if(disk !== undefined)("on a real disk that is full", () => {
     rmSync(directory, { recursive: true });
   });
 
-  test("a commit that the log has no room for is refused, and works when there is room", () => {
+  test("a commit that does not fit in the log is refused, and succeeds once there is space", () => {
     const directory = join(root, "log");
     const model = new StorageModel();
     const storage = openSqliteStorage({ directory, nodeId: "node" });
@@ -96,7 +96,7 @@ describe.if(disk !== undefined)("on a real disk that is full", () => {
     rmSync(directory, { recursive: true });
   });
 
-  test("a node that ends on it has kept what it had committed", () => {
+  test("a node that stops keeps what it had committed", () => {
     const directory = join(root, "end");
     const model = new StorageModel();
     const storage = openSqliteStorage({ directory, nodeId: "node" });
@@ -111,7 +111,7 @@ describe.if(disk !== undefined)("on a real disk that is full", () => {
     rmSync(directory, { recursive: true });
   });
 
-  test("a first start is refused, and works when there is room", () => {
+  test("a first start is refused, and succeeds once there is space", () => {
     const directory = join(root, "start");
     const makeRoom = fillDisk(root);
     const start = () => openSqliteStorage({ directory, nodeId: "node" });
@@ -124,8 +124,8 @@ describe.if(disk !== undefined)("on a real disk that is full", () => {
   });
 });
 
-describe("in a file that may not grow", () => {
-  test("a commit is refused whole, and works when other entries have gone", () => {
+describe("in a file with a size limit", () => {
+  test("a whole commit is refused, and succeeds once other entries are removed", () => {
     const directory = newDirectory();
     const model = new StorageModel();
     const storage = openSqliteStorage({
@@ -149,7 +149,7 @@ describe("in a file that may not grow", () => {
     expect(keptIn(directory)).toEqual(model.kept());
   });
 
-  test("what the log has taken is kept, and all is refused as long as it can't be folded", () => {
+  test("logged commits are kept, and new ones are refused while the checkpoint fails", () => {
     const directory = newDirectory();
     const model = new StorageModel();
     const bounds = { pagesMax: 24, spanBytesMax: 8_000 };
@@ -182,7 +182,7 @@ test("the WAL is bounded however much is written", () => {
   storage.close();
 });
 
-test("dropped sides are swept away a little at a time, also after a restart", () => {
+test("dropped snapshots are deleted incrementally, also after a restart", () => {
   const directory = newDirectory();
   const pages = () => statSync(join(directory, "kvnode.db")).size / 4_096;
   const rewrite = () => {

@@ -1,4 +1,6 @@
-/** What a crash or a bad disk leaves of the log, and what is found where copies do not fit. */
+/**
+ * Recovery of the commit log after a crash or disk fault, and from files copied at different times.
+ */
 import { expect, spyOn, test } from "bun:test";
 import { copyFileSync, existsSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -13,12 +15,12 @@ import { changeOf, entriesOf, type Kept, StorageModel } from "./storage-model.ts
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const copyOf = (directory: string) => copyTo(newDirectory(), directory);
 
-/** For the log, or for the tables alone. */
+/** Whether each commit goes to the log or directly to the tables. */
 const arbitraryWays = fc.array(fc.constantFrom(true, true, false), {
   ...{ minLength: 1, maxLength: 14 },
 });
 
-test("a database that is older than its log is refused, or gets all that the log has", () => {
+test("a database that is older than its log is refused, or recovers all logged commits", () => {
   let refused = 0;
   fc.assert(
     fc.property(arbitraryWays, fc.constantFrom(...SPANS), (ways, span) => {
@@ -34,7 +36,7 @@ test("a database that is older than its log is refused, or gets all that the log
       const look = (kept: Kept) => {
         const logs = logsIn(directory).filter((log) => existsSync(log));
         const now = String(Bun.hash(Buffer.concat(logs.map((log) => readFileSync(log)))));
-        // What the tables alone have got since then is not in the log.
+        // Commits that went directly to the tables since then are not in the log.
         states = now === known ? [...states, kept] : [kept];
         known = now;
         older.push(copyOf(directory));
@@ -58,7 +60,10 @@ test("a database that is older than its log is refused, or gets all that the log
   expect(refused).toBeGreaterThan(0);
 });
 
-/** A directory with nothing but the log behind its first commit, and what was there by each. */
+/**
+ * Creates a directory in which every commit after the first is only in the log. Also returns the
+ * state after each commit.
+ */
 function leaveLog(commits: number): { readonly directory: string; readonly states: Kept[] } {
   const used = newDirectory();
   const storage = open(used);
@@ -75,13 +80,13 @@ function leaveLog(commits: number): { readonly directory: string; readonly state
   return { directory, states };
 }
 
-/** Bytes of the log's first file that were written to. */
+/** The number of bytes written to the log's first file. */
 function usedLogBytes(directory: string): number {
   const bytes = readFileSync(logsIn(directory)[0] ?? "");
   return bytes.findLastIndex((byte) => byte !== 0) + 1;
 }
 
-test("a log without its end holds the commits before the tear, each of them whole", () => {
+test("a truncated log holds all complete commits before the cut", () => {
   const { directory, states } = leaveLog(6);
   const bytes = usedLogBytes(directory);
   let last = 0;
@@ -104,7 +109,7 @@ interface Block {
   readonly bytes: Buffer;
 }
 
-/** What a write has changed in the log. */
+/** The blocks of the log that a write has changed. */
 function changedBlocks(before: string, after: string): Block[] {
   return logsIn(before).flatMap((path, file) => {
     const old = readFileSync(path);
@@ -116,7 +121,7 @@ function changedBlocks(before: string, after: string): Block[] {
   });
 }
 
-/** What a crash leaves of a write of which these blocks came through. */
+/** Simulates a crash in which only these blocks of a write reached the disk. */
 function tornCopy(before: string, blocks: readonly Block[]): string {
   const copy = copyOf(before);
   for (const { file, start, bytes } of blocks) {
@@ -128,7 +133,7 @@ function tornCopy(before: string, blocks: readonly Block[]): string {
   return copy;
 }
 
-test("a record that got to the disk in part is as if it had not been written", () => {
+test("a partly written record is ignored", () => {
   const { write } = DirectFile.prototype;
   let torn = 0;
   for (const span of SPANS) {
@@ -136,7 +141,7 @@ test("a record that got to the disk in part is as if it had not been written", (
     const storage = open(directory, span);
     const model = new StorageModel();
     const spy = spyOn(DirectFile.prototype, "write");
-    // Before a file has its size there is nothing in what is written to it.
+    // Writes that only preallocate the file carry no data.
     spy.mockImplementation(function (this: DirectFile, bytes, position) {
       const before = copyOf(directory);
       write.call(this, bytes, position);
@@ -163,7 +168,7 @@ test("a record that got to the disk in part is as if it had not been written", (
   expect(torn).toBeGreaterThan(100);
 });
 
-test("a bit that has flipped in the log is found, or hides no more than the last commit", () => {
+test("a flipped bit in the log is detected, or loses at most the last commit", () => {
   const { directory, states } = leaveLog(6);
   const log = readFileSync(logsIn(directory)[0] ?? "");
   const bytes = usedLogBytes(directory);

@@ -1,11 +1,11 @@
-/** The files of a node's directory, and what is found in them. */
+/** Helpers for copying and reading the files in a node's directory. */
 import { copyFileSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { GroupChange } from "../../../src/api/storage.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { type Kept, keptBy, StorageModel } from "./storage-model.ts";
 
-/** The log of every node, and such that are soon full and folded all the time. */
+/** The default span size, and small ones that fill quickly and cause constant checkpoints. */
 export const SPANS = [undefined, 600, 4_000] as const;
 
 export const open = (directory: string, spanBytesMax?: number) =>
@@ -24,7 +24,7 @@ export const filesOf = (directory: string) => [
 
 export const remove = (directory: string) => rmSync(directory, { recursive: true });
 
-/** Copies the files of a directory, as a crash at this moment would leave them, into another. */
+/** Copies a directory's files as a crash at this moment would leave them. */
 export function copyTo(copy: string, directory: string): string {
   for (const [index, path] of filesOf(copy).entries()) {
     const original = filesOf(directory)[index] ?? "";
@@ -42,7 +42,9 @@ export function keptIn(directory: string): Kept {
   }
 }
 
-/** Commits one after another; `after` gets what must be there by then, first of all nothing. */
+/**
+ * Commits in order. `after` receives the expected state at each point, starting with the empty one.
+ */
 export function commitAll(
   directory: string,
   commits: readonly (readonly GroupChange[])[],

@@ -1,6 +1,6 @@
 /**
- * Syncs that fail, and power that goes at any moment: what was committed is there afterwards, and
- * the store opens. On a disk that is emulated beneath SQLite and all else that writes.
+ * After failed syncs and a power cut at any moment, the store opens and has everything that was
+ * committed. The disk is emulated below SQLite and all other writers.
  */
 import { afterAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
@@ -21,7 +21,7 @@ import {
 } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
-/** Of which the disk is emulated now. */
+/** The run whose disk is currently emulated. */
 let lives: { readonly disk: SystemCalls } | undefined;
 const intercepted = interceptSystemCalls({
   wrote: (handle, position, length) => lives?.disk.wrote(handle, position, length),
@@ -34,7 +34,7 @@ afterAll(() => {
   if (typeof intercepted !== "string") intercepted();
 });
 
-/** The WAL is moved into the database every few commits, or hardly ever. */
+/** The WAL is checkpointed either every few commits or almost never. */
 const arbitraryWal = fc.constantFrom(8, 200);
 
 const nodeStorage = (
@@ -60,7 +60,7 @@ const nodeStorage = (
   },
 });
 
-/** By name, in the order of the names. */
+/** Its state is a list of records, sorted by name. */
 const controllerStore = (checkpointPages: number): StoreKind<readonly RecordChange[]> => ({
   open(directory) {
     const store = openControllerStore({ directory, nodeId: "controller", checkpointPages });
@@ -80,12 +80,12 @@ const controllerStore = (checkpointPages: number): StoreKind<readonly RecordChan
   },
 });
 
-/** What a node commits nearly always, which goes into its log. */
+/** A node's most common commits, which go to its commit log. */
 const arbitraryWrites = fc
   .record({ prefix: fc.constantFrom("a", "b", "c"), count: fc.nat(12), record: arbitraryRecord })
   .map(({ prefix, count, record }) => [{ ...changeOf(entriesOf(prefix, count)), record }]);
 
-/** A group without a record shows nothing of what it has; so each has one. */
+/** A group without a record is not loaded, so every change includes one. */
 const arbitraryOthers = arbitraryChanges.map((changes) =>
   changes.map((change) => ({ ...changeOf([]), ...change })),
 );
@@ -110,7 +110,7 @@ const arbitraryRecords = fc.array(
   { minLength: 4, maxLength: 12 },
 );
 
-/** Whose syncs fail; "" is the directory. */
+/** The files whose syncs fail. "" is the directory. */
 const FAILING: readonly (readonly [string, RegExp])[] = [
   ["of the log", /log/],
   ["of the WAL", /-wal$/],
@@ -119,7 +119,7 @@ const FAILING: readonly (readonly [string, RegExp])[] = [
   ["of any kind", /^/],
 ];
 
-/** Each begins with a number that is printed if it fails, and repeats it. */
+/** Each run starts from a seed, which is printed on failure and reproduces the run. */
 function assertAll<Changes>(
   files: RegExp,
   commits: fc.Arbitrary<readonly Changes[]>,
@@ -145,8 +145,8 @@ function assertAll<Changes>(
 
 describe.if(typeof intercepted !== "string")("after failed syncs and a power cut", () => {
   for (const [which, files] of FAILING) {
-    test(`${which}, a node has all that it had committed`, () => {
-      // With 0 nothing is logged, and there is no sync of a log.
+    test(`${which}, a node has everything that it committed`, () => {
+      // A span size of 0 disables the log, so no log sync could fail.
       const spans = which === "of the log" ? [4_000, 16_000] : [0, 4_000, 16_000];
       const nodes = fc.tuple(fc.constantFrom(...spans), arbitraryWal);
       const kinds = nodes.map(([span, pages]) => nodeStorage(span, pages));
@@ -154,7 +154,7 @@ describe.if(typeof intercepted !== "string")("after failed syncs and a power cut
     });
   }
 
-  test("of any kind, a controller has all that it had decided", () => {
+  test("of any kind, a controller has all its decisions", () => {
     assertAll(/^/, arbitraryRecords, arbitraryWal.map(controllerStore));
   });
 });

@@ -1,4 +1,4 @@
-/** A directory as a node finds it at its start: what is refused, and with which sentence. */
+/** The data directories that a node accepts or refuses at startup, and its error messages. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import {
@@ -27,7 +27,7 @@ const open = (directory: string) => openSqliteStorage({ directory, nodeId: "node
 const databaseIn = (directory: string) => join(directory, "kvnode.db");
 const walIn = (directory: string) => join(directory, "kvnode.db-wal");
 
-/** A directory with a database of 500 entries in it, closed as it should be. */
+/** Creates a directory with a cleanly closed database of 500 entries. */
 function usedDirectory(): string {
   const directory = newDirectory();
   const storage = open(directory);
@@ -43,7 +43,7 @@ function refusalOf(directory: string): string {
     if (error instanceof StorageError) return error.message;
     throw error;
   }
-  throw new Error("nothing refuses it");
+  throw new Error("expected a refusal");
 }
 
 function inSqlite(path: string, ...statements: string[]): void {
@@ -55,7 +55,7 @@ function inSqlite(path: string, ...statements: string[]): void {
 const COPY_BACK =
   "move the directory away: the node then starts empty and gets its data from the rest";
 
-/** What is done to a used directory, and what is said of it. */
+/** Ways to damage a used directory, and the expected messages. */
 const REFUSED: readonly (readonly [string, (directory: string) => void, string])[] = [
   [
     "an empty file",
@@ -63,12 +63,12 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     `kvnode.db is empty, so it was truncated or replaced; ${COPY_BACK}`,
   ],
   [
-    "a file without its second half",
+    "a file truncated to half its size",
     (directory) => truncateSync(databaseIn(directory), 20_480),
     "kvnode.db is damaged (SQLITE_CORRUPT",
   ],
   [
-    "the first bytes of a file alone",
+    "a file truncated to its first bytes",
     (directory) => truncateSync(databaseIn(directory), 100),
     "kvnode.db is damaged (SQLITE_CORRUPT",
   ],
@@ -78,24 +78,24 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     `kvnode.db is not a kvnode database, or its header is damaged; ${COPY_BACK}`,
   ],
   [
-    "a page of zeros in its middle",
+    "a zeroed page in the middle of the file",
     (directory) => overwrite(databaseIn(directory), 8_192, new Uint8Array(4_096)),
     "kvnode.db is damaged (",
   ],
   [
-    "a value that was changed by hand",
+    "a manually edited value",
     (directory) =>
       inSqlite(databaseIn(directory), "UPDATE entries SET value = '1' WHERE key = 'key7'"),
     'kvnode.db is damaged (the entry for the key "key7" failed verification)',
   ],
   [
-    "a record that was changed by hand",
+    "a manually edited record",
     (directory) =>
       inSqlite(databaseIn(directory), "UPDATE groups SET record = replace(record, '500', '501')"),
     "kvnode.db is damaged (the record of group 0 failed verification)",
   ],
   [
-    "a table that is gone",
+    "a missing table",
     (directory) => inSqlite(databaseIn(directory), "DROP TABLE groups"),
     "kvnode.db is damaged (no such table: groups)",
   ],
@@ -108,13 +108,13 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     "kvnode.db is the database of another program, or its header is damaged; move it away",
   ],
   [
-    "a file of a newer kvnode",
+    "a file from a newer kvnode",
     (directory) => inSqlite(databaseIn(directory), "PRAGMA user_version = 99"),
     "was written by a newer kvnode (its format is version 99, " +
       "and this kvnode supports up to 3); use",
   ],
   [
-    "a directory in the place of the file",
+    "a directory in place of the file",
     (directory) => {
       rmSync(databaseIn(directory));
       mkdirSync(databaseIn(directory));
@@ -140,7 +140,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     `kvnode.log-1 is missing, and it holds the latest writes to DIRECTORY/kvnode.db; ${COPY_BACK}`,
   ],
   [
-    "a log with a bit that has flipped in its middle",
+    "a flipped bit in the middle of the log",
     (directory) => {
       leaveLog(directory);
       overwrite(join(directory, "kvnode.log-0"), 100, Uint8Array.of(1));
@@ -157,7 +157,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     `kvnode.log-0 and DIRECTORY/kvnode.db are from different points in time; ${COPY_BACK}`,
   ],
   [
-    "a log whose beginning was changed by hand",
+    "a manually edited start of the log",
     (directory) => {
       leaveLog(directory);
       inSqlite(databaseIn(directory), "UPDATE log SET salt = salt + 1");
@@ -165,13 +165,13 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     "kvnode.db is damaged (the row in the log table failed verification)",
   ],
   [
-    "a lock that is none",
+    "an invalid lock file",
     (directory) => writeFileSync(join(directory, "kvnode.lock"), "locked!\n".repeat(1_000)),
     "kvnode.lock is not a kvnode lock file; remove it.",
   ],
 ];
 
-/** As a node that was killed after two commits leaves it. */
+/** Leaves the directory as a node that was killed after two commits would. */
 function leaveLog(directory: string): void {
   const copy = newDirectory();
   const storage = open(directory);
@@ -181,7 +181,7 @@ function leaveLog(directory: string): void {
   for (const file of files) copyFileSync(join(directory, file), join(copy, file));
   storage.close();
   for (const file of files) copyFileSync(join(copy, file), join(directory, file));
-  // The WAL goes into the database, as it does when a start is refused.
+  // This checkpoints the WAL, as a refused start does.
   inSqlite(databaseIn(directory), "UPDATE log SET id = 0");
 }
 
@@ -191,7 +191,7 @@ function overwrite(path: string, at: number, bytes: Uint8Array): void {
   writeFileSync(path, all);
 }
 
-/** Reads what is stored as a node does at its start. */
+/** Loads the stored state as a node does at startup. */
 function startIn(directory: string): void {
   const storage = open(directory);
   try {
@@ -203,7 +203,7 @@ function startIn(directory: string): void {
 
 describe("a node does not start", () => {
   for (const [what, damage, sentence] of REFUSED) {
-    test(`with ${what}, and leaves the files as they are`, () => {
+    test(`with ${what}, and leaves the files unchanged`, () => {
       const directory = usedDirectory();
       damage(directory);
       const files = contentsOf(directory);
@@ -220,7 +220,7 @@ describe("a node does not start", () => {
     });
   }
 
-  test("where the directory's path leads through a file", () => {
+  test("if part of the directory's path is a file", () => {
     const directory = newDirectory();
     writeFileSync(join(directory, "file"), "");
     const beyond = "can't be created (ENOTDIR); part of the path is a file";
@@ -228,7 +228,7 @@ describe("a node does not start", () => {
     expect(refusalOf(join(directory, "file"))).toContain("a file with that name exists");
   });
 
-  test("where the directory can't be written", () => {
+  test("if the directory is not writable", () => {
     const mounted = mountReadOnly();
     if (typeof mounted === "string") return skipped(mounted);
     const directory = mounted.path;
@@ -248,7 +248,7 @@ function skipped(reason: string): void {
   process.stdout.write(`Skipped: no disk can be mounted here (${reason}).\n`);
 }
 
-/** Every file but the lock, byte for byte. */
+/** The exact contents of every file except the lock file. */
 function contentsOf(directory: string): Record<string, string> {
   const files = readdirSync(directory, { withFileTypes: true }).filter((file) => file.isFile());
   return Object.fromEntries(
@@ -259,13 +259,13 @@ function contentsOf(directory: string): Record<string, string> {
 }
 
 describe("a node starts", () => {
-  test("in a directory that is not there yet, three levels deep", () => {
+  test("in a directory that does not exist yet, three levels deep", () => {
     const directory = join(newDirectory(), "a", "b", "c");
     open(directory).close();
     expect(readdirSync(directory).sort()).toEqual(["kvnode.db", "kvnode.lock"]);
   });
 
-  test("where an earlier first start was cut short", () => {
+  test("after an interrupted first start", () => {
     const directory = newDirectory();
     writeFileSync(`${databaseIn(directory)}.new`, "half of it");
     writeFileSync(`${databaseIn(directory)}.new-journal`, "half of it");
@@ -273,7 +273,7 @@ describe("a node starts", () => {
     expect(readdirSync(directory).sort()).toEqual(["kvnode.db", "kvnode.lock"]);
   });
 
-  test("with the WAL of a crash, and has what is in it", () => {
+  test("with a WAL left by a crash, and recovers its contents", () => {
     const directory = newDirectory();
     const storage = open(directory);
     storage.commit([changeOf(entriesOf("key", 5), 5)]);
@@ -293,7 +293,7 @@ describe("a directory belongs to one node", () => {
     `is in use by the node ${node} (process ${pid}); ` +
     "stop that node, or give this one its own DATA_DIR";
 
-  test("of this process, until that one closes it", () => {
+  test("in this process, until that node closes it", () => {
     const directory = newDirectory();
     const first = openSqliteStorage({ directory, nodeId: "first" });
     expect(refusalOf(directory)).toContain(holder("first", process.pid));
@@ -302,12 +302,12 @@ describe("a directory belongs to one node", () => {
     startIn(directory);
   });
 
-  test("of another process, until that one is killed", async () => {
+  test("in another process, until that process is killed", async () => {
     const directory = newDirectory();
     const script = resolve(import.meta.dir, "../../support/commit-forever.ts");
     const child = Bun.spawn([process.execPath, script, directory], { stdout: "ignore" });
     try {
-      await waitUntil(() => existsSync(walIn(directory)), { what: "the other to have it open" });
+      await waitUntil(() => existsSync(walIn(directory)), { what: "the other process to open it" });
       expect(refusalOf(directory)).toContain(holder("the-other", child.pid));
     } finally {
       child.kill("SIGKILL");
@@ -317,7 +317,7 @@ describe("a directory belongs to one node", () => {
   });
 });
 
-describe("a file of an older version", () => {
+describe("a file in an older format", () => {
   const step = "ALTER TABLE groups ADD COLUMN colour TEXT";
   const withSteps = (...steps: string[]) => ({
     ...NODE_SCHEMA,
@@ -325,7 +325,7 @@ describe("a file of an older version", () => {
     atStart: NODE_SCHEMA.migrations.length + steps.length,
   });
 
-  test("is brought to this one, and keeps what is in it", () => {
+  test("is migrated and keeps its contents", () => {
     const directory = usedDirectory();
     const database = new Database(databaseIn(directory));
     migrate(database, withSteps(step));
@@ -336,7 +336,7 @@ describe("a file of an older version", () => {
     database.close();
   });
 
-  test("that knew of no log is opened, and has what was in it", () => {
+  test("from before the commit log is opened with all its contents", () => {
     const directory = newDirectory();
     const database = new Database(databaseIn(directory), { create: true });
     migrate(database, { ...NODE_SCHEMA, atStart: 1 });
@@ -350,7 +350,7 @@ describe("a file of an older version", () => {
     storage.close();
   });
 
-  test("stays what it is when a step fails", () => {
+  test("is unchanged if a migration step fails", () => {
     const database = new Database(databaseIn(usedDirectory()));
     expect(() => migrate(database, withSteps(step, "CREATE TABLE groups (x)"))).toThrow();
     expect(readPragma(database, "user_version")).toBe("2");

@@ -1,6 +1,6 @@
 /**
- * What every storage owes the engine (src/api/storage.ts), as one suite of cases that each
- * implementation is put through. One that is not durable owes the same and forgets.
+ * The contract in src/api/storage.ts, as a test suite that runs against every implementation. A
+ * non-durable storage follows the same contract, but is empty when reopened.
  */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
@@ -16,7 +16,7 @@ import {
   StorageModel,
 } from "./storage-model.ts";
 
-/** A place where one storage after another is opened, each on what the last one left. */
+/** A location where a storage can be reopened with the data that the previous one left. */
 export interface StoragePlace {
   open(): Storage;
 }
@@ -26,36 +26,36 @@ export interface ContractOptions {
   newPlace(): StoragePlace;
 }
 
-/** One case: changes that are committed one after another, with what must be there afterwards. */
+/** Each case has a sequence of commits and the expected state afterwards. */
 const CASES: readonly (readonly [string, readonly (readonly GroupChange[])[]])[] = [
-  ["nothing, where nothing was committed", []],
+  ["nothing if nothing was committed", []],
   ["entries and the record", [[changeOf(entriesOf("key", 3), 3)]]],
-  ["the entry of the key of no bytes", [[changeOf(entriesOf("", 1)), changeOf([quorumEntry()])]]],
-  ["a tombstone as what it is", [[changeOf([{ ...quorumEntry(), key: "k", value: undefined }])]]],
+  ["the entry with the empty key", [[changeOf(entriesOf("", 1)), changeOf([quorumEntry()])]]],
+  ["a tombstone as a tombstone", [[changeOf([{ ...quorumEntry(), key: "k", value: undefined }])]]],
   [
-    "the later of two entries of one key",
+    "the later of two entries with the same key",
     [[changeOf(entriesOf("k", 1, 2))], [changeOf(entriesOf("k", 1, 1))]],
   ],
-  ["an entry made by hand, of epoch 0", [[changeOf(entriesOf("hand", 2, 0))]]],
+  ["a manually inserted entry with epoch 0", [[changeOf(entriesOf("hand", 2, 0))]]],
   ["an epoch with a fraction", [[changeOf(entriesOf("k", 2, 7 + 1 / 2 ** 24))]]],
   [
-    "the largest sequence",
+    "the largest sequence number",
     [[changeOf([{ ...quorumEntry(), sequence: 2 ** 53 - 1 }], 2 ** 53 - 1)]],
   ],
-  ["no key that was forgotten", [[changeOf(entriesOf("k", 3))], [{ group: 0, forgotten: ["k1"] }]]],
+  ["no purged key", [[changeOf(entriesOf("k", 3))], [{ group: 0, forgotten: ["k1"] }]]],
   [
-    "no key that was forgotten, and its entry of the same change",
+    "an entry written in the same change that purges its key",
     [
       [changeOf(entriesOf("k", 3))],
       [{ group: 0, forgotten: ["k1"], entries: entriesOf("k", 2, 5) }],
     ],
   ],
   [
-    "no incoming side",
+    "no staging snapshot",
     [[changeOf(entriesOf("k", 3))], [{ group: 0, incoming: entriesOf("i", 3) }]],
   ],
   [
-    "an adopted side, and no other",
+    "only the adopted snapshot",
     [
       [changeOf(entriesOf("old", 3))],
       [{ group: 0, incoming: entriesOf("new", 2) }],
@@ -63,7 +63,7 @@ const CASES: readonly (readonly [string, readonly (readonly GroupChange[])[]])[]
     ],
   ],
   [
-    "of an incoming side the newer entry, not the later",
+    "the newer entry in a staging snapshot, not the later one",
     [
       [
         {
@@ -74,19 +74,16 @@ const CASES: readonly (readonly [string, readonly (readonly GroupChange[])[]])[]
       ],
     ],
   ],
+  ["an adopted empty snapshot", [[changeOf(entriesOf("old", 3))], [{ group: 0, adopt: true }]]],
   [
-    "an empty side that was adopted",
-    [[changeOf(entriesOf("old", 3))], [{ group: 0, adopt: true }]],
-  ],
-  [
-    "what was built after the incoming side was cleared",
+    "what was staged after the staging snapshot was cleared",
     [
       [{ ...changeOf([]), incoming: entriesOf("wrong", 3) }],
       [{ group: 0, clearIncoming: true, incoming: entriesOf("right", 2), adopt: true }],
     ],
   ],
   [
-    "every group apart",
+    "groups separate",
     [
       [changeOf(entriesOf("k", 2)), { ...changeOf(entriesOf("k", 3)), group: 7 }],
       [
@@ -112,14 +109,14 @@ export function describeStorage(name: string, { durable, newPlace }: ContractOpt
   const afterwards = (kept: Kept): Kept => (durable ? kept : []);
 
   describe(name, () => {
-    test("says whether it is durable", () => {
+    test("reports whether it is durable", () => {
       const storage = newPlace().open();
       expect(storage.durable).toBe(durable);
       storage.close();
     });
 
     for (const [what, commits] of CASES) {
-      test(durable ? `keeps ${what}` : `is blank again after a case of: ${what}`, () => {
+      test(durable ? `keeps ${what}` : `is empty again after the case: ${what}`, () => {
         const place = newPlace();
         const model = new StorageModel();
         const storage = place.open();
@@ -146,13 +143,13 @@ export function describeStorage(name: string, { durable, newPlace }: ContractOpt
       again.close();
     });
 
-    test("may be closed twice", () => {
+    test("can be closed twice", () => {
       const storage = newPlace().open();
       storage.close();
       expect(() => storage.close()).not.toThrow();
     });
 
-    test("agrees with a slow model, opened again at any moment", () => {
+    test("matches a reference model when reopened at any moment", () => {
       const step = fc.oneof(
         { weight: 4, arbitrary: arbitraryChanges },
         { weight: 1, arbitrary: fc.constant("reopen" as const) },

@@ -1,11 +1,13 @@
-/** A storage as slow and obvious as possible, and random changes for it and for the real ones. */
+/**
+ * A simple reference model of a storage, and random changes to run against it and the real ones.
+ */
 import fc from "fast-check";
 import { blankRecord, type GroupRecord } from "../../../src/api/group-record.ts";
 import type { GroupChange, StoredGroup } from "../../../src/api/storage.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
 
-/** All that a storage keeps, in a form that can be compared: entries by key, groups by number. */
+/** A storage's contents in comparable form: entries sorted by key, and groups by number. */
 export type Kept = readonly {
   readonly group: number;
   readonly record: GroupRecord;
@@ -35,7 +37,7 @@ export class StorageModel {
     for (const change of changes) this.#apply(change);
   }
 
-  /** What opening it again does. */
+  /** Simulates closing and opening the storage. */
   reopen(): void {
     for (const group of this.#groups.values()) group.incoming = new Map();
   }
@@ -73,7 +75,7 @@ function blankGroup(): ModelGroup {
 
 const SEQUENCE_MAX = 2 ** 53 - 1;
 
-/** Few enough to meet again; "" is the quorum entry's. */
+/** There are few keys, so that they repeat. "" is the key of the quorum entry. */
 const arbitraryKey = fc.oneof(
   {
     weight: 4,
@@ -147,10 +149,10 @@ const arbitraryChange: fc.Arbitrary<GroupChange> = fc
   )
   .map((change) => change as GroupChange);
 
-/** What one turn of the event loop brings. */
+/** The changes of one turn. */
 export const arbitraryChanges = fc.array(arbitraryChange, { minLength: 1, maxLength: 3 });
 
-/** A change that gives a group its record and these entries. */
+/** A change that stores a group's record and these entries. */
 export function changeOf(entries: readonly Entry[], watermark = 0): GroupChange {
   return { group: 0, entries, record: { ...blankRecord("memory"), watermark } };
 }

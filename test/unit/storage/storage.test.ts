@@ -1,4 +1,4 @@
-/** The contract of the storage port, for memory and for SQLite. */
+/** Runs the storage contract against the in-memory and SQLite implementations. */
 import { createMemoryStorage } from "../../../src/storage/memory.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
@@ -6,12 +6,12 @@ import { describeStorage } from "./storage-contract.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 
-describeStorage("the storage in memory", {
+describeStorage("the in-memory storage", {
   durable: false,
   newPlace: () => ({ open: createMemoryStorage }),
 });
 
-/** From no log to one that is folded all the time, and the one of every node. */
+/** No log, two logs that are checkpointed constantly, and the default. */
 for (const spanBytesMax of [0, 600, 4_000, undefined]) {
   const log = spanBytesMax === undefined ? "" : `, with spans of ${spanBytesMax} bytes`;
   const bounded = spanBytesMax === undefined ? {} : { spanBytesMax };

@@ -1,4 +1,4 @@
-/** Calls over HTTP on ways that are cut or slow: what waits, and on which way. */
+/** HTTP requests over links that are cut or slow: what is delayed, and in which direction. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createDetour } from "../../../src/transport/detour.ts";
 import { LinkFaults } from "../../../src/transport/link-faults.ts";
@@ -10,7 +10,7 @@ const never = new AbortController().signal;
 
 let node: ReturnType<typeof Bun.serve>;
 let called: PromiseWithResolvers<void>;
-/** What the node was sent, in order. */
+/** The request bodies that the node received, in order. */
 const heard: string[] = [];
 
 beforeAll(() => {
@@ -29,7 +29,7 @@ beforeAll(() => {
 
 afterAll(() => node.stop(true));
 
-/** An open way to the node, with a function that sets what happens on it. */
+/** Opens a route to the node, with a function that sets its faults. */
 async function openWay() {
   const faults = new LinkFaults();
   const detour = createDetour(faults);
@@ -44,14 +44,14 @@ async function openWay() {
   };
 }
 
-describe("the detour of calls", () => {
-  test("carries a long call there and its answer back", async () => {
+describe("a request detour", () => {
+  test("carries a long request and its response", async () => {
     const { say } = await openWay();
     const long = "é".repeat(3_000_000);
     expect(await say(long)).toBe(`${long} back`);
   });
 
-  test("holds back the answer alone where only the way back is cut", async () => {
+  test("holds back only the response if only the return direction is cut", async () => {
     const { say, set } = await openWay();
     set(WHOLE, CUT);
     let answered = false;
@@ -59,7 +59,7 @@ describe("the detour of calls", () => {
       answered = true;
     });
     await called.promise;
-    // A call on a way of its own takes the same steps, and is answered.
+    // A request on a separate route takes the same steps, and is answered.
     const other = await openWay();
     expect(await other.say("other")).toBe("other back");
     expect(answered).toBe(false);
@@ -67,12 +67,12 @@ describe("the detour of calls", () => {
     expect(await answer).toBe("there back");
   });
 
-  test("lets no call arrive over a cut way until it is whole", async () => {
+  test("delivers no request over a cut link until it is restored", async () => {
     const { say, set } = await openWay();
     set(CUT);
     const late = say("late");
     const other = await openWay();
-    // What the node has heard first is what came over the whole way.
+    // The node receives the request on the intact route first.
     expect(await other.say("other")).toBe("other back");
     expect(heard.at(-1)).toBe("other");
     set();
@@ -80,7 +80,7 @@ describe("the detour of calls", () => {
     expect(heard.at(-1)).toBe("late");
   });
 
-  test("opens no way that is cut in either direction, nor to nobody", async () => {
+  test("opens no connection if either direction is cut, or if nothing is listening", async () => {
     const { detour, address, set } = await openWay();
     for (const [there, back] of [
       [CUT, WHOLE],

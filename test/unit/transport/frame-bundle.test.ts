@@ -1,4 +1,4 @@
-/** Bundles: the frames come out as they went in, and what is no bundle is a FrameError. */
+/** Frames survive a round trip through a bundle, and an invalid bundle causes a FrameError. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { FrameError } from "../../../src/transport/codec.ts";
@@ -13,7 +13,7 @@ const frames = (maxLength: number) =>
     { minLength: 1, maxLength },
   );
 
-test("a bundle gives back every frame in its order, wherever it lies", () => {
+test("a bundle returns every frame in order, at any offset in a buffer", () => {
   const property = fc.property(frames(9), fc.nat(9), (given, before) => {
     const bundle = bundleFrames(given);
     const buffer = new Uint8Array(before + bundle.length + 1).fill(255);
@@ -24,12 +24,12 @@ test("a bundle gives back every frame in its order, wherever it lies", () => {
   fc.assert(property, { numRuns: 500 });
 });
 
-test("a frame that is alone goes as it is", () => {
+test("a single frame is sent without a bundle", () => {
   const [frame] = fc.sample(frames(1), 1)[0] ?? [];
   expect(bundleFrames([frame as Uint8Array<ArrayBuffer>])).toBe(frame as Uint8Array<ArrayBuffer>);
 });
 
-test("a bundle that is cut off within a frame or a length is refused", () => {
+test("a bundle that is truncated within a frame or a length is refused", () => {
   const property = fc.property(frames(3), fc.nat(), (given, cut) => {
     fc.pre(given.length > 1);
     const bundle = bundleFrames(given);
@@ -44,7 +44,7 @@ test("a bundle that is cut off within a frame or a length is refused", () => {
   fc.assert(property, { numRuns: 500 });
 });
 
-test("a length beyond what is there is refused, and a bundle within a bundle", () => {
+test("a length beyond the end is refused, and so is a nested bundle", () => {
   expect(() => unbundleFrames(Uint8Array.of(3, 255, 255, 255, 255, 255, 1))).toThrow(FrameError);
   const nested = unbundleFrames(Uint8Array.of(3, 255, 2, 0, 0, 0, 3, 255));
   expect(() => nested.map((frame) => decodeFrame(frame))).toThrow(FrameError);

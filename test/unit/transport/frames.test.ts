@@ -1,4 +1,4 @@
-/** Frames: what is written is read again, and whatever else comes is a FrameError and no more. */
+/** Frames survive a round trip, and any other input causes only a FrameError. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
@@ -9,7 +9,7 @@ import { unpackedMessage } from "../../support/unpacked-message.ts";
 
 const encode = (message: PeerMessage) => new FrameEncoder().encode(message);
 
-/** Decodes to a message or a FrameError; anything else fails. */
+/** Decodes the bytes, and fails the test on any error other than a FrameError. */
 function decodesOrRefuses(bytes: Uint8Array): PeerMessage | undefined {
   try {
     return decodeFrame(bytes);
@@ -20,7 +20,7 @@ function decodesOrRefuses(bytes: Uint8Array): PeerMessage | undefined {
 }
 
 describe("a frame", () => {
-  test("gives back every message as it was", () => {
+  test("returns every message unchanged", () => {
     const encoder = new FrameEncoder();
     const property = fc.property(arbitraryMessage, (message) => {
       expect(unpackedMessage(decodeFrame(encoder.encode(message)))).toEqual(message);
@@ -28,7 +28,7 @@ describe("a frame", () => {
     fc.assert(property, { numRuns: 3_000 });
   });
 
-  test("may lie anywhere in a larger buffer", () => {
+  test("can be at any offset in a larger buffer", () => {
     const property = fc.property(
       arbitraryMessage,
       fc.nat(9),
@@ -44,7 +44,7 @@ describe("a frame", () => {
     fc.assert(property);
   });
 
-  test("keeps what it says when its encoder goes on", () => {
+  test("is not changed when its encoder is reused", () => {
     const encoder = new FrameEncoder();
     const one: PeerMessage = { type: "refuse", reason: "one" };
     const frame = encoder.encode(one);
@@ -52,7 +52,7 @@ describe("a frame", () => {
     expect(decodeFrame(frame)).toEqual(one);
   });
 
-  test("holds a value of megabytes, and small ones after it", () => {
+  test("holds a value of several megabytes, followed by small ones", () => {
     const encoder = new FrameEncoder();
     for (const length of [10_000_000, 3]) {
       const entry = { key: "k", value: "é".repeat(length), epoch: 1, sequence: 1 };
@@ -65,8 +65,8 @@ describe("a frame", () => {
   });
 });
 
-describe("bytes that are no frame", () => {
-  test("are refused when a frame is cut off anywhere", () => {
+describe("invalid frames", () => {
+  test("are refused when truncated anywhere", () => {
     const property = fc.property(arbitraryMessage, fc.nat(), (message, cut) => {
       const frame = encode(message);
       expect(decodesOrRefuses(frame.subarray(0, cut % frame.length))).toBeUndefined();
@@ -74,7 +74,7 @@ describe("bytes that are no frame", () => {
     fc.assert(property, { numRuns: 2_000 });
   });
 
-  test("are refused when something follows", () => {
+  test("are refused when they have trailing bytes", () => {
     const property = fc.property(
       arbitraryMessage,
       fc.uint8Array({ minLength: 1 }),
@@ -86,7 +86,7 @@ describe("bytes that are no frame", () => {
     fc.assert(property, { numRuns: 500 });
   });
 
-  test("are refused when they are of another version, whatever follows", () => {
+  test("are refused when they have another version, whatever follows", () => {
     const versions = fc.nat(255).filter((version) => version !== 3);
     const property = fc.property(versions, fc.uint8Array(), (version, rest) => {
       expect(() => decodeFrame(Uint8Array.of(version, ...rest))).toThrow(
@@ -117,7 +117,7 @@ describe("bytes that are no frame", () => {
     fc.assert(property, { numRuns: 5_000 });
   });
 
-  test("that claim huge lengths cost nothing", () => {
+  test("allocate nothing when they claim huge lengths", () => {
     const before = process.memoryUsage().rss;
     for (let kind = 0; kind <= 21; kind++) {
       for (let zeros = 0; zeros < 120; zeros++) {
@@ -134,11 +134,11 @@ describe("bytes that are no frame", () => {
   });
 
   test.each([
-    ["nothing at all", []],
-    ["a kind that nobody knows", [3, 200]],
+    ["empty input", []],
+    ["an unknown message kind", [3, 200]],
     ["a name of more than 1,024 bytes", [3, 1, 1, 5, 0, 0, ...Array(1_281).fill(0x61)]],
-    ["a text that is not UTF-8", [3, 1, 2, 0, 0, 0, 0xc3, 0x28]],
-    ["a text with half a surrogate", [3, 1, 3, 0, 0, 0, 0xed, 0xa0, 0x80]],
+    ["a string that is not UTF-8", [3, 1, 2, 0, 0, 0, 0xc3, 0x28]],
+    ["a string with a lone surrogate", [3, 1, 3, 0, 0, 0, 0xed, 0xa0, 0x80]],
   ])("such as %s are refused", (_, bytes) => {
     expect(() => decodeFrame(Uint8Array.from(bytes))).toThrow(FrameError);
   });
@@ -168,11 +168,11 @@ describe("bytes that are no frame", () => {
 
   test.each([
     ["no value", undefined],
-    ["no JSON", "\ufeff"],
+    ["invalid JSON", "\ufeff"],
     ["null", "null"],
-    ["a field too few", '{"writes":1,"takeovers":1}'],
+    ["a missing field", '{"writes":1,"takeovers":1}'],
     ["half a follower", '{"writes":1.5,"takeovers":1,"target":1}'],
-    ["more for a takeover than for a write", '{"writes":1,"takeovers":2,"target":1}'],
+    ["a higher value for elections than for writes", '{"writes":1,"takeovers":2,"target":1}'],
   ])("such as a quorum with %s are refused", (_, value) => {
     const entries = [{ key: "", value, epoch: 1, sequence: 1 }];
     const message = { type: "entries", group: 0, epoch: 1, commitWatermark: 0, entries } as const;

@@ -1,4 +1,7 @@
-/** How a worker's heartbeat ends: with an answer, a refusal, or a sentence on why there is none. */
+/**
+ * The results of a worker's heartbeat: an answer, a refusal, or an error that explains why there is
+ * no answer.
+ */
 import { afterEach, describe, expect, test } from "bun:test";
 import type { Heartbeat } from "../../../src/api/heartbeat.ts";
 import { KvError } from "../../../src/base/errors.ts";
@@ -37,13 +40,13 @@ function controller(answer: (request: Request) => Response | Promise<Response>) 
 
 async function failureOf(port: ReturnType<typeof controller>): Promise<Error> {
   return await port.heartbeat(HEARTBEAT).then(
-    () => new Error("it did not fail"),
+    () => new Error("expected a failure"),
     (error: Error) => error,
   );
 }
 
 describe("a heartbeat", () => {
-  test("is sent whole and gives the controller's answer", async () => {
+  test("is sent in full and returns the controller's answer", async () => {
     let heard: unknown;
     const port = controller(async (request) => {
       heard = [request.method, new URL(request.url).pathname, await request.json()];
@@ -53,7 +56,7 @@ describe("a heartbeat", () => {
     expect(heard).toEqual(["POST", "/heartbeat", JSON.parse(JSON.stringify(HEARTBEAT))]);
   });
 
-  test("that is refused fails with the controller's own words", async () => {
+  test("that is refused fails with the controller's message", async () => {
     const body = { error: "id_taken", message: "The id w1 is taken.", outcome: "refused" };
     const error = await failureOf(controller(() => Response.json(body, { status: 409 })));
     expect(error).toBeInstanceOf(KvError);
@@ -63,15 +66,15 @@ describe("a heartbeat", () => {
   test.each([
     ["a page", () => new Response("<html>")],
     ["another program's error", () => Response.json({ detail: "no" }, { status: 404 })],
-    ["half of an answer", () => Response.json({ cluster: ANSWER.cluster })],
-    ["a way to somewhere else", () => Response.redirect("http://127.0.0.1:1/")],
-  ])("that is answered with %s fails and asks whether that is a controller", async (_, answer) => {
+    ["a truncated answer", () => Response.json({ cluster: ANSWER.cluster })],
+    ["a redirect", () => Response.redirect("http://127.0.0.1:1/")],
+  ])("that is answered with %s fails and suggests checking CONTROLLER", async (_, answer) => {
     const error = await failureOf(controller(answer));
     expect(error).not.toBeInstanceOf(KvError);
     expect(error.message).toContain("check that CONTROLLER points to a kvnode controller");
   });
 
-  test("that is not answered in time, or at all, fails and says so", async () => {
+  test("that is answered late or never fails with a message that says so", async () => {
     const slow = await failureOf(controller(() => new Promise(() => {})));
     expect(slow.message).toContain("did not answer in time");
     stop();
@@ -79,21 +82,24 @@ describe("a heartbeat", () => {
     expect((await failureOf(nobody)).message).toContain("did not answer at all");
   });
 
-  test.skipIf(process.platform !== "linux")("follows the controller's name", async () => {
-    const answerAt = (hostname: string, port: number, mapVersion: number) =>
-      Bun.serve({ hostname, port, fetch: () => Response.json({ ...ANSWER, mapVersion }) });
-    const before = answerAt("127.0.0.1", 0, 1);
-    const after = answerAt("127.0.0.2", before.port as number, 2);
-    const moving = createMovingName();
-    moving.pointTo("127.0.0.1");
-    const address = `http://${moving.name}:${before.port}`;
-    const port = createHttpController({ address, timeoutMs: 200 });
-    expect(await port.heartbeat(HEARTBEAT)).toMatchObject({ mapVersion: 1 });
-    moving.pointTo("127.0.0.2");
-    await before.stop(true);
-    expect((await failureOf(port)).message).toContain("did not answer");
-    expect(await port.heartbeat(HEARTBEAT)).toMatchObject({ mapVersion: 2 });
-    moving.restore();
-    await after.stop(true);
-  });
+  test.skipIf(process.platform !== "linux")(
+    "follows a change in DNS",
+    async () => {
+      const answerAt = (hostname: string, port: number, mapVersion: number) =>
+        Bun.serve({ hostname, port, fetch: () => Response.json({ ...ANSWER, mapVersion }) });
+      const before = answerAt("127.0.0.1", 0, 1);
+      const after = answerAt("127.0.0.2", before.port as number, 2);
+      const moving = createMovingName();
+      moving.pointTo("127.0.0.1");
+      const address = `http://${moving.name}:${before.port}`;
+      const port = createHttpController({ address, timeoutMs: 200 });
+      expect(await port.heartbeat(HEARTBEAT)).toMatchObject({ mapVersion: 1 });
+      moving.pointTo("127.0.0.2");
+      await before.stop(true);
+      expect((await failureOf(port)).message).toContain("did not answer");
+      expect(await port.heartbeat(HEARTBEAT)).toMatchObject({ mapVersion: 2 });
+      moving.restore();
+      await after.stop(true);
+    },
+  );
 });

@@ -1,4 +1,4 @@
-/** Ways that are cut or slow on purpose: what waits, in which order, and how much. */
+/** Links that are deliberately cut or slowed: what is held back, in which order, and how much. */
 import { describe, expect, test } from "bun:test";
 import { LinkFaults } from "../../../src/transport/link-faults.ts";
 import { FRAME_BYTES_MAX, type Socket } from "../../../src/transport/socket.ts";
@@ -19,8 +19,8 @@ function recordingSocket() {
   return { done, socket };
 }
 
-describe("faults of links", () => {
-  test("hold back what is sent over a cut way, and let it go in order", () => {
+describe("link faults", () => {
+  test("hold back what is sent over a cut link, and release it in order", () => {
     const faults = new LinkFaults();
     const { done, socket } = recordingSocket();
     const around = faults.around(socket, ADDRESS);
@@ -34,7 +34,7 @@ describe("faults of links", () => {
     expect(done).toEqual([1, 2, 3, 4]);
   });
 
-  test("keep the order where a slow way becomes a quick one", async () => {
+  test("keep the order when a slow link becomes fast", async () => {
     const faults = new LinkFaults();
     const { done, socket } = recordingSocket();
     const around = faults.around(socket, ADDRESS);
@@ -46,7 +46,7 @@ describe("faults of links", () => {
     expect(done).toEqual([1, 2]);
   });
 
-  test("hide the end of a connection too, and forget what nobody waits for", () => {
+  test("also hold back a close, and discard data that has no receiver", () => {
     const faults = new LinkFaults();
     const { done, socket } = recordingSocket();
     const around = faults.around(socket, ADDRESS);
@@ -58,7 +58,7 @@ describe("faults of links", () => {
     expect(done).toEqual(["terminate"]);
   });
 
-  test("end a connection in which too much waits", () => {
+  test("close a connection that has too much queued", () => {
     const faults = new LinkFaults();
     const { done, socket } = recordingSocket();
     const around = faults.around(socket, ADDRESS);
@@ -70,7 +70,7 @@ describe("faults of links", () => {
     expect(done).toEqual(["terminate"]);
   });
 
-  test("let nobody dial before the way is whole", async () => {
+  test("block dialing until the link is restored", async () => {
     const faults = new LinkFaults();
     faults.set([CUT]);
     let dialled = false;

@@ -1,6 +1,6 @@
 /**
- * What every network owes its nodes (replication/links/network.ts), as one suite of cases that each
- * implementation is put through.
+ * The contract in src/replication/links/network.ts, as a test suite that runs against every
+ * implementation.
  */
 import { afterEach, describe, expect, test } from "bun:test";
 import fc from "fast-check";
@@ -15,24 +15,24 @@ import { arbitraryMessage } from "../../support/arbitrary-messages.ts";
 import { unpackedMessage } from "../../support/unpacked-message.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
-/** A network, and a place in it where links are taken. */
+/** A network, and an address in it that accepts links. */
 export interface NetworkPlace {
   readonly network: Network;
   readonly address: string;
-  /** An address where nobody is. */
+  /** An address where nothing is listening. */
   readonly nowhere: string;
   stop(): Promise<void>;
 }
 
 export type OpenPlace = (accept: AcceptLink) => Promise<NetworkPlace>;
 
-/** One end of a link and all that it was told. */
+/** One end of a link, which records all its events. */
 export class RecordingEnd implements LinkEvents {
   link: Link | undefined;
   opens = 0;
   readonly messages: PeerMessage[] = [];
   readonly closes: string[] = [];
-  /** Something came after `closed`. */
+  /** Whether an event arrived after `closed`. */
   spokenAfterClose = false;
 
   opened(link: Link): void {
@@ -59,7 +59,7 @@ export class RecordingEnd implements LinkEvents {
 const HELLO: PeerMessage = { type: "refuse", reason: "hello" };
 const wait = (what: string, probe: () => boolean) => waitUntil(probe, { what, intervalMs: 1 });
 
-/** Time enough for whatever should not come to come: a message goes round on another link. */
+/** Sends a round trip on another link, which gives any unexpected event time to arrive. */
 async function roundTrip(place: NetworkPlace, visitors: readonly RecordingEnd[]): Promise<void> {
   const end = new RecordingEnd();
   place.network.connect(place.address, end);
@@ -69,7 +69,7 @@ async function roundTrip(place: NetworkPlace, visitors: readonly RecordingEnd[])
   end.link?.close("round trip over");
 }
 
-/** Runs the suite over one implementation. */
+/** Runs the suite against one implementation. */
 export function describeNetwork(name: string, open: OpenPlace): void {
   const places: NetworkPlace[] = [];
   afterEach(async () => {
@@ -100,7 +100,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
   }
 
   describe(`a link over ${name}`, () => {
-    test("carries messages whole and in order, both ways, and counts their bytes", async () => {
+    test("carries messages intact and in order both ways, and counts their bytes", async () => {
       const { near, far } = await openLink();
       const messages = fc.sample(arbitraryMessage, { numRuns: 300, seed: 5 });
       const value = "x".repeat(3_000_000);
@@ -121,7 +121,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       expect(sent.near).toBeGreaterThan(3_000_000);
     });
 
-    test("carries what is said together as if it had been said one by one", async () => {
+    test("delivers messages that are sent together as if they were sent one by one", async () => {
       const { place, near, far } = await openLink();
       const together = place.network.together ?? ((say) => say());
       const messages = fc.sample(arbitraryMessage, { numRuns: 300, seed: 6 });
@@ -147,7 +147,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       expect(near.link?.receivedBytes).toBe(sent.far);
     });
 
-    test("is closed once, and carries nothing more, in the midst of what is said", async () => {
+    test("closes once and delivers nothing more when closed in the middle of a batch", async () => {
       const { place, visitors, near, far } = await openLink();
       const together = place.network.together ?? ((say) => say());
       together(() => {
@@ -161,7 +161,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       expect(near.messages.length).toBeLessThan(2);
     });
 
-    test("opens later, and not from within the call that asks for it", async () => {
+    test("opens asynchronously, never during the call that dials it", async () => {
       const { place } = await openPlace();
       const near = new RecordingEnd();
       place.network.connect(place.address, near);
@@ -169,7 +169,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       await wait("the link to open", () => near.opens === 1);
     });
 
-    test("takes nothing before it is open", async () => {
+    test("accepts no messages before it is open", async () => {
       const { place, visitors } = await openPlace();
       const near = new RecordingEnd();
       const link = place.network.connect(place.address, near);
@@ -182,10 +182,10 @@ export function describeNetwork(name: string, open: OpenPlace): void {
     });
 
     for (const [who, closer] of [
-      ["the end that dialled", 0],
-      ["the end that was dialled", 1],
+      ["the dialing end", 0],
+      ["the accepting end", 1],
     ] as const) {
-      test(`tells both ends once when ${who} closes it, and carries nothing more`, async () => {
+      test(`notifies both ends once when ${who} closes it, and delivers nothing more`, async () => {
         const { place, visitors, ends } = await openLink();
         ends[closer].link?.close("enough");
         ends[closer].link?.close("enough again");
@@ -202,7 +202,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       });
     }
 
-    test("is closed once when both ends close it together", async () => {
+    test("is closed once when both ends close it at the same time", async () => {
       const { place, visitors, ends } = await openLink();
       for (const end of ends) {
         end.link?.close("enough");
@@ -211,7 +211,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       expect(ends.map(({ closes }) => closes.length)).toEqual([1, 1]);
     });
 
-    test("is closed whatever the reason says, and however long", async () => {
+    test("closes with a reason of any content and length", async () => {
       for (const reason of ["", "x".repeat(10_000), "ä€😀".repeat(1_000), "\ud83d"]) {
         const { ends } = await openLink();
         ends[0].link?.close(reason);
@@ -226,12 +226,12 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       }
     });
 
-    test("is independent of other links to the same place", async () => {
+    test("is independent of other links to the same address", async () => {
       const { place, visitors, near, far } = await openLink();
       const second = new RecordingEnd();
       place.network.connect(place.address, second);
       await wait("the second link", () => second.opens === 1 && visitors.length === 2);
-      // One message for both, as a leader sends it.
+      // The same message object goes to both links, as when a leader sends it.
       near.link?.send(HELLO);
       second.link?.send(HELLO);
       await wait("both messages", () => visitors.every(({ messages }) => messages.length === 1));
@@ -243,8 +243,8 @@ export function describeNetwork(name: string, open: OpenPlace): void {
     });
   });
 
-  describe(`a link over ${name} that does not come about`, () => {
-    test("is closed once and never opened when nobody is there", async () => {
+  describe(`a link over ${name} that fails to connect`, () => {
+    test("is closed once and never opened when nothing is listening", async () => {
       const { place, visitors } = await openPlace();
       const near = new RecordingEnd();
       const link = place.network.connect(place.nowhere, near);
@@ -257,7 +257,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       expect(near.closes.length).toBe(1);
     });
 
-    test("is closed once and never opened when it is given up before", async () => {
+    test("is closed once and never opened when it is canceled first", async () => {
       const { place, visitors } = await openPlace();
       const near = new RecordingEnd();
       place.network.connect(place.address, near).close("never mind");
@@ -265,8 +265,10 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       await roundTrip(place, visitors);
       expect(near).toMatchObject({ opens: 0, spokenAfterClose: false });
       expect(near.closes.length).toBe(1);
-      // Whoever was dialled heard nothing of it, or heard that it is over.
-      await wait("no visitor to stay", () => visitors.every(({ closes }) => closes.length === 1));
+      // The accepting end either never saw the link or saw it close.
+      await wait("all accepted links to close", () =>
+        visitors.every(({ closes }) => closes.length === 1),
+      );
     });
   });
 }

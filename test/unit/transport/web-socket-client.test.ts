@@ -1,11 +1,11 @@
-/** What a proxy may make of a node's frames. */
+/** The ways in which a proxy may split a node's frames. */
 import { expect, test } from "bun:test";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { WebSocketClient } from "../../../src/transport/web-socket-client.ts";
 import { openingAnswer } from "../../fuzz/web-socket-bytes.ts";
 
-test.each([1, 7, 10_000])("fragments and pings are understood, %d bytes at a time", (size) => {
+test.each([1, 7, 10_000])("fragments and pings are parsed, %d bytes at a time", (size) => {
   const sent: Buffer[] = [];
   const heard: unknown[] = [];
   const wire = new Duplex({

@@ -1,4 +1,4 @@
-/** The WebSocket network on real servers, and what only it can be sent. */
+/** The WebSocket network on real servers, including input that only this network can receive. */
 
 import { afterAll, describe, expect, test } from "bun:test";
 import { connect } from "node:net";
@@ -47,18 +47,21 @@ test.each([
   ["::ffff:10.0.0.7", "http://10.0.0.7:5000"],
   ["fd00::7", "http://[fd00::7]:5000"],
   ["127.0.0.1", "http://127.0.0.1:5000"],
-])("who greets from %s as http://127.0.0.1:5000 is at %s", (remoteAddress, address) => {
-  const accepted = new RecordingEnd();
-  const { handlers } = createPeerSockets(() => accepted);
-  const socket = { remoteAddress, data: {} } as ServerWebSocket<PeerSocketData>;
-  handlers.open(socket);
-  const hello = { type: "hello", cluster: "c", node: "n", instance: "i" } as const;
-  const frame = new FrameEncoder().encode({ ...hello, address: "http://127.0.0.1:5000" });
-  handlers.message(socket, Buffer.from(frame));
-  expect(accepted.messages).toEqual([{ ...hello, address }]);
-});
+])(
+  "a peer from %s named http://127.0.0.1:5000 is at %s",
+  (remoteAddress, address) => {
+    const accepted = new RecordingEnd();
+    const { handlers } = createPeerSockets(() => accepted);
+    const socket = { remoteAddress, data: {} } as ServerWebSocket<PeerSocketData>;
+    handlers.open(socket);
+    const hello = { type: "hello", cluster: "c", node: "n", instance: "i" } as const;
+    const frame = new FrameEncoder().encode({ ...hello, address: "http://127.0.0.1:5000" });
+    handlers.message(socket, Buffer.from(frame));
+    expect(accepted.messages).toEqual([{ ...hello, address }]);
+  },
+);
 
-test("what one end sends is what the other receives, byte for byte, also together", async () => {
+test("the bytes sent by one end equal those received by the other, also for bundles", async () => {
   const far = new CountingMeter();
   const near = new CountingMeter();
   const accepted = new RecordingEnd();
@@ -96,7 +99,7 @@ class CountingMeter implements LinkMeter {
   }
 }
 
-test("what is said together to one node leaves as one message, and at once", async () => {
+test("messages sent together to one node leave at once as one WebSocket message", async () => {
   const lengths: number[] = [];
   const server = Bun.serve({
     ...{ hostname: "127.0.0.1", port: 0 },
@@ -120,7 +123,7 @@ test("what is said together to one node leaves as one message, and at once", asy
 });
 
 describe.skipIf(process.platform !== "linux")("a link", () => {
-  test("that is closed before anybody answers leaves no connect behind", async () => {
+  test("that is closed before it is answered leaves no connection attempt running", async () => {
     const hole = await openBlackHole();
     const end = new RecordingEnd();
     const link = createWebSocketNetwork().connect(hole.address, end);
@@ -131,7 +134,7 @@ describe.skipIf(process.platform !== "linux")("a link", () => {
     hole.close();
   });
 
-  test("goes where its name points now, and to whichever address answers", async () => {
+  test("resolves the name again, and uses whichever address answers", async () => {
     const heard: string[] = [];
     const serveAt = (hostname: string, port: number) =>
       Bun.serve({
@@ -163,7 +166,7 @@ describe.skipIf(process.platform !== "linux")("a link", () => {
   });
 });
 
-describe("a peer that sends rubbish", () => {
+describe("a peer that sends garbage", () => {
   const visitors: RecordingEnd[] = [];
   const server = serve((link) => {
     const visitor = new RecordingEnd();
@@ -173,7 +176,7 @@ describe("a peer that sends rubbish", () => {
   });
   afterAll(() => server.stop(true));
 
-  /** A client of no manners; gives how it was told to go. */
+  /** Sends the data from a raw client, and returns the close event. */
   async function send(rubbish: string | Uint8Array): Promise<CloseEvent> {
     const socket = new WebSocket(`ws://127.0.0.1:${server.port}${PEER_PATH}`);
     return new Promise((resolve) => {
@@ -186,7 +189,7 @@ describe("a peer that sends rubbish", () => {
   wrongVersion[0] = 9;
   test.each([
     ["a text", "hello", "unreadable frame: expected binary data, but received text"],
-    ["no byte", new Uint8Array(), "unreadable frame: truncated"],
+    ["an empty message", new Uint8Array(), "unreadable frame: truncated"],
     ["bytes", Uint8Array.of(3, 99), "unreadable frame: unknown message kind"],
     [
       "a frame of another version",
@@ -201,7 +204,7 @@ describe("a peer that sends rubbish", () => {
   });
 });
 
-describe("a link to what is not a node", () => {
+describe("a link to something other than a node", () => {
   const silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
   const other = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response("hello") });
   afterAll(async () => {
@@ -217,7 +220,7 @@ describe("a link to what is not a node", () => {
     expect(near.closes.length).toBe(1);
   });
 
-  test("can be written to and closed while nobody answers", () => {
+  test("can be written to and closed while the server does not answer", () => {
     const near = new RecordingEnd();
     const link = createWebSocketNetwork().connect(`http://127.0.0.1:${silent.port}`, near);
     expect(link.send({ type: "refuse", reason: "hello" })).toBe(0);
@@ -226,19 +229,25 @@ describe("a link to what is not a node", () => {
   });
 });
 
-describe("a server that answers the greeting with rubbish", () => {
+describe("a server that answers the handshake with garbage", () => {
   const OPENED = (head: string) => openingAnswer(head).toString("latin1");
   test.each([
-    ["no HTTP", () => "hello\r\n\r\n"],
+    ["not HTTP", () => "hello\r\n\r\n"],
     ["bytes", () => "\0\xff\xfe\r\n\r\n"],
-    ["half an answer", () => "HTTP/1.1 101 Switch"],
+    ["a truncated response", () => "HTTP/1.1 101 Switch"],
     ["another status", () => "HTTP/1.1 500 No\r\nContent-Length: 0\r\n\r\n"],
     ["a redirect", () => "HTTP/1.1 302 Go\r\nLocation: http://127.0.0.1:1/\r\n\r\n"],
-    ["no accept", () => "HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n"],
-    ["another accept", (head: string) => OPENED(head).replace(/Accept: .*\r/, "Accept: x\r")],
-    ["a header without end", () => `HTTP/1.1 101 X\r\nX: ${"y".repeat(200_000)}`],
+    [
+      "no accept header",
+      () => "HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n",
+    ],
+    [
+      "a wrong accept header",
+      (head: string) => OPENED(head).replace(/Accept: .*\r/, "Accept: x\r"),
+    ],
+    ["an endless header", () => `HTTP/1.1 101 X\r\nX: ${"y".repeat(200_000)}`],
     ["an extension", (head: string) => OPENED(head).replace("\r\n\r\n", `\r\n${DEFLATE}\r\n\r\n`)],
-  ])("is left: %s", async (_, answer) => {
+  ])("is disconnected: %s", async (_, answer) => {
     const server = await rawServer((socket, head) => {
       socket.end(Buffer.from(answer(head), "latin1"));
     });
@@ -250,7 +259,7 @@ describe("a server that answers the greeting with rubbish", () => {
     server.stop();
   });
 
-  test("is not asked for compression, in which a gigabyte fits into a megabyte", async () => {
+  test("is not offered compression, which could expand a megabyte to a gigabyte", async () => {
     const heads: string[] = [];
     const server = await rawServer((socket, head) => {
       heads.push(head);
@@ -266,7 +275,7 @@ describe("a server that answers the greeting with rubbish", () => {
 });
 
 describe("a peer that never reads", () => {
-  test("is closed before anything is dropped without a word", async () => {
+  test("is disconnected before any message is silently dropped", async () => {
     const visitors: RecordingEnd[] = [];
     const server = serve((link) => {
       const visitor = new RecordingEnd();

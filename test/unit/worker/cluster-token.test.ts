@@ -1,4 +1,4 @@
-/** The position of a watcher in each partition, as one text. */
+/** A watcher's position in every partition, encoded as one string. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import {
@@ -9,7 +9,7 @@ import {
 
 const whole = (max: number) => fc.integer({ min: 0, max });
 
-test("a token says what it was made from, and stands in a URL as it is", () => {
+test("a token survives a round trip and needs no escaping in a URL", () => {
   const position = fc.record({
     check: whole(2 ** 48 - 1),
     first: whole(65_535),

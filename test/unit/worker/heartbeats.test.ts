@@ -1,4 +1,4 @@
-/** When a worker speaks to its controller, and what of. */
+/** When a worker sends heartbeats to its controller, and what they contain. */
 import { describe, expect, test } from "bun:test";
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { Heartbeat, HeartbeatAnswer, ReplicaReport } from "../../../src/api/heartbeat.ts";
@@ -31,7 +31,7 @@ function leading(lagEntries: number): ReplicaReport {
   return { ...report(0), leads: { ...LEADS, followers } };
 }
 
-/** A worker's side on a virtual clock, with what it sent and when. */
+/** Runs a worker's heartbeats on a virtual clock, and records what is sent and when. */
 function speaking(answer: (heartbeat: Heartbeat, count: number) => Promise<HeartbeatAnswer>) {
   const clock = new VirtualClock();
   const sent: { atMs: number; copies: number[]; complete: boolean }[] = [];
@@ -67,14 +67,14 @@ function speaking(answer: (heartbeat: Heartbeat, count: number) => Promise<Heart
 }
 
 describe("a worker's heartbeats", () => {
-  test("come at every interval, the first at once", async () => {
+  test("are sent at every interval, the first one at once", async () => {
     const { clock, sent, heartbeats } = speaking(async () => ANSWER);
     heartbeats.start();
     await clock.advance(3_500);
     expect(sent.map(({ atMs }) => atMs)).toEqual([0, 1_000, 2_000, 3_000]);
   });
 
-  test("come more often for one interval after a change was heard of", async () => {
+  test("are sent more often for one interval after a change is received", async () => {
     const change = { ...ANSWER, mapVersion: 2, assignments: [ASSIGNMENT] };
     const { clock, sent, heartbeats } = speaking(async (_, count) =>
       count === 2 ? change : ANSWER,
@@ -86,7 +86,7 @@ describe("a worker's heartbeats", () => {
     expect(sent.map(({ atMs }) => atMs)).toEqual([0, changedAtMs, ...sendNow, 3_000, 4_000]);
   });
 
-  test("tell all at first, then what has changed, and all again when a copy is gone", async () => {
+  test("are full at first, then incremental, and full again after a replica is gone", async () => {
     const { clock, sent, copies, heartbeats } = speaking(async () => ANSWER);
     copies.set(0, report(0)).set(1, report(1));
     heartbeats.start();
@@ -104,7 +104,7 @@ describe("a worker's heartbeats", () => {
     ]);
   });
 
-  test("tell of a lag only when its magnitude changes", async () => {
+  test("report a lag only when its magnitude changes", async () => {
     const { clock, sent, copies, heartbeats } = speaking(async () => ANSWER);
     heartbeats.start();
     for (const lag of [100, 110, 90, 1_000, 0, 0]) {
@@ -114,7 +114,7 @@ describe("a worker's heartbeats", () => {
     expect(sent.map((one) => one.copies.length)).toEqual([1, 0, 0, 0, 1, 1, 0]);
   });
 
-  test("come at once when there is news, at most one every 50 ms", async () => {
+  test("are sent at once when something changes, at most every 50 ms", async () => {
     const { clock, sent, heartbeats } = speaking(async () => ANSWER);
     heartbeats.start();
     await clock.advance(400);
@@ -128,7 +128,7 @@ describe("a worker's heartbeats", () => {
     expect(sent.map(({ atMs }) => atMs)).toEqual([0, 400, 450, 500]);
   });
 
-  test("are one at a time; what comes up meanwhile is told right after", async () => {
+  test("are sent one at a time, and changes in between follow right after", async () => {
     const waiting: ((answer: HeartbeatAnswer) => void)[] = [];
     const { clock, sent, heartbeats } = speaking(
       () => new Promise((resolve) => waiting.push(resolve)),
@@ -143,7 +143,7 @@ describe("a worker's heartbeats", () => {
     expect(sent.map(({ atMs }) => atMs)).toEqual([0, 600]);
   });
 
-  test("tell all again after one whose answer was lost, or when the controller asks", async () => {
+  test("report everything again after a lost answer, or when the controller asks", async () => {
     const { clock, sent, copies, heartbeats } = speaking(async (_heartbeat, count) => {
       if (count === 2) {
         throw new Error("no answer");
@@ -162,7 +162,7 @@ describe("a worker's heartbeats", () => {
     ]);
   });
 
-  test("log once that the controller is lost, refuses, and is back", async () => {
+  test("log once each that the controller is unreachable, refuses them, and is back", async () => {
     let how: "answers" | "lost" | "refuses" = "answers";
     const { clock, log, heartbeats } = speaking(async () => {
       if (how === "lost") {
@@ -188,7 +188,7 @@ describe("a worker's heartbeats", () => {
     expect(heartbeats.contact).toEqual({ state: "heard" });
   });
 
-  test("end when the worker stops", async () => {
+  test("stop when the worker stops", async () => {
     const { clock, sent, heartbeats } = speaking(async () => ANSWER);
     heartbeats.start();
     await clock.advance(1_500);

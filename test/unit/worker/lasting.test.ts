@@ -1,4 +1,4 @@
-/** What a worker knows after it has ended, and how it leaves. */
+/** What a worker keeps across a restart, and how it shuts down. */
 import { afterEach, describe, expect, test } from "bun:test";
 import type { Assignment, ClusterIdentity } from "../../../src/api/assignment.ts";
 import type { GroupChange } from "../../../src/api/storage.ts";
@@ -26,7 +26,7 @@ function assignment(partition: number, generation: number, revision: number): As
 describe("a worker's map", () => {
   const unscheduled = { schedule() {} };
 
-  test("takes the newest of what comes, in whatever order", () => {
+  test("keeps the newest assignments, in whatever order they arrive", () => {
     const map = new WorkerMap(undefined, unscheduled);
     const take = (...assignments: Assignment[]) =>
       map.take({ cluster: CLUSTER, mapVersion: 1, assignments, wantsAll: false });
@@ -37,7 +37,7 @@ describe("a worker's map", () => {
     expect(map.get(0)?.revision).toBe(6);
   });
 
-  test("stores what has changed, once, and is the same when it is read again", () => {
+  test("stores each change once, and is the same after a reload", () => {
     const map = new WorkerMap(undefined, unscheduled);
     const assignments = [assignment(0, 1, 1), assignment(3, 1, 2)];
     map.take({ cluster: CLUSTER, mapVersion: 7, assignments, wantsAll: false });
@@ -78,7 +78,7 @@ describe("workers with disks", () => {
     return group;
   }
 
-  test("go on after a power cut of all, also when the controller does not come back", async () => {
+  test("continue after all lose power, even if the controller does not come back", async () => {
     const group = await onDisks();
     const keys = Array.from({ length: 20 }, (_, index) => `key${index}`);
     const [first] = group.workers;
@@ -98,7 +98,7 @@ describe("workers with disks", () => {
     }
   });
 
-  test("refuse a directory of another CLUSTER, and other PARTITIONS that were given", async () => {
+  test("refuse a directory that conflicts with CLUSTER or an explicit PARTITIONS", async () => {
     const group = await onDisks();
     const [place] = group.workers;
     place!.stop();
@@ -111,7 +111,7 @@ describe("workers with disks", () => {
     expect(place!.worker.map.cluster?.partitions).toBe(4);
   });
 
-  test.each([1, 3])("go on where %p of them have moved to other addresses", async (moved) => {
+  test.each([1, 3])("continue after %p of them have moved to other addresses", async (moved) => {
     const group = await onDisks();
     const keys = Array.from({ length: 20 }, (_, index) => `key${index}`);
     const [first] = group.workers;
@@ -140,7 +140,7 @@ describe("workers with disks", () => {
     expect(group.controller.events.map(({ type }) => type)).not.toContain("possible_loss");
   });
 
-  test("that are replaced while they are away throw away what they held", async () => {
+  test("discard their data if they were replaced while down", async () => {
     const group = await onDisks();
     const [place] = group.workers;
     expect(place!.worker.node.groups.size).toBe(4);
@@ -152,8 +152,8 @@ describe("workers with disks", () => {
   });
 });
 
-describe("a worker that is told to stop", () => {
-  test("hands its primaries over first, and no write fails meanwhile", async () => {
+describe("a worker that is shutting down", () => {
+  test("hands over its primaries first, and no write fails in the meantime", async () => {
     const group = new MemoryPartitioned({ workers: 4, partitions: 16 });
     await group.start();
     const [leaving, other] = group.workers;
@@ -186,7 +186,7 @@ describe("a worker that is told to stop", () => {
     expect(written).toBeGreaterThan(1_000);
   });
 
-  test("waits for nobody where all the others stop as well", async () => {
+  test("does not wait if all other workers are stopping too", async () => {
     const group = new MemoryPartitioned({ workers: 4, partitions: 16 });
     await group.start();
     const before = group.clock.nowMs();
@@ -195,7 +195,7 @@ describe("a worker that is told to stop", () => {
     expect(group.clock.nowMs() - before).toBeLessThan(500);
   });
 
-  test("waits for nobody where the controller is gone", async () => {
+  test("does not wait if the controller is down", async () => {
     const group = new MemoryPartitioned({ workers: 3 });
     await group.start();
     group.stopController();
@@ -207,7 +207,7 @@ describe("a worker that is told to stop", () => {
 });
 
 describe("workers without disks", () => {
-  /** All keep one partition; a write of it is acknowledged. */
+  /** Starts workers that all hold one partition, with one acknowledged write. */
   async function written() {
     const group = new MemoryPartitioned({ workers: 3, partitions: 1 });
     await group.start();
@@ -235,7 +235,7 @@ describe("workers without disks", () => {
     return (await group.outcome(read))?.value;
   }
 
-  test("that lose more than covered go on with what one remembers, and say so", async () => {
+  test("continue from one replica after more losses than guaranteed, and report it", async () => {
     const { group, last } = await written();
     await restartAllBut(group, [last]);
     expect(await valueAt(group)).toBe("1");
@@ -244,7 +244,7 @@ describe("workers without disks", () => {
     expect(await lossesToldBy(group)).toEqual(["possible_loss"]);
   });
 
-  test("say nothing of the kind where the primary has lived on", async () => {
+  test("report no loss if the primary kept running", async () => {
     const { group, primary } = await written();
     await restartAllBut(group, [primary]);
     expect(await valueAt(group)).toBe("1");
@@ -253,7 +253,7 @@ describe("workers without disks", () => {
     expect(await lossesToldBy(group)).toEqual([]);
   });
 
-  test("that all end at once begin anew, as the controller says alone", async () => {
+  test("start empty after all stop at once, which only the controller reports", async () => {
     const { group } = await written();
     await restartAllBut(group, []);
     expect(await valueAt(group)).toBeUndefined();
@@ -262,7 +262,7 @@ describe("workers without disks", () => {
     expect(await lossesToldBy(group)).toEqual(["began_anew"]);
   });
 
-  test("that begin anew give out none of the versions from before", async () => {
+  test("that start empty do not reuse earlier versions", async () => {
     const { group, primary } = await written();
     const before = (await group.outcome(primary.service.readLinearizable("key")))!;
     await restartAllBut(group, []);
@@ -273,7 +273,7 @@ describe("workers without disks", () => {
     const [first, ...later] = [before, entry, last].map(({ epoch, sequence }) => {
       return { generation: generationOf(epoch), sequence };
     });
-    // Nobody was left from whom another leader could have taken over: the generation stays.
+    // No replica was left for a new leader to recover from, so the generation does not change.
     expect(later.map(({ generation }) => generation)).toEqual([1, 1].fill(first!.generation));
     expect(entry.sequence).toBeGreaterThan(before.sequence);
     expect(last.sequence).toBeGreaterThan(entry.sequence);

@@ -1,4 +1,4 @@
-/** The list over all partitions, and the keys of one worker's copies. */
+/** Listing keys across all partitions, and across one worker's replicas. */
 import { describe, expect, test } from "bun:test";
 import type { KvService } from "../../../src/api/service.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
@@ -28,7 +28,7 @@ async function page(
 }
 
 describe("the list", () => {
-  test("holds every key once, in order, whichever worker is asked and however short", async () => {
+  test("has every key once and in order, at any worker and with any page size", async () => {
     const group = await filled();
     for (const { service } of group.workers) {
       for (const limit of [1, 7, 60, 1_000]) {
@@ -45,13 +45,13 @@ describe("the list", () => {
     }
   });
 
-  test("keeps to its prefix", async () => {
+  test("returns only keys with the prefix", async () => {
     const group = await filled();
     const { items } = await page(group, group.workers[1]!.service, { prefix: "ö" });
     expect(items.map(({ key }) => key)).toEqual(ORDERED.filter((key) => key.startsWith("ö")));
   });
 
-  test("asks each worker once for a page, whatever the number of partitions", async () => {
+  test("sends one request per worker for a page, however many partitions there are", async () => {
     const group = await filled();
     let asked = 0;
     for (const place of group.workers) {
@@ -66,7 +66,7 @@ describe("the list", () => {
     expect(asked).toBe(4);
   });
 
-  test("waits while a partition has no primary, and then says which", async () => {
+  test("waits while a partition has no primary, and then names the partition", async () => {
     const group = await filled();
     const [first, second] = group.workers;
     const partitions = [...second!.worker.node.groups]
@@ -81,7 +81,7 @@ describe("the list", () => {
     expect(items.map(({ key }) => key)).toEqual(ORDERED);
   });
 
-  test("shows nothing that was put in by hand", async () => {
+  test("omits manually inserted entries", async () => {
     const group = await filled();
     const key = "by-hand";
     const primary = group.primaryOf(key);
@@ -101,7 +101,7 @@ describe("the list", () => {
 });
 
 describe("the keys of a worker", () => {
-  test("are those of all its copies, in order", async () => {
+  test("are those of all its replicas, in order", async () => {
     const group = await filled();
     await group.clock.advance(1_000);
     let copies = 0;
@@ -115,7 +115,7 @@ describe("the keys of a worker", () => {
 });
 
 describe("merging", () => {
-  test("gives what sorting everything would", () => {
+  test("gives the same result as sorting everything", () => {
     const random = (below: number) => Math.floor(Math.random() * below);
     for (let round = 0; round < 200; round++) {
       const sources = Array.from({ length: random(9) }, () =>
@@ -130,7 +130,7 @@ describe("merging", () => {
     }
   });
 
-  test("takes no more of its sources than it is asked for", () => {
+  test("reads no more from its sources than was requested", () => {
     const taken: number[] = [];
     function* counted(source: number) {
       for (let index = 0; index < 100; index++) {

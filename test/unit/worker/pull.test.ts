@@ -1,10 +1,10 @@
-/** `POST /pull` between copies of the cluster's own writes. */
+/** `POST /pull` between replicas that hold the cluster's own writes. */
 import { describe, expect, test } from "bun:test";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
 
 const KEY = "key";
 
-/** Three workers with a copy each; the last hears nothing of what is written from now on. */
+/** Starts three workers with one replica each. The last one receives no further writes. */
 async function oneBehind() {
   const group = new MemoryPartitioned({ workers: 3 });
   await group.start();
@@ -25,7 +25,7 @@ function valueAt({ service }: WorkerPlace): string | undefined {
 }
 
 describe("a pull", () => {
-  test("takes nothing past the primary, and waits until it has come", async () => {
+  test("does not bypass the primary, and waits until the write is replicated", async () => {
     const { group, source, behind } = await oneBehind();
     const asked = { source: source.id, keys: [KEY] };
     const inVain = await group.outcome(behind.service.partitioned.pull(asked));

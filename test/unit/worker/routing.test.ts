@@ -1,4 +1,4 @@
-/** Any worker takes any call: it is answered by the primary, wherever that is. */
+/** Any worker accepts any request, and routes it to the key's primary. */
 import { describe, expect, test } from "bun:test";
 import { type ErrorCode, KvError, type Outcome } from "../../../src/base/errors.ts";
 import { isRetryable } from "../../../src/worker/router.ts";
@@ -16,8 +16,8 @@ function write(group: MemoryPartitioned, place: WorkerPlace, key: string, value:
   return group.outcome(place.service.write(key, value));
 }
 
-describe("a call at any worker", () => {
-  test("is answered by the key's primary, which is named", async () => {
+describe("a request to any worker", () => {
+  test("is answered by the key's primary, which the answer names", async () => {
     const group = await cluster();
     for (const place of group.workers) {
       const key = `from-${place.id}`;
@@ -32,7 +32,7 @@ describe("a call at any worker", () => {
     }
   });
 
-  test("removes, and says whether there was something", async () => {
+  test("deletes a key, and reports whether it existed", async () => {
     const group = await cluster();
     const primary = group.primaryOf("gone");
     const other = group.otherThan(primary);
@@ -43,7 +43,7 @@ describe("a call at any worker", () => {
     expect(read?.value).toBeUndefined();
   });
 
-  test("reads locally at its own copy, and elsewhere where it has none", async () => {
+  test("reads from the local replica, or from another worker if there is none", async () => {
     const group = await cluster();
     for (const [index, place] of group.workers.entries()) {
       const key = `local${index}`;
@@ -59,7 +59,7 @@ describe("a call at any worker", () => {
     }
   });
 
-  test("is not sent further by who is not the primary, which says who is", async () => {
+  test("is not forwarded twice: a worker that is not the primary names the primary", async () => {
     const group = await cluster();
     const primary = group.primaryOf("key");
     const { here } = group.otherThan(primary).service.partitioned;
@@ -70,7 +70,7 @@ describe("a call at any worker", () => {
 });
 
 describe("a primary that is gone", () => {
-  test("fails nothing: a write waits for the next one, and then is a refusal", async () => {
+  test("makes a write wait for the next primary, and refuses it after a timeout", async () => {
     const group = await cluster();
     const primary = group.primaryOf("key");
     const other = group.otherThan(primary);
@@ -86,7 +86,7 @@ describe("a primary that is gone", () => {
     expect(read).toMatchObject({ value: "2" });
   });
 
-  test("whose answer was lost leaves a write indeterminate and never tried again", async () => {
+  test("leaves a write whose answer was lost indeterminate, and it is never retried", async () => {
     const group = await cluster();
     const primary = group.primaryOf("key");
     const other = group.otherThan(primary);
@@ -99,7 +99,7 @@ describe("a primary that is gone", () => {
     expect(read?.sequence).toBe(1);
   });
 
-  test("leaves an acknowledged write to the next one", async () => {
+  test("is replaced by one that has every acknowledged write", async () => {
     const group = await cluster();
     const primary = group.primaryOf("kept");
     const other = group.otherThan(primary);
@@ -111,11 +111,11 @@ describe("a primary that is gone", () => {
   });
 });
 
-describe("a map that is out of date", () => {
-  test("is corrected by the refusal of who is asked wrongly", async () => {
+describe("an outdated map", () => {
+  test("is corrected by the refusal from the wrong worker", async () => {
     const group = await cluster();
     const primary = group.primaryOf("key");
-    // It keeps no copy, so the partition does well without it.
+    // This worker has no replica, so the partition works without it.
     const stale = group.workers.find(
       ({ service, worker }) => !worker.node.groups.has(service.partitionOf("key")),
     ) as WorkerPlace;
@@ -132,8 +132,8 @@ describe("a map that is out of date", () => {
   });
 });
 
-describe("writes that wait", () => {
-  test("are bounded over all partitions of a worker together", async () => {
+describe("pending writes", () => {
+  test("share one limit across all partitions of a worker", async () => {
     const group = await cluster({ workers: 3, partitions: 16, pendingBytes: 100_000 });
     const [first] = group.workers as [WorkerPlace];
     for (const place of group.workers.slice(1)) {
@@ -165,7 +165,7 @@ describe("writes that wait", () => {
   });
 });
 
-test("a worker whose copies have too much under way refuses writes, and is ready", async () => {
+test("a worker with too much replication in flight refuses writes, but stays ready", async () => {
   const group = await cluster({ workers: 3, partitions: 4, linkQueueBytes: 10_000 });
   const [first] = group.workers as [WorkerPlace];
   for (const place of group.workers.slice(1)) {
@@ -188,7 +188,7 @@ test("a worker whose copies have too much under way refuses writes, and is ready
 });
 
 describe("without a controller", () => {
-  test("reads and writes go on, and the worker says that it is lost", async () => {
+  test("reads and writes continue, and the worker reports the lost controller", async () => {
     const group = await cluster();
     group.stopController();
     await group.untilHolds(() =>
@@ -201,7 +201,7 @@ describe("without a controller", () => {
     }
   });
 
-  test("a worker that was never taken in says so", async () => {
+  test("a worker that never joined reports that", async () => {
     const group = new MemoryPartitioned({ workers: 1 });
     const [alone] = group.workers as [WorkerPlace];
     alone.start();
@@ -213,15 +213,15 @@ describe("without a controller", () => {
   });
 });
 
-test("a call is made again where it has certainly changed nothing, and may succeed then", () => {
+test("a request is retried if it certainly changed nothing and a retry may succeed", () => {
   const failed = (code: ErrorCode, outcome?: Outcome) =>
     new KvError({ code, message: "", ...(outcome === undefined ? {} : { outcome }) });
   const table = [
-    // The third column is a write, the fourth a read.
+    // The third column is for a write, the fourth for a read.
     ["recovering", "refused", true, true],
     ["overloaded", "refused", false, false],
     ["leader_changed", "indeterminate", false, true],
-    // The removal of an absent key has read, and not written.
+    // Deleting an absent key only reads.
     ["leader_changed", undefined, true, true],
     ["quorum_timeout", "indeterminate", false, false],
   ] as const;

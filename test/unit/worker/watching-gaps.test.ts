@@ -27,7 +27,7 @@ describe("a cluster watch", () => {
     );
   });
 
-  test("uses another copy when the worker's own is cut off", async () => {
+  test("uses another replica when the worker's own is cut off", async () => {
     const cluster = new MemoryPartitioned({ workers: 3, partitions: 1 });
     await cluster.start();
     const primary = cluster.primaryOf("key");

@@ -1,4 +1,4 @@
-/** Who watches a cluster ends with what stands in it, whatever becomes of its workers. */
+/** A watcher of a cluster ends up with the cluster's state, whatever happens to the workers. */
 import { describe, expect, test } from "bun:test";
 import type { WatchEvent, WatchOptions } from "../../../src/api/watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
@@ -6,7 +6,7 @@ import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partit
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `key${index}`);
 
-/** Reads all that it is told until the worker ends. */
+/** Collects all events until the worker stops. */
 function follow(place: WorkerPlace, after?: string): WatchEvent[] {
   const options: WatchOptions = { prefix: "", after };
   const watching = place.service.watch(options);
@@ -41,7 +41,7 @@ describe("a watcher", () => {
     const watchers = [follow(first), follow(second!)];
     for (const [round, place] of [...others, ...others].entries()) {
       place.stop();
-      // Its partitions get other primaries and copies, and come back to it later.
+      // Its partitions get other primaries and replicas, and move back to it later.
       await cluster.clock.advance(20_000);
       await writeAll(cluster, first, `${round}a`);
       place.start();
@@ -57,7 +57,7 @@ describe("a watcher", () => {
     }
   });
 
-  test("forgets what a partition has lost that begins anew", async () => {
+  test("discards the lost keys of a partition that restarts empty", async () => {
     const cluster = new MemoryPartitioned({
       ...{ workers: 3, partitions: 6, replicas: 1, writeQuorum: 1 },
     });

@@ -1,4 +1,4 @@
-/** The packed store against a map of entries, sorted whenever it is asked. */
+/** Compares the packed store with a map of entries that is sorted on every query. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { createSeededRandom, randomBelow } from "../../../../src/base/random.ts";
@@ -9,7 +9,7 @@ import { NO_RECORD } from "../../../../src/entries/store/places.ts";
 
 const byKey = (a: Entry, b: Entry) => compareKeys(a.key, b.key);
 
-/** A store and what it should hold. */
+/** A store and a model of its expected contents. */
 class Pair {
   readonly store = new EntryStore();
   readonly model = new Map<string, Entry>();
@@ -17,7 +17,7 @@ class Pair {
 
   put(key: string, value: string | undefined): void {
     this.#sequence += 1;
-    // A whole one, one with a fraction, and more than 32 bits: each must come back as it was.
+    // An integer, a fraction and a value above 32 bits must all survive a round trip.
     const epoch = [1, 7.25, 2 ** 40 + 2 ** -8][this.#sequence % 3] as number;
     const entry = { key, value, epoch, sequence: this.#sequence * 2 ** 33 };
     this.store.put(entry, this.store.find(key));
@@ -75,7 +75,7 @@ const step = fc.oneof(
 );
 
 describe("a packed store", () => {
-  test("holds what a map would hold, whatever the texts", () => {
+  test("holds the same as a map, for any keys and values", () => {
     const property = fc.property(fc.array(step, { maxLength: 40 }), key, (steps, first) => {
       const pair = new Pair();
       for (const each of steps) {
@@ -92,7 +92,7 @@ describe("a packed store", () => {
     fc.assert(property, { numRuns: 300 });
   });
 
-  test("has no key that is too long to be one, and is listed from behind it", () => {
+  test("does not find an overlong key, but can list from it", () => {
     const pair = new Pair();
     const long = "b".repeat(1_400);
     for (const each of ["a", long, `${long}b`, "€".repeat(1_365), "c"]) {
@@ -117,7 +117,7 @@ describe("a packed store", () => {
     ["grows and shrinks", 3],
     ["grows", 9],
     ["shrinks", 1],
-  ])("holds it through thousands of changes while it %s", (_, puts) => {
+  ])("matches the map through thousands of changes while it %s", (_, puts) => {
     const property = fc.property(fc.nat(), (seed) => {
       const next = numbersFrom(seed);
       const pair = new Pair();
@@ -138,7 +138,7 @@ describe("a packed store", () => {
     fc.assert(property, { numRuns: 4 });
   });
 
-  test("holds it when of keys that came in order a whole stretch goes", () => {
+  test("matches the map after a range of keys inserted in order is removed", () => {
     const keyAt = (at: number) => `key-${String(at).padStart(5, "0")}`;
     for (let from = 0; from < 2_000; from += 64) {
       const pair = new Pair();
@@ -157,7 +157,7 @@ describe("a packed store", () => {
     }
   });
 
-  test("gives garbage back with the writes that make it", () => {
+  test("reclaims garbage during the writes that create it", () => {
     const store = new EntryStore();
     const next = numbersFrom(7);
     const lengths = new Map<string, number>();
@@ -174,11 +174,11 @@ describe("a packed store", () => {
     }
     expect(lengths.size).toBe(2_000);
     expect(store.garbage / live).toBeLessThan(0.4);
-    // While it is small the segment that is being filled counts for much.
+    // While the store is small, the partly filled segment is a large share of it.
     expect(most).toBeLessThan(4);
   });
 
-  test("needs no garbage where values keep their length", () => {
+  test("creates no garbage when values keep their length", () => {
     const store = new EntryStore();
     for (let change = 1; change <= 50_000; change++) {
       const at = `key-${change % 1_000}`;
@@ -189,7 +189,7 @@ describe("a packed store", () => {
     expect(store.garbage).toBeLessThan(10_000);
   });
 
-  test("gives all memory of what was removed to what comes", () => {
+  test("reuses all the memory of removed entries", () => {
     const pair = new Pair();
     for (let round = 0; round < 20; round++) {
       for (let at = 0; at < 1_000; at++) {
@@ -204,8 +204,8 @@ describe("a packed store", () => {
   });
 });
 
-describe("a walk through a packed store", () => {
-  test("in key order gives what stands behind it now, whatever is put in and removed", () => {
+describe("iterating over a packed store", () => {
+  test("in key order returns the current next entry, despite inserts and removals", () => {
     const writes = fc.array(fc.tuple(fc.nat(2_000), fc.boolean()), { maxLength: 4 });
     const plan = fc.array(writes, { minLength: 1, maxLength: 200 });
     const property = fc.property(plan, (rounds) => {
@@ -236,7 +236,7 @@ describe("a walk through a packed store", () => {
     fc.assert(property, { numRuns: 30 });
   });
 
-  test("in no order gives what stands all the time once", () => {
+  test("in any order returns each entry that exists throughout exactly once", () => {
     const pair = new Pair();
     for (let at = 0; at < 2_000; at++) {
       pair.put(`stays-${at}`, "x".repeat(at % 50));

@@ -1,4 +1,4 @@
-/** What the table of keys is given of a key. */
+/** The hash that the key table uses. */
 import { expect, test } from "bun:test";
 import { KeyProbe } from "../../../../src/entries/store/key-probe.ts";
 
@@ -12,8 +12,8 @@ test("a key has the same hash each time", () => {
   expect(hashOf("key")).toBe(hashOf("key"));
 });
 
-test("keys that were chosen to have one hash have not, since nobody knows how it is made", () => {
-  // With the factor that is public, any way through these pairs has one hash from many beginnings.
+test("keys crafted to collide do not, because the hash function is secret", () => {
+  // With the publicly known multiplier, all combinations of these pairs collide for many seeds.
   const pairs = [
     ["pjplka", "cboeab"],
     ["imcfga", "bpjpab"],
@@ -22,6 +22,6 @@ test("keys that were chosen to have one hash have not, since nobody knows how it
   const keys = Array.from({ length: 8 }, (_, way) =>
     pairs.map((pair, at) => pair[(way >> at) & 1]).join(""),
   );
-  // Two of them may have one by chance, in 1 process of 100,000 or so.
+  // Two of them may collide by chance, in about 1 process in 100,000.
   expect(new Set(keys.map(hashOf)).size).toBeGreaterThan(4);
 });

@@ -1,17 +1,17 @@
 /**
- * The truth with which takeover-world.ts compares the state of each member: what each leader began
- * with and accepted, and which writes were committed.
+ * The history that election-world.ts checks each member against: what each leader started with and
+ * accepted, and which writes were committed.
  *
- * A takeover gives uncommitted entries new versions. Here each version has a *root*, the version
- * under which its leader accepted the write, so that a write can be followed through any number of
- * takeovers.
+ * An election gives uncommitted entries new versions. Here each version has a *root*, the version
+ * under which the write was first accepted, so that a write can be tracked across any number of
+ * elections.
  */
 import type { Entry } from "../../../../src/entries/entry.ts";
 import type { Replica } from "../../../../src/entries/replica.ts";
 import { compareVersions, type Version } from "../../../../src/entries/version.ts";
 
 interface Lineage {
-  /** Everything that belongs to this leader's state, by key, oldest first. */
+  /** All entries in this leader's state, by key, oldest first. */
   readonly byKey: Map<string, Entry[]>;
   readonly bySequence: Map<number, Entry>;
 }
@@ -20,13 +20,13 @@ export class Truth {
   /** By epoch. */
   readonly #lineages = new Map<number, Lineage>();
   readonly #roots = new Map<string, Version>();
-  /** Roots of committed writes, by key and as text. */
+  /** The roots of committed writes, by key and then by version string. */
   readonly #committed = new Map<string, Map<string, Version>>();
-  /** The newest root of a tombstone that may be forgotten, by key. */
+  /** The newest root of a tombstone that may be purged, by key. */
   readonly #dropped = new Map<string, Version>();
   readonly keys = new Set<string>();
 
-  /** Somebody leads from now on, and holds this. */
+  /** Records a new leader and its initial state. */
   began(epoch: number, start: Iterable<Entry>): void {
     this.#lineages.set(epoch, { byKey: new Map(), bySequence: new Map() });
     for (const entry of start) {
@@ -34,7 +34,7 @@ export class Truth {
     }
   }
 
-  /** This entry is another one under a new version. */
+  /** Records that `entry` is `original` under a new version. */
   renamed(entry: Entry, original: Entry): void {
     this.#roots.set(name(entry), this.root(original));
   }
@@ -55,7 +55,7 @@ export class Truth {
     }
   }
 
-  /** A leader lets everybody forget tombstones up to here. */
+  /** Records that a leader allows tombstones up to this sequence number to be purged. */
   dropping(epoch: number, upTo: number): void {
     for (const entry of this.#lineage(epoch).bySequence.values()) {
       if (entry.value === undefined && entry.sequence <= upTo) {
@@ -68,12 +68,14 @@ export class Truth {
     }
   }
 
-  /** The newest of these is what a takeover must begin with. */
+  /** Returns a version's root. A new leader must start with the newest root of each key. */
   root(version: Version): Version {
     return this.#roots.get(name(version)) ?? version;
   }
 
-  /** A tombstone of this version, or a newer one of its key, may have been forgotten. */
+  /**
+   * Whether a tombstone with this version, or a newer one of the same key, may have been purged.
+   */
   wasDropped(key: string, root: Version): boolean {
     const dropped = this.#dropped.get(key);
     return dropped !== undefined && compareVersions(dropped, root) >= 0;
@@ -83,7 +85,9 @@ export class Truth {
     return this.#committed.get(key)?.has(name(root)) ?? false;
   }
 
-  /** A committed write that this state knows nothing of; undefined: there is none. */
+  /**
+   * Describes a committed write that this replica lacks, or returns undefined if it has them all.
+   */
   lostIn(replica: Replica): string | undefined {
     for (const [key, roots] of this.#committed) {
       const standing = replica.get(key);
@@ -100,7 +104,9 @@ export class Truth {
     return undefined;
   }
 
-  /** Is an entry of this sequence, or a newer one of its key, in this state? */
+  /**
+   * Whether the replica has the entry with this sequence number, or a newer one of the same key.
+   */
   holds(epoch: number, replica: { get(key: string): Entry | undefined }, sequence: number) {
     const entry = this.#lineage(epoch).bySequence.get(sequence);
     if (entry === undefined) {
@@ -116,7 +122,9 @@ export class Truth {
     return this.#lineage(epoch).bySequence.keys();
   }
 
-  /** What is wrong with a state that comes from this epoch's leader, complete up to `watermark`. */
+  /**
+   * Describes what is wrong with a replica that is synced to this epoch's leader up to `watermark`.
+   */
   faultOf(epoch: number, replica: Replica, watermark: number): string | undefined {
     for (const key of this.keys) {
       const standing = replica.get(key);
@@ -138,7 +146,7 @@ export class Truth {
   #lineage(epoch: number): Lineage {
     const lineage = this.#lineages.get(epoch);
     if (lineage === undefined) {
-      throw new Error(`nobody led ${epoch}`);
+      throw new Error(`epoch ${epoch} had no leader`);
     }
     return lineage;
   }

@@ -1,6 +1,6 @@
 /**
- * One member of takeover-world.ts: the real parts and a model of its disk, put together as
- * the shell (src/replication/group.ts) does it, without clocks and sockets.
+ * One member in election-world.ts: the real components and a model disk, wired together as in
+ * src/replication/group.ts, but without clocks or sockets.
  */
 
 import { blankRecord, type GroupRecord } from "../../../../src/api/group-record.ts";
@@ -24,7 +24,10 @@ import { DiskModel } from "../disk-model.ts";
 
 /** Two or three small entries. */
 export const PAGE_BUDGET = 60;
-/** So much later is each turn: some records are stored behind what they speak of. */
+/**
+ * The time between turns. It matters because some records are stored later than the entries they
+ * describe.
+ */
 const TURN_MS = 30;
 
 export interface News {
@@ -51,13 +54,13 @@ export interface Link {
   readonly from: number;
   readonly to: number;
   state: "greeting" | "connected";
-  /** Copies that the network delays. */
+  /** Entries that the network delays. */
   held: Entry[];
   down: Down[];
   up: Up[];
 }
 
-/** While it leads. */
+/** The state that a member has only while it is leader. */
 interface Leading {
   readonly leader: Leader<string>;
   readonly replica: Replica;
@@ -76,7 +79,7 @@ export class Member {
   keeper: RecordKeeper;
   follower = new Follower(() => new Replica());
   leading: Leading | undefined;
-  /** Whom it follows. */
+  /** The link to the leader that it follows. */
   hears: Link | undefined;
   #lives = 1;
   #nowMs = 0;
@@ -113,7 +116,7 @@ export class Member {
     return this.leading?.leader.quorum ?? quorumOf(this.replica.get(QUORUM_KEY), this.#firstQuorum);
   }
 
-  /** Its place among the followers of that leader. */
+  /** This member's index among the followers of that leader. */
   indexAt(leader: number): number {
     return this.slot < leader ? this.slot : this.slot - 1;
   }
@@ -134,7 +137,7 @@ export class Member {
     };
   }
 
-  /** Promises this epoch and gives way; undefined: it has promised a higher one. */
+  /** Votes for this epoch and steps down. Returns undefined if it has voted for a higher one. */
   grantVote(epoch: number): VoteState | undefined {
     const record = grantVote(this.keeper.record, { epoch });
     if (record === undefined) {
@@ -145,7 +148,7 @@ export class Member {
     return this.voteState();
   }
 
-  /** Whatever is older than this epoch ends here. */
+  /** Stops leading or following in any epoch older than this one. */
   giveWay(epoch: number): void {
     if (this.leading !== undefined && this.leading.leader.epoch < epoch) {
       this.#stepDown(this.leading);
@@ -185,7 +188,7 @@ export class Member {
     this.leading = { leader, replica, links: new Map(), ...fresh };
   }
 
-  /** What one turn has to store; with it, a leader has handed out what it accepted. */
+  /** Returns the changes to store in this turn. A leader also sends the entries it has accepted. */
   turnChanges(): readonly GroupChange[] {
     this.#nowMs += TURN_MS;
     this.keeper.stage(this.leading ? leadersChange(this.leading) : this.follower.takeChange());
@@ -193,14 +196,14 @@ export class Member {
     return this.keeper.take(0, { nowMs: () => this.#nowMs });
   }
 
-  /** The process begins anew with what is on its disk. */
+  /** Restarts the process from its disk. */
   restart(): void {
     this.disk.reopen();
     const record: GroupRecord = this.disk.record ?? blankRecord(this.keeper.record.incarnation);
     this.#begin(record);
   }
 
-  /** It begins anew with nothing; its promise alone is known to the world. */
+  /** Restarts the process without its data. Only its vote is preserved. */
   restartBlank(): void {
     this.#lives += 1;
     this.disk = new DiskModel();
@@ -228,7 +231,7 @@ export class Member {
   }
 }
 
-/** Nobody waits on this entry's copies: they are on their way, whatever becomes of the leader. */
+/** Entries that were sent stay in flight whatever happens to the leader. */
 function leadersChange(leading: Leading): Pick<GroupChange, "entries" | "forgotten"> {
   const { turn: entries, forgotten } = leading;
   for (const { to, held, state } of leading.links.values()) {

@@ -1,9 +1,9 @@
-/** Leaders that change, under random schedules; takeover-world.ts says what is checked. */
+/** Leader changes under random schedules. election-world.ts lists the checks. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { type Sabotage, TakeoverWorld } from "./election-world.ts";
 
-/** Few, so that overwriting is the rule. */
+/** There are few keys, so that most writes overwrite one. */
 const KEYS = ["a", "b", "c", "d"];
 
 interface Step {
@@ -13,7 +13,7 @@ interface Step {
   readonly pick: number;
 }
 
-/** How often each kind of step comes. */
+/** The relative frequency of each kind of step. */
 const WEIGHTS = {
   write: 14,
   remove: 5,
@@ -89,7 +89,7 @@ function take(world: TakeoverWorld, { kind, one, other, pick }: Step): void {
     restartBlank: () => world.restartBlank(slot),
     changeQuorum: () => world.changeQuorum(from, pick % world.members.length),
     takeOver: () => {
-      // Mostly enough members are asked; a candidate that asks too few only deposes the leader.
+      // Usually enough members are asked. A candidate that asks too few only deposes the leader.
       const asked = world.members.map((member) => member.slot).filter((at) => (pick >> at) % 2 < 1);
       world.takeOver(slot, pick % 4 === 0 ? [slot, to] : asked);
     },
@@ -101,7 +101,7 @@ function keyOf(pick: number): string {
   return KEYS[pick % KEYS.length] as string;
 }
 
-/** Runs schedules until one breaks a check; `sabotage` builds a fault in. */
+/** Runs schedules until one fails a check. `sabotage` injects a bug. */
 function explore(runs: number, sabotage: Sabotage = {}, options: fc.Parameters<unknown> = {}) {
   const seen = { elections: 0, changeOvers: 0 };
   const property = fc.property(schedule, ({ members, writeQuorum, steps }) => {
@@ -118,7 +118,7 @@ function explore(runs: number, sabotage: Sabotage = {}, options: fc.Parameters<u
 }
 
 describe("members whose leader changes", () => {
-  test("keep every promise in every schedule, and end equal", () => {
+  test("keep every guarantee in every schedule, and converge", () => {
     const { result, seen } = explore(Number(process.env.SCHEDULES ?? 200));
     if (result.failed) {
       throw new Error(`${result.errorInstance}\n${fc.defaultReportMessage(result)}`);
@@ -129,45 +129,45 @@ describe("members whose leader changes", () => {
   }, 600_000);
 });
 
-describe("the checks find", () => {
+describe("the checks detect", () => {
   const faults: readonly [string, RegExp, Sabotage][] = [
     [
-      "dead entries that stay, since the leader's word of them is lost",
+      "dead entries that remain because the leader's answer about them is lost",
       /^dead/,
       { compared: (compared) => ({ ...compared, absent: [] }) },
     ],
     [
-      "an older version of the leader that does not replace the own, dead one",
+      "a dead entry that is not replaced by the leader's older version",
       /^(dead|missing)/,
       { compared: (compared) => ({ ...compared, entries: [] }) },
     ],
     [
-      "a page that leaves one entry out",
+      "a page that omits an entry",
       /^(missing|acknowledges)/,
       { page: (page) => ({ ...page, entries: page.entries.slice(1) }) },
     ],
     [
-      "a watermark that jumps before the live entries of the catch-up are there",
+      "a watermark that advances before the live entries of a catch-up have arrived",
       /^(missing|acknowledges)/,
       { page: (page) => ({ ...page, needs: page.upTo }) },
     ],
     [
-      "an acknowledgement of a follower that is not synced",
+      "an acknowledgment from a follower that is not synced",
       /^acknowledges/,
       { ack: (ack) => ({ ...ack, synced: true }) },
     ],
     [
-      "a state that takes itself for committed as a whole",
+      "a follower that treats its whole state as committed",
       /^(dead|missing)/,
       { allCommitted: true },
     ],
     [
-      "forgotten keys that stay on the disk",
+      "purged keys that stay on disk",
       /^disk/,
       { change: (change) => ({ ...change, forgotten: [] }) },
     ],
     [
-      "keys that are forgotten on the disk after they have come back",
+      "keys that are purged from disk after they were written again",
       /^disk/,
       {
         change: ({ forgotten = [], entries = [], ...rest }) => ({
@@ -178,23 +178,23 @@ describe("the checks find", () => {
       },
     ],
     [
-      "a state that the disk does not adopt",
+      "a snapshot that the disk does not adopt",
       /^disk/,
       { change: (change) => ({ ...change, adopt: false }) },
     ],
     [
-      "an incoming side that is not cleared first",
+      "a staging snapshot that is not cleared first",
       /^disk/,
       { change: (change) => ({ ...change, clearIncoming: false }) },
     ],
     [
-      "an entry that does not get to the disk",
+      "an entry that does not reach the disk",
       /^disk/,
       { change: ({ entries = [], ...rest }) => ({ ...rest, entries: entries.slice(1) }) },
     ],
-    ["a takeover that is content with whoever there is", /^(lost|back)/, { forced: true }],
+    ["an election that succeeds with too few votes", /^(lost|back)/, { forced: true }],
     [
-      "a takeover that takes the state of the most advanced node",
+      "an election that uses only the state of the most advanced node",
       /^(lost|back)/,
       {
         merge: (merge, sequenceOf) => {
@@ -204,7 +204,7 @@ describe("the checks find", () => {
       },
     ],
     [
-      "sequences that pass for committed because no entry has them any more",
+      "sequence numbers that count as committed because their entries were overwritten",
       /^(missing|acknowledges)/,
       { usedAlone: true },
     ],
@@ -218,12 +218,12 @@ describe("the checks find", () => {
   });
 });
 
-describe("a takeover", () => {
+describe("an election", () => {
   const sharesNumbers = (sabotage: Sabotage) => {
     const world = new TakeoverWorld({ members: 3, writeQuorum: 2, sabotage });
     world.write(0, "a", "1");
     world.takeOver(1, [0]);
-    // One promise is enough where all three hold every acknowledged write.
+    // One vote is enough, because all three members hold every acknowledged write.
     world.takeOver(2, []);
     world.write(2, "b", "2");
     world.endTurn(2);
@@ -233,12 +233,12 @@ describe("a takeover", () => {
     world.heal(2);
   };
 
-  test("leaves a deposed leader that gave the same numbers out no gap (N=3, W=2)", () => {
+  test("leaves no gap at a deposed leader that used the same sequence numbers (N=3, W=2)", () => {
     expect(() => sharesNumbers({})).not.toThrow();
     expect(() => sharesNumbers({ usedAlone: true })).toThrow(/^missing: "b"/);
   });
 
-  test("gives what src/replication/election/DESIGN.md works out (N=5, W=2)", () => {
+  test("gives the result in src/replication/election/DESIGN.md (N=5, W=2)", () => {
     const world = new TakeoverWorld({ members: 5, writeQuorum: 2 });
     const held = (slot: number) =>
       [...(world.members[slot]?.replica.all() ?? [])]

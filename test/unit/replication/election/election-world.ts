@@ -1,20 +1,23 @@
 /**
- * A group whose leader changes: any member may lead, several may believe that they do, members lose
- * their connections half-way, restart from their disks or without them. Candidates count with
- * takeover.ts and inherit with inheritance.ts; the asks of one takeover happen in one moment. Blank
- * nodes are admitted by the newest leader alone (other tests have rival candidates and notes).
+ * A model of a group whose leader changes. Any member may lead, several may believe that they do,
+ * connections break halfway, and members restart with or without their disks. Candidates count
+ * votes with vote-count.ts and merge states with state-merge.ts. All vote requests of one election
+ * happen at the same moment. Only the newest leader admits empty nodes; other tests cover rival
+ * candidates and incarnation records.
  *
- * After every step it checks, and names the check that failed:
+ * These checks run after every step, and a failure names its check:
  *
- * - `disk`: after each turn the disk has exactly the entries that the replica in memory has.
- * - `dead`, `missing`: a state has nothing that its leader did not give, and all that this leader
- *   has up to the watermark; also the state of a deposed leader, and of one without its group.
- * - `untouched`: until the change-over, the earlier state stays exactly as it was.
- * - `acknowledges`: what a follower says that it holds is in its base, and on its disk.
- * - `inherits`: a new leader holds the newest of all its sources, what is uncommitted renamed.
- * - `lost`: a new leader knows every committed write.
- * - `back`: a reader of one key at one member never sees a committed write go.
- * - `ends`: when all heals, one takeover brings everybody to the same state.
+ * - `disk`: after each turn, the disk has exactly the entries of the in-memory replica.
+ * - `dead`, `missing`: a state has only entries from its leader, and all of them up to the
+ *   watermark.
+ *   This also applies to a deposed leader and to a member that is cut off from its group.
+ * - `untouched`: the old state does not change until the switch to the new one.
+ * - `acknowledges`: whatever a follower acknowledges is in its live state and on its disk.
+ * - `inherits`: a new leader has the newest entries of all its sources, with new versions for
+ *   the uncommitted ones.
+ * - `lost`: a new leader has every committed write.
+ * - `back`: a reader of one key at one member never sees a committed write disappear.
+ * - `ends`: once all faults are fixed, one election brings all members to the same state.
  */
 
 import type { GroupChange } from "../../../../src/api/storage.ts";
@@ -35,18 +38,20 @@ import { type Down, type Link, Member, PAGE_BUDGET } from "./election-member.ts"
 
 type Merge = Extract<ElectionDecision, { step: "merge" }>;
 
-/** Faults built in on purpose, to see that the checks find them. */
+/** Injected bugs, which show that the checks can detect them. */
 export interface Sabotage {
   page?(page: CatchUpPage): CatchUpPage;
   compared?(compared: Compared): Compared;
   ack?(ack: Acknowledgement, holding: Holding): Acknowledgement;
   change?(change: GroupChange): GroupChange;
   merge?(merge: Merge, sequenceOf: (slot: number) => number): Merge;
-  /** A takeover goes on with whoever there is. */
+  /** An election succeeds with any number of votes. */
   readonly forced?: boolean;
-  /** A follower takes its whole state for committed. */
+  /** A follower treats its whole state as committed. */
   readonly allCommitted?: boolean;
-  /** A new leader counts as uncommitted only those inherited sequences that an entry has. */
+  /**
+   * A new leader treats an inherited sequence number as uncommitted only if an entry still has it.
+   */
   readonly usedAlone?: boolean;
 }
 
@@ -60,13 +65,13 @@ export class TakeoverWorld {
   readonly members: readonly Member[];
   readonly truth = new Truth();
   readonly #sabotage: Sabotage;
-  /** The newest epoch in which anybody led. */
+  /** The newest epoch that had a leader. */
   #newestEpoch = 0;
-  /** The lowest quorum that anybody asked for: so many may be blank. */
+  /** The lowest quorum ever requested, which is how many members may be empty. */
   #lowestQuorum: number;
   /** Roots that readers have seen, by slot and key. */
   #seen: Map<string, Version[]>[];
-  /** How often a takeover came about, and an overlay changed over. */
+  /** How many elections succeeded, and how many overlays were switched to. */
   elections = 0;
   changeOvers = 0;
 
@@ -88,7 +93,7 @@ export class TakeoverWorld {
     });
   }
 
-  /** Slots of those who believe that they lead. */
+  /** The slots of the members that believe they are leader. */
   get leaders(): number[] {
     return this.members.filter(({ leading }) => leading !== undefined).map(({ slot }) => slot);
   }
@@ -127,7 +132,7 @@ export class TakeoverWorld {
     this.endTurn(slot);
   }
 
-  /** A member's turn ends: it persists, then speaks. With `crash` it comes to neither. */
+  /** Ends a member's turn: it persists, then sends. With `crash` it does neither. */
   endTurn(slot: number, crash = false): void {
     const member = this.#member(slot);
     const changes = member.turnChanges();
@@ -147,7 +152,7 @@ export class TakeoverWorld {
     this.#checkMember(member);
   }
 
-  /** The network lets one delayed copy go; with `twice` it will let it go once more. */
+  /** Releases one delayed entry. With `twice`, the entry will be delivered again later. */
   letGo(from: number, to: number, { pick, twice }: { pick: number; twice: boolean }): void {
     const link = this.#link(from, to);
     const at = pick % Math.max(1, link?.held.length ?? 0);
@@ -160,7 +165,7 @@ export class TakeoverWorld {
     }
   }
 
-  /** A member takes the next frame from its leader in. */
+  /** A member receives the next frame from its leader. */
   takeIn(slot: number): void {
     const member = this.#member(slot);
     const next = member.hears?.down.shift();
@@ -179,7 +184,7 @@ export class TakeoverWorld {
     this.#checkMember(member);
   }
 
-  /** A leader hears the next word of a member. */
+  /** A leader receives the next message from a member. */
   hear(from: number, to: number, breathes: boolean): void {
     const link = this.#link(from, to);
     const leading = this.#member(from).leading;
@@ -202,7 +207,7 @@ export class TakeoverWorld {
     this.#sendPage(from, to);
   }
 
-  /** A connection, first half: a leader's greeting reaches the member. */
+  /** First half of a handshake: the leader's greeting reaches the member. */
   greet(from: number, to: number): void {
     const { leading } = this.#member(from);
     const member = this.#member(to);
@@ -221,7 +226,7 @@ export class TakeoverWorld {
     }
   }
 
-  /** A connection, second half: the member's answer reaches the leader. */
+  /** Second half of a handshake: the member's answer reaches the leader. */
   join(from: number, to: number): void {
     const link = this.#link(from, to);
     const leading = this.#member(from).leading;
@@ -238,7 +243,7 @@ export class TakeoverWorld {
     } else if (building?.epoch === leader.epoch) {
       leader.joined(index, { usable: true, synced: false, ...building });
     } else {
-      check(synced === 0, "ends: only a blank member begins with nothing");
+      check(synced === 0, "ends: only an empty member starts with nothing");
       leader.joined(index, { usable: false, synced: false, watermark: 0, pagedTo: 0 });
     }
     this.#sendPage(from, to);
@@ -277,7 +282,7 @@ export class TakeoverWorld {
     this.#seen[slot]?.clear();
   }
 
-  /** Where no more are blank than the promise covers. */
+  /** Wipes a member, unless more members would then be empty than the guarantee covers. */
   restartBlank(slot: number): void {
     const others = this.members.filter((member) => member.slot !== slot);
     const blank = others.filter((member) => !remembers(member)).length;
@@ -288,7 +293,7 @@ export class TakeoverWorld {
     }
   }
 
-  /** A member asks these for their promise, and leads if they are enough. */
+  /** A member requests votes from these slots, and becomes leader if it gets enough. */
   takeOver(slot: number, asked: readonly number[]): void {
     const candidate = this.#member(slot);
     if (candidate.leading !== undefined) {
@@ -323,7 +328,7 @@ export class TakeoverWorld {
     }
   }
 
-  /** Delivers all that is under way between a leader and a member, both ways. */
+  /** Delivers everything in flight between a leader and a member, in both directions. */
   settle(from: number, to: number): void {
     for (let link = this.#link(from, to); link !== undefined; link = this.#link(from, to)) {
       if (link.held.length + link.down.length + link.up.length === 0) {
@@ -340,19 +345,22 @@ export class TakeoverWorld {
     }
   }
 
-  /** Everything heals; the newest leader goes on or somebody takes over, and all end the same. */
+  /**
+   * Fixes all faults. The newest leader continues or a new one is elected, and all members must
+   * converge.
+   */
   heal(pick: number): void {
     const promised = Math.max(...this.members.map((member) => member.promised));
     const newest = this.members.find(({ leading }) => leading?.leader.epoch === promised);
     const slot = newest !== undefined && pick % 2 === 0 ? newest.slot : this.#takeOverAtLast(pick);
     const all = this.members.map((member) => member.slot);
-    // A member that hears another leader first would not be greeted.
+    // A member that still follows another leader would not accept the greeting.
     for (const other of all.filter((each) => each !== slot || pick % 4 > 0)) {
       for (const to of all) {
         this.cut(other, to);
       }
     }
-    check(this.#member(slot).leading !== undefined, "ends: somebody can lead");
+    check(this.#member(slot).leading !== undefined, "ends: a leader can be elected");
     for (let round = 0; round < 100 && !this.#settledDown(slot); round++) {
       this.endTurn(slot);
       this.round(slot);
@@ -362,7 +370,7 @@ export class TakeoverWorld {
         this.settle(slot, to);
       }
     }
-    check(this.#settledDown(slot), "ends: everybody is synced, and nothing is left to do");
+    check(this.#settledDown(slot), "ends: all members are synced and idle");
     const { replica } = this.#member(slot);
     for (const member of this.members) {
       const same = snapshot({ ...member.holding, watermark: 0, commitWatermark: 0 });
@@ -371,7 +379,7 @@ export class TakeoverWorld {
     }
   }
 
-  /** Asked by somebody who remembers, everybody promises. */
+  /** Every member votes for a candidate that has data. */
   #takeOverAtLast(pick: number): number {
     const remembering = this.members.filter((member) => !member.blank);
     const { slot } = remembering[pick % remembering.length] as Member;
@@ -544,7 +552,7 @@ export class TakeoverWorld {
     this.endTurn(slot);
   }
 
-  /** Every connection of this member, as leader and as follower. */
+  /** Closes all connections of this member, as leader and as follower. */
   #disconnect(slot: number): void {
     for (const { slot: other } of this.members) {
       this.cut(slot, other);
@@ -567,7 +575,7 @@ export class TakeoverWorld {
         const gone = now ? compareVersions(now, root) < 0 : !this.truth.wasDropped(key, root);
         const text = `"${key}" of ${root.epoch}.${root.sequence} went at member ${slot}`;
         check(!(gone && this.truth.isCommitted(key, root)), `back: ${text}`);
-        // A write that went before its commit may still be committed by a later leader.
+        // A write that disappeared before its commit may still be committed by a later leader.
         return !gone;
       });
       seen.set(key, now === undefined || left.includes(now) ? left : [...left, now]);
@@ -583,12 +591,12 @@ export class TakeoverWorld {
   }
 }
 
-/** It would not be blank if it began anew. */
+/** Whether the member would have data after a restart. */
 function remembers({ disk }: Member): boolean {
   return (disk.record?.synced ?? 0) > 0;
 }
 
-/** The newest of each key, over all of these. */
+/** The newest entry of each key across these members. */
 function newestOf(members: readonly Member[]): Replica {
   const newest = new Replica();
   for (const member of members) {
@@ -599,7 +607,7 @@ function newestOf(members: readonly Member[]): Replica {
   return newest;
 }
 
-/** All that a state is, as text. */
+/** Serializes a whole state for comparison. */
 function snapshot({ epoch, replica, watermark, commitWatermark }: Holding): string {
   const entries = [...replica.all()].map(
     ({ key, value, epoch: of, sequence }) => `${key}=${value}@${of}.${sequence}`,

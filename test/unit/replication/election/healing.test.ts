@@ -1,4 +1,4 @@
-/** A group that heals itself: who leads after a loss, who deposes nobody, and who gives up. */
+/** Automatic failover: when a leader is replaced, when it is not, and when it steps down. */
 import { describe, expect, test } from "bun:test";
 import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
 
@@ -14,7 +14,7 @@ async function cluster(followers: number, writeQuorum: number): Promise<MemoryCl
 
 const membersOf = (group: MemoryCluster): Member[] => [group.leader, ...group.followers];
 
-/** Those that run and take writes. */
+/** The running members that accept writes. */
 function leadersOf(group: MemoryCluster): Member[] {
   return membersOf(group).filter((member) => {
     return member.running && member.node.group.leader?.refusal === undefined && leads(member);
@@ -26,7 +26,7 @@ function leads(member: Member): boolean {
 }
 
 describe("a leader that is gone", () => {
-  test("is replaced at once where it has said that it leaves", async () => {
+  test("is replaced at once if it announced that it was leaving", async () => {
     const group = await cluster(2, 1);
     const lostAtMs = group.clock.nowMs();
     group.leader.stop();
@@ -35,8 +35,8 @@ describe("a leader that is gone", () => {
   });
 });
 
-describe("a leader that is told to stop", () => {
-  test("is not counted on by the next one, which it still hears", async () => {
+describe("a leader that is shutting down", () => {
+  test("is not counted on by its successor, even though it is still connected", async () => {
     const group = await cluster(2, 1);
     const { node } = group.leader;
     const handedOver = node.handOver(10_000);
@@ -56,10 +56,10 @@ describe("a leader that is told to stop", () => {
   });
 });
 
-describe("a leader that reaches nobody", () => {
-  test("gives up, and follows one that reaches it", async () => {
+describe("a leader that reaches no follower", () => {
+  test("steps down and follows a new leader that can reach it", async () => {
     const group = await cluster(2, 1);
-    // Links that others open to the leader still stand: it is cut off in one direction.
+    // Inbound links to the leader still work, so it is cut off in one direction only.
     for (const index of [0, 1]) group.stall(index);
     await group.untilHolds(() => group.followers.some(leads));
     await group.untilHolds(() => leadersOf(group).length === 1);
@@ -70,8 +70,8 @@ describe("a leader that reaches nobody", () => {
   });
 });
 
-describe("a leader that is healthy", () => {
-  test("is not deposed by a follower that is cut off and comes back, again and again", async () => {
+describe("a healthy leader", () => {
+  test("is not deposed by a follower that repeatedly disconnects and returns", async () => {
     const group = await cluster(2, 1);
     const { epoch } = group.leader.service.status();
     for (let round = 0; round < 5; round++) {
@@ -84,7 +84,7 @@ describe("a leader that is healthy", () => {
     await group.untilHolds(() => group.synced === 2);
   });
 
-  test("is not deposed by a lone follower, though one promise would do (N=3, W=2)", async () => {
+  test("is not deposed by a lone follower, even if one vote is enough (N=3, W=2)", async () => {
     const group = await cluster(2, 2);
     group.leader.stop();
     group.follower(0).stop();
@@ -93,10 +93,10 @@ describe("a leader that is healthy", () => {
   });
 });
 
-test("a lowered quorum holds for the next leader too, as soon as it is answered", async () => {
+test("a lowered quorum applies to the next leader once the change is acknowledged", async () => {
   const group = await cluster(2, 2);
   await group.outcome(group.leader.service.configure({ writeQuorum: 1 }));
-  // With the old quorum it would take all three to find a leader.
+  // With the old quorum, an election would need all three members.
   group.leader.stop();
   await group.untilHolds(() => leadersOf(group).length === 1);
   expect(leadersOf(group)[0]?.service.config().writeQuorum).toBe(1);

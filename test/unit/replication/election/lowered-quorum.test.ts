@@ -1,8 +1,8 @@
-/** A leader is gone right after its write quorum was lowered: what the next one waits for. */
+/** What the next leader waits for when a leader fails right after its write quorum was lowered. */
 import { describe, expect, test } from "bun:test";
 import { MemoryCluster } from "../../../support/memory-cluster.ts";
 
-/** A group of six in which every follower confirms a write. */
+/** Starts a group of six in which every follower must acknowledge a write. */
 async function startGroup() {
   const cluster = new MemoryCluster({ followers: 5, writeQuorum: 5, minDelayMs: 1, maxDelayMs: 3 });
   await cluster.start();
@@ -11,7 +11,10 @@ async function startGroup() {
     cluster,
     heir: service,
     lower: () => cluster.leader.service.configure({ writeQuorum: 1 }),
-    /** The leader is gone, the first follower leads, and all that still run are with it. */
+    /**
+     * Stops the leader, promotes the first follower, and waits until the running members have
+     * joined it.
+     */
     async replaceLeader() {
       cluster.leader.stop();
       await cluster.outcome(service.promote({ force: false }));
@@ -22,8 +25,8 @@ async function startGroup() {
   };
 }
 
-describe("a quorum lowered from 5 to 1, and its leader gone", () => {
-  test("holds at the next leader where it was answered", async () => {
+describe("a quorum lowered from 5 to 1 just before the leader fails", () => {
+  test("applies at the next leader if the change was acknowledged", async () => {
     const { cluster, heir, lower, replaceLeader } = await startGroup();
     expect((await cluster.outcome(lower())).writeQuorum).toBe(1);
     await replaceLeader();
@@ -31,10 +34,11 @@ describe("a quorum lowered from 5 to 1, and its leader gone", () => {
     expect((await cluster.outcome(heir.write("key", "1"))).required).toBe(1);
   });
 
-  test("waits for the old leader where it was not, and says so", async () => {
+  test("otherwise makes the next leader wait for the old one, and report it", async () => {
     const { cluster, heir, lower, replaceLeader } = await startGroup();
     const lowered = lower().catch(({ code }) => code);
-    // The followers have heard what is asked for, and the leader not that they have.
+    // The followers have received the change, but their acknowledgments have not reached the
+    // leader.
     await cluster.untilHolds(() => heir.status().watermark === 1);
     await replaceLeader();
     expect(await lowered).toBe("leader_changed");

@@ -1,4 +1,6 @@
-/** The leader is gone: who may lead, who may not, and what people are told that may be lost. */
+/**
+ * After the leader fails: which nodes may become leader, and how possible data loss is reported.
+ */
 import { describe, expect, test } from "bun:test";
 import { type LogFields, silentLogger } from "../../../../src/base/log.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
@@ -13,7 +15,7 @@ async function cluster(followers: number, writeQuorum: number): Promise<MemoryCl
 }
 
 describe("followers whose leader is gone", () => {
-  test("go on answering local reads, refuse writes, and none of them leads by itself", async () => {
+  test("keep serving local reads, refuse writes, and elect no leader on their own", async () => {
     const group = await cluster(5, 3);
     group.leader.stop();
     await group.clock.advance(600_000);
@@ -26,7 +28,7 @@ describe("followers whose leader is gone", () => {
     }
   });
 
-  test("one that remembers nothing is not promoted, forced or not", async () => {
+  test("cannot be promoted if they are empty, even by force", async () => {
     const group = await cluster(3, 2);
     group.leader.stop();
     group.follower(0).stop();
@@ -39,7 +41,7 @@ describe("followers whose leader is gone", () => {
     expect(group.follower(1).service.readLocal("key")?.value).toBe("1");
   });
 
-  test("are promoted with N − W that remember, and not with one fewer (N=6, W=3)", async () => {
+  test("are promoted with N − W members with data, but not with fewer (N=6, W=3)", async () => {
     const group = await cluster(5, 3);
     group.leader.stop();
     for (const index of [2, 3, 4]) group.follower(index).stop();
@@ -49,7 +51,7 @@ describe("followers whose leader is gone", () => {
     const missing = ["leader", "follower3", "follower4", "follower5"];
     expect(error.details.missing).toEqual(missing.map((node) => `http://${node}`));
     expect(group.follower(0).service.status()).toMatchObject({ role: "follower", epoch: 1 });
-    // A node that was never there is as good as one that lost all: it holds nothing.
+    // A node that never joined is like one that lost its data: it is empty.
     group.follower(2).start();
     expect((await group.outcome(kvErrorOf(promote))).code).toBe("unsafe");
     group.follower(2).stop();
@@ -63,13 +65,13 @@ describe("followers whose leader is gone", () => {
   });
 });
 
-describe("of --force-unclean", () => {
+describe("--force-unclean", () => {
   const FORCE = "--force-unclean";
   const refusalOf = async ({ service }: MemoryCluster["leader"]) => {
     return (await kvErrorOf(() => service.write("key", "2"))).message;
   };
 
-  test("only who asks for a takeover hears, and only where it helps", async () => {
+  test("is suggested only in answer to a promotion, and only if it would help", async () => {
     const logged: unknown[] = [];
     const warn = (_: string, fields?: LogFields) => void logged.push(fields?.reason);
     const group = new MemoryCluster({
@@ -88,7 +90,8 @@ describe("of --force-unclean", () => {
     expect(await refusalOf(first)).not.toContain(FORCE);
     expect(first.service.readiness()).toMatchObject({ ready: false });
     expect(JSON.stringify([first.service.readiness(), logged])).not.toContain(FORCE);
-    // A leader that has lost its memory waits for the others by itself; its clients can't help it.
+    // A leader that lost its data waits for the others on its own. Its clients can do nothing about
+    // it.
     group.leader.start();
     await group.clock.advance(20_000);
     expect(group.leader.service.status().role).toBe("candidate");
@@ -96,7 +99,7 @@ describe("of --force-unclean", () => {
     expect(JSON.stringify([await refusalOf(group.leader), logged])).not.toContain(FORCE);
   });
 
-  test("clients hear nothing while a takeover is about to succeed", async () => {
+  test("is not suggested to clients while an election is about to succeed", async () => {
     const group = await cluster(5, 3);
     group.leader.stop();
     const [first] = group.followers as [MemoryCluster["leader"]];
@@ -111,10 +114,10 @@ describe("of --force-unclean", () => {
   });
 });
 
-describe("what may be lost is said", () => {
+describe("possible data loss is reported", () => {
   const lossAt = (member: MemoryCluster["leader"]) => member.service.status().possibleLoss;
 
-  test("where a new group begins without nodes that do not answer, which it names", async () => {
+  test("when a new group starts without nodes that do not answer, which are named", async () => {
     const group = new MemoryCluster({ followers: 3, writeQuorum: 1 });
     for (const index of [0, 1]) group.follower(index).start();
     group.leader.start();
@@ -123,7 +126,7 @@ describe("what may be lost is said", () => {
     expect(lossAt(group.leader)[0]).toContain("without http://follower3:");
   });
 
-  test("where a takeover is forced, with who did not answer, in the log too", async () => {
+  test("when an election is forced, naming the missing nodes, also in the log", async () => {
     const logged: string[] = [];
     const error = (event: string, fields?: LogFields) => {
       if (event === "possible.loss") logged.push(String(fields?.reason));
@@ -141,7 +144,7 @@ describe("what may be lost is said", () => {
     expect(logged).toEqual([...lossAt(group.follower(0))]);
   });
 
-  test("where a lower quorum is forced", async () => {
+  test("when a lower quorum is forced", async () => {
     const group = await cluster(2, 2);
     group.follower(0).stop();
     await group.untilHolds(() => group.synced === 1);
@@ -155,7 +158,7 @@ describe("what may be lost is said", () => {
     await group.outcome(group.write("key", "2"));
   });
 
-  test("where more nodes than W lose their memory at once and another is silent", async () => {
+  test("when more than W nodes lose their data at once and another does not answer", async () => {
     const group = await cluster(5, 2);
     group.stall(4);
     for (const index of [0, 1, 2, 3]) {
@@ -168,11 +171,11 @@ describe("what may be lost is said", () => {
     const losses = lossAt(group.leader);
     expect(losses.length).toBeGreaterThan(0);
     expect(losses[0]).toContain("http://follower5");
-    // The leader lives, so everything is still there.
+    // The leader is still running, so no data is lost.
     expect(group.follower(0).service.readLocal("key")?.value).toBe("1");
   });
 
-  test("and nothing is said where no more was lost than the promise covers", async () => {
+  test("but not when the guarantee covers the nodes that lost their data", async () => {
     const group = await cluster(5, 3);
     group.leader.stop();
     for (const index of [0, 1]) {
@@ -180,7 +183,8 @@ describe("what may be lost is said", () => {
       group.follower(index).start();
     }
     await group.outcome(group.follower(2).service.promote({ force: false }));
-    // Fewer than W + 1 remember: the blank nodes are admitted when every node has answered.
+    // Fewer than W + 1 nodes have data, so the empty nodes are admitted once every node has
+    // answered.
     await group.clock.advance(60_000);
     expect(group.follower(2).service.readiness()).toMatchObject({
       reason: expect.stringMatching(/^2 of 3 .* synced; start http:\/\/leader\.$/),

@@ -6,7 +6,7 @@ import {
   type VoteState,
 } from "../../../../src/replication/election/vote-count.ts";
 
-/** A member that remembers epoch 1 and follows slot 0, with a quorum of 2. */
+/** A member that is synced to epoch 1 and follows slot 0, with a quorum of 2. */
 const PLAIN: VoteState = {
   blank: false,
   forcedEpoch: 0,
@@ -27,11 +27,11 @@ interface Scenario {
   assigned?: boolean;
   own?: Partial<VoteState>;
   inMemory?: boolean;
-  /** By slot, what each has answered, in this order. */
+  /** The answer from each slot, in order of arrival. */
   answers: Record<number, Partial<VoteState>>;
 }
 
-/** Slot 1 wants to lead. */
+/** Slot 1 is the candidate. */
 function takeoverOf(scenario: Scenario): VoteCount {
   const { members = 5, assigned = false, own = {}, inMemory = false, answers } = scenario;
   const takeover = new VoteCount({
@@ -47,14 +47,14 @@ function takeoverOf(scenario: Scenario): VoteCount {
   return takeover;
 }
 
-/** This slot is asked and promises; gives who must be asked again. */
+/** Requests and receives this slot's vote. Returns the slots that must be asked again. */
 function promises(takeover: VoteCount, slot: number, answer: Partial<VoteState> = {}) {
   const number = takeover.requestVote(slot);
   return takeover.addVote(slot, number, { ...PLAIN, incarnation: `m${slot}`, ...answer });
 }
 
-describe("takeover: how many promises it needs", () => {
-  test("R = N − W, its own included (N=5, W=2)", () => {
+describe("an election needs", () => {
+  test("R = N − W votes, including the candidate's own (N=5, W=2)", () => {
     expect(takeoverOf({ answers: { 0: {} } }).decide()).toEqual({
       step: "wait",
       needed: 3,
@@ -65,21 +65,21 @@ describe("takeover: how many promises it needs", () => {
     expect(takeoverOf({ answers: { 0: {}, 3: {} } }).decide()).toMatchObject({ step: "merge" });
   });
 
-  test("a blank member does not count, and is named", () => {
+  test("votes from members with data, and names the empty ones", () => {
     const decision = takeoverOf({ answers: { 0: {}, 3: BLANK } }).decide();
     expect(decision).toMatchObject({ step: "wait", counted: [0, 1], blank: [3], missing: [2, 4] });
   });
 
   test.each([
-    ["while it is lowered 4 → 2", { writes: 4, elections: 2, target: 2 }, 3],
-    ["while it is raised 2 → 4", { writes: 4, elections: 2, target: 4 }, 3],
+    ["while it is being lowered 4 → 2", { writes: 4, elections: 2, target: 2 }, 3],
+    ["while it is being raised 2 → 4", { writes: 4, elections: 2, target: 4 }, 3],
     ["once it is 4", stableQuorum(4), 1],
-  ])("by the quorum's lower number, %s (N=5)", (_, quorum, needed) => {
+  ])("votes according to the quorum's lower value, %s (N=5)", (_, quorum, needed) => {
     const decision = takeoverOf({ own: { quorum }, answers: {} }).decide();
     expect(decision).toMatchObject(needed === 1 ? { step: "merge" } : { step: "wait", needed });
   });
 
-  test("by the least that those of the highest synced epoch tell, and by nobody else", () => {
+  test("votes according to the lowest quorum reported in the highest synced epoch only", () => {
     const old = { synced: 1, quorum: stableQuorum(1) };
     const newer = { synced: 7, quorum: stableQuorum(3) };
     const joint = { synced: 7, quorum: { writes: 3, elections: 2, target: 3 } };
@@ -88,8 +88,8 @@ describe("takeover: how many promises it needs", () => {
   });
 });
 
-describe("takeover: whose state it takes", () => {
-  test("everybody's of the highest synced epoch, and nobody's of an older one", () => {
+describe("an election merges", () => {
+  test("the states of all voters in the highest synced epoch, and no older ones", () => {
     const ahead = { synced: 7, commitWatermark: 11, watermark: 12, sequence: 14 };
     const behind = { synced: 1, commitWatermark: 20, sequence: 30 };
     const answers = { 0: ahead, 2: behind, 3: { ...ahead, commitWatermark: 12, sequence: 13 } };
@@ -98,7 +98,7 @@ describe("takeover: whose state it takes", () => {
       epoch: 7,
       sources: [0, 3],
       commitWatermark: 12,
-      // Somebody has used it, whatever became of it.
+      // This sequence number has been used, whatever happened to its entry.
       sequence: 30,
       mayLoseWrites: false,
       missing: [4],
@@ -106,13 +106,13 @@ describe("takeover: whose state it takes", () => {
     });
   });
 
-  test("its own too where it is of that epoch", () => {
+  test("the candidate's own state too, if it is from that epoch", () => {
     expect(takeoverOf({ answers: { 0: {}, 2: { synced: 0.5 } } }).decide()).toMatchObject({
       sources: [1, 0],
     });
   });
 
-  test("what somebody has noted is handed on, the newest of each slot", () => {
+  test("the voters' incarnation records, keeping the newest for each slot", () => {
     const note = (epoch: number, incarnation: string) => ({
       slot: 4,
       incarnation,
@@ -128,10 +128,10 @@ describe("takeover: whose state it takes", () => {
   });
 });
 
-describe("takeover: the one that led last leads again", () => {
+describe("the previous leader is elected again", () => {
   const own = { led: 1, synced: 1, before: 1, quorum: stableQuorum(1) };
 
-  test("with C promises where that is less than R (N=5, W=1)", () => {
+  test("with C votes if that is less than R (N=5, W=1)", () => {
     expect(takeoverOf({ own, answers: {} }).decide()).toMatchObject({ step: "wait" });
     const decision = takeoverOf({ own, answers: { 0: { quorum: stableQuorum(1) } } }).decide();
     expect(decision).toEqual({
@@ -142,23 +142,23 @@ describe("takeover: the one that led last leads again", () => {
     });
   });
 
-  test("with R promises where that is less than C (N=5, W=4)", () => {
+  test("with R votes if that is less than C (N=5, W=4)", () => {
     const high = { ...own, quorum: stableQuorum(4) };
     expect(takeoverOf({ own: high, answers: {} }).decide()).toMatchObject({ step: "again" });
   });
 
-  test("but not when anybody had promised a higher epoch", () => {
+  test("but not if any member has voted for a higher epoch", () => {
     const answers = { 0: { quorum: stableQuorum(1), before: 2 } };
     expect(takeoverOf({ own, answers }).decide()).toMatchObject({ step: "wait", needed: 4 });
   });
 
-  test("nor when it had itself, nor when its state is another leader's", () => {
+  test("but not if it did so itself, or if its state comes from another leader", () => {
     const answers = { 0: { quorum: stableQuorum(1) } };
     expect(takeoverOf({ own: { ...own, before: 2 }, answers }).decide().step).toBe("wait");
     expect(takeoverOf({ own: { ...own, synced: 3 }, answers }).decide().step).toBe("wait");
   });
 
-  test("although it has tried in vain since, where it alone may in that generation", () => {
+  test("despite its own failed attempts, if it is the generation's only candidate", () => {
     const quorum = stableQuorum(1);
     const tried = { ...own, led: 1.25, synced: 1.25, before: 1.5, quorum };
     const answers = { 0: { quorum, synced: 1.25, before: 1.5 } };
@@ -171,7 +171,7 @@ describe("takeover: the one that led last leads again", () => {
     expect(decide(true, 2.125)).toBe("wait");
   });
 
-  test("while the quorum changes it needs the higher one's C (N=5, 1 → 2)", () => {
+  test("with the higher quorum's C while the quorum is changing (N=5, 1 → 2)", () => {
     const raised = { ...own, quorum: { writes: 2, elections: 1, target: 2 } };
     const answer = { quorum: stableQuorum(1) };
     expect(takeoverOf({ own: raised, answers: { 0: answer } }).decide().step).toBe("wait");
@@ -181,8 +181,8 @@ describe("takeover: the one that led last leads again", () => {
   });
 });
 
-describe("takeover: a candidate that lost its memory", () => {
-  test("does not count itself and needs C others where that is more than R (N=5, W=3)", () => {
+describe("a candidate that lost its data", () => {
+  test("does not count itself, and needs C other votes if that is more than R (N=5, W=3)", () => {
     const quorum = stableQuorum(3);
     const three = { 0: { quorum }, 2: { quorum }, 3: { quorum } };
     expect(takeoverOf({ own: BLANK, answers: three }).decide()).toMatchObject({ needed: 4 });
@@ -193,7 +193,7 @@ describe("takeover: a candidate that lost its memory", () => {
     });
   });
 
-  test("or every other member's answer, of which R remember (N=5, W=3)", () => {
+  test("also wins once all other members have answered, if R have data (N=5, W=3)", () => {
     const quorum = stableQuorum(3);
     const answers = { 0: { quorum }, 2: { quorum }, 3: BLANK, 4: BLANK };
     expect(takeoverOf({ own: BLANK, answers }).decide()).toMatchObject({
@@ -202,7 +202,7 @@ describe("takeover: a candidate that lost its memory", () => {
     });
   });
 
-  test("waits where nobody remembers, forced or not", () => {
+  test("waits if no member has data, even when forced", () => {
     const takeover = takeoverOf({
       own: BLANK,
       answers: { 0: BLANK, 2: BLANK, 3: BLANK, 4: BLANK },
@@ -212,27 +212,27 @@ describe("takeover: a candidate that lost its memory", () => {
   });
 });
 
-describe("takeover: with fewer promises than it needs", () => {
+describe("an election with too few votes", () => {
   const answers = { 0: BLANK, 2: BLANK, 3: BLANK };
 
-  test("it goes on when it is forced, and says so", () => {
+  test("proceeds when forced, and reports it", () => {
     const decision = takeoverOf({ answers }).decide({ force: true });
     expect(decision).toMatchObject({ step: "merge", mayLoseWrites: true, missing: [4] });
   });
 
-  test("without disks it goes on by itself once everybody has answered", () => {
+  test("proceeds without disks once all members have answered", () => {
     expect(takeoverOf({ answers, inMemory: true }).decide().step).toBe("wait");
     const all = takeoverOf({ answers: { ...answers, 4: BLANK }, inMemory: true });
     expect(all.decide()).toMatchObject({ step: "merge", sources: [1], mayLoseWrites: true });
   });
 
-  test("with disks it waits for them", () => {
+  test("keeps waiting with disks", () => {
     expect(takeoverOf({ answers: { ...answers, 4: BLANK } }).decide().step).toBe("wait");
   });
 });
 
-describe("takeover: a memory that answers for two slots, one after the other", () => {
-  test("counts once, for the last of them", () => {
+describe("an incarnation that answers for two slots in turn", () => {
+  test("counts once, for the later slot", () => {
     const takeover = takeoverOf({ answers: { 2: {} } });
     promises(takeover, 3, { incarnation: "m2" });
     expect(takeover.decide()).toMatchObject({ step: "wait", counted: [1, 3], missing: [0, 2, 4] });
@@ -240,7 +240,7 @@ describe("takeover: a memory that answers for two slots, one after the other", (
     expect(takeover.decide().step).toBe("merge");
   });
 
-  test("does not count where it is the candidate's own", () => {
+  test("does not count if it is the candidate's own", () => {
     const takeover = takeoverOf({
       own: { incarnation: "own" },
       answers: { 2: {}, 3: { incarnation: "own" } },
@@ -249,12 +249,12 @@ describe("takeover: a memory that answers for two slots, one after the other", (
   });
 });
 
-describe("takeover: answers in doubt", () => {
+describe("votes in doubt", () => {
   const noted = (slot: number, incarnation: string) => ({
     incarnationRecords: [{ slot, incarnation, epoch: 1, sequence: 1 }],
   });
 
-  test("who does not know a new memory is asked again, and does not count till then", () => {
+  test("a voter that does not know a new incarnation is asked again before it counts", () => {
     const takeover = takeoverOf({ answers: { 2: {} } });
     expect(promises(takeover, 0, noted(2, "other"))).toEqual([2]);
     expect(takeover.decide()).toMatchObject({ step: "wait", counted: [0, 1], missing: [2, 3, 4] });
@@ -262,37 +262,37 @@ describe("takeover: answers in doubt", () => {
     expect(takeover.decide().step).toBe("merge");
   });
 
-  test("for whichever slot that was noted: its node may have been found under another name", () => {
+  test("this applies to a record for any slot, since the node may have another address", () => {
     const takeover = takeoverOf({ answers: { 2: {} } });
     expect(promises(takeover, 0, noted(3, "other"))).toEqual([2]);
   });
 
-  test("who knows it has answered since, and so has everybody where the candidate knew it", () => {
+  test("a vote is recent enough if the voter or the candidate knew the incarnation", () => {
     const answers = { 2: noted(3, "other"), 0: noted(3, "other") };
     expect(takeoverOf({ answers }).decide().step).toBe("merge");
     const own = noted(3, "other");
     expect(takeoverOf({ own, answers: { 2: {}, 0: own } }).decide().step).toBe("merge");
   });
 
-  test("so is one whose answer was under way when the note was heard", () => {
+  test("a vote that was in flight when the record arrived is in doubt too", () => {
     const takeover = takeoverOf({ answers: {} });
     const early = takeover.requestVote(2);
     promises(takeover, 0, noted(2, "other"));
     expect(takeover.addVote(2, early, { ...PLAIN, incarnation: "m2" })).toEqual([2]);
   });
 
-  test("a note of the memory that has answered casts no doubt", () => {
+  test("a record of the incarnation that voted casts no doubt", () => {
     const answers = { 2: {}, 0: noted(2, "m2") };
     expect(takeoverOf({ answers }).decide().step).toBe("merge");
   });
 
-  test("the same note heard twice asks once", () => {
+  test("receiving the same record twice causes only one new request", () => {
     const takeover = takeoverOf({ answers: { 2: {}, 0: noted(2, "other") } });
     promises(takeover, 2);
     expect(promises(takeover, 3, noted(2, "other"))).toEqual([]);
   });
 
-  test("an answer to an earlier ask changes nothing", () => {
+  test("an answer to an earlier request changes nothing", () => {
     const takeover = takeoverOf({ answers: {} });
     const first = takeover.requestVote(0);
     takeover.requestVote(0);
@@ -300,7 +300,7 @@ describe("takeover: answers in doubt", () => {
     expect(takeover.decide()).toMatchObject({ counted: [1] });
   });
 
-  test("what is forgotten counts no more, and its late answers neither", () => {
+  test("a discarded vote no longer counts, nor do late answers from that member", () => {
     const takeover = takeoverOf({ answers: { 2: {} } });
     const number = takeover.requestVote(2);
     takeover.forget(2);
@@ -309,7 +309,7 @@ describe("takeover: answers in doubt", () => {
     expect(takeover.decide()).toMatchObject({ counted: [1], missing: [0, 2, 3, 4] });
   });
 
-  test("of who is disconnected a promise stays, and not that he remembered nothing", () => {
+  test("a disconnected member's vote is kept, but its report of being empty is not", () => {
     const takeover = takeoverOf({ answers: { 0: { blank: true }, 2: {} } });
     expect(takeover.decide()).toMatchObject({ counted: [1, 2], blank: [0] });
     takeover.disconnected(0);
@@ -317,7 +317,7 @@ describe("takeover: answers in doubt", () => {
     expect(takeover.decide()).toMatchObject({ counted: [1, 2], blank: [], missing: [0, 3, 4] });
   });
 
-  test("a blank member in doubt has not answered either", () => {
+  test("an empty member in doubt does not count as having answered", () => {
     const takeover = takeoverOf({ own: BLANK, answers: { 0: {}, 2: BLANK, 3: BLANK } });
     expect(promises(takeover, 4, noted(2, "newest"))).toEqual([0, 2, 3]);
     promises(takeover, 0);

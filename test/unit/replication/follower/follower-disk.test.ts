@@ -1,6 +1,6 @@
 /**
- * A follower and its disk, whatever comes in whatever order, also what no honest leader would send:
- * after every turn the disk holds exactly what the replica in memory holds.
+ * After every turn, a follower's disk holds exactly what its in-memory replica holds. This is
+ * checked for any messages in any order, including ones that no correct leader would send.
  */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
@@ -104,7 +104,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
 describe("a follower's disk", () => {
   const turns = fc.array(fc.array(steps, { maxLength: 5 }), { maxLength: 40, size: "max" });
 
-  test("holds what the memory holds, after every turn and whatever came", () => {
+  test("matches the in-memory replica after every turn, whatever was received", () => {
     let changeOvers = 0;
     const property = fc.property(turns, (taken) => {
       const disk = new DiskModel();
@@ -125,7 +125,7 @@ describe("a follower's disk", () => {
     expect(changeOvers).toBeGreaterThan(300);
   });
 
-  test("need not be written to by a turn that changed nothing", () => {
+  test("is not written in a turn that changed nothing", () => {
     const follower = new Follower(() => new Replica());
     follower.ledBy(1);
     follower.takeHeartbeat({

@@ -1,4 +1,6 @@
-/** A follower, case by case; leader-follower.test.ts has it together with a leader, at random. */
+/**
+ * Example-based tests of a follower. leader-follower.test.ts has randomized tests with a leader.
+ */
 import { describe, expect, test } from "bun:test";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
@@ -48,7 +50,7 @@ function syncedFollower(): Follower {
   return follower;
 }
 
-/** The leader's answer to what this follower asks: it knows of these entries and of no others. */
+/** The answer to this follower's query from a leader that has only these entries. */
 function answer(follower: Follower, known: readonly Entry[]): Compared {
   const { from, keys } = follower.takeComparison() as Comparison;
   const entries = known.filter(({ key }) => keys.includes(key));
@@ -56,8 +58,8 @@ function answer(follower: Follower, known: readonly Entry[]): Compared {
   return { from, upTo: from + keys.length, entries, absent };
 }
 
-describe("a blank follower", () => {
-  test("takes no live entries and says nothing before a leader's first page", () => {
+describe("an empty follower", () => {
+  test("accepts no live entries and sends nothing before a leader's first page", () => {
     const follower = new Follower(() => new Replica());
     follower.takeEntries(1, [entry("a", 1)]);
     follower.takeHeartbeat(news({ round: 1 }));
@@ -66,7 +68,7 @@ describe("a blank follower", () => {
     expect(follower.takeAcknowledgement()).toBeUndefined();
   });
 
-  test("serves nothing of a state that it still builds", () => {
+  test("serves nothing from a snapshot that it is still staging", () => {
     const follower = new Follower(() => new Replica());
     follower.takePage(1, page([entry("a", 1)], 1, { reset: true, last: false }));
     expect(follower.replica.keys).toBe(0);
@@ -76,7 +78,7 @@ describe("a blank follower", () => {
     expect(follower).toMatchObject({ blank: false, synced: true });
   });
 
-  test("names nothing that it holds before it is synced, and all of it afterwards", () => {
+  test("acknowledges nothing before it is synced, and everything afterwards", () => {
     const follower = new Follower(() => new Replica());
     follower.takePage(1, page([entry("a", 1)], 1, { reset: true, needs: 2 }));
     follower.takeEntries(1, [entry("d", 4)]);
@@ -93,7 +95,7 @@ describe("a blank follower", () => {
     });
   });
 
-  test("goes on where it was when the leader comes back half-way", () => {
+  test("resumes where it stopped when the leader reconnects halfway", () => {
     const follower = new Follower(() => new Replica());
     follower.takePage(1, page([entry("a", 1)], 1, { reset: true, last: false }));
     follower.ledBy(1);
@@ -104,9 +106,9 @@ describe("a blank follower", () => {
   });
 
   test.each([
-    ["is heard before its first page", true],
-    ["begins with it anew at once", false],
-  ])("forgets a half-built state, and its gaps, when another leader %s", (_, heardBefore) => {
+    ["connects before sending a page", true],
+    ["starts a new snapshot at once", false],
+  ])("discards a partial snapshot and its gaps when another leader %s", (_, heardBefore) => {
     const follower = new Follower(() => new Replica());
     follower.takePage(1, page([entry("a", 1)], 1, { reset: true, needs: 9 }));
     follower.takeEntries(1, [entry("e", 5)]);
@@ -124,7 +126,7 @@ describe("a blank follower", () => {
     expect(follower.replica.get("e")).toBeUndefined();
   });
 
-  test("takes no page in behind one that was lost", () => {
+  test("accepts no page after one that was lost", () => {
     const follower = new Follower(() => new Replica());
     follower.takePage(1, page([entry("a", 1)], 1, { reset: true, last: false }));
     follower.takePage(1, page([entry("c", 3)], 3, { from: 2 }));
@@ -144,7 +146,7 @@ describe("a synced follower", () => {
     expect(follower.takeAcknowledgement()).toMatchObject({ watermark: 4, above: [] });
   });
 
-  test("says again on a new connection what it holds above a gap", () => {
+  test("acknowledges entries above a gap again on a new connection", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [entry("c", 3)]);
     expect(follower.takeAcknowledgement()).toMatchObject({ above: [3] });
@@ -154,7 +156,7 @@ describe("a synced follower", () => {
     expect(follower.takeAcknowledgement()).toMatchObject({ above: [3], round: 1 });
   });
 
-  test("names no sequence of an earlier state once a new one has replaced it", () => {
+  test("acknowledges no sequence number of a state that has been replaced", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [entry("old", 5)]);
     follower.ledBy(2);
@@ -165,7 +167,7 @@ describe("a synced follower", () => {
     expect(follower.takeAcknowledgement()).toMatchObject({ synced: true, watermark: 2, above: [] });
   });
 
-  test("names after a reconnect what the half-built state holds, not the old one", () => {
+  test("acknowledges the partial snapshot after a reconnect, not the old state", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [entry("old", 5)]);
     follower.ledBy(2);
@@ -197,8 +199,8 @@ describe("a synced follower", () => {
   test.each([
     ["above its leader's", 2],
     ["of an earlier leader", 0.5],
-    ["of nobody", 0],
-  ])("takes nothing of an epoch %s", (_, epoch) => {
+    ["that no leader has", 0],
+  ])("accepts nothing from an epoch %s", (_, epoch) => {
     const follower = syncedFollower();
     follower.takeEntries(epoch, [entry("a", 1, "1", epoch)]);
     follower.takePage(epoch, page([entry("b", 1)], 1));
@@ -210,7 +212,7 @@ describe("a synced follower", () => {
     expect(follower.takeAcknowledgement()).toBeUndefined();
   });
 
-  test("claims no commit that it does not hold", () => {
+  test("does not treat entries that it lacks as committed", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [entry("a", 1)]);
     follower.takeHeartbeat(news({ sequence: 5, commitWatermark: 5 }));
@@ -218,7 +220,7 @@ describe("a synced follower", () => {
     expect(follower.leaderSequence).toBe(5);
   });
 
-  test("does not forget a tombstone above its watermark, whatever it is told", () => {
+  test("never purges a tombstone above its watermark, whatever the leader sends", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [tombstone("a", 2)]);
     follower.takeHeartbeat(news({ stableWatermark: 2 }));
@@ -229,7 +231,7 @@ describe("a synced follower", () => {
     expect(follower.replica.tombstones).toBe(0);
   });
 
-  test("is not brought a removed key by a copy that comes after its tombstone is forgotten", () => {
+  test("does not restore a deleted key from an entry that arrives after the purge", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [entry("a", 1), tombstone("a", 2)]);
     follower.takeHeartbeat(news({ stableWatermark: 2 }));
@@ -237,7 +239,7 @@ describe("a synced follower", () => {
     expect(follower.replica.keys).toBe(0);
   });
 
-  test("answers a beat, once", () => {
+  test("answers each heartbeat once", () => {
     const follower = syncedFollower();
     follower.takeHeartbeat(news({ round: 7 }));
     expect(follower.takeAcknowledgement()).toMatchObject({ round: 7 });

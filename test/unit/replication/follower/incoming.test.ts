@@ -1,4 +1,4 @@
-/** States that are built beside what a follower holds, case by case. */
+/** Example-based tests of the states that a follower stages next to its live state. */
 import { describe, expect, test } from "bun:test";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
@@ -31,7 +31,7 @@ const all = (replica: Replica) => [...replica.all()].map(({ key, value }) => `${
 const BASE = [entry("a", 1, 1), entry("b", 1, 2), entry("c", 1, 3), tombstone("d", 1, 4)];
 
 describe("a fresh state", () => {
-  test("begins with nothing, asks nothing and is complete at the end of the pages", () => {
+  test("starts empty, sends no queries and is complete after the last page", () => {
     const fresh = new FreshState(2, new Replica());
     expect(fresh.takeComparison()).toBeUndefined();
     expect(fresh).toMatchObject({ epoch: 2, pagedTo: 0, commitWatermark: 0, complete: false });
@@ -42,19 +42,19 @@ describe("a fresh state", () => {
 });
 
 describe("an overlay", () => {
-  test("begins at the commit watermark of what lies under it", () => {
+  test("starts at the commit watermark of its base", () => {
     const state = overlay(holding(BASE, 1));
     expect(state).toMatchObject({ pagedTo: 1, commitWatermark: 1, complete: false });
     expect(state.watermark.value).toBe(1);
     expect(all(state.replica)).toEqual([]);
   });
 
-  test("asks about each own key above it, tombstones too, once a connection", () => {
+  test("queries each local key above that watermark once per connection, even tombstones", () => {
     const state = overlay(holding(BASE, 1));
     const asked = { from: 0, keys: ["b", "c", "d"] };
     expect(state.takeComparison()).toEqual(asked);
     expect(state.takeComparison()).toBeUndefined();
-    // The question or its answer was lost with the connection.
+    // The query or its answer was lost with the connection.
     state.reconnected();
     expect(state.takeComparison()).toEqual(asked);
     state.takeCompared({ from: 0, upTo: 3, entries: [], absent: ["b", "c", "d"] });
@@ -62,7 +62,7 @@ describe("an overlay", () => {
     expect(state.takeComparison()).toBeUndefined();
   });
 
-  test("asks nothing where all is committed, and is complete with the pages alone", () => {
+  test("sends no queries if everything is committed, and needs only the pages", () => {
     const state = overlay(holding(BASE, 4));
     expect(state.takeComparison()).toBeUndefined();
     expect(state.complete).toBe(false);
@@ -70,7 +70,7 @@ describe("an overlay", () => {
     expect(state.complete).toBe(true);
   });
 
-  test("is complete only with both, the pages and the answers", () => {
+  test("is complete only when it has both the pages and the answers", () => {
     const state = overlay(holding(BASE, 3));
     state.jumped = true;
     expect(state.complete).toBe(false);
@@ -79,7 +79,7 @@ describe("an overlay", () => {
     expect(state.complete).toBe(true);
   });
 
-  test("asks about many keys in turn, and goes on where it was after a lost connection", () => {
+  test("queries many keys in batches, and resumes after a lost connection", () => {
     const many = Array.from({ length: 1_100 }, (_, at) => entry(`key${at}`, 1, at + 1));
     const state = overlay(holding(many, 0));
     const sizes: number[] = [];
@@ -99,7 +99,7 @@ describe("an overlay", () => {
     expect(state.complete).toBe(true);
   });
 
-  test("takes no answer to what it has not asked", () => {
+  test("ignores answers to queries that it did not send", () => {
     const state = overlay(holding(BASE, 1));
     state.jumped = true;
     state.takeCompared({ from: 0, upTo: 3, entries: [], absent: ["b", "c", "d"] });
@@ -113,12 +113,12 @@ describe("an overlay", () => {
     expect(all(state.replica)).toEqual([]);
   });
 
-  test("leaves what lies under it alone until it is laid over, and then is the leader's", () => {
+  test("leaves its base unchanged until it is applied, and then matches the leader", () => {
     const base = holding(BASE, 1);
     const before = all(base.replica);
     const state = overlay(base);
     state.takeComparison();
-    // The leader has an older b, a newer d, knows no c, and has a new key.
+    // The leader has an older b, a newer d, no c, and a new key.
     const older = entry("b", 0.5, 1);
     const told = [older, entry("d", 2, 5)];
     state.takeCompared({ from: 0, upTo: 3, entries: told, absent: ["c"] });
@@ -130,7 +130,7 @@ describe("an overlay", () => {
     expect(all(base.replica).sort()).toEqual(["a=1.1", "b=0.5.1", "d=2.5", "e=2.6"]);
   });
 
-  test("keeps a key that the leader wrote after it said that it knows nothing of it", () => {
+  test("keeps a key that the leader wrote after reporting it as unknown", () => {
     const base = holding(BASE, 1);
     const state = overlay(base);
     state.replica.apply(entry("c", 2, 5));
@@ -140,7 +140,7 @@ describe("an overlay", () => {
     expect(base.replica.get("c")).toMatchObject({ epoch: 2, sequence: 5 });
   });
 
-  test("goes on as what is followed, over what lay under it", () => {
+  test("becomes the live state on top of its base", () => {
     const base = holding(BASE, 1);
     const state = overlay(base);
     state.pagedTo = 7;

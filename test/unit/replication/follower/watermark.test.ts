@@ -1,9 +1,9 @@
-/** The watermark against a sorted set of all that was added. */
+/** Compares the watermark with a sorted set of everything added. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Watermark } from "../../../../src/replication/follower/watermark.ts";
 
-/** What it should be: everything ever held, looked through each time. */
+/** The reference model: keeps every sequence number and scans them all each time. */
 class SortedSet {
   readonly held = new Set<number>();
 
@@ -39,7 +39,7 @@ const step = fc.oneof(
 const steps = fc.array(step, { maxLength: 100, size: "max" });
 
 describe("a watermark", () => {
-  test("is what a sorted set of everything added says", () => {
+  test("matches a sorted set of everything added", () => {
     const property = fc.property(fc.nat(10), steps, (first, taken) => {
       const watermark = new Watermark(first);
       const slow = new SortedSet(first);
@@ -64,7 +64,7 @@ describe("a watermark", () => {
     fc.assert(property, { numRuns: 300 });
   });
 
-  test("says whether raising it would reach a goal, without raising it", () => {
+  test("reports whether raising it would reach a target, without raising it", () => {
     const added = fc.array(fc.integer({ min: 1, max: 20 }));
     const property = fc.property(added, fc.nat(22), fc.nat(22), (sequences, to, goal) => {
       const watermark = new Watermark();

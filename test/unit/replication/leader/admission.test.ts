@@ -26,10 +26,10 @@ function note(
   }
 }
 
-describe("admission: a blank node", () => {
+describe("admission of an empty node", () => {
   const subject = { slot: 2, incarnation: "new" };
 
-  test("is admitted once C nodes have noted its memory, the leader included (N=6, W=3)", () => {
+  test("succeeds once C nodes, including the leader, record its incarnation (N=6, W=3)", () => {
     const leader = admissions();
     leader.begin(2, "new");
     note(leader, subject, { noted: [3, 4] });
@@ -40,7 +40,7 @@ describe("admission: a blank node", () => {
     expect(leader.has(2, "new")).toBeTrue();
   });
 
-  test("or once every node has answered, blank or not", () => {
+  test("also succeeds once every node has answered, empty or not", () => {
     const leader = admissions();
     leader.begin(2, "new");
     note(leader, subject, { noted: [3], blank: [4, 5] });
@@ -49,7 +49,7 @@ describe("admission: a blank node", () => {
     expect(leader.take(WRITES)).toMatchObject([{ because: "noted", unanswered: [] }]);
   });
 
-  test("who answers twice counts once", () => {
+  test("counts a node that answers twice only once", () => {
     const leader = admissions();
     leader.begin(2, "new");
     note(leader, subject, { noted: [3, 3, 3], blank: [3, 4, 4] });
@@ -58,14 +58,14 @@ describe("admission: a blank node", () => {
     expect(leader.take(WRITES)).toEqual([]);
   });
 
-  test("does not speak for itself", () => {
+  test("does not count the node itself", () => {
     const leader = admissions();
     leader.begin(2, "new");
     note(leader, subject, { noted: [2, 3, 4] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
-  test("needs the copies of the quorum that holds when it is counted", () => {
+  test("uses the quorum in effect when the records are counted", () => {
     const leader = admissions();
     leader.begin(2, "new");
     note(leader, subject, { noted: [3, 4, 5] });
@@ -73,7 +73,7 @@ describe("admission: a blank node", () => {
     expect(leader.take(3)).toHaveLength(1);
   });
 
-  test("that comes with another memory begins again, and answers for the old one are void", () => {
+  test("starts over for a new incarnation, and discards answers for the old one", () => {
     const leader = admissions();
     const first = leader.begin(2, "old");
     const second = leader.begin(2, "new");
@@ -82,7 +82,7 @@ describe("admission: a blank node", () => {
     expect(leader.take(WRITES)).toEqual([]);
   });
 
-  test("that comes back after another one was found at its address begins again too", () => {
+  test("starts over if another node was at its address in the meantime", () => {
     const leader = admissions();
     leader.begin(2, "new");
     leader.begin(2, "of another node");
@@ -91,11 +91,11 @@ describe("admission: a blank node", () => {
     expect(leader.take(WRITES)).toMatchObject([{ ...subject, because: "noted" }]);
   });
 
-  test("is noted by each memory once: what is found at another address is asked anew", () => {
+  test("counts each incarnation once, and asks again if it moves to another address", () => {
     const leader = admissions();
     leader.begin(2, "new");
     note(leader, subject, { noted: [3, 4] });
-    // The node of slot 4 is found at 5.
+    // The node of slot 4 now answers at the address of slot 5.
     leader.forget(4);
     leader.forget(5);
     expect([3, 4, 5].map((slot) => leader.wanted(slot).length)).toEqual([0, 1, 1]);
@@ -105,7 +105,7 @@ describe("admission: a blank node", () => {
     expect(leader.take(WRITES)).toHaveLength(1);
   });
 
-  test("that connects again with the same memory goes on where it was", () => {
+  test("resumes when the same incarnation reconnects", () => {
     const leader = admissions();
     leader.begin(2, "new");
     note(leader, subject, { noted: [3, 4, 5] });
@@ -116,7 +116,7 @@ describe("admission: a blank node", () => {
     expect(leader.take(WRITES)).toEqual([]);
   });
 
-  test("is to be noted by whoever has not, the subject excepted", () => {
+  test("requests a record from every other node that has not stored one", () => {
     const leader = admissions();
     leader.begin(2, "new");
     note(leader, subject, { noted: [3], blank: [4] });
@@ -125,8 +125,8 @@ describe("admission: a blank node", () => {
   });
 });
 
-describe("admission: the founder of a group", () => {
-  test("admits the first memory of each slot, and no second one without notes", () => {
+describe("the leader that bootstrapped a group", () => {
+  test("admits each slot's first incarnation at once, but requires records for a second", () => {
     const leader = admissions({ bootstrapped: true });
     leader.begin(2, "first");
     expect(leader.take(WRITES)).toMatchObject([{ incarnation: "first", because: "first" }]);
@@ -134,14 +134,14 @@ describe("admission: the founder of a group", () => {
     expect(leader.take(WRITES)).toEqual([]);
   });
 
-  test("admits none without notes that may have been here for another slot", () => {
+  test("requires records for a node that may have joined in another slot before", () => {
     const leader = admissions({ bootstrapped: true });
     leader.begin(2, "first", true);
     expect(leader.take(WRITES)).toEqual([]);
   });
 });
 
-describe("admission: more blank nodes than the promise covers (N=6, W=3)", () => {
+describe("empty nodes beyond what the guarantee covers (N=6, W=3)", () => {
   function blankAtOnce(count: number): Admissions {
     const leader = admissions();
     for (let slot = 1; slot <= count; slot++) {
@@ -150,7 +150,7 @@ describe("admission: more blank nodes than the promise covers (N=6, W=3)", () =>
     return leader;
   }
 
-  test("are admitted without notes once they have shown to be blank at the same time", () => {
+  test("are admitted without records once they were all empty at the same time", () => {
     const leader = blankAtOnce(4);
     expect(leader.take(WRITES)).toEqual([]);
     note(leader, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
@@ -163,19 +163,19 @@ describe("admission: more blank nodes than the promise covers (N=6, W=3)", () =>
     ]);
   });
 
-  test("those that are not more wait for notes", () => {
+  test("wait for records if there are not too many after all", () => {
     const leader = blankAtOnce(3);
     note(leader, { slot: 3, incarnation: "new 3" }, { blank: [1, 2] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
-  test("one that was blank once and may follow another by now does not count", () => {
+  test("do not include one that was empty earlier and may follow another leader by now", () => {
     const leader = blankAtOnce(4);
     note(leader, { slot: 4, incarnation: "new 4" }, { blank: [2, 3] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
-  test("one that has been synced in between does not count, nor one that has left", () => {
+  test("do not include one that has synced or left in the meantime", () => {
     const synced = blankAtOnce(4);
     synced.synced(1, "new 1");
     note(synced, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });

@@ -1,9 +1,9 @@
-/** The lag clock against a list of every write's time. */
+/** Compares the lag clock with a list of every write's time. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { LagClock } from "../../../../src/replication/leader/lag.ts";
 
-/** Writes at these distances in time; returns the clock and the time of each write. */
+/** Writes at these intervals, and returns the clock and the time of each write. */
 function writeAt(distancesMs: readonly number[]): { clock: LagClock; timesMs: number[] } {
   const clock = new LagClock(1_000);
   const timesMs: number[] = [];
@@ -38,7 +38,7 @@ describe("the lag clock", () => {
     fc.assert(property, { numRuns: 200 });
   });
 
-  test("is 0 for whoever holds everything", () => {
+  test("is 0 for a follower that has everything", () => {
     const { clock } = writeAt([0, 1, 2]);
     expect(clock.lagMs(3, 3, 99_999)).toBe(0);
     expect(new LagClock(0).lagMs(0, 0, 99_999)).toBe(0);
@@ -48,7 +48,7 @@ describe("the lag clock", () => {
     ["hours of writes", 300_000, 50],
     ["a burst", 100_000, 0.01],
     ["years of rare writes", 100_000, 1_000_000],
-  ])("stays within an eighth of the truth through %s", (_, count, distanceMs) => {
+  ])("stays within an eighth of the exact lag through %s", (_, count, distanceMs) => {
     const { clock, timesMs } = writeAt(Array.from({ length: count }, () => distanceMs));
     const nowMs = (timesMs.at(-1) as number) + distanceMs;
     for (let watermark = 0; watermark < count; watermark += 997) {

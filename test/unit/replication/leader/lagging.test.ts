@@ -1,4 +1,4 @@
-/** A follower that can't take all that is written still shows newer states, each of them whole. */
+/** A follower that can't keep up with the writes still advances through consistent states. */
 import { expect, test } from "bun:test";
 import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
@@ -7,13 +7,13 @@ import { Leader } from "../../../../src/replication/leader/leader.ts";
 import { NOTHING } from "../../../../src/replication/leader/progress.ts";
 
 const KEYS = 60;
-/** What a page brings at least, and what is written meanwhile. */
+/** The minimum number of entries in a page, and how many are written while it is sent. */
 const PAGE = 5;
 const BESIDE_A_PAGE = 3;
-/** What is written until a follower that fell behind has taken in what was under way to it. */
+/** The number of writes made while a lagging follower drains its queue. */
 const BREATH = 20;
 
-test("a follower that falls behind again and again shows newer and newer states", () => {
+test("a follower that keeps falling behind still advances to newer states", () => {
   const leader = new Leader({
     ...{ epoch: 1, replica: new Replica(), sequence: 0, inherited: 0, followerCount: 1 },
     ...{ quorum: stableQuorum(0), pageBudget: PAGE * 24 },
@@ -46,7 +46,7 @@ test("a follower that falls behind again and again shows newer and newer states"
     const values = follower.shown.list({ prefix: "", after: null, limit: KEYS });
     const sequences = values.map(({ value }) => Number(value));
     if (sequences.length === KEYS) {
-      // Of one moment: the last writes, with none between them missing.
+      // The state is consistent: it has the latest writes of one moment, without gaps.
       expect(Math.max(...sequences) - Math.min(...sequences)).toBe(KEYS - 1);
       shown.add(String(Math.max(...sequences)));
     }

@@ -1,6 +1,6 @@
 /**
- * A leader whose write quorum changes. After every step of a random schedule each set of nodes that
- * might carry a takeover is looked at: it must know every committed write.
+ * A leader whose write quorum changes. After every step of a random schedule, each set of nodes
+ * that could win an election must have every committed write.
  */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
@@ -18,7 +18,7 @@ import { Leader } from "../../../../src/replication/leader/leader.ts";
 class Changing {
   readonly leader: Leader<string>;
   readonly #firstQuorum: number;
-  /** The sequences that each follower holds. */
+  /** The sequence numbers that each follower holds. */
   readonly held: Set<number>[];
   readonly #replica = new Replica();
   readonly #entries: Entry[] = [];
@@ -54,7 +54,7 @@ class Changing {
     this.#accepted(this.leader.changeQuorum({ target, force, nowMs: 0 }));
   }
 
-  /** The follower takes this sequence in and says so. */
+  /** The follower stores and acknowledges this sequence number. */
   hold(follower: number, sequence: number): void {
     const held = this.held[follower] as Set<number>;
     if (sequence > this.leader.sequence) {
@@ -70,7 +70,7 @@ class Changing {
     this.#settled(this.leader.acknowledged(follower, ack));
   }
 
-  /** These followers hold all there is. */
+  /** Brings these followers fully up to date. */
   level(...followers: number[]): void {
     for (const follower of followers) {
       for (let sequence = 1; sequence <= this.leader.sequence; sequence++) {
@@ -79,7 +79,9 @@ class Changing {
     }
   }
 
-  /** A committed write that some set of nodes would not know, though it may carry a takeover. */
+  /**
+   * Describes a committed write that is missing from some set of nodes that could win an election.
+   */
   lost(): string | undefined {
     const nodes = this.held.length + 1;
     for (let set = 1; set < 1 << nodes; set++) {
@@ -89,13 +91,13 @@ class Changing {
         members.every((node) => !this.#holds(node, sequence)),
       );
       if (members.length >= nodes - elections && missed !== undefined) {
-        return `${members} carry a takeover and don't know ${missed}`;
+        return `${members} can win an election but lack ${missed}`;
       }
     }
     return undefined;
   }
 
-  /** Node 0 leads. */
+  /** Node 0 is the leader. */
   #holds(node: number, sequence: number): boolean {
     return node === 0 || (this.held[node - 1] as Set<number>).has(sequence);
   }
@@ -123,8 +125,8 @@ class Changing {
   }
 }
 
-describe("a change of the quorum", () => {
-  test("quorum: raised, a write needs it at once and takeovers later (N=5, W=1)", () => {
+describe("a quorum change", () => {
+  test("that raises it applies to writes at once and to elections later (N=5, W=1)", () => {
     const group = new Changing(4, 1);
     group.write();
     group.change(3);
@@ -135,7 +137,7 @@ describe("a change of the quorum", () => {
     expect(group.quorum).toEqual([3, 3, 3]);
   });
 
-  test("quorum: raised, but writes before it lack copies (N=5, W=1)", () => {
+  test("that raises it waits until earlier writes have enough replicas (N=5, W=1)", () => {
     const group = new Changing(4, 1);
     group.write();
     group.level(0);
@@ -151,7 +153,7 @@ describe("a change of the quorum", () => {
     expect(group.quorum).toEqual([3, 3, 3]);
   });
 
-  test("quorum: lowered, writes need the old one until it is committed (N=5, W=3)", () => {
+  test("that lowers it keeps the old quorum for writes until it is committed (N=5, W=3)", () => {
     const group = new Changing(4, 3);
     group.change(1);
     expect(group.quorum).toEqual([3, 1, 1]);
@@ -161,7 +163,7 @@ describe("a change of the quorum", () => {
     expect(group.quorum).toEqual([1, 1, 1]);
   });
 
-  test("quorum: raised with too few followers and taken back (N=5, W=1)", () => {
+  test("that raises it with too few followers can be reverted (N=5, W=1)", () => {
     const group = new Changing(4, 1);
     group.change(4);
     group.level(0, 1);
@@ -173,11 +175,11 @@ describe("a change of the quorum", () => {
     expect(group.leader.commitWatermark).toBe(3);
   });
 
-  test("quorum: lowered and, before that is committed, raised a little (N=6, W=4)", () => {
+  test("that lowers it can be partly reverted before it is committed (N=6, W=4)", () => {
     const group = new Changing(5, 4);
     group.change(2);
     group.change(3);
-    // A node that has heard of neither assumes that four followers hold everything.
+    // A node that has seen neither change assumes that four followers hold everything.
     expect(group.quorum).toEqual([4, 2, 3]);
     group.level(0, 1, 2);
     expect(group.quorum).toEqual([4, 2, 3]);
@@ -185,16 +187,17 @@ describe("a change of the quorum", () => {
     expect(group.quorum).toEqual([3, 3, 3]);
   });
 
-  test("quorum: a raise that another leader began is taken back (N=5, W=1)", () => {
+  test("that raises it can be reverted by the next leader (N=5, W=1)", () => {
     const group = new Changing(4, 1, { writes: 3, elections: 1, target: 3 });
     group.change(1);
-    // That leader may have ended it: a takeover may count on three followers already.
+    // The old leader may have completed the change, so an election may already assume three
+    // followers.
     expect(group.quorum).toEqual([3, 1, 1]);
     group.level(0, 1, 2);
     expect(group.quorum).toEqual([1, 1, 1]);
   });
 
-  test("quorum: forced down, it holds at once and others can follow (N=5, W=4)", () => {
+  test("that is forced down applies at once, and further changes can follow (N=5, W=4)", () => {
     const group = new Changing(4, 4);
     group.change(1, true);
     expect(group.quorum).toEqual([1, 1, 1]);
@@ -206,7 +209,7 @@ describe("a change of the quorum", () => {
     expect(group.quorum).toEqual([2, 2, 2]);
   });
 
-  test("quorum: nothing is settled by a follower that is not synced (N=2, W=1)", () => {
+  test("is not completed by a follower that is not synced (N=2, W=1)", () => {
     const group = new Changing(1, 1);
     group.leader.left(0);
     group.leader.joined(0, { usable: false, synced: false, watermark: 0, pagedTo: 0 });
@@ -237,7 +240,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ kind: fc.constant("level" as const), follower: fc.nat(3) }) },
 );
 
-describe("changes of the quorum", () => {
+describe("quorum changes", () => {
   const run = (force: boolean) => {
     const schedule = fc.record({
       followers: fc.integer({ min: 1, max: 4 }),
@@ -268,7 +271,7 @@ describe("changes of the quorum", () => {
     return fc.check(property, { numRuns: 1_000, endOnFailure: true });
   };
 
-  test("leave no set of nodes that may take over without every committed write", () => {
+  test("never let a set of nodes win an election without every committed write", () => {
     const found = run(false);
     if (found.failed) {
       throw new Error(`${found.errorInstance}\n${fc.defaultReportMessage(found)}`);

@@ -1,5 +1,6 @@
 /**
- * The leader's book-keeping about its followers, case by case; leader-follower.test.ts is random.
+ * Example-based tests of how a leader tracks its followers. leader-follower.test.ts has randomized
+ * ones.
  */
 import { describe, expect, test } from "bun:test";
 import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
@@ -33,11 +34,11 @@ function acknowledge(leader: Leader<string>, follower: number, watermark: number
 }
 
 describe("a leader", () => {
-  test("counts, after a new connection, what was acknowledged on none before", () => {
+  test("counts an entry whose acknowledgment was lost once the follower reconnects", () => {
     const leader = createLeader({ followerCount: 1, writeQuorum: 1 });
     leader.joined(0, SYNCED);
     accept(leader, "key");
-    // The follower took it in, and the connection broke before it could say so.
+    // The follower stored it, but the connection broke before the acknowledgment was sent.
     leader.left(0);
     leader.joined(0, { ...SYNCED, watermark: 1 });
     expect(leader.commitWatermark).toBe(0);
@@ -45,7 +46,7 @@ describe("a leader", () => {
     expect(leader.commitWatermark).toBe(1);
   });
 
-  test("does not count what a follower acknowledged before it lost its memory", () => {
+  test("does not count what a follower acknowledged before it lost its data", () => {
     const leader = createLeader({ followerCount: 2, writeQuorum: 2 });
     leader.joined(0, SYNCED);
     leader.joined(1, SYNCED);
@@ -57,7 +58,7 @@ describe("a leader", () => {
     expect(acknowledge(leader, 0, 1)).toEqual([1]);
   });
 
-  test("counts a memory once, when it is found at another follower's address", () => {
+  test("counts an incarnation once when it answers at another follower's address", () => {
     const leader = createLeader({ followerCount: 3, writeQuorum: 2 });
     leader.answeredBy(0, "one");
     leader.joined(0, SYNCED);
@@ -77,7 +78,7 @@ describe("a leader", () => {
     expect(acknowledge(leader, 0, 1)).toEqual([1]);
   });
 
-  test("does not count what another memory confirmed at the same address", () => {
+  test("does not count what another incarnation acknowledged at the same address", () => {
     const leader = createLeader({ followerCount: 2, writeQuorum: 2 });
     leader.answeredBy(0, "one");
     leader.joined(0, SYNCED);
@@ -92,7 +93,7 @@ describe("a leader", () => {
     expect(acknowledge(leader, 0, 1)).toEqual([1]);
   });
 
-  test("keeps what a memory has confirmed that answers where it did", () => {
+  test("keeps the acknowledgments of an incarnation that reconnects at the same address", () => {
     const leader = createLeader({ followerCount: 2, writeQuorum: 2 });
     leader.answeredBy(0, "one");
     leader.joined(0, SYNCED);
@@ -105,7 +106,7 @@ describe("a leader", () => {
     expect(acknowledge(leader, 1, 1)).toEqual([1]);
   });
 
-  test("counts each follower once, however often it says the same", () => {
+  test("counts each follower once, however often it repeats an acknowledgment", () => {
     const leader = createLeader({ followerCount: 2, writeQuorum: 2 });
     leader.joined(0, SYNCED);
     leader.joined(1, SYNCED);
@@ -118,7 +119,7 @@ describe("a leader", () => {
     expect(acknowledge(leader, 1, 1)).toEqual([1]);
   });
 
-  test("counts nothing that a follower says before it is synced", () => {
+  test("ignores acknowledgments from a follower that is not synced", () => {
     const leader = createLeader({ followerCount: 1, writeQuorum: 1 });
     leader.joined(0, NOTHING);
     accept(leader, "key");
@@ -128,7 +129,7 @@ describe("a leader", () => {
     expect(acknowledge(leader, 0, 1)).toEqual([1]);
   });
 
-  test("counts nothing that is said on no connection, or of writes that it never made", () => {
+  test("ignores acknowledgments without a connection, or for writes that it never made", () => {
     const leader = createLeader({ followerCount: 1, writeQuorum: 1 });
     accept(leader, "key");
     expect(acknowledge(leader, 0, 1)).toEqual([]);
@@ -152,7 +153,7 @@ describe("a leader", () => {
     expect(leader.stableWatermark).toBe(1);
   });
 
-  test("takes a page of catch-up as taken in when the follower says so, and not before", () => {
+  test("treats a catch-up page as received only once the follower confirms it", () => {
     const leader = createLeader({ followerCount: 1, writeQuorum: 0 });
     for (const key of ["a", "b", "c"]) {
       accept(leader, key, "x".repeat(900));
@@ -167,8 +168,8 @@ describe("a leader", () => {
     expect(leader.nextPage(0)).toMatchObject({ upTo: 3, reset: false, last: true, needs: 3 });
   });
 
-  test("asks enough nodes that no takeover can have gone past all of them", () => {
-    // N nodes, C = W + 1 holders of a write, R = N − C + 1 promises: min(C, R).
+  test("asks enough nodes that every election must have involved one of them", () => {
+    // With N nodes, C = W + 1 replicas of a write and R = N − C + 1 votes, it asks min(C, R).
     const table = [
       [5, 0, 1],
       [5, 1, 2],
@@ -183,7 +184,7 @@ describe("a leader", () => {
     }
   });
 
-  test("does not take another connection's beat for an answer", () => {
+  test("does not accept a heartbeat from another connection as an answer", () => {
     const leader = createLeader({ followerCount: 1, writeQuorum: 1 });
     leader.joined(0, SYNCED);
     leader.acknowledged(0, { synced: true, watermark: 0, pagedTo: 0, above: [], round: 4 });
@@ -195,7 +196,7 @@ describe("a leader", () => {
     expect(leader.confirmations(4)).toBe(1);
   });
 
-  test("sends a follower that comes back only what it does not hold", () => {
+  test("sends a returning follower only the entries that it lacks", () => {
     const leader = createLeader({ followerCount: 1, writeQuorum: 0 });
     for (const key of ["a", "b", "c", "d"]) {
       accept(leader, key);
@@ -211,11 +212,11 @@ describe("a leader", () => {
     expect(leader.nextPage(0)).toMatchObject({ reset: true, entries: [{}, {}, {}, {}] });
   });
 
-  test("leaves nothing out for a follower without memory whose first page has to wait", () => {
+  test("omits nothing for an empty follower whose first page is delayed", () => {
     const leader = createLeader({ followerCount: 1, writeQuorum: 0 });
     accept(leader, "a");
     leader.joined(0, NOTHING);
-    // What flows to it as live entries it can't take in yet.
+    // The follower can't accept these live entries yet.
     accept(leader, "b");
     accept(leader, "a", "2");
     expect(leader.nextPage(0)).toMatchObject({
@@ -224,7 +225,7 @@ describe("a leader", () => {
     });
   });
 
-  test("counts on a follower that lost its memory only when it is synced again", () => {
+  test("counts a follower that lost its data only once it is synced again", () => {
     const leader = createLeader({ followerCount: 1, writeQuorum: 1 });
     leader.joined(0, SYNCED);
     expect(leader.availableCount).toBe(1);

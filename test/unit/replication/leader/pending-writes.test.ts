@@ -1,4 +1,4 @@
-/** Pending writes against plain counting: sets of holders, looked through each time. */
+/** Compares pending writes with a model that keeps a set of holders for each write. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { FOLLOWERS_MAX, PendingWrites } from "../../../../src/replication/leader/pending-writes.ts";
@@ -15,7 +15,7 @@ interface SlowWrite {
   waits: boolean;
 }
 
-/** The slow and obvious version. */
+/** The slow but obviously correct reference model. */
 class Counting {
   readonly writes: SlowWrite[] = [];
 
@@ -31,7 +31,7 @@ class Counting {
     return this.writes.filter((write) => !write.committed);
   }
 
-  /** Applies `hold` to every write that is still open; gives what is committed now. */
+  /** Applies `hold` to every open write, and returns the writes that are now committed. */
   settle(hold: (write: SlowWrite) => void): number[] {
     return this.open.flatMap((write) => {
       hold(write);
@@ -40,7 +40,7 @@ class Counting {
     });
   }
 
-  /** Takes the waiters of open writes that `over` picks. */
+  /** Removes and returns the waiters of the open writes that `over` selects. */
   take(over: (write: SlowWrite) => boolean): number[] {
     const taken = this.open.filter((write) => write.waits && over(write));
     for (const write of taken) {
@@ -82,7 +82,7 @@ type Step =
   | { kind: "expired"; ageMs: number }
   | { kind: "unreachable"; reachable: number };
 
-/** Takes one step with both versions and returns what each said. */
+/** Applies one step to both implementations and returns their results. */
 function take(pending: PendingWrites<string>, slow: Counting, each: Step, nowMs: number) {
   const sorted = (found: { sequence: number }[]) =>
     found.map(({ sequence }) => sequence).sort((a, b) => a - b);
@@ -155,7 +155,7 @@ function take(pending: PendingWrites<string>, slow: Counting, each: Step, nowMs:
 }
 
 describe("pending writes", () => {
-  test("are committed, given up and forgotten as plain counting says", () => {
+  test("are committed, abandoned and discarded as in the reference model", () => {
     const steps = fc.array(step as fc.Arbitrary<Step>, { maxLength: 120, size: "max" });
     const property = fc.property(steps, (taken) => {
       const pending = new PendingWrites<string>(0);
@@ -174,7 +174,7 @@ describe("pending writes", () => {
     fc.assert(property, { numRuns: 300 });
   });
 
-  test("tell with each committed write who holds it", () => {
+  test("report which followers hold each committed write", () => {
     const pending = new PendingWrites<string>(0);
     pending.add({ sequence: 1, required: 2, acceptedAtMs: 0, bytes: 1, waiter: "client" });
     pending.persisted(1);
@@ -183,7 +183,7 @@ describe("pending writes", () => {
     expect(write).toMatchObject({ acks: 2, holders: 1 | 2 | (2 << (FOLLOWERS_MAX - 1)) });
   });
 
-  test("begin behind what was committed before", () => {
+  test("start after the last committed write", () => {
     const pending = new PendingWrites<string>(100);
     expect(pending.commitWatermark).toBe(100);
     pending.add({ sequence: 101, required: 1, acceptedAtMs: 0, bytes: 1, waiter: "client" });

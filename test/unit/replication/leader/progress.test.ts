@@ -1,4 +1,4 @@
-/** What a leader knows of one follower, transition by transition. */
+/** The state transitions of a follower, as tracked by its leader. */
 import { describe, expect, test } from "bun:test";
 import { NOTHING, Progress } from "../../../../src/replication/leader/progress.ts";
 
@@ -8,14 +8,14 @@ function says(pagedTo: number) {
   return { synced: true, watermark: pagedTo, pagedTo, above: [], round: 0 };
 }
 
-/** What is true of it, by name. */
+/** The names of the properties that are true. */
 function traits(progress: Progress): string[] {
   const names = ["connected", "synced", "streaming", "behind", "removed"] as const;
   return names.filter((name) => progress[name]);
 }
 
 describe("a follower's progress", () => {
-  test("leads from away over catching up to streaming", () => {
+  test("goes from disconnected through catching up to streaming", () => {
     const progress = new Progress({ learner: false });
     expect(traits(progress)).toEqual([]);
     progress.join(NOTHING, 9);
@@ -31,7 +31,7 @@ describe("a follower's progress", () => {
     expect(progress.nextRange(12)).toBeUndefined();
   });
 
-  test("is sent no pages while it is behind, and then what it lacks", () => {
+  test("gets no pages while its queue is full, and then the entries that it lacks", () => {
     const progress = new Progress({ learner: false });
     progress.join(SYNCED, 7);
     progress.fallBehind();
@@ -42,7 +42,7 @@ describe("a follower's progress", () => {
     expect(progress.nextRange(9)).toEqual({ from: 5, until: 9, reset: false });
   });
 
-  test("keeps what it holds while it is away, and nothing of what it was sent", () => {
+  test("keeps what was acknowledged across a disconnect, but not what was only sent", () => {
     const progress = new Progress({ learner: false });
     progress.join(SYNCED, 7);
     progress.fallBehind();
@@ -51,7 +51,7 @@ describe("a follower's progress", () => {
     expect(progress.watermark).toBe(5);
   });
 
-  test("says from where on an acknowledgement counts, and that a learner's never does", () => {
+  test("determines where acknowledgments start to count, and never counts a learner's", () => {
     const member = new Progress({ learner: false });
     const learner = new Progress({ learner: true });
     for (const progress of [member, learner]) {

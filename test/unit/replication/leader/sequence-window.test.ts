@@ -1,24 +1,24 @@
-/** The ring of items of consecutive sequences, against a plain map. */
+/** Compares the ring buffer, which is indexed by consecutive sequence numbers, with a plain map. */
 import { edenGC, fullGC, heapStats } from "bun:jsc";
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { SequenceWindow } from "../../../../src/replication/leader/sequence-window.ts";
 
-/** Near where 32 bits end, near where a double's whole numbers end, and the beginning. */
+/** Zero, and values just below the limits of 32-bit integers and of safe integers. */
 const BEGINNINGS = [0, 2 ** 31 - 40, 2 ** 32 - 40, Number.MAX_SAFE_INTEGER - 1_000];
 
 interface Held {
   readonly name: string;
 }
 
-/** How many plain objects the collector has not taken. */
+/** The number of plain objects that have not been garbage collected. */
 function objectCount(): number {
   return heapStats().objectTypeCounts.Object ?? 0;
 }
 
-describe("a window of sequences", () => {
-  test("holds what a map would, and says which is the first", () => {
-    // More are added than deleted, so that it grows; now and then it is emptied.
+describe("a sequence window", () => {
+  test("holds the same items as a map, and reports the first", () => {
+    // Adds are more frequent than deletes so that the window grows. Occasionally it is cleared.
     const step = fc.oneof(
       { weight: 6, arbitrary: fc.constant("add" as const) },
       { weight: 4, arbitrary: fc.nat(300) },
@@ -61,7 +61,7 @@ describe("a window of sequences", () => {
     fc.assert(property, { numRuns: 100 });
   });
 
-  test("takes only the next sequence, and gives up only what it holds", () => {
+  test("adds only the next sequence number, and deletes only what it holds", () => {
     const window = new SequenceWindow<Held>(5);
     expect(() => window.add(5, { name: "again" })).toThrow("added in order");
     expect(() => window.add(7, { name: "too far" })).toThrow("added in order");
@@ -70,7 +70,7 @@ describe("a window of sequences", () => {
     expect(() => window.delete(6)).toThrow("is in the window");
   });
 
-  test("goes on after a burst, whatever the order in which that is forgotten", () => {
+  test("keeps working after a burst, whatever order the burst is deleted in", () => {
     const count = 10_000;
     const window = new SequenceWindow<Held>(0);
     for (let burst = 0; burst < 3; burst++) {
@@ -78,7 +78,7 @@ describe("a window of sequences", () => {
       for (let at = 1; at <= count; at++) {
         window.add(before + at, { name: `${before + at}` });
       }
-      // 7 has no divisor with the count in common: each is met once, the first of them early.
+      // 7 and the count are coprime, so each item is visited once, and the first one early.
       for (let at = 0; at < count; at++) {
         const sequence = before + 1 + ((at * 7) % count);
         expect(window.get(sequence)?.name).toBe(`${sequence}`);
@@ -89,7 +89,7 @@ describe("a window of sequences", () => {
     }
   });
 
-  test("leaves nothing behind that a young collection of garbage does not take", () => {
+  test("leaves no garbage that survives a young-generation collection", () => {
     const held = 20;
     const window = new SequenceWindow<Held>(0);
     let newest = 0;
@@ -109,7 +109,7 @@ describe("a window of sequences", () => {
       churn(10_000);
       edenGC();
     }
-    // A map that is used like this keeps 45,000 of the 50,000.
+    // A Map used in the same way retains 45,000 of the 50,000.
     expect(objectCount() - before).toBeLessThan(2_500);
   });
 });

@@ -1,4 +1,7 @@
-/** The clock by which a key ends is stored with it, unless this leader has stored it before. */
+/**
+ * The group clock is stored along with a key that has a TTL, unless this leader has already stored
+ * it.
+ */
 import { expect, test } from "bun:test";
 import {
   METADATA_KEY,
@@ -8,7 +11,10 @@ import {
 import { Replica } from "../../../../src/entries/replica.ts";
 import { planTransaction } from "../../../../src/replication/leader/plans.ts";
 
-/** The clock that is stored with a key, where one of 1 s stands at sequence 3 already. */
+/**
+ * Returns the clock stored with a key, given that a clock of 1 s is already stored at sequence
+ * number 3.
+ */
 function storedWith(begunAt: number, clockMs: number): number {
   const replica = new Replica();
   const value = metadataToValue({ clockMs: 1_000, forgottenMs: 0 });
@@ -22,11 +28,11 @@ function storedWith(begunAt: number, clockMs: number): number {
   return metadataOf({ key: METADATA_KEY, value: voteState, epoch: 2, sequence: 4 }).clockMs;
 }
 
-test("what a takeover has stored in this epoch is no clock of this leader", () => {
+test("a clock that an election rewrote in this epoch does not count as this leader's", () => {
   expect(storedWith(3, 1_500)).toBe(1_500);
   expect(storedWith(2, 1_500)).toBe(0);
 });
 
-test("an old clock is stored anew: else who has just started would let the key live on", () => {
+test("an old clock is stored again, so that a restarted node does not extend the TTL", () => {
   expect(storedWith(2, 3_600_000)).toBe(3_600_000);
 });

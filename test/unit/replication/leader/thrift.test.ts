@@ -12,7 +12,7 @@ async function startGroup(options: Partial<MemoryClusterOptions> = {}) {
   const acknowledged: string[] = [];
   const holders = (key: string) =>
     group.followers.flatMap(({ service }, index) => (service.readLocal(key) ? index : []));
-  /** Gives the followers that hold it a moment later. */
+  /** Writes a key, and returns the followers that have it a moment later. */
   async function write(key: string, value = "1") {
     void group.write(key, value).then(() => acknowledged.push(key));
     await group.clock.advance(MOMENT_MS);
@@ -26,7 +26,7 @@ async function startGroup(options: Partial<MemoryClusterOptions> = {}) {
   return { group, acknowledged, holders, write };
 }
 
-test("under load a write goes to its quorum at once, to the others within a window", async () => {
+test("under load, a write goes to a quorum at once and to the rest within a window", async () => {
   const { group, acknowledged, holders, write } = await startGroup();
   expect(await write("next")).toHaveLength(3);
   expect(acknowledged).toContain("next");
@@ -34,7 +34,7 @@ test("under load a write goes to its quorum at once, to the others within a wind
   expect(holders("next")).toHaveLength(5);
 });
 
-test("a follower that stalls holds writes up for one window, and then no more", async () => {
+test("a stalled follower delays writes for one window only", async () => {
   const { group, acknowledged, write } = await startGroup();
   const [quick = 0] = await write("next");
   group.stall(quick);
@@ -47,7 +47,7 @@ test("a follower that stalls holds writes up for one window, and then no more", 
   expect(acknowledged).toContain("without it");
 });
 
-test("those who were spared step in at once for a follower that is lost", async () => {
+test("deferred followers immediately replace a follower that is lost", async () => {
   const { group, acknowledged, write } = await startGroup();
   const [quick = 0] = await write("next");
   group.cut(quick);
@@ -55,7 +55,7 @@ test("those who were spared step in at once for a follower that is lost", async 
   expect(acknowledged).toContain("held up");
 });
 
-test("after a pause writes go to all again", async () => {
+test("after a pause, writes go to all followers again", async () => {
   const { group, write } = await startGroup();
   await group.clock.advance(100);
   await write("first");
@@ -65,8 +65,8 @@ test("after a pause writes go to all again", async () => {
 test.each([
   ["at a quorum of 0", { writeQuorum: 0 }, "1"],
   ["with a simulated delay", { maxDelayMs: MOMENT_MS / 2 }, "1"],
-  ["a large value", {}, JSON.stringify("x".repeat(200_000))],
-])("nobody is spared %s", async (_, options, value) => {
+  ["for a large value", {}, JSON.stringify("x".repeat(200_000))],
+])("no follower is deferred %s", async (_, options, value) => {
   const { write } = await startGroup(options);
   expect(await write("next", value)).toHaveLength(5);
 });

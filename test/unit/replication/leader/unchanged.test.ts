@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { planTransaction } from "../../../../src/replication/leader/plans.ts";
 
-test("a removal fails `unchangedSince` as a tombstone, remembered, and forgotten", () => {
+test("a delete fails `unchangedSince` as a tombstone, as a recent change and once purged", () => {
   const replica = new Replica();
   const parts = { begunAt: 0, replica, clockMs: () => 1, required: () => 0, checkUpgraded() {} };
   const deciding = (key: string, unchangedSince: number) =>

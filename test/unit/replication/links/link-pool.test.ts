@@ -1,4 +1,4 @@
-/** The links that all groups of a node share, and what each group sees of them. */
+/** The links that all groups of a node share, and how each group sees them. */
 import { beforeEach, describe, expect, test } from "bun:test";
 import type { Logger } from "../../../../src/base/log.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
@@ -33,13 +33,13 @@ const HELLO: HelloMessage = {
   ...{ type: "hello", cluster: "test", node: "w1", instance: "one", address: "http://w1" },
 };
 
-/** The other end: answers as a node does on any link, and keeps what else it hears. */
+/** The remote end. It answers link-level messages like a real node and records all others. */
 class OtherNode {
   readonly address: string;
   readonly links: Link[] = [];
   readonly heard: PeerMessage[] = [];
   closed = 0;
-  /** How many bytes it hides of those that have arrived. */
+  /** How many of the received bytes it pretends were lost. */
   lostBytes = 0;
 
   constructor(network: StallableNetwork, name: string, instance = name) {
@@ -73,7 +73,7 @@ class OtherNode {
   }
 }
 
-/** One group's links, and what it was told. */
+/** One group's links, and the events that it received. */
 class TestGroup {
   readonly links: PeerLinks;
   readonly told: string[] = [];
@@ -116,7 +116,7 @@ beforeEach(() => {
   other = new OtherNode(network, "w2");
 });
 
-/** A group with the other node as its one peer, started. */
+/** Starts a group that has the other node as its only peer. */
 function groupOf(group: number, ...addresses: string[]): TestGroup {
   const peers = addresses.length > 0 ? addresses : [other.address];
   const members = [HELLO.address, ...peers].map((address, slot) => ({ address, slot }));
@@ -125,8 +125,8 @@ function groupOf(group: number, ...addresses: string[]): TestGroup {
   return made;
 }
 
-describe("groups that want the same node", () => {
-  test("share one link, and each is told when it is up", async () => {
+describe("groups with the same peer", () => {
+  test("share one link, and each is notified when it is up", async () => {
     const groups = Array.from({ length: 1_024 }, (_, group) => groupOf(group));
     await clock.advance(100);
     expect(other.links).toHaveLength(1);
@@ -134,7 +134,7 @@ describe("groups that want the same node", () => {
     expect(groups.every(({ told }) => told.join() === "up 0")).toBe(true);
   });
 
-  test("hear what names them and nothing else", async () => {
+  test("receive only their own messages", async () => {
     const [one, two] = [groupOf(1), groupOf(2)];
     await clock.advance(100);
     other.say(fenced(2));
@@ -144,7 +144,7 @@ describe("groups that want the same node", () => {
     expect(two.heard).toEqual([fenced(2)]);
   });
 
-  test("find it connected when it is up already, and are not told of it", async () => {
+  test("find an existing link connected, without a notification", async () => {
     groupOf(1);
     await clock.advance(100);
     const late = groupOf(2);
@@ -155,7 +155,7 @@ describe("groups that want the same node", () => {
     expect(other.heard).toEqual([fetch(2)]);
   });
 
-  test("keep it when one of them has given it up, and the other end is told", async () => {
+  test("keep the link when one of them releases it, and the other end is notified", async () => {
     const [one, two] = [groupOf(1), groupOf(2)];
     await clock.advance(100);
     one.links.stop();
@@ -170,7 +170,7 @@ describe("groups that want the same node", () => {
     expect(two.told).toEqual(["up 0"]);
   });
 
-  test("have it closed a moment after the last has given it up", async () => {
+  test("close the link shortly after the last one releases it", async () => {
     groupOf(1).links.stop();
     const two = groupOf(2);
     await clock.advance(100);
@@ -185,7 +185,7 @@ describe("groups that want the same node", () => {
     expect(pool.size).toBe(0);
   });
 
-  test("are all told when it is down, and when it is up again", async () => {
+  test("are all notified when the link goes down and when it is up again", async () => {
     const [one, two] = [groupOf(1), groupOf(2)];
     await clock.advance(100);
     network.cut(other.address);
@@ -197,8 +197,8 @@ describe("groups that want the same node", () => {
   });
 });
 
-describe("a node that gives no sign of life", () => {
-  test("is taken for gone within 3.5 s, though no group has anything to say", async () => {
+describe("an unresponsive node", () => {
+  test("is considered down within 3.5 s, even if all groups are idle", async () => {
     const one = groupOf(1);
     await clock.advance(10_100);
     network.stall(other.address);
@@ -207,7 +207,7 @@ describe("a node that gives no sign of life", () => {
     expect(one.told).toEqual(["up 0", "down 0"]);
   });
 
-  test("is up again when it goes on", async () => {
+  test("is up again when it resumes", async () => {
     const one = groupOf(1);
     await clock.advance(100);
     network.stall(other.address);
@@ -217,14 +217,14 @@ describe("a node that gives no sign of life", () => {
     expect(one.connected).toEqual([true]);
   });
 
-  test("is left alone as long as it answers pings", async () => {
+  test("stays connected as long as it answers pings", async () => {
     const one = groupOf(1);
     await clock.advance(60_000);
     expect(one.told).toEqual(["up 0"]);
     expect(other.links).toHaveLength(1);
   });
 
-  test("is dialled again when something was lost on the way", async () => {
+  test("is dialed again when data was lost in transit", async () => {
     const one = groupOf(1);
     await clock.advance(100);
     other.lostBytes = 1;
@@ -236,8 +236,8 @@ describe("a node that gives no sign of life", () => {
   });
 });
 
-describe("a node that large messages do not reach, and small ones do", () => {
-  test("is not connected, whatever it says in small, until they do", async () => {
+describe("a node that receives small messages but not large ones", () => {
+  test("is not considered connected until large messages arrive", async () => {
     network.narrow(other.address, 1_000);
     const one = groupOf(1);
     await clock.advance(20_000);
@@ -251,7 +251,7 @@ describe("a node that large messages do not reach, and small ones do", () => {
     });
   });
 
-  test("is taken for gone within 5 s, though nobody says anything large", async () => {
+  test("is considered down within 5 s, even if no group sends large messages", async () => {
     const one = groupOf(1);
     await clock.advance(20_000);
     expect(one.told).toEqual(["up 0"]);
@@ -262,7 +262,7 @@ describe("a node that large messages do not reach, and small ones do", () => {
     expect(one.told).toEqual(["up 0", "down 0"]);
   });
 
-  test("is dialled again ever more seldom", async () => {
+  test("is dialed again at increasing intervals", async () => {
     network.narrow(other.address, 1_000);
     groupOf(1);
     await clock.advance(60_000);
@@ -270,8 +270,8 @@ describe("a node that large messages do not reach, and small ones do", () => {
   });
 });
 
-describe("a node that answers pings but nothing of one group", () => {
-  test("is asked anew by that group alone", async () => {
+describe("a node that answers pings but not one group's messages", () => {
+  test("is greeted again by that group only", async () => {
     const [one, two] = [groupOf(1), groupOf(2)];
     await clock.advance(100);
     one.links.peers[0]?.send(fetch(1));
@@ -288,7 +288,7 @@ describe("a node that answers pings but nothing of one group", () => {
     expect(other.heard).toEqual([fetch(1), { type: "leave", group: 1 }]);
   });
 
-  test("is left for the one to which its address leads by now", async () => {
+  test("is replaced by the node that its address now points to", async () => {
     const [one, two] = [groupOf(1), groupOf(2)];
     await clock.advance(100);
     const newcomer = new OtherNode(network, "w2", "another instance");
@@ -301,7 +301,7 @@ describe("a node that answers pings but nothing of one group", () => {
     expect(newcomer.heard).toContainEqual(fetch(2));
   });
 
-  test("has time for what it has not received yet", async () => {
+  test("is given time for messages that are still in flight", async () => {
     const one = groupOf(1);
     await clock.advance(100);
     network.stall(other.address);
@@ -314,8 +314,8 @@ describe("a node that answers pings but nothing of one group", () => {
   });
 });
 
-describe("bytes under way", () => {
-  test("are those of all groups, and pings show that they have arrived", async () => {
+describe("bytes in flight", () => {
+  test("are counted across all groups, and pings confirm their arrival", async () => {
     const [one, two] = [groupOf(1), groupOf(2)];
     await clock.advance(100);
     one.links.peers[0]?.send(fetch(1));
@@ -326,8 +326,8 @@ describe("bytes under way", () => {
   });
 });
 
-describe("a peer that is sent away", () => {
-  test("by the one group that wants it is dialled again in a good while", async () => {
+describe("a rejected peer", () => {
+  test("is dialed again after a long delay if only one group uses it", async () => {
     const one = groupOf(1);
     await clock.advance(100);
     one.links.peers[0]?.reject("of no use");
@@ -339,7 +339,7 @@ describe("a peer that is sent away", () => {
     expect(other.links).toHaveLength(2);
   });
 
-  test("by one of two groups stays with the other, and is up again in a good while", async () => {
+  test("stays up for a second group, and returns to the first after a long delay", async () => {
     const [one, two] = [groupOf(1), groupOf(2)];
     await clock.advance(100);
     one.links.peers[0]?.reject("of no use");
@@ -356,7 +356,7 @@ describe("a peer that is sent away", () => {
     expect(other.links).toHaveLength(1);
   });
 
-  test("is up again no sooner where the link is a new one meanwhile", async () => {
+  test("does not return sooner if the link is replaced in the meantime", async () => {
     const [one, two] = [groupOf(1), groupOf(2)];
     await clock.advance(100);
     one.links.peers[0]?.reject("of no use");
@@ -368,7 +368,7 @@ describe("a peer that is sent away", () => {
     expect(one.connected).toEqual([true]);
   });
 
-  test("is complained of once for each reason, until it is of use", async () => {
+  test("is logged once for each reason, until it is accepted", async () => {
     const [one] = [groupOf(1), groupOf(2)];
     await clock.advance(100);
     const peer = one.links.peers[0];
@@ -382,7 +382,7 @@ describe("a peer that is sent away", () => {
     expect(complaints).toHaveLength(2);
   });
 
-  test("is so where it is a node that the group has under another address already", async () => {
+  test("can be a node that the group already has at another address", async () => {
     const twin = new OtherNode(network, "alias", "w2");
     const one = groupOf(1, other.address, twin.address);
     await clock.advance(100);
@@ -393,7 +393,7 @@ describe("a peer that is sent away", () => {
     expect(late.connected.filter(Boolean)).toHaveLength(1);
   });
 
-  test("is so where it is this node itself", async () => {
+  test("can be this node itself", async () => {
     const self = new OtherNode(network, "myself", HELLO.instance);
     const one = groupOf(1, self.address);
     await clock.advance(100);
@@ -402,10 +402,10 @@ describe("a peer that is sent away", () => {
   });
 });
 
-describe("a worker that is found at another one's address", () => {
+describe("a worker that answers at another worker's address", () => {
   const meant = { slot: 1, address: "http://w2", worker: "w3", copy: 1 };
 
-  test("is sent away, and both are named", async () => {
+  test("is rejected, and the message names both workers", async () => {
     const one = new TestGroup(pool, 1, [{ slot: 0, address: HELLO.address }, meant]);
     one.links.start();
     await clock.advance(100);
@@ -413,7 +413,7 @@ describe("a worker that is found at another one's address", () => {
     expect(JSON.stringify(complaints)).toContain("http://w2 points to w2 instead of w3");
   });
 
-  test("is so also where it is to learn and the link stands already", async () => {
+  test("is also rejected as a learner on an existing link", async () => {
     groupOf(2);
     await clock.advance(100);
     const leadership = {
@@ -452,7 +452,7 @@ describe("a worker that is found at another one's address", () => {
 describe("a group's peers", () => {
   const members = [0, 7, 1_000].map((slot) => ({ slot, address: `http://w${slot}` }));
 
-  test("have slots that need not be without gaps", () => {
+  test("may have gaps between their slots", () => {
     const { links } = new TestGroup(pool, 1, members);
     expect(links.peers.map(({ address }) => address)).toEqual(["http://w7", "http://w1000"]);
     expect([links.slotOf(0), links.slotOf(1), links.slotOf(2)]).toEqual([7, 1_000, -1]);
@@ -461,7 +461,7 @@ describe("a group's peers", () => {
     expect(links.at(1_000)).toBe(links.peers[1]);
   });
 
-  test("may be more at the end, and are used from then on", async () => {
+  test("can be appended, and are used from then on", async () => {
     const one = groupOf(1);
     await clock.advance(100);
     const third = new OtherNode(network, "w3");
@@ -472,7 +472,7 @@ describe("a group's peers", () => {
     expect(one.links.add({ slot: 10, address: third.address })).toBe(2);
   });
 
-  test("stay at their places when one is removed, which is never heard of again", async () => {
+  test("keep their indexes when one is removed, which then causes no more events", async () => {
     const third = new OtherNode(network, "w3");
     const one = groupOf(1, other.address, third.address);
     await clock.advance(100);
@@ -489,7 +489,7 @@ describe("a group's peers", () => {
     expect(third.heard).toEqual([fetch(1)]);
   });
 
-  test("may be removed and come back with another index", async () => {
+  test("can be removed and added again with another index", async () => {
     const one = groupOf(1);
     await clock.advance(100);
     one.links.remove(0);
@@ -503,7 +503,7 @@ describe("a group's peers", () => {
 });
 
 describe("a node that stops", () => {
-  test("closes every link at once and dials nobody again", async () => {
+  test("closes every link at once and stops dialing", async () => {
     const one = groupOf(1, other.address, "http://nobody");
     await clock.advance(100);
     pool.stop();
@@ -517,7 +517,7 @@ describe("a node that stops", () => {
 });
 
 describe("a real node", () => {
-  test("keeps the link of one who only pings, and ends that of one who is silent", async () => {
+  test("keeps a link that only sends pings, and closes a silent one", async () => {
     const cluster = new MemoryCluster({ followers: 1, writeQuorum: 0 });
     const follower = cluster.follower(0);
     follower.start();
@@ -545,7 +545,7 @@ describe("a real node", () => {
     dialler.stop();
   });
 
-  test("follows nobody any more once its leader has left the group", async () => {
+  test("stops following its leader once that leader has left the group", async () => {
     const cluster = new MemoryCluster({ followers: 2, writeQuorum: 1 });
     await cluster.start();
     const [first] = cluster.followers;

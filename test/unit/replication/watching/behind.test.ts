@@ -1,9 +1,9 @@
-/** A watcher that comes from a node that was further than this one. */
+/** A watcher that resumes after being connected to a node that was ahead of this one. */
 import { expect, test } from "bun:test";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Feed } from "../../../../src/replication/watching/feed.ts";
 
-test("it is told nothing until this node knows as much, and then only what is new", async () => {
+test("a watcher that is ahead of this node waits, then gets only new changes", async () => {
   const replica = new Replica();
   const source = { replica, epoch: 1, committed: 0, compactedTo: 0, historyId: "life" };
   const take = (sequence: number) => {

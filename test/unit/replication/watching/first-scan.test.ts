@@ -1,4 +1,4 @@
-/** A watcher that begins with nothing gets a state of several pages whole, and once. */
+/** A new watcher receives a snapshot of several pages completely, and only once. */
 import { expect, test } from "bun:test";
 import type { WatchEvent } from "../../../../src/api/watch.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
@@ -15,7 +15,7 @@ function filled(): Replica {
   return replica;
 }
 
-/** Up to `caught-up`: keys, and the names of other events. */
+/** Returns the keys, and the names of other events, up to `caught-up`. */
 async function told(watch: { next(): Promise<readonly WatchEvent[]> }): Promise<string[]> {
   const events: WatchEvent[] = [];
   while (events.at(-1)?.type !== "caught-up") {
@@ -26,9 +26,9 @@ async function told(watch: { next(): Promise<readonly WatchEvent[]> }): Promise<
   );
 }
 
-test("removals that were forgotten before it began don't make it begin anew", async () => {
+test("tombstones that were purged before the watch started do not restart the scan", async () => {
   const replica = filled();
-  // As after catch-up from nothing.
+  // This is the state after a catch-up from scratch.
   replica.mayLack(KEYS.length);
   const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, historyId: "life" };
   const feed = new Feed({ ...source, read: (entries) => [...entries] });
@@ -37,7 +37,7 @@ test("removals that were forgotten before it began don't make it begin anew", as
   watch.close();
 });
 
-test("what an uncommitted write replaces is told, on whichever page it stood", async () => {
+test("a value that an uncommitted write replaces is sent, whichever page it was on", async () => {
   const replica = filled();
   const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, historyId: "life" };
   const feed = new Feed({ ...source, read: (entries) => [...entries] });

@@ -1,10 +1,10 @@
 /**
- * A disk behind a page cache, for the files of one directory: the directory shows what was written,
- * and `cutPower` what the disk has of it.
+ * Emulates a disk with a page cache for the files of one directory. The directory shows what was
+ * written, and `cutPower` shows what has reached the disk.
  *
- * A sync that fails leaves pages that are clean and not on the disk (ext4, XFS), or gives them back
- * what they held before (btrfs, and any system that needs the memory later). The same may happen to
- * a page in the background; then the next sync of its file fails, and no other.
+ * A failed sync either marks pages as clean without writing them (ext4, XFS), or reverts them to
+ * their old contents (btrfs, and any system that evicts them later). The same can happen during
+ * background writeback. Then only the next sync of that file fails.
  */
 import {
   closeSync,
@@ -22,18 +22,18 @@ import { type Random, randomBelow } from "../../../../src/base/random.ts";
 import type { SystemCalls } from "./system-calls.ts";
 
 const PAGE_BYTES = 4_096;
-/** It has nothing in it that must last. */
+/** The lock file has no contents that must be durable. */
 const LOCK_FILE = "kvnode.lock";
 
 class DiskFile {
-  /** What the disk has of it. */
+  /** The contents that have reached the disk. */
   bytes = Buffer.alloc(0);
   /** Pages that are still to be written. */
   readonly dirty = new Set<number>();
-  /** A page was lost, and nobody has been told. */
+  /** A page was lost, and no sync has reported it yet. */
   failed = false;
 
-  /** The page gets to the disk as it is shown. */
+  /** Writes the cached page to the disk. */
   take(page: number, shown: Buffer): void {
     const start = page * PAGE_BYTES;
     const end = Math.min(start + PAGE_BYTES, shown.length);
@@ -58,16 +58,16 @@ export class EmulatedDisk implements SystemCalls {
   /** By inode. */
   readonly #files = new Map<number, DiskFile>();
   #names: Names = new Map();
-  /** What the disk may have of the directory; the first is there for sure. */
+  /** The possible on-disk states of the directory. The first one is known to be durable. */
   #diskNames: Names[] = [new Map()];
-  /** The share of a file's syncs that fail, and of its pages that are lost in the background. */
+  /** The fraction of a file's syncs that fail, and of its pages that are lost in writeback. */
   failing: (name: string) => number = () => 0;
   /** Called when a sync fails. */
   onFailure: () => void = () => {};
   /** Called whenever the disk may have changed. */
   onMoment: () => void = () => {};
 
-  /** Of an empty directory. */
+  /** The directory must be empty. */
   constructor(directory: string, random: Random) {
     this.directory = directory;
     this.#random = random;
@@ -96,7 +96,7 @@ export class EmulatedDisk implements SystemCalls {
     return succeeds;
   }
 
-  /** Puts into an empty directory what the disk has if the power fails now. */
+  /** Fills an empty directory with what the disk would hold if the power failed now. */
   cutPower(into: string): void {
     this.#look();
     const names = this.#diskNames[randomBelow(this.#random, this.#diskNames.length)] as Names;
@@ -114,9 +114,7 @@ export class EmulatedDisk implements SystemCalls {
     }
   }
 
-  /**
-   * The process is gone and the system goes on, with an empty directory in the place of this one.
-   */
+  /** Simulates a process exit without a reboot, and continues in another, empty directory. */
   moveTo(directory: string): EmulatedDisk {
     this.#look();
     const moved = new EmulatedDisk(directory, this.#random);
@@ -139,7 +137,7 @@ export class EmulatedDisk implements SystemCalls {
     return moved;
   }
 
-  /** Undefined where it is not of this disk. */
+  /** Returns undefined if the file is not on this disk. */
   #nameOf(handle: number): string | undefined {
     const path = readlinkSync(pathOf(handle));
     if (path === this.directory) return "";
@@ -153,7 +151,7 @@ export class EmulatedDisk implements SystemCalls {
     return file;
   }
 
-  /** Takes note of files that were made, renamed or removed. */
+  /** Detects files that were created, renamed or removed. */
   #look(): void {
     const names = readdirSync(this.directory).filter((name) => !name.startsWith(LOCK_FILE));
     const shown = new Map(
@@ -166,7 +164,8 @@ export class EmulatedDisk implements SystemCalls {
   }
 
   /**
-   * A journal keeps the order here: what one sync has not brought to the disk the next one does.
+   * The file system journal keeps these changes in order, so the next sync writes what a failed one
+   * did not.
    */
   #syncNames(): boolean {
     const succeeds = !this.#chance(this.failing(""));
@@ -195,7 +194,7 @@ export class EmulatedDisk implements SystemCalls {
     return succeeds;
   }
 
-  /** In the background; what fails there the next sync has to say. */
+  /** Simulates background writeback. The next sync reports any failure. */
   #writeSome(file: DiskFile, handle: number, name: string): void {
     const path = pathOf(handle);
     const some = [...file.dirty].filter(() => this.#chance(0.3));

@@ -1,7 +1,7 @@
 /**
- * The lives of one store on a disk whose syncs fail: its process is killed, or told to end, and
- * starts again, and at random moments the power fails. What is found then must be what was
- * committed, with or without the commit that was under way.
+ * Runs one store through repeated restarts on a disk whose syncs fail. Its process is killed or
+ * stopped, and the power fails at random moments. The recovered state must be what was committed,
+ * with or without the commit that was in progress.
  */
 import { expect } from "bun:test";
 import { rmSync } from "node:fs";
@@ -11,7 +11,7 @@ import { EmulatedDisk } from "./disk.ts";
 
 export interface OpenStore<Changes> {
   commit(changes: Changes): void;
-  /** What it has found, to be compared; called once, before the first commit. */
+  /** Returns the recovered state for comparison. It is called once, before the first commit. */
   found(): unknown;
   close(): void;
 }
@@ -20,34 +20,34 @@ export type Step<Changes> = Changes | "start";
 
 export interface StoreKind<Changes> {
   open(directory: string): OpenStore<Changes>;
-  /** What is found after these. */
+  /** The expected state after these steps. */
   keptAfter(steps: readonly Step<Changes>[]): unknown;
 }
 
 export interface LivesOptions<Changes> {
   readonly kind: StoreKind<Changes>;
   readonly newDirectory: () => string;
-  /** The share of syncs that fail, and of which files; the directory's own name is "". */
+  /** The fraction of syncs that fail, and for which files. The directory itself has the name "". */
   readonly failing: { readonly share: number; readonly files: RegExp };
   readonly seed: number;
 }
 
-/** After so many failures in a row the disk is mended. */
+/** The disk is fixed after this many failures in a row. */
 const FAILURES_MAX = 20;
-/** The share of moments at which the power fails; a commit has from one to thirty of them. */
+/** The probability of a power failure at each disk event. A commit has one to thirty events. */
 const POWER_CUTS = 0.03;
 
 export class Lives<Changes> {
   readonly #options: LivesOptions<Changes>;
   readonly #random: Random;
   readonly #steps: Step<Changes>[] = [];
-  /** What may be found now. */
+  /** The states that recovery may find now. */
   #possible: readonly unknown[];
   #store: OpenStore<Changes> | undefined;
-  /** What power cuts have left, which is looked at when nothing is under way. */
+  /** The directories left by power cuts. They are checked when no operation is in progress. */
   #left: { readonly directory: string; readonly possible: readonly unknown[] }[] = [];
   disk: EmulatedDisk;
-  /** Syncs that have failed. */
+  /** The number of failed syncs. */
   failures = 0;
 
   constructor(options: LivesOptions<Changes>) {
@@ -92,11 +92,11 @@ export class Lives<Changes> {
     });
   }
 
-  /** As a node does it: the same again and again, by another process where this one is killed. */
+  /** Retries the commit as a node does, in a new process if this one is killed. */
   #commit(changes: Changes): void {
     const { keptAfter } = this.#options.kind;
     this.#untilItWorks(() => {
-      // Anew each time: a start in between drops what had not been adopted.
+      // Recompute this on each attempt, because a restart drops a snapshot that was not adopted.
       const after = keptAfter([...this.#steps, changes]);
       this.#possible = [keptAfter(this.#steps), after];
       try {
@@ -133,7 +133,7 @@ export class Lives<Changes> {
     this.#store = undefined;
   }
 
-  /** The next one finds what the system shows of the files, be it on the disk or not. */
+  /** The next process sees the page cache, including data that has not reached the disk. */
   #kill(): void {
     const { directory } = this.disk;
     this.disk = this.#watched(this.disk.moveTo(this.#options.newDirectory()));

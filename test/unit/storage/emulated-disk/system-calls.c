@@ -1,6 +1,6 @@
 /*
- * Puts functions of our own in the place of the system's, for what the executable itself calls, which
- * includes its SQLite. Compiled by Bun, so there are no headers.
+ * Replaces the system's functions with ours in calls made by the executable itself, including
+ * its SQLite. Bun compiles this file, so there are no headers.
  */
 typedef long i64;
 typedef unsigned long u64;
@@ -53,7 +53,7 @@ static void read_tags(void) {
     if (tag->tag < TAGS) tags[tag->tag] = tag->value;
 }
 
-/* Wherever the loader has put the function's address; gives in how many places. */
+/* Replaces the function's address wherever the loader put it. Returns the number of places. */
 static int replace(const char *name, void *function, int table, int size) {
   struct Symbol *symbols = (void *)tags[DT_SYMTAB];
   struct Relocation *each = (void *)tags[table];
@@ -75,7 +75,7 @@ static int replace_all(const char *name, void *function) {
   return replace(name, function, DT_RELA, DT_RELASZ) + replace(name, function, DT_JMPREL, DT_PLTRELSZ);
 }
 
-/* 0 where one of them can't be found. */
+/* Returns 0 if one of the functions can't be found. */
 int intercept(void *on_write, void *on_sync) {
   wrote = on_write;
   synced = on_sync;

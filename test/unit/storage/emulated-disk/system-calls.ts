@@ -1,6 +1,6 @@
 /**
- * What this process, its SQLite included, writes to files and asks to be on the disk goes through
- * functions of a test. Linux alone; Bun compiles the C that this takes, so no compiler is needed.
+ * Routes this process's file writes and syncs, including SQLite's, through a test's functions. It
+ * works only on Linux. Bun compiles the C code, so no compiler is needed.
  */
 import { cc, JSCallback, type Pointer } from "bun:ffi";
 import { readFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { own } from "../../../../src/storage/drive.ts";
 
 export interface SystemCalls {
-  /** So many bytes were written there: they are in the file, and perhaps on no disk. */
+  /** Reports a write. The bytes are in the file, but may not be on the disk yet. */
   wrote(handle: number, position: number, length: number): void;
   /** Whether an fsync or fdatasync succeeds. */
   sync(handle: number): boolean;
@@ -17,7 +17,7 @@ export interface SystemCalls {
 const EIO = 5;
 const O_DSYNC = 0o10000;
 
-/** Gives a function that ends it, or the reason why it can't be done here. */
+/** Returns a function that ends the interception, or the reason why it is not possible here. */
 export function interceptSystemCalls(calls: SystemCalls): (() => void) | string {
   if (process.platform !== "linux") return `this is ${process.platform}`;
   const { symbols } = cc({
@@ -45,9 +45,9 @@ export function interceptSystemCalls(calls: SystemCalls): (() => void) | string 
   };
   if (symbols.intercept(wrote.ptr as Pointer, sync.ptr as Pointer) === 0) {
     restore();
-    return "the executable calls the system in another way";
+    return "the executable makes its system calls in another way";
   }
-  // What Bun writes itself makes no call that could be replaced.
+  // Bun's own writes make no library call that could be intercepted.
   own.write = (handle, bytes, position) => {
     write(handle, bytes, position);
     calls.wrote(handle, position, bytes.length);
@@ -58,13 +58,13 @@ export function interceptSystemCalls(calls: SystemCalls): (() => void) | string 
   return restore;
 }
 
-/** Each write to it does. */
+/** Whether every write to this file waits for the disk. */
 function waitsForDisk(handle: number): boolean {
   const flags = /^flags:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${handle}`, "utf8"))?.[1];
   return (Number.parseInt(flags ?? "0", 8) & O_DSYNC) !== 0;
 }
 
-/** An error that is thrown into native code ends the process without a word. */
+/** An error thrown into native code would end the process silently. */
 function orSayWhyNot<Answer>(call: () => Answer): Answer | undefined {
   try {
     return call();
