@@ -7,8 +7,8 @@ test.each([
   [["a", "b"], 2, "a and b"],
   [["a", "b", "c"], 1, "any one of a, b and c"],
   [["a", "b", "c", "d", "e", "f"], 2, "any 2 of a, b, c, d and 2 more"],
-])("from %j with %i needed: %s", (names, needed, said) => {
-  expect(anyOf(names, needed)).toBe(said);
+])("from %j with %i needed: %s", (names, needed, expected) => {
+  expect(anyOf(names, needed)).toBe(expected);
 });
 
 test("the combined count satisfies every requirement, whichever members are chosen", () => {

@@ -29,8 +29,8 @@ test.each([
     workers(),
     "w2 and w3 lost their data:",
   ],
-])("where %s", (_, partitions, all, said) => {
+])("where %s", (_, partitions, all, reported) => {
   const advice = adviceOn(partitions, all);
-  if (said === undefined) expect(advice).toBeUndefined();
-  else expect(advice).toStartWith(said);
+  if (reported === undefined) expect(advice).toBeUndefined();
+  else expect(advice).toStartWith(reported);
 });

@@ -29,7 +29,7 @@ const HEARTBEAT_MS = 1_000;
 const OPTIONS = { ...CONTROLLER_OPTIONS, heartbeatTimeoutMs: 6_000, checkIntervalMs: 2_000 };
 
 /** A store that rejects all commits while it is broken. */
-class BrittleStore implements ControllerStore {
+class FailingStore implements ControllerStore {
   readonly inner: ControllerStore;
   broken = false;
 
@@ -94,7 +94,7 @@ class World {
   }
 
   /** Sends one heartbeat, and returns the answer or the error. */
-  async say(worker: ScriptedWorker, change: Partial<Heartbeat> = {}) {
+  async sendHeartbeat(worker: ScriptedWorker, change: Partial<Heartbeat> = {}) {
     const answer = this.controller.heartbeat(worker.heartbeat(change)).catch((error) => error);
     await this.clock.advance(0);
     return (await answer) as HeartbeatAnswer | KvError;
@@ -104,7 +104,7 @@ class World {
   async live(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) {
       for (const worker of this.workers.filter(({ id }) => !this.dead.has(id))) {
-        const answer = await this.say(worker);
+        const answer = await this.sendHeartbeat(worker);
         if (!(answer instanceof KvError)) worker.heard(answer);
       }
       await this.clock.advance(HEARTBEAT_MS);
@@ -195,9 +195,9 @@ describe("a restart", () => {
     const world = await placed();
     world.restart();
     const [worker] = world.workers as [ScriptedWorker];
-    const quiet = await world.say(worker, { copies: [], complete: false });
+    const quiet = await world.sendHeartbeat(worker, { copies: [], complete: false });
     expect(quiet).toMatchObject({ wantsAll: true, assignments: [] });
-    const complete = (await world.say(worker, { mapVersion: 0 })) as HeartbeatAnswer;
+    const complete = (await world.sendHeartbeat(worker, { mapVersion: 0 })) as HeartbeatAnswer;
     expect(complete.wantsAll).toBe(false);
     expect(complete.assignments).toHaveLength(SETTINGS.partitions);
   });
@@ -205,18 +205,18 @@ describe("a restart", () => {
 
 describe("while the disk rejects writes", () => {
   test("a decision is not announced until the disk works again", async () => {
-    const store = new BrittleStore();
+    const store = new FailingStore();
     const world = await placed({ store });
     const before = world.generations();
     const heard = () => world.workers.map(({ mapVersion }) => mapVersion);
     store.broken = true;
     world.dead.add("w1");
-    const heardBefore = heard();
+    const receivedBefore = heard();
     await world.live(12);
-    expect(heard()).toEqual(heardBefore);
+    expect(heard()).toEqual(receivedBefore);
     expect(world.generations()).toEqual(before);
     expect(world.controller.failure?.message).toContain("the disk is full");
-    const answer = await world.say(world.workers[1] as ScriptedWorker);
+    const answer = await world.sendHeartbeat(world.workers[1] as ScriptedWorker);
     expect(answer).toBeInstanceOf(KvError);
     expect(answer).toMatchObject({ code: "storage_failed", status: 503 });
 
@@ -229,7 +229,7 @@ describe("while the disk rejects writes", () => {
   });
 
   test("workers that keep sending heartbeats are not marked as down", async () => {
-    const store = new BrittleStore();
+    const store = new FailingStore();
     const world = await placed({ store });
     store.broken = true;
     world.add("w5");
@@ -243,19 +243,21 @@ describe("while the disk rejects writes", () => {
   });
 
   test("no cluster is created, and the next heartbeat tries again", async () => {
-    const store = new BrittleStore();
+    const store = new FailingStore();
     const world = new World({ store });
     store.broken = true;
     world.add("w1");
     const [worker] = world.workers as [ScriptedWorker];
-    expect(await world.say(worker)).toMatchObject({ code: "storage_failed" });
+    expect(await world.sendHeartbeat(worker)).toMatchObject({ code: "storage_failed" });
     expect(world.controller.state).toBeUndefined();
     store.broken = false;
-    expect(await world.say(worker)).toMatchObject({ cluster: { name: "kvnode", ...SETTINGS } });
+    expect(await world.sendHeartbeat(worker)).toMatchObject({
+      cluster: { name: "kvnode", ...SETTINGS },
+    });
   });
 
   test("a drain is refused, and stored once the disk works again", async () => {
-    const store = new BrittleStore();
+    const store = new FailingStore();
     const world = await placed({ store });
     store.broken = true;
     const drained = world.controller.drain("w1", true).catch((error) => error);
@@ -273,10 +275,10 @@ describe("a cluster's configuration", () => {
     const world = new World({ replicas: 2 });
     world.add("w1");
     const settings = { partitions: 16, replicas: 5, writeQuorum: 1 };
-    const first = await world.say(world.workers[0] as ScriptedWorker, { settings });
+    const first = await world.sendHeartbeat(world.workers[0] as ScriptedWorker, { settings });
     expect(first).toMatchObject({ cluster: { partitions: 16, replicas: 2, writeQuorum: 1 } });
     world.add("w2");
-    const second = await world.say(world.workers[1] as ScriptedWorker);
+    const second = await world.sendHeartbeat(world.workers[1] as ScriptedWorker);
     expect(second).toMatchObject({ cluster: { partitions: 16, replicas: 2, writeQuorum: 1 } });
   });
 
@@ -298,10 +300,10 @@ describe("a cluster's configuration", () => {
       const world = new World({ ...settings, store });
       world.add("new", "old");
       const [newer, older] = world.workers as [ScriptedWorker, ScriptedWorker];
-      const answer = await world.say(newer, { build: WORKER_BUILD });
+      const answer = await world.sendHeartbeat(newer, { build: WORKER_BUILD });
       expect(answer).toMatchObject({ cluster: { hashTags: true } });
-      expect(await world.say(older)).toMatchObject({ code: "upgrade_first" });
-      expect(await world.say(older, { instance: "" })).toMatchObject({ wantsAll: false });
+      expect(await world.sendHeartbeat(older)).toMatchObject({ code: "upgrade_first" });
+      expect(await world.sendHeartbeat(older, { instance: "" })).toMatchObject({ wantsAll: false });
       store.close();
       const file = new Database(join(directory, "kvnode.db"));
       expect(versionOf(file)).toBe(2);
@@ -312,7 +314,10 @@ describe("a cluster's configuration", () => {
       const world = new World(settings);
       world.add("old", "new");
       const [older, newer] = world.workers as [ScriptedWorker, ScriptedWorker];
-      for (const answer of [await world.say(older), await world.say(newer, { build: 2 })]) {
+      for (const answer of [
+        await world.sendHeartbeat(older),
+        await world.sendHeartbeat(newer, { build: 2 }),
+      ]) {
         const { cluster } = answer as HeartbeatAnswer;
         expect(cluster.partitions).toBeGreaterThan(0);
         expect(cluster).not.toHaveProperty("hashTags");
@@ -324,7 +329,7 @@ describe("a cluster's configuration", () => {
     const world = new World({ replicas: 2 });
     world.add("w1");
     const settings = { partitions: 16, replicas: 3, writeQuorum: 3 };
-    const answer = await world.say(world.workers[0] as ScriptedWorker, { settings });
+    const answer = await world.sendHeartbeat(world.workers[0] as ScriptedWorker, { settings });
     expect(answer).toMatchObject({ code: "invalid_request" });
     expect((answer as KvError).message).toContain("WRITE_QUORUM=3 is above REPLICAS=2");
     expect(world.controller.state).toBeUndefined();
@@ -374,7 +379,7 @@ describe("a directory restored from an old copy", () => {
     await world.live(1);
     const behind = { code: "unsafe", details: { reason: "controller_behind" } };
     for (const worker of world.workers) {
-      expect(await world.say(worker)).toMatchObject(behind);
+      expect(await world.sendHeartbeat(worker)).toMatchObject(behind);
     }
     expect(world.controller.drain("w1", true)).rejects.toMatchObject(behind);
     expect(world.controller.problem).toContain("newest directory");
@@ -404,7 +409,7 @@ describe("a heartbeat is refused, and changes nothing,", () => {
       const world = await placed();
       const before = world.assignments();
       const stranger = new ScriptedWorker("w9");
-      const answer = await world.say(stranger, change);
+      const answer = await world.sendHeartbeat(stranger, change);
       expect(answer).toMatchObject({ code, outcome: "refused" });
       expect((answer as KvError).message).toContain(sentence);
       await world.live(5);
@@ -418,7 +423,9 @@ describe("a heartbeat is refused, and changes nothing,", () => {
   test("with a cluster's data, before any cluster exists", async () => {
     const world = new World({});
     world.add("w1");
-    const answer = await world.say(world.workers[0] as ScriptedWorker, { clusterId: "abc" });
+    const answer = await world.sendHeartbeat(world.workers[0] as ScriptedWorker, {
+      clusterId: "abc",
+    });
     expect(answer).toMatchObject({ code: "not_member" });
     expect(world.controller.state).toBeUndefined();
   });
@@ -426,7 +433,7 @@ describe("a heartbeat is refused, and changes nothing,", () => {
   test("and the refusals of unknown workers use bounded memory", async () => {
     const world = await placed();
     for (let index = 0; index < 100; index++) {
-      await world.say(new ScriptedWorker(`stranger${index}`), { cluster: "other" });
+      await world.sendHeartbeat(new ScriptedWorker(`stranger${index}`), { cluster: "other" });
     }
     expect(world.controller.refusals.all).toHaveLength(20);
   });
@@ -440,12 +447,12 @@ describe("claiming a replica does not assign it:", () => {
     const copies = before.flatMap((assignment) => {
       if (assignment === undefined) return [];
       const { partition, generation } = assignment;
-      const said = { open: true, founded: false, possibleLosses: 0 };
-      const leads = { generation, epoch: generation, ...said, followers: [] };
+      const reported = { open: true, founded: false, possibleLosses: 0 };
+      const leads = { generation, epoch: generation, ...reported, followers: [] };
       return [{ partition, copy: 1, blank: false, synced: generation, leads }];
     });
     for (let time = 0; time < 5; time++) {
-      expect(await world.say(liar, { copies })).not.toBeInstanceOf(KvError);
+      expect(await world.sendHeartbeat(liar, { copies })).not.toBeInstanceOf(KvError);
       await world.clock.advance(100);
     }
     for (const assignment of world.assignments()) {

@@ -6,16 +6,16 @@ import type { ModelWorkers } from "./model-workers.ts";
 
 export class DecisionRules {
   readonly #replicas: number;
-  readonly #truth: ModelWorkers;
+  readonly #actual: ModelWorkers;
   readonly #last = new Map<number, Assignment>();
   /** The assignment that was issued, by partition and generation. */
   readonly #issued = new Map<string, string>();
   /** The highest replica number, by partition and worker. */
   readonly #numbers = new Map<string, number>();
 
-  constructor(replicas: number, truth: ModelWorkers) {
+  constructor(replicas: number, actual: ModelWorkers) {
     this.#replicas = replicas;
-    this.#truth = truth;
+    this.#actual = actual;
   }
 
   check(next: Assignment): void {
@@ -58,7 +58,7 @@ export class DecisionRules {
   }
 
   #checkEarlier(before: Assignment, next: Assignment): void {
-    const open = this.#truth.opened.has(`${before.partition} ${before.generation}`);
+    const open = this.#actual.opened.has(`${before.partition} ${before.generation}`);
     const has = (one: Configuration) => {
       return next.earlier.some((other) => namesOf(other.members) === namesOf(one.members));
     };
@@ -81,7 +81,7 @@ export class DecisionRules {
       expect(learners).toContain(nameOf(copy));
       const { partition, generation } = before;
       const synced = `${partition} ${generation} ${copy.worker} ${copy.copy}`;
-      expect(this.#truth.upToDate.has(synced), `${synced} was up to date`).toBe(true);
+      expect(this.#actual.upToDate.has(synced), `${synced} was up to date`).toBe(true);
     }
   }
 }

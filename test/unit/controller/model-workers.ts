@@ -87,7 +87,7 @@ export class ModelWorkers {
   }
 
   /** Applies a controller's answer. */
-  told(worker: ModelWorker, mapVersion: number, assignments: readonly Assignment[]): void {
+  applyAnswer(worker: ModelWorker, mapVersion: number, assignments: readonly Assignment[]): void {
     for (const assignment of assignments) {
       if ((worker.map.get(assignment.partition)?.revision ?? 0) < assignment.revision) {
         worker.map.set(assignment.partition, assignment);
@@ -130,13 +130,13 @@ export class ModelWorkers {
     for (const worker of this.all) {
       const assignment = worker.map.get(partition);
       if (worker.running && assignment?.primary === worker.id) {
-        this.#takeOver(worker, assignment);
+        this.#elect(worker, assignment);
       }
     }
     for (const worker of this.all) {
       const assignment = worker.map.get(partition);
       if (worker.running && assignment !== undefined) {
-        this.#bringUp(worker, assignment);
+        this.#catchUp(worker, assignment);
       }
     }
   }
@@ -201,7 +201,7 @@ export class ModelWorkers {
     return other.running && (worker === other || !(worker.cutFromPeers || other.cutFromPeers));
   }
 
-  #takeOver(worker: ModelWorker, assignment: Assignment): void {
+  #elect(worker: ModelWorker, assignment: Assignment): void {
     const { partition, generation, members, earlier } = assignment;
     const own = worker.copies.get(partition);
     const named = members.find((one) => one.worker === worker.id);
@@ -264,7 +264,7 @@ export class ModelWorkers {
     return state;
   }
 
-  #bringUp(worker: ModelWorker, assignment: Assignment): void {
+  #catchUp(worker: ModelWorker, assignment: Assignment): void {
     const { partition } = assignment;
     const own = worker.copies.get(partition);
     if (own === undefined || own.leads === 0 || assignment.generation !== own.leads) {
@@ -310,8 +310,8 @@ export class ModelWorkers {
             return { worker: copy.worker, copy: copy.copy, connected: true, synced, lagEntries: 0 };
           });
     const open = this.#isOpen(partition, own.leads);
-    const said = { open, founded: false, possibleLosses: 0 };
-    return { generation: own.leads, epoch: own.leads, ...said, followers };
+    const reported = { open, founded: false, possibleLosses: 0 };
+    return { generation: own.leads, epoch: own.leads, ...reported, followers };
   }
 }
 

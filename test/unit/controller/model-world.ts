@@ -83,7 +83,7 @@ export class ModelWorld {
       beat: () => this.#beat(worker, true),
       "beat unanswered": () => this.#beat(worker, false),
       "beat later": () => this.#late.push(this.workers.heartbeat(worker)),
-      "late beat": () => late && this.#hear(late),
+      "late beat": () => late && this.#receive(late),
       turn: () => this.workers.turn(partition),
       write: () => this.workers.write(partition, a % 3),
       pass: () => this.#pass(2_000),
@@ -115,7 +115,7 @@ export class ModelWorld {
   }
 
   /** Fixes all faults, cancels all drains, and runs rounds until there are no more decisions. */
-  calm(): void {
+  stabilize(): void {
     for (const worker of this.workers.all) {
       this.workers.start(worker);
       Object.assign(worker, { stopping: false, cutFromController: false, cutFromPeers: false });
@@ -155,7 +155,7 @@ export class ModelWorld {
     }
   }
 
-  #hear(heartbeat: Heartbeat): void {
+  #receive(heartbeat: Heartbeat): void {
     receiveHeartbeat(this.state, heartbeat, this.#nowMs);
     this.#decide();
   }
@@ -174,7 +174,11 @@ export class ModelWorld {
     this.#decide();
     if (answered) {
       const { mapVersion } = this.state;
-      this.workers.told(worker, mapVersion, assignmentsSince(this.state, heartbeat.mapVersion));
+      this.workers.applyAnswer(
+        worker,
+        mapVersion,
+        assignmentsSince(this.state, heartbeat.mapVersion),
+      );
     }
   }
 

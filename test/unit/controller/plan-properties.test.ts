@@ -45,7 +45,7 @@ describe("plan", () => {
           for (const step of played) {
             world.step(step);
           }
-          world.calm();
+          world.stabilize();
           expectIdeal(world);
         }),
         { numRuns: byTier({ quick: 25, all: 200 }) },

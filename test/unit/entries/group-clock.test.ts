@@ -37,8 +37,8 @@ test.each([1.000_3, 0.999_7])(
     }
     // As leader, its own clock is the group clock.
     const nowMs = weekMs * speed;
-    const takenOverMs = clock.read(nowMs);
+    const electedMs = clock.read(nowMs);
     clock.lead(2, nowMs);
-    expect(clock.read(nowMs + 3_600_000) - takenOverMs).toBeCloseTo(3_600_000, 3);
+    expect(clock.read(nowMs + 3_600_000) - electedMs).toBeCloseTo(3_600_000, 3);
   },
 );

@@ -209,8 +209,8 @@ describe("the version index", () => {
       if (at % 97 === 0) {
         const newestOfAll = new Map<string, Entry>();
         for (const each of entries) {
-          const standing = newestOfAll.get(each.key);
-          if (standing === undefined || standing.sequence < each.sequence) {
+          const stored = newestOfAll.get(each.key);
+          if (stored === undefined || stored.sequence < each.sequence) {
             newestOfAll.set(each.key, each);
           }
         }

@@ -31,19 +31,19 @@ function check(index: VersionIndex, pairs: readonly Known[], from: number): void
 /** Each step sets the sequence number of a new or existing record, or removes the record. */
 function run(steps: readonly { number: number; sequence: number | null }[], from: number): void {
   const index = new VersionIndex();
-  const standing = new Map<number, number>();
+  const stored = new Map<number, number>();
   for (const { number, sequence } of steps) {
-    const before = standing.get(number);
+    const before = stored.get(number);
     if (before !== undefined) {
       index.remove(before, number);
-      standing.delete(number);
+      stored.delete(number);
     }
     if (sequence !== null) {
       index.add(sequence, number);
-      standing.set(number, sequence);
+      stored.set(number, sequence);
     }
   }
-  const pairs = [...standing].map(([number, sequence]) => ({ sequence, number }));
+  const pairs = [...stored].map(([number, sequence]) => ({ sequence, number }));
   for (const bound of [0, from, ...pairs.slice(0, 5).map(({ sequence }) => sequence)]) {
     check(index, pairs, bound);
   }

@@ -113,14 +113,14 @@ describe("a member's slot", () => {
   const named = ["http://a:5000", "http://b:5000", "http://c:5000"];
   const oneMachine = ["http://127.0.0.1:5000", "http://127.0.0.1:5001", "http://127.0.0.1:5002"];
   const [a = "", b = "", c = ""] = named;
-  const untold = "http://127.0.0.1:5000";
+  const loopback = "http://127.0.0.1:5000";
 
   test.each([
     ["is the slot of its own address, wherever it was reached", named, [c, a], 2],
     [
       "follows its own address on a single machine too",
       oneMachine,
-      ["http://127.0.0.1:5002", untold],
+      ["http://127.0.0.1:5002", loopback],
       2,
     ],
     [
@@ -132,8 +132,8 @@ describe("a member's slot", () => {
     ["is the slot it was reached at if all nodes report the same address", named, [a, a], 1],
     [
       "is the slot it was reached at if it only knows its loopback address",
-      [untold, b, c],
-      [untold, c],
+      [loopback, b, c],
+      [loopback, c],
       1,
     ],
   ])("%s", (_, members, [address = "", dialer = ""], expected) => {

@@ -159,7 +159,7 @@ describe("a tombstone", () => {
 });
 
 /** Injects a few hundred random faults while clients write, and returns the recovered group. */
-async function misfortunes(seed: number): Promise<MemoryCluster> {
+async function runRandomFaults(seed: number): Promise<MemoryCluster> {
   const random = createSeededRandom(seed);
   const below = (limit: number) => randomBelow(random, limit);
   const group = await cluster({
@@ -177,8 +177,8 @@ async function misfortunes(seed: number): Promise<MemoryCluster> {
     const caught = change().then(
       ({ entry, acks, required }) => {
         expect(acks).toBeGreaterThanOrEqual(required);
-        const standing = group.leader.service.readLocal(key)?.sequence;
-        expect(standing ?? Number.POSITIVE_INFINITY).toBeGreaterThanOrEqual(entry?.sequence ?? 0);
+        const stored = group.leader.service.readLocal(key)?.sequence;
+        expect(stored ?? Number.POSITIVE_INFINITY).toBeGreaterThanOrEqual(entry?.sequence ?? 0);
       },
       (error) => expect(error).toHaveProperty("code"),
     );
@@ -211,7 +211,7 @@ async function misfortunes(seed: number): Promise<MemoryCluster> {
 describe("after random faults", () => {
   const seeds = Array.from({ length: Number(process.env.SEEDS ?? 12) }, (_, seed) => seed);
   test.each(seeds)("no client is left waiting and all nodes converge (seed %i)", async (seed) => {
-    const group = await misfortunes(seed);
+    const group = await runRandomFaults(seed);
     await group.untilEqual();
     await group.clock.advance(2_000);
     expect(new Set(group.digests()).size).toBe(1);

@@ -45,8 +45,8 @@ export class DiskModel {
       this.incoming = new Map();
     }
     for (const entry of incoming ?? []) {
-      const standing = this.incoming.get(entry.key);
-      if (standing === undefined || compareVersions(entry, standing) > 0) {
+      const stored = this.incoming.get(entry.key);
+      if (stored === undefined || compareVersions(entry, stored) > 0) {
         this.incoming.set(entry.key, entry);
       }
     }

@@ -28,7 +28,7 @@ const EPOCH = 1;
 /** Two or three small entries. */
 const PAGE_BUDGET = 60;
 
-interface News {
+interface HeartbeatFields {
   readonly epoch: number;
   readonly sequence: number;
   readonly commitWatermark: number;
@@ -39,19 +39,19 @@ interface News {
 type Down =
   | { readonly type: "entries"; readonly entries: readonly Entry[] }
   | { readonly type: "page"; readonly page: CatchUpPage }
-  | { readonly type: "heartbeat"; readonly news: News };
+  | { readonly type: "heartbeat"; readonly heartbeat: HeartbeatFields };
 
 /** Injected bugs, which show that the checks can detect them. */
 export interface Sabotage {
   page?(page: CatchUpPage): CatchUpPage;
   ack?(ack: Acknowledgement): Acknowledgement;
-  news?(news: News, leader: Leader<string>): News;
+  heartbeat?(heartbeat: HeartbeatFields, leader: Leader<string>): HeartbeatFields;
   /** Entries from a lost connection still arrive on the next one. */
   readonly keepsOldCopies?: boolean;
 }
 
 /** A follower, its link to the leader, and the history that the checks keep for it. */
-class Seat {
+class FollowerLink {
   follower = new Follower(() => new Replica());
   state: "away" | "greeting" | "connected" = "away";
   /** Its answer to the leader's greeting. */
@@ -61,14 +61,14 @@ class Seat {
   down: Down[] = [];
   up: Acknowledgement[] = [];
   /** What its current incarnation actually held when it last sent an acknowledgment. */
-  spokenFor = new Set<number>();
+  acknowledged = new Set<number>();
   /** The newest version of each key that a reader has seen here. */
   seen = new Map<string, Entry>();
 }
 
 export class GroupWorld {
   readonly leader: Leader<string>;
-  readonly seats: readonly Seat[];
+  readonly followerLinks: readonly FollowerLink[];
   readonly #replica = new Replica();
   readonly #sabotage: Sabotage;
   /** Every entry ever written. Sequence number s is at index s − 1. */
@@ -81,7 +81,7 @@ export class GroupWorld {
 
   constructor(options: { followers: number; writeQuorum: number; sabotage?: Sabotage }) {
     this.#sabotage = options.sabotage ?? {};
-    this.seats = Array.from({ length: options.followers }, () => new Seat());
+    this.followerLinks = Array.from({ length: options.followers }, () => new FollowerLink());
     this.leader = new Leader({
       epoch: EPOCH,
       replica: this.#replica,
@@ -103,74 +103,74 @@ export class GroupWorld {
   endTurn(): void {
     const entries = this.#turn;
     this.#turn = [];
-    this.seats.forEach((seat, index) => {
+    this.followerLinks.forEach((peer, index) => {
       const progress = this.leader.followers[index];
       if (progress?.connected === true && !progress.behind) {
-        seat.held.push(...entries);
+        peer.held.push(...entries);
       }
     });
     this.#settled(this.leader.persisted(this.leader.sequence));
   }
 
   /** Releases one delayed entry. With `twice`, the entry will be delivered again later. */
-  letGo(index: number, pick: number, twice: boolean): void {
-    const seat = this.#seat(index);
-    const at = pick % Math.max(1, seat.held.length);
-    const entry = seat.held[at];
-    if (entry !== undefined && seat.state === "connected") {
+  release(index: number, pick: number, twice: boolean): void {
+    const peer = this.#peer(index);
+    const at = pick % Math.max(1, peer.held.length);
+    const entry = peer.held[at];
+    if (entry !== undefined && peer.state === "connected") {
       if (!twice) {
-        seat.held.splice(at, 1);
+        peer.held.splice(at, 1);
       }
-      seat.down.push({ type: "entries", entries: [entry] });
+      peer.down.push({ type: "entries", entries: [entry] });
     }
   }
 
   /** The follower receives the next frame. */
-  takeIn(index: number): void {
-    const { follower, down } = this.#seat(index);
+  receive(index: number): void {
+    const { follower, down } = this.#peer(index);
     const next = down.shift();
     if (next?.type === "entries") {
       follower.takeEntries(EPOCH, next.entries);
     } else if (next?.type === "page") {
       follower.takePage(EPOCH, next.page);
     } else if (next?.type === "heartbeat") {
-      follower.takeHeartbeat(next.news);
+      follower.takeHeartbeat(next.heartbeat);
     }
     this.#checkFollower(index);
   }
 
   /** Ends the follower's turn. */
-  say(index: number): void {
-    const seat = this.#seat(index);
-    const ack = seat.follower.takeAcknowledgement();
-    if (ack === undefined || seat.state === "away") {
+  acknowledge(index: number): void {
+    const peer = this.#peer(index);
+    const ack = peer.follower.takeAcknowledgement();
+    if (ack === undefined || peer.state === "away") {
       return;
     }
-    const spoken = this.#sabotage.ack?.(ack) ?? ack;
-    if (spoken.synced) {
+    const sent = this.#sabotage.ack?.(ack) ?? ack;
+    if (sent.synced) {
       for (const { sequence } of this.#history) {
-        if (this.#holds(seat, sequence)) {
-          seat.spokenFor.add(sequence);
+        if (this.#holds(peer, sequence)) {
+          peer.acknowledged.add(sequence);
         } else {
-          const says = sequence <= spoken.watermark || spoken.above.includes(sequence);
-          check(!says, `acknowledges: follower ${index} says it holds ${sequence}`);
+          const isClaimed = sequence <= sent.watermark || sent.above.includes(sequence);
+          check(!isClaimed, `acknowledges: follower ${index} says it holds ${sequence}`);
         }
       }
     }
-    seat.up.push(spoken);
+    peer.up.push(sent);
   }
 
   /**
    * The leader receives the follower's next message. A lagging follower's queue may have drained.
    */
-  hear(index: number, breathes: boolean): void {
-    const seat = this.#seat(index);
-    const ack = seat.up.shift();
-    if (ack === undefined || seat.state !== "connected") {
+  receiveAck(index: number, drains: boolean): void {
+    const peer = this.#peer(index);
+    const ack = peer.up.shift();
+    if (ack === undefined || peer.state !== "connected") {
       return;
     }
     this.#settled(this.leader.acknowledged(index, ack));
-    if (this.leader.followers[index]?.behind === true && breathes) {
+    if (this.leader.followers[index]?.behind === true && drains) {
       this.leader.resume(index);
     }
     this.#sendPage(index);
@@ -179,68 +179,68 @@ export class GroupWorld {
   /** Sends heartbeats, which also say which tombstones may be purged. */
   round(): void {
     this.#round += 1;
-    const news: News = {
+    const heartbeat: HeartbeatFields = {
       epoch: EPOCH,
       sequence: this.leader.sequence,
       commitWatermark: this.leader.commitWatermark,
       stableWatermark: this.leader.stableWatermark,
       round: this.#round,
     };
-    const spoken = this.#sabotage.news?.(news, this.leader) ?? news;
-    this.#stable = Math.max(this.#stable, spoken.stableWatermark);
-    for (const seat of this.seats) {
-      if (seat.state !== "away") {
-        seat.down.push({ type: "heartbeat", news: spoken });
+    const sent = this.#sabotage.heartbeat?.(heartbeat, this.leader) ?? heartbeat;
+    this.#stable = Math.max(this.#stable, sent.stableWatermark);
+    for (const peer of this.followerLinks) {
+      if (peer.state !== "away") {
+        peer.down.push({ type: "heartbeat", heartbeat: sent });
       }
     }
-    this.#replica.dropTombstones(spoken.stableWatermark);
+    this.#replica.dropTombstones(sent.stableWatermark);
   }
 
   cut(index: number): void {
-    const seat = this.#seat(index);
-    seat.state = "away";
-    seat.down = [];
-    seat.up = [];
+    const peer = this.#peer(index);
+    peer.state = "away";
+    peer.down = [];
+    peer.up = [];
     if (this.#sabotage.keepsOldCopies !== true) {
-      seat.held = [];
+      peer.held = [];
     }
     this.leader.left(index);
   }
 
   /** Restarts the follower without its data. */
-  restartBlank(index: number): void {
+  restartEmpty(index: number): void {
     this.cut(index);
-    const seat = this.#seat(index);
-    seat.follower = new Follower(() => new Replica());
-    seat.seen.clear();
+    const peer = this.#peer(index);
+    peer.follower = new Follower(() => new Replica());
+    peer.seen.clear();
   }
 
   /** First half of a handshake: the leader's greeting reaches the follower. */
   greet(index: number): void {
-    const seat = this.#seat(index);
-    if (seat.state === "away") {
-      seat.state = "greeting";
-      seat.summary = seat.follower.summary;
-      seat.follower.ledBy(EPOCH);
+    const peer = this.#peer(index);
+    if (peer.state === "away") {
+      peer.state = "greeting";
+      peer.summary = peer.follower.summary;
+      peer.follower.ledBy(EPOCH);
     }
   }
 
   /** Second half of a handshake: the follower's answer reaches the leader. */
   join(index: number): void {
-    const seat = this.#seat(index);
-    if (seat.state !== "greeting") {
+    const peer = this.#peer(index);
+    if (peer.state !== "greeting") {
       return;
     }
-    const { summary } = seat;
+    const { summary } = peer;
     const { synced, watermark, building } = summary;
-    seat.state = "connected";
+    peer.state = "connected";
     if (synced === EPOCH) {
       const held = { usable: true, synced: true, watermark, pagedTo: watermark };
       this.leader.joined(index, held);
     } else if (building?.epoch === EPOCH) {
       this.leader.joined(index, { usable: true, synced: false, ...building });
     } else {
-      seat.spokenFor.clear();
+      peer.acknowledged.clear();
       this.leader.joined(index, { usable: false, synced: false, watermark: 0, pagedTo: 0 });
     }
     this.#sendPage(index);
@@ -252,50 +252,50 @@ export class GroupWorld {
   }
 
   fallBehind(index: number): void {
-    if (this.#seat(index).state === "connected") {
+    if (this.#peer(index).state === "connected") {
       this.leader.fellBehind(index);
     }
   }
 
   /** Delivers everything in flight between the leader and this follower, in both directions. */
-  settle(index: number): void {
-    const seat = this.#seat(index);
-    if (seat.state !== "connected") {
+  deliverAll(index: number): void {
+    const peer = this.#peer(index);
+    if (peer.state !== "connected") {
       return;
     }
-    while (seat.held.length + seat.down.length + seat.up.length > 0) {
-      this.letGo(index, 0, false);
-      this.takeIn(index);
-      this.say(index);
-      this.hear(index, true);
+    while (peer.held.length + peer.down.length + peer.up.length > 0) {
+      this.release(index, 0, false);
+      this.receive(index);
+      this.acknowledge(index);
+      this.receiveAck(index, true);
     }
   }
 
   /** Reconnects all followers and delivers everything. All nodes must then be equal. */
   heal(): void {
-    for (let round = 0; round < 10_000 && !this.#settledDown(); round++) {
+    for (let round = 0; round < 10_000 && !this.#isIdle(); round++) {
       this.endTurn();
       this.round();
-      for (let index = 0; index < this.seats.length; index++) {
+      for (let index = 0; index < this.followerLinks.length; index++) {
         this.connect(index);
-        this.settle(index);
+        this.deliverAll(index);
       }
     }
-    check(this.#settledDown(), "ends: all followers are synced and nothing is in flight");
+    check(this.#isIdle(), "ends: all followers are synced and nothing is in flight");
     check(this.leader.commitWatermark === this.leader.sequence, "ends: everything is committed");
     const digest = this.#replica.digest().toHex();
-    this.seats.forEach(({ follower }, index) => {
+    this.followerLinks.forEach(({ follower }, index) => {
       check(follower.replica.digest().toHex() === digest, `ends: follower ${index} is equal`);
       check(follower.replica.tombstones === 0, `ends: follower ${index} purged its tombstones`);
     });
     check(this.#replica.tombstones === 0, "ends: the leader purged its tombstones");
   }
 
-  #settledDown(): boolean {
+  #isIdle(): boolean {
     const { sequence } = this.leader;
     return (
       this.#replica.tombstones === 0 &&
-      this.seats.every(({ follower, state }, index) => {
+      this.followerLinks.every(({ follower, state }, index) => {
         const progress = this.leader.followers[index];
         const level = follower.summary.watermark === sequence && progress?.watermark === sequence;
         const told = follower.replica.tombstones === 0 && !progress?.behind;
@@ -307,7 +307,7 @@ export class GroupWorld {
   #sendPage(index: number): void {
     const page = this.leader.nextPage(index);
     if (page !== undefined) {
-      this.#seat(index).down.push({ type: "page", page: this.#sabotage.page?.(page) ?? page });
+      this.#peer(index).down.push({ type: "page", page: this.#sabotage.page?.(page) ?? page });
     }
   }
 
@@ -316,10 +316,13 @@ export class GroupWorld {
       this.#committed.add(sequence);
       check(acks >= required, `counts: ${sequence} has its quorum`);
       let counted = 0;
-      this.seats.forEach(({ spokenFor }, index) => {
+      this.followerLinks.forEach(({ acknowledged }, index) => {
         if ((holders & (2 << index)) !== 0) {
           counted += 1;
-          check(spokenFor.has(sequence), `counts: follower ${index} has acknowledged ${sequence}`);
+          check(
+            acknowledged.has(sequence),
+            `counts: follower ${index} has acknowledged ${sequence}`,
+          );
         }
       });
       check(counted === acks, `counts: each holder of ${sequence} once`);
@@ -330,11 +333,11 @@ export class GroupWorld {
   }
 
   #checkFollower(index: number): void {
-    const seat = this.#seat(index);
-    const { follower, seen } = seat;
+    const peer = this.#peer(index);
+    const { follower, seen } = peer;
     if (follower.synced) {
       for (let sequence = 1; sequence <= follower.summary.watermark; sequence++) {
-        check(this.#holds(seat, sequence), `covers: follower ${index} holds ${sequence}`);
+        check(this.#holds(peer, sequence), `covers: follower ${index} holds ${sequence}`);
       }
     }
     for (const key of new Set(this.#history.map((entry) => entry.key))) {
@@ -354,7 +357,7 @@ export class GroupWorld {
    * Whether the follower has this entry or a newer one of its key. A newer tombstone may be purged
    * already.
    */
-  #holds({ follower }: Seat, sequence: number): boolean {
+  #holds({ follower }: FollowerLink, sequence: number): boolean {
     const { key } = this.#history[sequence - 1] as Entry;
     const summary = follower.replica.get(key);
     if (summary !== undefined) {
@@ -365,8 +368,8 @@ export class GroupWorld {
       .some((entry) => entry.key === key && entry.value === undefined);
   }
 
-  #seat(index: number): Seat {
-    return this.seats[index] as Seat;
+  #peer(index: number): FollowerLink {
+    return this.followerLinks[index] as FollowerLink;
   }
 }
 

@@ -32,9 +32,9 @@ beforeEach(() => {
 });
 
 /** Runs `count` event loop iterations. Each of the first `withWrites` adds a write. */
-async function passes(count: number, bringing: number): Promise<void> {
+async function passes(count: number, withWrites: number): Promise<void> {
   for (pass = 1; pass <= count; pass++) {
-    if (pass <= bringing) journal.gather(participant);
+    if (pass <= withWrites) journal.gather(participant);
     let over = false;
     clock.endOfTurn(() => {
       over = true;

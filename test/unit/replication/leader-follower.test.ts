@@ -19,19 +19,19 @@ const WEIGHTS = {
   write: 10,
   remove: 4,
   endTurn: 8,
-  letGo: 12,
+  release: 12,
   letGoTwice: 3,
-  takeIn: 20,
-  say: 12,
-  hear: 12,
+  receive: 20,
+  acknowledge: 12,
+  receiveAck: 12,
   hearAndBreathe: 5,
   round: 4,
   cut: 2,
-  restartBlank: 1,
+  restartEmpty: 1,
   greet: 3,
   join: 3,
   connect: 3,
-  settle: 3,
+  deliverAll: 3,
   fallBehind: 1,
 } as const;
 
@@ -55,19 +55,19 @@ const STEPS: Record<keyof typeof WEIGHTS, (world: GroupWorld, step: Step) => voi
   write: (world, { pick }) => world.write(keyOf(pick), String(pick)),
   remove: (world, { pick }) => world.write(keyOf(pick), undefined),
   endTurn: (world) => world.endTurn(),
-  letGo: (world, { follower, pick }) => world.letGo(follower, pick, false),
-  letGoTwice: (world, { follower, pick }) => world.letGo(follower, pick, true),
-  takeIn: (world, { follower }) => world.takeIn(follower),
-  say: (world, { follower }) => world.say(follower),
-  hear: (world, { follower }) => world.hear(follower, false),
-  hearAndBreathe: (world, { follower }) => world.hear(follower, true),
+  release: (world, { follower, pick }) => world.release(follower, pick, false),
+  letGoTwice: (world, { follower, pick }) => world.release(follower, pick, true),
+  receive: (world, { follower }) => world.receive(follower),
+  acknowledge: (world, { follower }) => world.acknowledge(follower),
+  receiveAck: (world, { follower }) => world.receiveAck(follower, false),
+  hearAndBreathe: (world, { follower }) => world.receiveAck(follower, true),
   round: (world) => world.round(),
   cut: (world, { follower }) => world.cut(follower),
-  restartBlank: (world, { follower }) => world.restartBlank(follower),
+  restartEmpty: (world, { follower }) => world.restartEmpty(follower),
   greet: (world, { follower }) => world.greet(follower),
   join: (world, { follower }) => world.join(follower),
   connect: (world, { follower }) => world.connect(follower),
-  settle: (world, { follower }) => world.settle(follower),
+  deliverAll: (world, { follower }) => world.deliverAll(follower),
   fallBehind: (world, { follower }) => world.fallBehind(follower),
 };
 
@@ -118,7 +118,12 @@ describe("the checks detect", () => {
     [
       "a tombstone that is purged as soon as a quorum has it",
       /^(covers|rises|ends)/,
-      { news: (news, leader) => ({ ...news, stableWatermark: leader.commitWatermark }) },
+      {
+        heartbeat: (heartbeat, leader) => ({
+          ...heartbeat,
+          stableWatermark: leader.commitWatermark,
+        }),
+      },
     ],
     [
       "a page that omits an entry",
@@ -149,30 +154,30 @@ const late = { followers: 1, writeQuorum: 1 };
  */
 function lateCopy(world: GroupWorld): GroupWorld {
   const exchange = () => {
-    world.takeIn(0);
-    world.say(0);
-    world.hear(0, true);
+    world.receive(0);
+    world.acknowledge(0);
+    world.receiveAck(0, true);
   };
   world.connect(0);
-  world.settle(0);
+  world.deliverAll(0);
   world.write("late", "1");
   world.endTurn();
-  world.letGo(0, 0, true);
+  world.release(0, 0, true);
   world.write("late", undefined);
   for (const key of ["a", "b", "c", "d", "e", "f"]) {
     world.write(key, "1");
   }
   world.endTurn();
   for (let sequence = 2; sequence <= 8; sequence++) {
-    world.letGo(0, 1, false);
+    world.release(0, 1, false);
   }
   for (let frame = 0; frame < 8; frame++) {
     exchange();
   }
   world.round();
-  world.restartBlank(0);
+  world.restartEmpty(0);
   world.connect(0);
-  world.letGo(0, 0, false);
+  world.release(0, 0, false);
   exchange();
   exchange();
   return world;

@@ -33,7 +33,7 @@ async function started() {
   return { group, missing };
 }
 
-function endAll(members: readonly Member[]): void {
+function stopAll(members: readonly Member[]): void {
   for (const member of members) member.stop();
 }
 
@@ -105,7 +105,7 @@ describe("a node's advice after members have moved", () => {
     const elsewhere = (one: Member) => `${one.settings.address}-moved`;
     const followers = group.followers.map(elsewhere);
     const startAll = (members?: readonly string[]) => {
-      endAll(all);
+      stopAll(all);
       for (const one of all) one.start({ address: elsewhere(one), followers, members });
     };
     startAll();
@@ -128,10 +128,10 @@ describe("a group whose nodes all restart at new addresses", () => {
     const { group } = await started();
     const members = [group.leader, ...group.followers];
     const now = members.map(({ settings }) => `${settings.address}-moved`);
-    for (const told of [{ members: now }, {}]) {
-      endAll(members);
+    for (const reported of [{ members: now }, {}]) {
+      stopAll(members);
       for (const member of members) {
-        member.start({ address: `${member.settings.address}-moved`, ...told });
+        member.start({ address: `${member.settings.address}-moved`, ...reported });
       }
       await group.untilHolds(() => group.leader.service.readiness().ready);
       await group.outcome(group.write("key", "2"));
@@ -153,7 +153,7 @@ describe("a group whose nodes all restart at new addresses", () => {
 });
 
 test("all names of the loopback address count as the same address", () => {
-  const told = { members: ["http://localhost:5000", "http://[::1]:5001"], writeQuorum: 1 };
+  const reported = { members: ["http://localhost:5000", "http://[::1]:5001"], writeQuorum: 1 };
   const group = { members: ["http://127.0.0.1:5000", "http://127.0.0.1:5001"], writeQuorum: 1 };
-  expect(settingsThatDiffer(told, group)).toEqual([]);
+  expect(settingsThatDiffer(reported, group)).toEqual([]);
 });

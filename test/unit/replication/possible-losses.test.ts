@@ -8,7 +8,7 @@ function lossesAt({ service }: Member) {
 }
 
 /** Starts the leader and the first follower; the others stay absent. */
-async function foundWithTwo(group: MemoryCluster): Promise<MemoryCluster> {
+async function bootstrapWithTwo(group: MemoryCluster): Promise<MemoryCluster> {
   group.follower(0).start();
   group.leader.start();
   await group.untilHolds(() => group.leader.service.readiness().ready);
@@ -23,7 +23,7 @@ async function join(group: MemoryCluster, index: number): Promise<void> {
 
 describe("the warning about members absent at bootstrap", () => {
   test("ends when the last of them has joined empty", async () => {
-    const group = await foundWithTwo(new MemoryCluster({ followers: 3, writeQuorum: 1 }));
+    const group = await bootstrapWithTwo(new MemoryCluster({ followers: 3, writeQuorum: 1 }));
     await group.outcome(group.write("key", "1"));
     await join(group, 1);
     expect(lossesAt(group.leader)).toEqual({ all: 1, pending: 1 });
@@ -32,7 +32,7 @@ describe("the warning about members absent at bootstrap", () => {
   });
 
   test("ends too when they join under a later leader", async () => {
-    const group = await foundWithTwo(new MemoryCluster({ followers: 2, writeQuorum: 1 }));
+    const group = await bootstrapWithTwo(new MemoryCluster({ followers: 2, writeQuorum: 1 }));
     await group.outcome(group.follower(0).service.promote({ force: false }));
     await group.untilHolds(() => group.follower(0).service.readiness().ready);
     await join(group, 1);
@@ -48,7 +48,7 @@ describe("the warning about members absent at bootstrap", () => {
     group.stall(1);
     group.leader.stop();
     group.follower(0).stop();
-    await foundWithTwo(group);
+    await bootstrapWithTwo(group);
     group.resume(1);
     await group.untilHolds(() => lossesAt(group.leader).pending === 0, 30_000);
     group.follower(1).stop();

@@ -71,9 +71,7 @@ describe("a watcher whose connection breaks during the initial snapshot", () => 
     await group.outcome(group.write("b", "2"));
     const after = events.at(-1)?.token;
     events.push(...(await untilCaughtUp(group, service.watch({ prefix: "", after }))));
-    const standing = KEYS.filter((key) => key !== removed);
-    expect(heldAfter(events)).toEqual(
-      new Map(standing.map((key) => [key, key === "b" ? "2" : "1"])),
-    );
+    const stored = KEYS.filter((key) => key !== removed);
+    expect(heldAfter(events)).toEqual(new Map(stored.map((key) => [key, key === "b" ? "2" : "1"])));
   });
 });

@@ -94,16 +94,16 @@ test("a write that times out has no answer, whatever arrives later", async () =>
 
 test("an entry arrives half a round trip after it is sent, and so does its acknowledgment", () => {
   const entry: Entry = { key: "key", value: "1", epoch: 1, sequence: 7 };
-  const microscope = new WriteTracer();
-  microscope.arm();
+  const tracer = new WriteTracer();
+  tracer.arm();
   const delays = { minDelayMs: 0, maxDelayMs: 0 };
-  microscope.begin({ entry, required: 1, takenAtMs: 1_000, ...delays }, 3);
+  tracer.begin({ entry, required: 1, takenAtMs: 1_000, ...delays }, 3);
   const ack = { synced: true, watermark: 7, pagedTo: 0, above: [], round: 0 };
   for (const follower of [0, 1, 2]) {
-    microscope.left(follower, 1_001);
-    microscope.confirmed(follower, ack, [], 1_010);
+    tracer.left(follower, 1_001);
+    tracer.confirmed(follower, ack, [], 1_010);
   }
-  const trace = microscope.look("leader", [
+  const trace = tracer.look("leader", [
     { node: "near", roundTripMs: 4 },
     // This round trip was faster than any earlier one.
     { node: "lucky", roundTripMs: 20 },

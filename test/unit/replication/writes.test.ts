@@ -11,23 +11,18 @@ async function cluster(options: Partial<ConstructorParameters<typeof MemoryClust
 }
 
 describe("an acknowledged write", () => {
-  test.each([1, 2, 3, 4, 5])(
-    "commits with acknowledgment %i of 5, not later",
-    async (quorum) => {
-      const group = await cluster({ writeQuorum: quorum });
-      for (let silent = quorum; silent < 5; silent++) {
-        group.stall(silent);
-      }
-      const before = group.clock.nowMs();
-      const answer = await group.outcome(group.write("key", "1"));
-      expect(answer).toMatchObject({ acks: quorum, required: quorum });
-      expect(group.clock.nowMs()).toBe(before);
-      const holders = group.followers
-        .slice(0, quorum)
-        .map(({ service }) => service.readLocal("key"));
-      expect(holders).toEqual(Array(quorum).fill(answer.entry));
-    },
-  );
+  test.each([1, 2, 3, 4, 5])("commits with acknowledgment %i of 5, not later", async (quorum) => {
+    const group = await cluster({ writeQuorum: quorum });
+    for (let silent = quorum; silent < 5; silent++) {
+      group.stall(silent);
+    }
+    const before = group.clock.nowMs();
+    const answer = await group.outcome(group.write("key", "1"));
+    expect(answer).toMatchObject({ acks: quorum, required: quorum });
+    expect(group.clock.nowMs()).toBe(before);
+    const holders = group.followers.slice(0, quorum).map(({ service }) => service.readLocal("key"));
+    expect(holders).toEqual(Array(quorum).fill(answer.entry));
+  });
 
   test("waits while one acknowledgment is missing", async () => {
     const group = await cluster({ writeQuorum: 3 });

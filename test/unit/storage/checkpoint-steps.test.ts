@@ -8,7 +8,7 @@ import {
   checkpointWeight,
 } from "../../../src/storage/checkpoint-steps.ts";
 
-function unfoldedOf(sides: ReadonlyMap<number, Iterable<string>>): CheckpointBacklog {
+function backlogOf(sides: ReadonlyMap<number, Iterable<string>>): CheckpointBacklog {
   const backlog = new CheckpointBacklog();
   for (const [side, keys] of sides) {
     const nothing = { group: side, side, entries: [], record: undefined };
@@ -26,7 +26,7 @@ test("every key of every snapshot appears once and in order, and the work is as 
   fc.assert(
     fc.property(keys, keys, (one, two) => {
       const sides = new Map([one, two].map((side, index) => [index + 3, side]));
-      const backlog = unfoldedOf(sides);
+      const backlog = backlogOf(sides);
       const steps = [...checkpointSteps(backlog)];
       for (const [side, expected] of sides) {
         expect(keysOf(steps, side)).toEqual([...expected].sort());
@@ -45,7 +45,7 @@ test("no step does much more than its share, whatever the order of the keys", ()
   // The number of keys in a bucket is a multiple of the number of interleaved writers.
   const byTurns = inOrder.map((key, index) => `user${index % 64}-${key}`);
   for (const keys of [inOrder, inOrder.toReversed(), scattered, byTurns]) {
-    const steps = [...checkpointSteps(unfoldedOf(new Map([[1, keys]])))];
+    const steps = [...checkpointSteps(backlogOf(new Map([[1, keys]])))];
     expect(Math.max(...steps.map((step) => step.keys.length))).toBeLessThanOrEqual(256);
     // There are also not many more steps than necessary.
     expect(steps.filter((step) => step.keys.length > 0).length).toBeLessThan(2 * 160);

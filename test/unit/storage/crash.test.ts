@@ -115,22 +115,22 @@ test("a killed process leaves whole transactions, including all that it reported
 async function commitUntilKilled(directory: string, transaction: number): Promise<number> {
   const script = resolve(import.meta.dir, "../../support/commit-forever.ts");
   const child = Bun.spawn([process.execPath, script, directory], { stdout: "pipe" });
-  let said = "";
+  let reported = "";
   const reading = (async () => {
     const decoder = new TextDecoder();
-    for await (const chunk of child.stdout) said += decoder.decode(chunk, { stream: true });
+    for await (const chunk of child.stdout) reported += decoder.decode(chunk, { stream: true });
   })();
   try {
-    const reached = () => lastLine(said) >= transaction;
+    const reached = () => lastLine(reported) >= transaction;
     await waitUntil(reached, { what: `transaction ${transaction}`, intervalMs: 1 });
   } finally {
     child.kill("SIGKILL");
     await child.exited;
     await reading;
   }
-  return lastLine(said);
+  return lastLine(reported);
 }
 
-function lastLine(said: string): number {
-  return Number(said.split("\n").at(-2) ?? 0);
+function lastLine(reported: string): number {
+  return Number(reported.split("\n").at(-2) ?? 0);
 }

@@ -9,7 +9,7 @@ import type { GroupChange } from "../../../src/api/storage.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
-import { Lives, type StoreKind } from "./emulated-disk/lives.ts";
+import { CrashRun, type StoreKind } from "./emulated-disk/crash-run.ts";
 import { interceptSystemCalls, type SystemCalls } from "./emulated-disk/system-calls.ts";
 import {
   arbitraryChanges,
@@ -22,10 +22,10 @@ import {
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 /** The run whose disk is currently emulated. */
-let lives: { readonly disk: SystemCalls } | undefined;
+let crashRun: { readonly disk: SystemCalls } | undefined;
 const intercepted = interceptSystemCalls({
-  wrote: (handle, position, length) => lives?.disk.wrote(handle, position, length),
-  sync: (handle) => lives?.disk.sync(handle) ?? true,
+  wrote: (handle, position, length) => crashRun?.disk.wrote(handle, position, length),
+  sync: (handle) => crashRun?.disk.sync(handle) ?? true,
 });
 if (typeof intercepted === "string") {
   process.stdout.write(`Skipped: no disk can be emulated here (${intercepted}).\n`);
@@ -129,12 +129,12 @@ function assertAll<Changes>(
   const share = fc.constantFrom(0.03, 0.1, 0.3);
   fc.assert(
     fc.property(commits, kind, share, fc.nat(), (all, each, share, seed) => {
-      const now = new Lives({ kind: each, newDirectory, failing: { share, files }, seed });
-      lives = now;
+      const now = new CrashRun({ kind: each, newDirectory, failing: { share, files }, seed });
+      crashRun = now;
       try {
         now.run(all);
       } finally {
-        lives = undefined;
+        crashRun = undefined;
       }
       failures += now.failures;
     }),

@@ -51,7 +51,7 @@ export class StorageModel {
   }
 
   #apply({ group, clearIncoming, incoming, adopt, forgotten, entries, record }: GroupChange): void {
-    const kept = this.#groups.get(group) ?? blankGroup();
+    const kept = this.#groups.get(group) ?? emptyGroup();
     this.#groups.set(group, kept);
     if (clearIncoming) kept.incoming = new Map();
     for (const entry of incoming ?? []) {
@@ -69,7 +69,7 @@ export class StorageModel {
   }
 }
 
-function blankGroup(): ModelGroup {
+function emptyGroup(): ModelGroup {
   return { record: undefined, current: new Map(), incoming: new Map() };
 }
 

@@ -11,7 +11,7 @@ const never = new AbortController().signal;
 let node: ReturnType<typeof Bun.serve>;
 let called: PromiseWithResolvers<void>;
 /** The request bodies that the node received, in order. */
-const heard: string[] = [];
+const received: string[] = [];
 
 beforeAll(() => {
   node = Bun.serve({
@@ -19,7 +19,7 @@ beforeAll(() => {
     port: 0,
     async fetch(request) {
       const body = await request.text();
-      heard.push(body);
+      received.push(body);
       called.resolve();
       return new Response(`${body} back`);
     },
@@ -30,58 +30,58 @@ beforeAll(() => {
 afterAll(() => node.stop(true));
 
 /** Opens a route to the node, with a function that sets its faults. */
-async function openWay() {
+async function openRoute() {
   const faults = new LinkFaults();
   const detour = createDetour(faults);
   const address = node.url.origin;
   const port = node.port ?? 0;
   const at = await detour(address, never);
   called = Promise.withResolvers();
-  const say = async (body: string) => (await fetch(at, { method: "POST", body })).text();
+  const send = async (body: string) => (await fetch(at, { method: "POST", body })).text();
   return {
-    ...{ detour, address, say },
+    ...{ detour, address, send },
     set: (there = WHOLE, back = WHOLE) => faults.set([{ port, ...there, back }]),
   };
 }
 
 describe("a request detour", () => {
   test("carries a long request and its response", async () => {
-    const { say } = await openWay();
+    const { send } = await openRoute();
     const long = "é".repeat(3_000_000);
-    expect(await say(long)).toBe(`${long} back`);
+    expect(await send(long)).toBe(`${long} back`);
   });
 
   test("holds back only the response if only the return direction is cut", async () => {
-    const { say, set } = await openWay();
+    const { send, set } = await openRoute();
     set(WHOLE, CUT);
     let answered = false;
-    const answer = say("there").finally(() => {
+    const answer = send("there").finally(() => {
       answered = true;
     });
     await called.promise;
     // A request on a separate route takes the same steps, and is answered.
-    const other = await openWay();
-    expect(await other.say("other")).toBe("other back");
+    const other = await openRoute();
+    expect(await other.send("other")).toBe("other back");
     expect(answered).toBe(false);
     set();
     expect(await answer).toBe("there back");
   });
 
   test("delivers no request over a cut link until it is restored", async () => {
-    const { say, set } = await openWay();
+    const { send, set } = await openRoute();
     set(CUT);
-    const late = say("late");
-    const other = await openWay();
+    const late = send("late");
+    const other = await openRoute();
     // The node receives the request on the intact route first.
-    expect(await other.say("other")).toBe("other back");
-    expect(heard.at(-1)).toBe("other");
+    expect(await other.send("other")).toBe("other back");
+    expect(received.at(-1)).toBe("other");
     set();
     expect(await late).toBe("late back");
-    expect(heard.at(-1)).toBe("late");
+    expect(received.at(-1)).toBe("late");
   });
 
   test("opens no connection if either direction is cut, or if nothing is listening", async () => {
-    const { detour, address, set } = await openWay();
+    const { detour, address, set } = await openRoute();
     for (const [there, back] of [
       [CUT, WHOLE],
       [WHOLE, CUT],

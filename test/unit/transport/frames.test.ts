@@ -171,7 +171,7 @@ describe("invalid frames", () => {
     ["invalid JSON", "\ufeff"],
     ["null", "null"],
     ["a missing field", '{"writes":1,"takeovers":1}'],
-    ["half a follower", '{"writes":1.5,"takeovers":1,"target":1}'],
+    ["a fractional count", '{"writes":1.5,"takeovers":1,"target":1}'],
     ["a higher value for elections than for writes", '{"writes":1,"takeovers":2,"target":1}'],
   ])("such as a quorum with %s are refused", (_, value) => {
     const entries = [{ key: "", value, epoch: 1, sequence: 1 }];

@@ -47,13 +47,13 @@ async function failureOf(port: ReturnType<typeof controller>): Promise<Error> {
 
 describe("a heartbeat", () => {
   test("is sent in full and returns the controller's answer", async () => {
-    let heard: unknown;
+    let received: unknown;
     const port = controller(async (request) => {
-      heard = [request.method, new URL(request.url).pathname, await request.json()];
+      received = [request.method, new URL(request.url).pathname, await request.json()];
       return Response.json(ANSWER);
     });
     expect(await port.heartbeat(HEARTBEAT)).toEqual(ANSWER);
-    expect(heard).toEqual(["POST", "/heartbeat", JSON.parse(JSON.stringify(HEARTBEAT))]);
+    expect(received).toEqual(["POST", "/heartbeat", JSON.parse(JSON.stringify(HEARTBEAT))]);
   });
 
   test("that is refused fails with the controller's message", async () => {
@@ -82,24 +82,21 @@ describe("a heartbeat", () => {
     expect((await failureOf(nobody)).message).toContain("did not answer at all");
   });
 
-  test.skipIf(process.platform !== "linux")(
-    "follows a change in DNS",
-    async () => {
-      const answerAt = (hostname: string, port: number, mapVersion: number) =>
-        Bun.serve({ hostname, port, fetch: () => Response.json({ ...ANSWER, mapVersion }) });
-      const before = answerAt("127.0.0.1", 0, 1);
-      const after = answerAt("127.0.0.2", before.port as number, 2);
-      const moving = createMovingName();
-      moving.pointTo("127.0.0.1");
-      const address = `http://${moving.name}:${before.port}`;
-      const port = createHttpController({ address, timeoutMs: 200 });
-      expect(await port.heartbeat(HEARTBEAT)).toMatchObject({ mapVersion: 1 });
-      moving.pointTo("127.0.0.2");
-      await before.stop(true);
-      expect((await failureOf(port)).message).toContain("did not answer");
-      expect(await port.heartbeat(HEARTBEAT)).toMatchObject({ mapVersion: 2 });
-      moving.restore();
-      await after.stop(true);
-    },
-  );
+  test.skipIf(process.platform !== "linux")("follows a change in DNS", async () => {
+    const answerAt = (hostname: string, port: number, mapVersion: number) =>
+      Bun.serve({ hostname, port, fetch: () => Response.json({ ...ANSWER, mapVersion }) });
+    const before = answerAt("127.0.0.1", 0, 1);
+    const after = answerAt("127.0.0.2", before.port as number, 2);
+    const moving = createMovingName();
+    moving.pointTo("127.0.0.1");
+    const address = `http://${moving.name}:${before.port}`;
+    const port = createHttpController({ address, timeoutMs: 200 });
+    expect(await port.heartbeat(HEARTBEAT)).toMatchObject({ mapVersion: 1 });
+    moving.pointTo("127.0.0.2");
+    await before.stop(true);
+    expect((await failureOf(port)).message).toContain("did not answer");
+    expect(await port.heartbeat(HEARTBEAT)).toMatchObject({ mapVersion: 2 });
+    moving.restore();
+    await after.stop(true);
+  });
 });

@@ -33,7 +33,7 @@ export class RecordingEnd implements LinkEvents {
   readonly messages: PeerMessage[] = [];
   readonly closes: string[] = [];
   /** Whether an event arrived after `closed`. */
-  spokenAfterClose = false;
+  eventAfterClose = false;
 
   opened(link: Link): void {
     this.opens += 1;
@@ -52,7 +52,7 @@ export class RecordingEnd implements LinkEvents {
   }
 
   #afterClose(): void {
-    this.spokenAfterClose ||= this.closes.length > 0;
+    this.eventAfterClose ||= this.closes.length > 0;
   }
 }
 
@@ -123,7 +123,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
 
     test("delivers messages that are sent together as if they were sent one by one", async () => {
       const { place, near, far } = await openLink();
-      const together = place.network.together ?? ((say) => say());
+      const together = place.network.together ?? ((send) => send());
       const messages = fc.sample(arbitraryMessage, { numRuns: 300, seed: 6 });
       const entries = [{ key: "large", value: "x".repeat(200_000), epoch: 1, sequence: 1 }];
       messages.push({ type: "entries", group: 0, epoch: 1, commitWatermark: 0, entries }, HELLO);
@@ -138,8 +138,8 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       });
       sent.near += near.link?.send(HELLO) ?? 0;
       await wait("all messages", () => {
-        const heard = [far.messages.length, near.messages.length];
-        return heard.join() === [messages.length + 1, messages.length].join();
+        const received = [far.messages.length, near.messages.length];
+        return received.join() === [messages.length + 1, messages.length].join();
       });
       expect(far.messages.map(unpackedMessage)).toEqual([...messages, HELLO]);
       expect(near.messages.map(unpackedMessage)).toEqual(messages);
@@ -149,7 +149,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
 
     test("closes once and delivers nothing more when closed in the middle of a batch", async () => {
       const { place, visitors, near, far } = await openLink();
-      const together = place.network.together ?? ((say) => say());
+      const together = place.network.together ?? ((send) => send());
       together(() => {
         far.link?.send(HELLO);
         far.link?.close("enough");
@@ -157,7 +157,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       });
       await roundTrip(place, visitors);
       expect([near.closes.length, far.closes.length]).toEqual([1, 1]);
-      expect(near.spokenAfterClose).toBe(false);
+      expect(near.eventAfterClose).toBe(false);
       expect(near.messages.length).toBeLessThan(2);
     });
 
@@ -196,7 +196,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
         ends[1 - closer]?.link?.close("too late");
         await roundTrip(place, visitors);
         for (const end of ends) {
-          expect(end).toMatchObject({ messages: [], spokenAfterClose: false });
+          expect(end).toMatchObject({ messages: [], eventAfterClose: false });
           expect(end.closes.length).toBe(1);
         }
       });
@@ -253,7 +253,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       expect(link.send(HELLO)).toBe(0);
       link.close("too late");
       await roundTrip(place, visitors);
-      expect(near).toMatchObject({ opens: 0, spokenAfterClose: false });
+      expect(near).toMatchObject({ opens: 0, eventAfterClose: false });
       expect(near.closes.length).toBe(1);
     });
 
@@ -263,7 +263,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       place.network.connect(place.address, near).close("never mind");
       expect(near.closes).toEqual(["never mind"]);
       await roundTrip(place, visitors);
-      expect(near).toMatchObject({ opens: 0, spokenAfterClose: false });
+      expect(near).toMatchObject({ opens: 0, eventAfterClose: false });
       expect(near.closes.length).toBe(1);
       // The accepting end either never saw the link or saw it close.
       await wait("all accepted links to close", () =>

@@ -47,19 +47,16 @@ test.each([
   ["::ffff:10.0.0.7", "http://10.0.0.7:5000"],
   ["fd00::7", "http://[fd00::7]:5000"],
   ["127.0.0.1", "http://127.0.0.1:5000"],
-])(
-  "a peer from %s named http://127.0.0.1:5000 is at %s",
-  (remoteAddress, address) => {
-    const accepted = new RecordingEnd();
-    const { handlers } = createPeerSockets(() => accepted);
-    const socket = { remoteAddress, data: {} } as ServerWebSocket<PeerSocketData>;
-    handlers.open(socket);
-    const hello = { type: "hello", cluster: "c", node: "n", instance: "i" } as const;
-    const frame = new FrameEncoder().encode({ ...hello, address: "http://127.0.0.1:5000" });
-    handlers.message(socket, Buffer.from(frame));
-    expect(accepted.messages).toEqual([{ ...hello, address }]);
-  },
-);
+])("a peer from %s named http://127.0.0.1:5000 is at %s", (remoteAddress, address) => {
+  const accepted = new RecordingEnd();
+  const { handlers } = createPeerSockets(() => accepted);
+  const socket = { remoteAddress, data: {} } as ServerWebSocket<PeerSocketData>;
+  handlers.open(socket);
+  const hello = { type: "hello", cluster: "c", node: "n", instance: "i" } as const;
+  const frame = new FrameEncoder().encode({ ...hello, address: "http://127.0.0.1:5000" });
+  handlers.message(socket, Buffer.from(frame));
+  expect(accepted.messages).toEqual([{ ...hello, address }]);
+});
 
 test("the bytes sent by one end equal those received by the other, also for bundles", async () => {
   const far = new CountingMeter();
@@ -177,11 +174,11 @@ describe("a peer that sends garbage", () => {
   afterAll(() => server.stop(true));
 
   /** Sends the data from a raw client, and returns the close event. */
-  async function send(rubbish: string | Uint8Array): Promise<CloseEvent> {
+  async function send(garbage: string | Uint8Array): Promise<CloseEvent> {
     const socket = new WebSocket(`ws://127.0.0.1:${server.port}${PEER_PATH}`);
     return new Promise((resolve) => {
       socket.onclose = resolve;
-      socket.onopen = () => socket.send(rubbish);
+      socket.onopen = () => socket.send(garbage);
     });
   }
 
@@ -196,9 +193,9 @@ describe("a peer that sends garbage", () => {
       wrongVersion,
       "unreadable frame: protocol version 9, this node speaks 3",
     ],
-  ])("is told why the link closes: %s", async (_, rubbish, reason) => {
+  ])("is told why the link closes: %s", async (_, garbage, reason) => {
     const before = visitors.length;
-    const closed = await send(rubbish);
+    const closed = await send(garbage);
     expect({ code: closed.code, reason: closed.reason }).toEqual({ code: 1002, reason });
     expect(visitors.slice(before)).toMatchObject([{ messages: [], closes: [reason] }]);
   });
@@ -216,7 +213,7 @@ describe("a link to something other than a node", () => {
     const near = new RecordingEnd();
     createWebSocketNetwork().connect(`http://127.0.0.1:${other.port}`, near);
     await waitUntil(() => near.closes.length > 0, { what: "the link to be closed" });
-    expect(near).toMatchObject({ opens: 0, spokenAfterClose: false });
+    expect(near).toMatchObject({ opens: 0, eventAfterClose: false });
     expect(near.closes.length).toBe(1);
   });
 
@@ -254,7 +251,7 @@ describe("a server that answers the handshake with garbage", () => {
     const near = new RecordingEnd();
     createWebSocketNetwork().connect(`http://127.0.0.1:${server.port}`, near);
     await waitUntil(() => near.closes.length > 0, { what: "the link to be closed" });
-    expect(near).toMatchObject({ messages: [], spokenAfterClose: false });
+    expect(near).toMatchObject({ messages: [], eventAfterClose: false });
     expect(near.closes.length).toBe(1);
     server.stop();
   });

@@ -32,7 +32,9 @@ function leading(lagEntries: number): ReplicaReport {
 }
 
 /** Runs a worker's heartbeats on a virtual clock, and records what is sent and when. */
-function speaking(answer: (heartbeat: Heartbeat, count: number) => Promise<HeartbeatAnswer>) {
+function startHeartbeats(
+  answer: (heartbeat: Heartbeat, count: number) => Promise<HeartbeatAnswer>,
+) {
   const clock = new VirtualClock();
   const sent: { atMs: number; copies: number[]; complete: boolean }[] = [];
   const log: string[] = [];
@@ -57,8 +59,8 @@ function speaking(answer: (heartbeat: Heartbeat, count: number) => Promise<Heart
     onResponse: () => {},
     controller: {
       heartbeat: (heartbeat) => {
-        const told = heartbeat.copies.map(({ partition }) => partition);
-        sent.push({ atMs: clock.nowMs(), copies: told, complete: heartbeat.complete });
+        const reported = heartbeat.copies.map(({ partition }) => partition);
+        sent.push({ atMs: clock.nowMs(), copies: reported, complete: heartbeat.complete });
         return answer(heartbeat, sent.length);
       },
     },
@@ -68,7 +70,7 @@ function speaking(answer: (heartbeat: Heartbeat, count: number) => Promise<Heart
 
 describe("a worker's heartbeats", () => {
   test("are sent at every interval, the first one at once", async () => {
-    const { clock, sent, heartbeats } = speaking(async () => ANSWER);
+    const { clock, sent, heartbeats } = startHeartbeats(async () => ANSWER);
     heartbeats.start();
     await clock.advance(3_500);
     expect(sent.map(({ atMs }) => atMs)).toEqual([0, 1_000, 2_000, 3_000]);
@@ -76,7 +78,7 @@ describe("a worker's heartbeats", () => {
 
   test("are sent more often for one interval after a change is received", async () => {
     const change = { ...ANSWER, mapVersion: 2, assignments: [ASSIGNMENT] };
-    const { clock, sent, heartbeats } = speaking(async (_, count) =>
+    const { clock, sent, heartbeats } = startHeartbeats(async (_, count) =>
       count === 2 ? change : ANSWER,
     );
     heartbeats.start();
@@ -87,7 +89,7 @@ describe("a worker's heartbeats", () => {
   });
 
   test("are full at first, then incremental, and full again after a replica is gone", async () => {
-    const { clock, sent, copies, heartbeats } = speaking(async () => ANSWER);
+    const { clock, sent, copies, heartbeats } = startHeartbeats(async () => ANSWER);
     copies.set(0, report(0)).set(1, report(1));
     heartbeats.start();
     await clock.advance(500);
@@ -105,7 +107,7 @@ describe("a worker's heartbeats", () => {
   });
 
   test("report a lag only when its magnitude changes", async () => {
-    const { clock, sent, copies, heartbeats } = speaking(async () => ANSWER);
+    const { clock, sent, copies, heartbeats } = startHeartbeats(async () => ANSWER);
     heartbeats.start();
     for (const lag of [100, 110, 90, 1_000, 0, 0]) {
       copies.set(0, leading(lag));
@@ -115,7 +117,7 @@ describe("a worker's heartbeats", () => {
   });
 
   test("are sent at once when something changes, at most every 50 ms", async () => {
-    const { clock, sent, heartbeats } = speaking(async () => ANSWER);
+    const { clock, sent, heartbeats } = startHeartbeats(async () => ANSWER);
     heartbeats.start();
     await clock.advance(400);
     heartbeats.sendNow();
@@ -130,7 +132,7 @@ describe("a worker's heartbeats", () => {
 
   test("are sent one at a time, and changes in between follow right after", async () => {
     const waiting: ((answer: HeartbeatAnswer) => void)[] = [];
-    const { clock, sent, heartbeats } = speaking(
+    const { clock, sent, heartbeats } = startHeartbeats(
       () => new Promise((resolve) => waiting.push(resolve)),
     );
     heartbeats.start();
@@ -144,7 +146,7 @@ describe("a worker's heartbeats", () => {
   });
 
   test("report everything again after a lost answer, or when the controller asks", async () => {
-    const { clock, sent, copies, heartbeats } = speaking(async (_heartbeat, count) => {
+    const { clock, sent, copies, heartbeats } = startHeartbeats(async (_heartbeat, count) => {
       if (count === 2) {
         throw new Error("no answer");
       }
@@ -164,7 +166,7 @@ describe("a worker's heartbeats", () => {
 
   test("log once each that the controller is unreachable, refuses them, and is back", async () => {
     let how: "answers" | "lost" | "refuses" = "answers";
-    const { clock, log, heartbeats } = speaking(async () => {
+    const { clock, log, heartbeats } = startHeartbeats(async () => {
       if (how === "lost") {
         throw new Error("no answer");
       }
@@ -189,7 +191,7 @@ describe("a worker's heartbeats", () => {
   });
 
   test("stop when the worker stops", async () => {
-    const { clock, sent, heartbeats } = speaking(async () => ANSWER);
+    const { clock, sent, heartbeats } = startHeartbeats(async () => ANSWER);
     heartbeats.start();
     await clock.advance(1_500);
     heartbeats.stop();

@@ -10,14 +10,14 @@ const KEYS = Array.from({ length: 30 }, (_, index) => `key${index}`);
 function follow(place: WorkerPlace, after?: string): WatchEvent[] {
   const options: WatchOptions = { prefix: "", after };
   const watching = place.service.watch(options);
-  const told: WatchEvent[] = [];
+  const received: WatchEvent[] = [];
   const read = async () => {
     for (let events = await watching.next(); events.length > 0; events = await watching.next()) {
-      told.push(...events);
+      received.push(...events);
     }
   };
   void read();
-  return told;
+  return received;
 }
 
 async function writeAll(cluster: MemoryPartitioned, at: WorkerPlace, value: string) {
@@ -27,8 +27,8 @@ async function writeAll(cluster: MemoryPartitioned, at: WorkerPlace, value: stri
 }
 
 const all = (value: string) => new Map(KEYS.map((key) => [key, value] as const));
-const isAll = (told: readonly WatchEvent[], value: string) => {
-  const held = heldAfter(told);
+const isAll = (received: readonly WatchEvent[], value: string) => {
+  const held = heldAfter(received);
   return held.size === KEYS.length && [...held.values()].every((each) => each === value);
 };
 
@@ -47,13 +47,13 @@ describe("a watcher", () => {
       place.start();
       await writeAll(cluster, first, `${round}b`);
       await cluster.untilReady();
-      for (const told of watchers) {
-        await cluster.untilHolds(() => isAll(told, `${round}b`));
+      for (const received of watchers) {
+        await cluster.untilHolds(() => isAll(received, `${round}b`));
       }
     }
-    for (const told of watchers) {
-      expect(told.filter(({ type }) => type === "reset")).toEqual([]);
-      expect(heldAfter(told)).toEqual(new Map([...all("5b")].sort()));
+    for (const received of watchers) {
+      expect(received.filter(({ type }) => type === "reset")).toEqual([]);
+      expect(heldAfter(received)).toEqual(new Map([...all("5b")].sort()));
     }
   });
 
@@ -64,16 +64,16 @@ describe("a watcher", () => {
     await cluster.start();
     const [first, lost] = cluster.workers as [WorkerPlace, WorkerPlace];
     await writeAll(cluster, first, "1");
-    const told = follow(first);
-    await cluster.untilHolds(() => isAll(told, "1"));
-    const before = told.findLast(({ type }) => type === "caught-up")?.token;
+    const received = follow(first);
+    await cluster.untilHolds(() => isAll(received, "1"));
+    const before = received.findLast(({ type }) => type === "caught-up")?.token;
     const key = cluster.keyOf(lost);
     lost.stop();
     lost.start();
     await cluster.untilReady();
     await cluster.outcome(first.service.write(key, "2"));
     const resumed = follow(first, before);
-    for (const each of [told, resumed]) {
+    for (const each of [received, resumed]) {
       await cluster.untilHolds(() => heldAfter(each).get(key) === "2");
       await cluster.untilHolds(() => each.at(-1)?.type === "caught-up");
       const { items } = await cluster.outcome(

@@ -16,7 +16,7 @@ interface Lineage {
   readonly bySequence: Map<number, Entry>;
 }
 
-export class Truth {
+export class History {
   /** By epoch. */
   readonly #lineages = new Map<number, Lineage>();
   readonly #roots = new Map<string, Version>();
@@ -27,7 +27,7 @@ export class Truth {
   readonly keys = new Set<string>();
 
   /** Records a new leader and its initial state. */
-  began(epoch: number, start: Iterable<Entry>): void {
+  started(epoch: number, start: Iterable<Entry>): void {
     this.#lineages.set(epoch, { byKey: new Map(), bySequence: new Map() });
     for (const entry of start) {
       this.accepted(epoch, entry);
@@ -90,12 +90,12 @@ export class Truth {
    */
   lostIn(replica: Replica): string | undefined {
     for (const [key, roots] of this.#committed) {
-      const standing = replica.get(key);
+      const current = replica.get(key);
       for (const root of roots.values()) {
         const known =
-          standing === undefined
+          current === undefined
             ? this.wasDropped(key, root)
-            : compareVersions(this.root(standing), root) >= 0;
+            : compareVersions(this.root(current), root) >= 0;
         if (!known) {
           return `"${key}" of ${name(root)}`;
         }
@@ -112,10 +112,10 @@ export class Truth {
     if (entry === undefined) {
       return true;
     }
-    const standing = replica.get(entry.key);
-    return standing === undefined
+    const current = replica.get(entry.key);
+    return current === undefined
       ? this.wasDropped(entry.key, this.root(entry))
-      : compareVersions(standing, entry) >= 0;
+      : compareVersions(current, entry) >= 0;
   }
 
   sequences(epoch: number): Iterable<number> {
@@ -127,12 +127,12 @@ export class Truth {
    */
   faultOf(epoch: number, replica: Replica, watermark: number): string | undefined {
     for (const key of this.keys) {
-      const standing = replica.get(key);
+      const current = replica.get(key);
       const known = this.#lineage(epoch).byKey.get(key) ?? [];
-      if (standing !== undefined && !known.some((entry) => name(entry) === name(standing))) {
-        const forgotten = standing.value === undefined && this.wasDropped(key, this.root(standing));
+      if (current !== undefined && !known.some((entry) => name(entry) === name(current))) {
+        const forgotten = current.value === undefined && this.wasDropped(key, this.root(current));
         if (!forgotten) {
-          return `dead: "${key}" of ${name(standing)} is not the leader's`;
+          return `dead: "${key}" of ${name(current)} is not the leader's`;
         }
       }
       const due = known.findLast(({ sequence }) => sequence <= watermark);

@@ -30,7 +30,7 @@ export const PAGE_BUDGET = 60;
  */
 const TURN_MS = 30;
 
-export interface News {
+export interface HeartbeatFields {
   readonly epoch: number;
   readonly sequence: number;
   readonly commitWatermark: number;
@@ -42,11 +42,11 @@ export type Down =
   | { readonly type: "entries"; readonly entries: readonly Entry[] }
   | { readonly type: "page"; readonly page: CatchUpPage }
   | { readonly type: "compared"; readonly compared: Compared }
-  | { readonly type: "heartbeat"; readonly news: News };
+  | { readonly type: "heartbeat"; readonly heartbeat: HeartbeatFields };
 
 export type Up =
   | { readonly type: "compare"; readonly comparison: Comparison }
-  | { readonly type: "said"; readonly ack: Acknowledgement };
+  | { readonly type: "ack"; readonly ack: Acknowledgement };
 
 /** One connection from one leader to one member. */
 export interface Link {
@@ -80,8 +80,8 @@ export class Member {
   follower = new Follower(() => new Replica());
   leading: Leading | undefined;
   /** The link to the leader that it follows. */
-  hears: Link | undefined;
-  #lives = 1;
+  leaderLink: Link | undefined;
+  #incarnations = 1;
   #nowMs = 0;
 
   constructor(options: { slot: number; members: number; firstQuorum: number }) {
@@ -144,24 +144,24 @@ export class Member {
       return undefined;
     }
     this.keeper.update(record);
-    this.giveWay(epoch);
+    this.yieldTo(epoch);
     return this.voteState();
   }
 
   /** Stops leading or following in any epoch older than this one. */
-  giveWay(epoch: number): void {
+  yieldTo(epoch: number): void {
     if (this.leading !== undefined && this.leading.leader.epoch < epoch) {
       this.#stepDown(this.leading);
     }
-    if (this.hears !== undefined && this.hears.epoch < epoch) {
-      this.hears = undefined;
+    if (this.leaderLink !== undefined && this.leaderLink.epoch < epoch) {
+      this.leaderLink = undefined;
     }
   }
 
   follow(link: Link): void {
     const { record } = this.keeper;
     this.keeper.update({ ...record, promised: Math.max(record.promised, link.epoch) });
-    this.hears = link;
+    this.leaderLink = link;
     this.follower.ledBy(link.epoch);
   }
 
@@ -172,7 +172,7 @@ export class Member {
     const commitWatermark = sequence - inherited.inherited;
     const holding = { epoch, replica, watermark: sequence, commitWatermark };
     this.follower = new Follower(() => new Replica(), holding);
-    this.hears = undefined;
+    this.leaderLink = undefined;
     this.keeper.update({ ...this.keeper.record, led: epoch });
     this.disk.commit(this.turnChanges());
     const leader = new Leader<string>({
@@ -204,10 +204,10 @@ export class Member {
   }
 
   /** Restarts the process without its data. Only its vote is preserved. */
-  restartBlank(): void {
-    this.#lives += 1;
+  restartEmpty(): void {
+    this.#incarnations += 1;
     this.disk = new DiskModel();
-    this.#begin(blankRecord(`${this.slot}/${this.#lives}`));
+    this.#begin(blankRecord(`${this.slot}/${this.#incarnations}`));
   }
 
   #begin(record: GroupRecord): void {
@@ -221,7 +221,7 @@ export class Member {
     this.follower = new Follower(() => new Replica(), holding);
     this.keeper = new RecordKeeper({ ...record, promised: Math.max(record.promised, promised) });
     this.leading = undefined;
-    this.hears = undefined;
+    this.leaderLink = undefined;
   }
 
   #stepDown(leading: Leading): void {

@@ -1,7 +1,7 @@
 /** Leader changes under random schedules. election-world.ts lists the checks. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { type Sabotage, TakeoverWorld } from "./election-world.ts";
+import { ElectionWorld, type Sabotage } from "./election-world.ts";
 
 /** There are few keys, so that most writes overwrite one. */
 const KEYS = ["a", "b", "c", "d"];
@@ -19,22 +19,22 @@ const WEIGHTS = {
   remove: 5,
   endTurn: 12,
   crashInTurn: 1,
-  letGo: 8,
+  release: 8,
   letGoTwice: 2,
-  takeIn: 24,
-  hear: 16,
+  receive: 24,
+  receiveAck: 16,
   hearAndBreathe: 4,
   round: 5,
   cut: 3,
   greet: 5,
   join: 5,
   connect: 8,
-  settle: 6,
+  deliverAll: 6,
   fallBehind: 1,
   restart: 1,
-  restartBlank: 1,
+  restartEmpty: 1,
   changeQuorum: 1,
-  takeOver: 6,
+  elect: 6,
 } as const;
 
 const step: fc.Arbitrary<Step> = fc.record({
@@ -55,7 +55,7 @@ const schedule = fc.record({
   steps: fc.array(step, { minLength: 1, maxLength: 400, size: "max" }),
 });
 
-function take(world: TakeoverWorld, { kind, one, other, pick }: Step): void {
+function take(world: ElectionWorld, { kind, one, other, pick }: Step): void {
   const slot = one % world.members.length;
   const to = other % world.members.length;
   const { leaders } = world;
@@ -65,16 +65,16 @@ function take(world: TakeoverWorld, { kind, one, other, pick }: Step): void {
     remove: () => world.write(from, keyOf(pick), undefined),
     endTurn: () => world.endTurn(pick % 2 === 0 ? from : to),
     crashInTurn: () => world.endTurn(pick % 2 === 0 ? from : to, true),
-    letGo: () => world.letGo(from, to, { pick, twice: false }),
-    letGoTwice: () => world.letGo(from, to, { pick, twice: true }),
-    takeIn: () => {
-      world.takeIn(to);
+    release: () => world.release(from, to, { pick, twice: false }),
+    letGoTwice: () => world.release(from, to, { pick, twice: true }),
+    receive: () => {
+      world.receive(to);
       if (pick % 3 > 0) {
         world.endTurn(to);
       }
     },
-    hear: () => world.hear(from, to, false),
-    hearAndBreathe: () => world.hear(from, to, true),
+    receiveAck: () => world.receiveAck(from, to, false),
+    hearAndBreathe: () => world.receiveAck(from, to, true),
     round: () => world.round(from),
     cut: () => world.cut(from, to),
     greet: () => world.greet(from, to),
@@ -83,15 +83,15 @@ function take(world: TakeoverWorld, { kind, one, other, pick }: Step): void {
       world.greet(from, to);
       world.join(from, to);
     },
-    settle: () => world.settle(from, to),
+    deliverAll: () => world.deliverAll(from, to),
     fallBehind: () => world.fallBehind(from, to),
     restart: () => world.restart(slot),
-    restartBlank: () => world.restartBlank(slot),
+    restartEmpty: () => world.restartEmpty(slot),
     changeQuorum: () => world.changeQuorum(from, pick % world.members.length),
-    takeOver: () => {
+    elect: () => {
       // Usually enough members are asked. A candidate that asks too few only deposes the leader.
       const asked = world.members.map((member) => member.slot).filter((at) => (pick >> at) % 2 < 1);
-      world.takeOver(slot, pick % 4 === 0 ? [slot, to] : asked);
+      world.elect(slot, pick % 4 === 0 ? [slot, to] : asked);
     },
   };
   steps[kind]();
@@ -103,15 +103,15 @@ function keyOf(pick: number): string {
 
 /** Runs schedules until one fails a check. `sabotage` injects a bug. */
 function explore(runs: number, sabotage: Sabotage = {}, options: fc.Parameters<unknown> = {}) {
-  const seen = { elections: 0, changeOvers: 0 };
+  const seen = { elections: 0, switches: 0 };
   const property = fc.property(schedule, ({ members, writeQuorum, steps }) => {
-    const world = new TakeoverWorld({ members, writeQuorum: writeQuorum % members, sabotage });
+    const world = new ElectionWorld({ members, writeQuorum: writeQuorum % members, sabotage });
     for (const each of steps) {
       take(world, each);
     }
     world.heal(steps.length);
     seen.elections += world.elections;
-    seen.changeOvers += world.changeOvers;
+    seen.switches += world.switches;
   });
   const result = fc.check(property, { numRuns: runs, ...(options as object) });
   return { result, seen };
@@ -125,7 +125,7 @@ describe("members whose leader changes", () => {
     }
     // The checks must not pass because nothing happened.
     expect(seen.elections).toBeGreaterThan(result.numRuns);
-    expect(seen.changeOvers).toBeGreaterThan(result.numRuns);
+    expect(seen.switches).toBeGreaterThan(result.numRuns);
   }, 600_000);
 });
 
@@ -220,16 +220,16 @@ describe("the checks detect", () => {
 
 describe("an election", () => {
   const sharesNumbers = (sabotage: Sabotage) => {
-    const world = new TakeoverWorld({ members: 3, writeQuorum: 2, sabotage });
+    const world = new ElectionWorld({ members: 3, writeQuorum: 2, sabotage });
     world.write(0, "a", "1");
-    world.takeOver(1, [0]);
+    world.elect(1, [0]);
     // One vote is enough, because all three members hold every acknowledged write.
-    world.takeOver(2, []);
+    world.elect(2, []);
     world.write(2, "b", "2");
     world.endTurn(2);
     world.greet(2, 1);
     world.join(2, 1);
-    world.settle(2, 1);
+    world.deliverAll(2, 1);
     world.heal(2);
   };
 
@@ -239,16 +239,16 @@ describe("an election", () => {
   });
 
   test("gives the result in src/replication/election/DESIGN.md (N=5, W=2)", () => {
-    const world = new TakeoverWorld({ members: 5, writeQuorum: 2 });
+    const world = new ElectionWorld({ members: 5, writeQuorum: 2 });
     const held = (slot: number) =>
       [...(world.members[slot]?.replica.all() ?? [])]
         .map(({ key, value, epoch, sequence }) => `${key}=${value}@${epoch}.${sequence}`)
         .sort();
     const copy = (to: number, pick = 0) => {
-      world.letGo(0, to, { pick, twice: false });
-      world.takeIn(to);
+      world.release(0, to, { pick, twice: false });
+      world.receive(to);
       world.endTurn(to);
-      world.hear(0, to, false);
+      world.receiveAck(0, to, false);
     };
     const write = (key: string, value: string) => {
       world.write(0, key, value);
@@ -257,7 +257,7 @@ describe("an election", () => {
     write("a", "1");
     [1, 2, 3, 4].map((to) => copy(to));
     world.round(0);
-    [1, 2, 3, 4].map((to) => world.takeIn(to));
+    [1, 2, 3, 4].map((to) => world.receive(to));
     write("b", "1");
     copy(1);
     copy(2);
@@ -266,18 +266,18 @@ describe("an election", () => {
     write("a", "2");
     expect(world.members[0]?.holding).toMatchObject({ watermark: 4, commitWatermark: 2 });
 
-    world.takeOver(3, [2, 4]);
+    world.elect(3, [2, 4]);
     expect(held(3)).toEqual(["a=1@1.1", "b=1@4.4", "c=1@4.5"]);
     expect(world.members[3]?.holding).toMatchObject({ watermark: 5, commitWatermark: 1 });
 
     world.greet(3, 0);
     world.join(3, 0);
     expect(held(0)).toEqual(["a=2@1.4", "b=1@1.2", "c=1@1.3"]);
-    world.settle(3, 0);
+    world.deliverAll(3, 0);
     expect(held(0)).toEqual(held(3));
     world.greet(3, 2);
     world.join(3, 2);
-    world.settle(3, 2);
+    world.deliverAll(3, 2);
     expect(world.members[3]?.holding.commitWatermark).toBe(5);
     world.heal(0);
   });

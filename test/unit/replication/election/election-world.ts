@@ -33,7 +33,7 @@ import {
 } from "../../../../src/replication/election/vote-count.ts";
 import type { Compared, Holding } from "../../../../src/replication/follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "../../../../src/replication/leader/progress.ts";
-import { Truth } from "./election-invariants.ts";
+import { History } from "./election-invariants.ts";
 import { type Down, type Link, Member, PAGE_BUDGET } from "./election-member.ts";
 
 type Merge = Extract<ElectionDecision, { step: "merge" }>;
@@ -61,9 +61,9 @@ export interface WorldOptions {
   readonly sabotage?: Sabotage;
 }
 
-export class TakeoverWorld {
+export class ElectionWorld {
   readonly members: readonly Member[];
-  readonly truth = new Truth();
+  readonly history = new History();
   readonly #sabotage: Sabotage;
   /** The newest epoch that had a leader. */
   #newestEpoch = 0;
@@ -73,7 +73,7 @@ export class TakeoverWorld {
   #seen: Map<string, Version[]>[];
   /** How many elections succeeded, and how many overlays were switched to. */
   elections = 0;
-  changeOvers = 0;
+  switches = 0;
 
   constructor({ members, writeQuorum, sabotage = {} }: WorldOptions) {
     this.#sabotage = sabotage;
@@ -83,13 +83,18 @@ export class TakeoverWorld {
       (_, slot) => new Member({ slot, members, firstQuorum: writeQuorum }),
     );
     this.#seen = this.members.map(() => new Map());
-    const founder = this.#member(0);
-    founder.grantVote(1);
-    this.#lead(founder, 1, { replica: founder.replica, sequence: 0, inherited: 0, change: {} });
+    const firstLeader = this.#member(0);
+    firstLeader.grantVote(1);
+    this.#lead(firstLeader, 1, {
+      replica: firstLeader.replica,
+      sequence: 0,
+      inherited: 0,
+      change: {},
+    });
     this.members.forEach(({ slot }) => {
       this.greet(0, slot);
       this.join(0, slot);
-      this.settle(0, slot);
+      this.deliverAll(0, slot);
     });
   }
 
@@ -108,7 +113,7 @@ export class TakeoverWorld {
 
   changeQuorum(slot: number, target: number): void {
     const leading = this.#member(slot).leading;
-    const blank = this.members.filter((member) => !remembers(member)).length;
+    const blank = this.members.filter((member) => !hasData(member)).length;
     if (leading !== undefined && target < this.members.length && target >= blank) {
       this.#lowestQuorum = Math.min(this.#lowestQuorum, target);
       this.#accepted(slot, leading.leader.changeQuorum({ target, force: false, nowMs: 0 }));
@@ -123,11 +128,11 @@ export class TakeoverWorld {
     leading.round += 1;
     const { leader, replica, round } = leading;
     const { epoch, sequence, commitWatermark, stableWatermark } = leader;
-    const news = { epoch, sequence, commitWatermark, stableWatermark, round };
+    const heartbeat = { epoch, sequence, commitWatermark, stableWatermark, round };
     for (const link of leading.links.values()) {
-      link.down.push({ type: "heartbeat", news });
+      link.down.push({ type: "heartbeat", heartbeat });
     }
-    this.truth.dropping(epoch, stableWatermark);
+    this.history.dropping(epoch, stableWatermark);
     leading.forgotten.push(...replica.dropTombstones(stableWatermark));
     this.endTurn(slot);
   }
@@ -148,12 +153,12 @@ export class TakeoverWorld {
       const { leader, handed } = member.leading;
       this.#settled(slot, leader.persisted(handed));
     }
-    this.#speak(member);
+    this.#sendAck(member);
     this.#checkMember(member);
   }
 
   /** Releases one delayed entry. With `twice`, the entry will be delivered again later. */
-  letGo(from: number, to: number, { pick, twice }: { pick: number; twice: boolean }): void {
+  release(from: number, to: number, { pick, twice }: { pick: number; twice: boolean }): void {
     const link = this.#link(from, to);
     const at = pick % Math.max(1, link?.held.length ?? 0);
     const entry = link?.held[at];
@@ -166,26 +171,26 @@ export class TakeoverWorld {
   }
 
   /** A member receives the next frame from its leader. */
-  takeIn(slot: number): void {
+  receive(slot: number): void {
     const member = this.#member(slot);
-    const next = member.hears?.down.shift();
-    if (member.hears === undefined || next === undefined) {
+    const next = member.leaderLink?.down.shift();
+    if (member.leaderLink === undefined || next === undefined) {
       return;
     }
     const building = member.follower.summary.building !== undefined;
     const before = member.follower.synced ? "" : snapshot(member.holding);
-    this.#take(member, member.hears.epoch, next);
+    this.#take(member, member.leaderLink.epoch, next);
     if (member.follower.summary.building !== undefined) {
       const after = snapshot(member.holding);
       check(after === before, `untouched: member ${slot} held ${before}, now ${after}`);
     } else if (building) {
-      this.changeOvers += 1;
+      this.switches += 1;
     }
     this.#checkMember(member);
   }
 
   /** A leader receives the next message from a member. */
-  hear(from: number, to: number, breathes: boolean): void {
+  receiveAck(from: number, to: number, drains: boolean): void {
     const link = this.#link(from, to);
     const leading = this.#member(from).leading;
     const next = link?.state === "connected" ? link.up.shift() : undefined;
@@ -201,7 +206,7 @@ export class TakeoverWorld {
     }
     const index = this.#member(to).indexAt(from);
     this.#settled(from, leader.acknowledged(index, next.ack));
-    if (leader.followers[index]?.behind === true && breathes) {
+    if (leader.followers[index]?.behind === true && drains) {
       leader.resume(index);
     }
     this.#sendPage(from, to);
@@ -218,7 +223,7 @@ export class TakeoverWorld {
     if (epoch < member.promised) {
       this.#fence(from, member.promised);
     } else if (!member.blank || epoch === this.#newestEpoch) {
-      member.giveWay(epoch);
+      member.yieldTo(epoch);
       const link: Link = { epoch, from, to, state: "greeting", held: [], down: [], up: [] };
       leading.links.set(to, link);
       member.follow(link);
@@ -231,7 +236,7 @@ export class TakeoverWorld {
     const link = this.#link(from, to);
     const leading = this.#member(from).leading;
     const member = this.#member(to);
-    if (link?.state !== "greeting" || leading === undefined || member.hears !== link) {
+    if (link?.state !== "greeting" || leading === undefined || member.leaderLink !== link) {
       return;
     }
     const { leader } = leading;
@@ -256,7 +261,7 @@ export class TakeoverWorld {
       const member = this.#member(to);
       leading.links.delete(to);
       leading.leader.left(member.indexAt(from));
-      member.hears = member.hears === link ? undefined : member.hears;
+      member.leaderLink = member.leaderLink === link ? undefined : member.leaderLink;
     }
   }
 
@@ -283,18 +288,18 @@ export class TakeoverWorld {
   }
 
   /** Wipes a member, unless more members would then be empty than the guarantee covers. */
-  restartBlank(slot: number): void {
+  restartEmpty(slot: number): void {
     const others = this.members.filter((member) => member.slot !== slot);
-    const blank = others.filter((member) => !remembers(member)).length;
+    const blank = others.filter((member) => !hasData(member)).length;
     if (blank < this.#lowestQuorum) {
       this.#disconnect(slot);
-      this.#member(slot).restartBlank();
+      this.#member(slot).restartEmpty();
       this.#seen[slot]?.clear();
     }
   }
 
   /** A member requests votes from these slots, and becomes leader if it gets enough. */
-  takeOver(slot: number, asked: readonly number[]): void {
+  elect(slot: number, asked: readonly number[]): void {
     const candidate = this.#member(slot);
     if (candidate.leading !== undefined) {
       return;
@@ -307,16 +312,16 @@ export class TakeoverWorld {
     if (own === undefined) {
       return;
     }
-    const takeover = new VoteCount({ slot, electorates: everybody(this.members.length), own });
+    const voteCount = new VoteCount({ slot, electorates: everybody(this.members.length), own });
     for (const each of asked) {
       const answer = each === slot ? undefined : this.#member(each).grantVote(epoch);
       if (answer !== undefined) {
         this.endTurn(each);
-        takeover.addVote(each, takeover.requestVote(each), this.#member(each).voteState());
+        voteCount.addVote(each, voteCount.requestVote(each), this.#member(each).voteState());
       }
     }
     const { forced: force = false, merge } = this.#sabotage;
-    const decision = takeover.decide({ force });
+    const decision = voteCount.decide({ force });
     if (decision.step === "merge" && merge !== undefined) {
       this.#inherit(
         candidate,
@@ -329,19 +334,19 @@ export class TakeoverWorld {
   }
 
   /** Delivers everything in flight between a leader and a member, in both directions. */
-  settle(from: number, to: number): void {
+  deliverAll(from: number, to: number): void {
     for (let link = this.#link(from, to); link !== undefined; link = this.#link(from, to)) {
       if (link.held.length + link.down.length + link.up.length === 0) {
         return;
       }
-      if (this.#member(to).hears !== link || link.state !== "connected") {
+      if (this.#member(to).leaderLink !== link || link.state !== "connected") {
         this.cut(from, to);
         return;
       }
-      this.letGo(from, to, { pick: 0, twice: false });
-      this.takeIn(to);
+      this.release(from, to, { pick: 0, twice: false });
+      this.receive(to);
       this.endTurn(to);
-      this.hear(from, to, true);
+      this.receiveAck(from, to, true);
     }
   }
 
@@ -352,7 +357,8 @@ export class TakeoverWorld {
   heal(pick: number): void {
     const promised = Math.max(...this.members.map((member) => member.promised));
     const newest = this.members.find(({ leading }) => leading?.leader.epoch === promised);
-    const slot = newest !== undefined && pick % 2 === 0 ? newest.slot : this.#takeOverAtLast(pick);
+    const slot =
+      newest !== undefined && pick % 2 === 0 ? newest.slot : this.#electFinalLeader(pick);
     const all = this.members.map((member) => member.slot);
     // A member that still follows another leader would not accept the greeting.
     for (const other of all.filter((each) => each !== slot || pick % 4 > 0)) {
@@ -361,16 +367,16 @@ export class TakeoverWorld {
       }
     }
     check(this.#member(slot).leading !== undefined, "ends: a leader can be elected");
-    for (let round = 0; round < 100 && !this.#settledDown(slot); round++) {
+    for (let round = 0; round < 100 && !this.#isIdle(slot); round++) {
       this.endTurn(slot);
       this.round(slot);
       for (const to of all) {
         this.greet(slot, to);
         this.join(slot, to);
-        this.settle(slot, to);
+        this.deliverAll(slot, to);
       }
     }
-    check(this.#settledDown(slot), "ends: all members are synced and idle");
+    check(this.#isIdle(slot), "ends: all members are synced and idle");
     const { replica } = this.#member(slot);
     for (const member of this.members) {
       const same = snapshot({ ...member.holding, watermark: 0, commitWatermark: 0 });
@@ -380,22 +386,22 @@ export class TakeoverWorld {
   }
 
   /** Every member votes for a candidate that has data. */
-  #takeOverAtLast(pick: number): number {
+  #electFinalLeader(pick: number): number {
     const remembering = this.members.filter((member) => !member.blank);
     const { slot } = remembering[pick % remembering.length] as Member;
     this.members.forEach((member) => {
       this.#disconnect(member.slot);
-      member.giveWay(Number.POSITIVE_INFINITY);
+      member.yieldTo(Number.POSITIVE_INFINITY);
       this.endTurn(member.slot);
     });
-    this.takeOver(
+    this.elect(
       slot,
       this.members.map((member) => member.slot),
     );
     return slot;
   }
 
-  #settledDown(slot: number): boolean {
+  #isIdle(slot: number): boolean {
     const leading = this.#member(slot).leading;
     return this.members.every(({ slot: to, follower, replica, holding }) => {
       const settled =
@@ -419,43 +425,46 @@ export class TakeoverWorld {
         follower.takeCompared(epoch, next.compared);
         break;
       case "heartbeat":
-        follower.takeHeartbeat(next.news);
+        follower.takeHeartbeat(next.heartbeat);
         break;
     }
   }
 
-  #speak(member: Member): void {
-    const { hears, follower, slot } = member;
-    if (hears === undefined) {
+  #sendAck(member: Member): void {
+    const { leaderLink, follower, slot } = member;
+    if (leaderLink === undefined) {
       return;
     }
     const comparison = follower.takeComparison();
     if (comparison !== undefined) {
-      hears.up.push({ type: "compare", comparison });
+      leaderLink.up.push({ type: "compare", comparison });
     }
     const taken = follower.takeAcknowledgement();
     if (taken !== undefined) {
       const ack = this.#sabotage.ack?.(taken, member.holding) ?? taken;
       if (ack.synced) {
         const held = follower.holding;
-        check(held.epoch === hears.epoch, `acknowledges: member ${slot} is not synced`);
-        for (const sequence of this.truth.sequences(hears.epoch)) {
-          const says = sequence <= ack.watermark || ack.above.includes(sequence);
+        check(held.epoch === leaderLink.epoch, `acknowledges: member ${slot} is not synced`);
+        for (const sequence of this.history.sequences(leaderLink.epoch)) {
+          const isClaimed = sequence <= ack.watermark || ack.above.includes(sequence);
           const { replica } = held;
           const holds = (what: { get(key: string): Entry | undefined }) =>
-            this.truth.holds(hears.epoch, what, sequence);
-          const true_ = holds(replica) && holds(member.disk.current);
-          check(!says || true_, `acknowledges: member ${slot} says that it holds ${sequence}`);
+            this.history.holds(leaderLink.epoch, what, sequence);
+          const isHeld = holds(replica) && holds(member.disk.current);
+          check(
+            !isClaimed || isHeld,
+            `acknowledges: member ${slot} says that it holds ${sequence}`,
+          );
         }
       }
-      hears.up.push({ type: "said", ack });
+      leaderLink.up.push({ type: "ack", ack });
     }
   }
 
   #accepted(slot: number, entry: Entry): void {
     const leading = this.#member(slot).leading;
     leading?.turn.push(entry);
-    this.truth.accepted(entry.epoch, entry);
+    this.history.accepted(entry.epoch, entry);
   }
 
   #settled(slot: number, writes: readonly { readonly sequence: number }[]): void {
@@ -464,7 +473,7 @@ export class TakeoverWorld {
       return;
     }
     for (const { sequence } of writes) {
-      this.truth.committed(leading.leader.epoch, sequence);
+      this.history.committed(leading.leader.epoch, sequence);
     }
     const entry = leading.leader.completeQuorumChange(0);
     if (entry !== undefined) {
@@ -475,8 +484,8 @@ export class TakeoverWorld {
   #sendPage(from: number, to: number): void {
     const page = this.#member(from).leading?.leader.nextPage(this.#member(to).indexAt(from));
     if (page !== undefined) {
-      const spoken = this.#sabotage.page?.(page) ?? page;
-      this.#link(from, to)?.down.push({ type: "page", page: spoken });
+      const sent = this.#sabotage.page?.(page) ?? page;
+      this.#link(from, to)?.down.push({ type: "page", page: sent });
     }
   }
 
@@ -522,9 +531,10 @@ export class TakeoverWorld {
     for (const original of due.all()) {
       const { key, value, sequence } = original;
       const summary = replica.get(key);
-      const dropped = value === undefined && this.truth.wasDropped(key, this.truth.root(original));
+      const dropped =
+        value === undefined && this.history.wasDropped(key, this.history.root(original));
       if (summary !== undefined && sequence > commitWatermark) {
-        this.truth.renamed(summary, original);
+        this.history.renamed(summary, original);
         check(summary.epoch === epoch, `inherits: "${key}" has a new version`);
       }
       const same = summary !== undefined && summary.value === value;
@@ -535,8 +545,8 @@ export class TakeoverWorld {
 
   #lead(member: Member, epoch: number, inherited: Parameters<Member["lead"]>[1]): void {
     this.#newestEpoch = Math.max(this.#newestEpoch, epoch);
-    this.truth.began(epoch, inherited.replica.all());
-    const lost = this.truth.lostIn(inherited.replica);
+    this.history.started(epoch, inherited.replica.all());
+    const lost = this.history.lostIn(inherited.replica);
     check(lost === undefined, `lost: ${lost}`);
     member.lead(epoch, inherited);
     const difference = member.disk.differenceFrom(member.replica);
@@ -548,7 +558,7 @@ export class TakeoverWorld {
     const member = this.#member(slot);
     this.#disconnect(slot);
     member.keeper.update({ ...member.keeper.record, promised });
-    member.giveWay(promised);
+    member.yieldTo(promised);
     this.endTurn(slot);
   }
 
@@ -564,17 +574,17 @@ export class TakeoverWorld {
     const { slot, holding } = member;
     const { epoch, replica, watermark } = holding;
     if (epoch > 0) {
-      const fault = this.truth.faultOf(epoch, replica, watermark);
+      const fault = this.history.faultOf(epoch, replica, watermark);
       check(fault === undefined, `${fault}, at member ${slot} in ${epoch} up to ${watermark}`);
     }
     const seen = this.#seen[slot] as Map<string, Version[]>;
-    for (const key of this.truth.keys) {
+    for (const key of this.history.keys) {
       const summary = replica.get(key);
-      const now = summary && this.truth.root(summary);
+      const now = summary && this.history.root(summary);
       const left = (seen.get(key) ?? []).filter((root) => {
-        const gone = now ? compareVersions(now, root) < 0 : !this.truth.wasDropped(key, root);
+        const gone = now ? compareVersions(now, root) < 0 : !this.history.wasDropped(key, root);
         const text = `"${key}" of ${root.epoch}.${root.sequence} went at member ${slot}`;
-        check(!(gone && this.truth.isCommitted(key, root)), `back: ${text}`);
+        check(!(gone && this.history.isCommitted(key, root)), `back: ${text}`);
         // A write that disappeared before its commit may still be committed by a later leader.
         return !gone;
       });
@@ -592,7 +602,7 @@ export class TakeoverWorld {
 }
 
 /** Whether the member would have data after a restart. */
-function remembers({ disk }: Member): boolean {
+function hasData({ disk }: Member): boolean {
   return (disk.record?.synced ?? 0) > 0;
 }
 

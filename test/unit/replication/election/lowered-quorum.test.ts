@@ -9,7 +9,7 @@ async function startGroup() {
   const { service } = cluster.follower(0);
   return {
     cluster,
-    heir: service,
+    successor: service,
     lower: () => cluster.leader.service.configure({ writeQuorum: 1 }),
     /**
      * Stops the leader, promotes the first follower, and waits until the running members have
@@ -27,23 +27,23 @@ async function startGroup() {
 
 describe("a quorum lowered from 5 to 1 just before the leader fails", () => {
   test("applies at the next leader if the change was acknowledged", async () => {
-    const { cluster, heir, lower, replaceLeader } = await startGroup();
+    const { cluster, successor, lower, replaceLeader } = await startGroup();
     expect((await cluster.outcome(lower())).writeQuorum).toBe(1);
     await replaceLeader();
-    expect(heir.readiness()).toEqual({ ready: true });
-    expect((await cluster.outcome(heir.write("key", "1"))).required).toBe(1);
+    expect(successor.readiness()).toEqual({ ready: true });
+    expect((await cluster.outcome(successor.write("key", "1"))).required).toBe(1);
   });
 
   test("otherwise makes the next leader wait for the old one, and report it", async () => {
-    const { cluster, heir, lower, replaceLeader } = await startGroup();
+    const { cluster, successor, lower, replaceLeader } = await startGroup();
     const lowered = lower().catch(({ code }) => code);
     // The followers have received the change, but their acknowledgments have not reached the
     // leader.
-    await cluster.untilHolds(() => heir.status().watermark === 1);
+    await cluster.untilHolds(() => successor.status().watermark === 1);
     await replaceLeader();
     expect(await lowered).toBe("leader_changed");
     await cluster.clock.advance(60_000);
-    expect(heir.readiness()).toEqual({
+    expect(successor.readiness()).toEqual({
       ready: false,
       reason:
         "4 of 5 required followers are connected and synced; start http://leader, or PATCH " +
@@ -52,7 +52,7 @@ describe("a quorum lowered from 5 to 1 just before the leader fails", () => {
       error: "not_enough_replicas",
     });
     cluster.leader.start();
-    await cluster.untilHolds(() => heir.readiness().ready);
-    await cluster.untilHolds(() => heir.config().writeQuorum === 1);
+    await cluster.untilHolds(() => successor.readiness().ready);
+    await cluster.untilHolds(() => successor.config().writeQuorum === 1);
   });
 });

@@ -35,7 +35,7 @@ function here(remembers: string | undefined, leader = ""): StateMessage {
 }
 
 /** Converts the answers to a map by slot. */
-function heard(answers: readonly (StateMessage | undefined)[]): Map<number, StateMessage> {
+function received(answers: readonly (StateMessage | undefined)[]): Map<number, StateMessage> {
   return new Map(
     answers.flatMap((here, slot) => (here === undefined ? [] : [[slot, here] as const])),
   );
@@ -76,27 +76,27 @@ describe("an empty node that is configured as leader", () => {
   ];
 
   test.each(table)("%s", (_, answers, writeQuorum, step) => {
-    expect(decideBootstrap(heard(answers), writeQuorum).step).toBe(step as never);
+    expect(decideBootstrap(received(answers), writeQuorum).step).toBe(step as never);
   });
 
   test("joins the existing group instead of creating its own", () => {
-    const beginning = decideBootstrap(heard([N, R, B]), 1);
+    const beginning = decideBootstrap(received([N, R, B]), 1);
     expect(beginning).toEqual({ step: "recover", identity: identity("A") });
   });
 
   test("does not mistake an empty node's new identity for data", () => {
     // It received a leader's greeting, then lost that leader before it was synced.
     const greeted = { ...B, identity: identity("A") };
-    expect(decideBootstrap(heard([N, greeted, B]), 2)).toEqual({ step: "bootstrap" });
+    expect(decideBootstrap(received([N, greeted, B]), 2)).toEqual({ step: "bootstrap" });
   });
 
   test("lists the slots of each group when the nodes belong to different ones", () => {
-    const beginning = decideBootstrap(heard([N, here("A"), B, here("B"), here("A")]), 1);
+    const beginning = decideBootstrap(received([N, here("A"), B, here("B"), here("A")]), 1);
     expect(beginning).toEqual({ step: "conflict", groups: [[1, 4], [3]] });
   });
 
   test("counts the empty nodes that have answered while it waits", () => {
-    expect(decideBootstrap(heard([N, B, N, B, N]), 3)).toEqual({ step: "wait", blank: 2 });
+    expect(decideBootstrap(received([N, B, N, B, N]), 3)).toEqual({ step: "wait", blank: 2 });
   });
 });
 
@@ -117,6 +117,6 @@ describe("a live leader", () => {
   ];
 
   test.each(table)("%s", (_, answers, leader) => {
-    expect(livingLeader(heard(answers), SELF)).toBe(leader as string);
+    expect(livingLeader(received(answers), SELF)).toBe(leader as string);
   });
 });

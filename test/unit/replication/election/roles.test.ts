@@ -103,14 +103,14 @@ describe("--force-unclean", () => {
     const group = await cluster(5, 3);
     group.leader.stop();
     const [first] = group.followers as [MemoryCluster["leader"]];
-    const heard = new Set<string>();
+    const received = new Set<string>();
     const promoted = first.service.promote({ force: false });
     while (first.service.status().role !== "leader") {
-      heard.add(await refusalOf(first));
+      received.add(await refusalOf(first));
       await group.clock.advance(1);
     }
     await promoted;
-    expect([...heard]).toEqual(["This node is being elected leader; try again in a moment."]);
+    expect([...received]).toEqual(["This node is being elected leader; try again in a moment."]);
   });
 });
 

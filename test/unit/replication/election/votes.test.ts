@@ -12,7 +12,7 @@ import {
 
 const RECORD: GroupRecord = { ...blankRecord("own"), promised: 3, before: 2, synced: 3 };
 
-function note(
+function incarnationRecord(
   epoch: number,
   sequence: number,
   incarnation = `${epoch}.${sequence}`,
@@ -53,9 +53,24 @@ describe("votes", () => {
 
 describe("incarnation records", () => {
   test.each([
-    ["a newer admission by the same leader replaces an older one", note(5, 1), note(5, 2), "5.2"],
-    ["a later leader's admission replaces an earlier leader's", note(5, 9), note(6, 1), "6.1"],
-    ["an older admission that arrives late changes nothing", note(6, 1), note(5, 9), "6.1"],
+    [
+      "a newer admission by the same leader replaces an older one",
+      incarnationRecord(5, 1),
+      incarnationRecord(5, 2),
+      "5.2",
+    ],
+    [
+      "a later leader's admission replaces an earlier leader's",
+      incarnationRecord(5, 9),
+      incarnationRecord(6, 1),
+      "6.1",
+    ],
+    [
+      "an older admission that arrives late changes nothing",
+      incarnationRecord(6, 1),
+      incarnationRecord(5, 9),
+      "6.1",
+    ],
   ])("%s", (_, first, second, kept) => {
     const incarnationRecords = withIncarnationRecords(withIncarnationRecords(RECORD, [first]), [
       second,
@@ -64,17 +79,22 @@ describe("incarnation records", () => {
   });
 
   test("each slot has its own record", () => {
-    const both = withIncarnationRecords(RECORD, [note(5, 1), { ...note(5, 2), slot: 0 }]);
+    const both = withIncarnationRecords(RECORD, [
+      incarnationRecord(5, 1),
+      { ...incarnationRecord(5, 2), slot: 0 },
+    ]);
     expect(both.incarnationRecords.map(({ slot }) => slot)).toEqual([0, 4]);
   });
 
   test("a known incarnation leaves the record unchanged, so nothing is stored", () => {
-    const noted = withIncarnationRecords(RECORD, [note(5, 1)]);
-    expect(withIncarnationRecords(noted, [note(5, 1), note(4, 1)])).toBe(noted);
+    const recorded = withIncarnationRecords(RECORD, [incarnationRecord(5, 1)]);
+    expect(
+      withIncarnationRecords(recorded, [incarnationRecord(5, 1), incarnationRecord(4, 1)]),
+    ).toBe(recorded);
   });
 
   test("an empty node records nothing", () => {
     const blank = blankRecord("own");
-    expect(withIncarnationRecords(blank, [note(5, 1)])).toBe(blank);
+    expect(withIncarnationRecords(blank, [incarnationRecord(5, 1)])).toBe(blank);
   });
 });

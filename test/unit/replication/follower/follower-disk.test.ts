@@ -50,9 +50,9 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
     arbitrary: fc
       .record({ epoch, sequence, commitWatermark: sequence, stableWatermark: sequence })
       .map(
-        (news): Step =>
+        (heartbeat): Step =>
           (follower) =>
-            follower.takeHeartbeat({ ...news, round: 0 }),
+            follower.takeHeartbeat({ ...heartbeat, round: 0 }),
       ),
   },
   {
@@ -105,7 +105,7 @@ describe("a follower's disk", () => {
   const turns = fc.array(fc.array(steps, { maxLength: 5 }), { maxLength: 40, size: "max" });
 
   test("matches the in-memory replica after every turn, whatever was received", () => {
-    let changeOvers = 0;
+    let switches = 0;
     const property = fc.property(turns, (taken) => {
       const disk = new DiskModel();
       const follower = new Follower(() => new Replica());
@@ -114,7 +114,7 @@ describe("a follower's disk", () => {
         for (const each of turn) {
           each(follower);
         }
-        changeOvers += follower.holding.epoch === before ? 0 : 1;
+        switches += follower.holding.epoch === before ? 0 : 1;
         const change = follower.takeChange();
         disk.commit(change === undefined ? [] : [{ group: 0, ...change }]);
         expect(disk.differenceFrom(follower.replica)).toBeUndefined();
@@ -122,7 +122,7 @@ describe("a follower's disk", () => {
       }
     });
     fc.assert(property, { numRuns: 500 });
-    expect(changeOvers).toBeGreaterThan(300);
+    expect(switches).toBeGreaterThan(300);
   });
 
   test("is not written in a turn that changed nothing", () => {

@@ -32,7 +32,7 @@ const page = (entries: Entry[], upTo: number, rest: Partial<CatchUpPage> = {}): 
   last: true,
   ...rest,
 });
-const news = (rest: object = {}) => ({
+const heartbeat = (rest: object = {}) => ({
   epoch: 1,
   sequence: 0,
   commitWatermark: 0,
@@ -62,7 +62,7 @@ describe("an empty follower", () => {
   test("accepts no live entries and sends nothing before a leader's first page", () => {
     const follower = new Follower(() => new Replica());
     follower.takeEntries(1, [entry("a", 1)]);
-    follower.takeHeartbeat(news({ round: 1 }));
+    follower.takeHeartbeat(heartbeat({ round: 1 }));
     expect(follower.blank).toBe(true);
     expect(follower.replica.keys).toBe(0);
     expect(follower.takeAcknowledgement()).toBeUndefined();
@@ -108,11 +108,11 @@ describe("an empty follower", () => {
   test.each([
     ["connects before sending a page", true],
     ["starts a new snapshot at once", false],
-  ])("discards a partial snapshot and its gaps when another leader %s", (_, heardBefore) => {
+  ])("discards a partial snapshot and its gaps when another leader %s", (_, connectsFirst) => {
     const follower = new Follower(() => new Replica());
     follower.takePage(1, page([entry("a", 1)], 1, { reset: true, needs: 9 }));
     follower.takeEntries(1, [entry("e", 5)]);
-    if (heardBefore) {
+    if (connectsFirst) {
       follower.ledBy(2);
     }
     follower.takePage(2, page([entry("b", 1)], 1, { reset: true, last: false }));
@@ -152,7 +152,7 @@ describe("a synced follower", () => {
     expect(follower.takeAcknowledgement()).toMatchObject({ above: [3] });
     follower.ledBy(1);
     expect(follower.takeAcknowledgement()).toBeUndefined();
-    follower.takeHeartbeat(news({ round: 1 }));
+    follower.takeHeartbeat(heartbeat({ round: 1 }));
     expect(follower.takeAcknowledgement()).toMatchObject({ above: [3], round: 1 });
   });
 
@@ -206,7 +206,7 @@ describe("a synced follower", () => {
     follower.takePage(epoch, page([entry("b", 1)], 1));
     follower.takePage(epoch, page([entry("c", 1)], 1, { reset: true }));
     follower.takeCommitted(epoch, 9);
-    follower.takeHeartbeat(news({ epoch, commitWatermark: 9, round: 3 }));
+    follower.takeHeartbeat(heartbeat({ epoch, commitWatermark: 9, round: 3 }));
     expect(follower.replica.keys).toBe(0);
     expect(follower.summary.watermark).toBe(0);
     expect(follower.takeAcknowledgement()).toBeUndefined();
@@ -215,7 +215,7 @@ describe("a synced follower", () => {
   test("does not treat entries that it lacks as committed", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [entry("a", 1)]);
-    follower.takeHeartbeat(news({ sequence: 5, commitWatermark: 5 }));
+    follower.takeHeartbeat(heartbeat({ sequence: 5, commitWatermark: 5 }));
     expect(follower.commitWatermark).toBe(1);
     expect(follower.leaderSequence).toBe(5);
   });
@@ -223,28 +223,28 @@ describe("a synced follower", () => {
   test("never purges a tombstone above its watermark, whatever the leader sends", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [tombstone("a", 2)]);
-    follower.takeHeartbeat(news({ stableWatermark: 2 }));
+    follower.takeHeartbeat(heartbeat({ stableWatermark: 2 }));
     expect(follower.replica.tombstones).toBe(1);
     follower.takeEntries(1, [entry("a", 1)]);
     expect(follower.replica.get("a")?.value).toBeUndefined();
-    follower.takeHeartbeat(news({ stableWatermark: 2 }));
+    follower.takeHeartbeat(heartbeat({ stableWatermark: 2 }));
     expect(follower.replica.tombstones).toBe(0);
   });
 
   test("does not restore a deleted key from an entry that arrives after the purge", () => {
     const follower = syncedFollower();
     follower.takeEntries(1, [entry("a", 1), tombstone("a", 2)]);
-    follower.takeHeartbeat(news({ stableWatermark: 2 }));
+    follower.takeHeartbeat(heartbeat({ stableWatermark: 2 }));
     follower.takeEntries(1, [entry("a", 1)]);
     expect(follower.replica.keys).toBe(0);
   });
 
   test("answers each heartbeat once", () => {
     const follower = syncedFollower();
-    follower.takeHeartbeat(news({ round: 7 }));
+    follower.takeHeartbeat(heartbeat({ round: 7 }));
     expect(follower.takeAcknowledgement()).toMatchObject({ round: 7 });
     expect(follower.takeAcknowledgement()).toBeUndefined();
-    follower.takeHeartbeat(news());
+    follower.takeHeartbeat(heartbeat());
     expect(follower.takeAcknowledgement()).toBeUndefined();
   });
 });

@@ -13,7 +13,7 @@ function admissions(options: { bootstrapped?: boolean } = {}): Admissions {
 
 const WRITES = 3;
 
-function note(
+function incarnationRecord(
   leader: Admissions,
   subject: { slot: number; incarnation: string },
   by: { noted?: number[]; blank?: number[] },
@@ -32,9 +32,9 @@ describe("admission of an empty node", () => {
   test("succeeds once C nodes, including the leader, record its incarnation (N=6, W=3)", () => {
     const leader = admissions();
     leader.begin(2, "new");
-    note(leader, subject, { noted: [3, 4] });
+    incarnationRecord(leader, subject, { noted: [3, 4] });
     expect(leader.take(WRITES)).toEqual([]);
-    note(leader, subject, { noted: [5] });
+    incarnationRecord(leader, subject, { noted: [5] });
     const admitted = { ...subject, because: "noted", unanswered: [1] } as const;
     expect(leader.take(WRITES)).toEqual([admitted]);
     expect(leader.has(2, "new")).toBeTrue();
@@ -43,32 +43,32 @@ describe("admission of an empty node", () => {
   test("also succeeds once every node has answered, empty or not", () => {
     const leader = admissions();
     leader.begin(2, "new");
-    note(leader, subject, { noted: [3], blank: [4, 5] });
+    incarnationRecord(leader, subject, { noted: [3], blank: [4, 5] });
     expect(leader.take(WRITES)).toEqual([]);
-    note(leader, subject, { blank: [1] });
+    incarnationRecord(leader, subject, { blank: [1] });
     expect(leader.take(WRITES)).toMatchObject([{ because: "noted", unanswered: [] }]);
   });
 
   test("counts a node that answers twice only once", () => {
     const leader = admissions();
     leader.begin(2, "new");
-    note(leader, subject, { noted: [3, 3, 3], blank: [3, 4, 4] });
-    note(leader, subject, { noted: [4] });
-    note(leader, subject, { blank: [4, 5] });
+    incarnationRecord(leader, subject, { noted: [3, 3, 3], blank: [3, 4, 4] });
+    incarnationRecord(leader, subject, { noted: [4] });
+    incarnationRecord(leader, subject, { blank: [4, 5] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
   test("does not count the node itself", () => {
     const leader = admissions();
     leader.begin(2, "new");
-    note(leader, subject, { noted: [2, 3, 4] });
+    incarnationRecord(leader, subject, { noted: [2, 3, 4] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
   test("uses the quorum in effect when the records are counted", () => {
     const leader = admissions();
     leader.begin(2, "new");
-    note(leader, subject, { noted: [3, 4, 5] });
+    incarnationRecord(leader, subject, { noted: [3, 4, 5] });
     expect(leader.take(4)).toEqual([]);
     expect(leader.take(3)).toHaveLength(1);
   });
@@ -78,7 +78,7 @@ describe("admission of an empty node", () => {
     const first = leader.begin(2, "old");
     const second = leader.begin(2, "new");
     expect([first?.sequence, second?.sequence]).toEqual([1, 2]);
-    note(leader, { slot: 2, incarnation: "old" }, { noted: [3, 4, 5] });
+    incarnationRecord(leader, { slot: 2, incarnation: "old" }, { noted: [3, 4, 5] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
@@ -87,28 +87,28 @@ describe("admission of an empty node", () => {
     leader.begin(2, "new");
     leader.begin(2, "of another node");
     expect(leader.begin(2, "new")).toMatchObject({ incarnation: "new", sequence: 3 });
-    note(leader, subject, { noted: [3, 4, 5] });
+    incarnationRecord(leader, subject, { noted: [3, 4, 5] });
     expect(leader.take(WRITES)).toMatchObject([{ ...subject, because: "noted" }]);
   });
 
   test("counts each incarnation once, and asks again if it moves to another address", () => {
     const leader = admissions();
     leader.begin(2, "new");
-    note(leader, subject, { noted: [3, 4] });
+    incarnationRecord(leader, subject, { noted: [3, 4] });
     // The node of slot 4 now answers at the address of slot 5.
     leader.forget(4);
     leader.forget(5);
     expect([3, 4, 5].map((slot) => leader.wanted(slot).length)).toEqual([0, 1, 1]);
-    note(leader, subject, { noted: [5] });
+    incarnationRecord(leader, subject, { noted: [5] });
     expect(leader.take(WRITES)).toEqual([]);
-    note(leader, subject, { noted: [4] });
+    incarnationRecord(leader, subject, { noted: [4] });
     expect(leader.take(WRITES)).toHaveLength(1);
   });
 
   test("resumes when the same incarnation reconnects", () => {
     const leader = admissions();
     leader.begin(2, "new");
-    note(leader, subject, { noted: [3, 4, 5] });
+    incarnationRecord(leader, subject, { noted: [3, 4, 5] });
     leader.left(2);
     expect(leader.take(WRITES)).toEqual([]);
     expect(leader.begin(2, "new")).toMatchObject({ epoch: 5, sequence: 1 });
@@ -119,7 +119,7 @@ describe("admission of an empty node", () => {
   test("requests a record from every other node that has not stored one", () => {
     const leader = admissions();
     leader.begin(2, "new");
-    note(leader, subject, { noted: [3], blank: [4] });
+    incarnationRecord(leader, subject, { noted: [3], blank: [4] });
     const wanted = [1, 2, 3, 4, 5].filter((slot) => leader.wanted(slot).length > 0);
     expect(wanted).toEqual([1, 4, 5]);
   });
@@ -142,7 +142,7 @@ describe("the leader that bootstrapped a group", () => {
 });
 
 describe("empty nodes beyond what the guarantee covers (N=6, W=3)", () => {
-  function blankAtOnce(count: number): Admissions {
+  function emptyAtOnce(count: number): Admissions {
     const leader = admissions();
     for (let slot = 1; slot <= count; slot++) {
       leader.begin(slot, `new ${slot}`);
@@ -151,9 +151,9 @@ describe("empty nodes beyond what the guarantee covers (N=6, W=3)", () => {
   }
 
   test("are admitted without records once they were all empty at the same time", () => {
-    const leader = blankAtOnce(4);
+    const leader = emptyAtOnce(4);
     expect(leader.take(WRITES)).toEqual([]);
-    note(leader, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
+    incarnationRecord(leader, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
     const admitted = leader.take(WRITES);
     expect(admitted.map(({ slot, because }) => [slot, because])).toEqual([
       [1, "loss"],
@@ -164,25 +164,25 @@ describe("empty nodes beyond what the guarantee covers (N=6, W=3)", () => {
   });
 
   test("wait for records if there are not too many after all", () => {
-    const leader = blankAtOnce(3);
-    note(leader, { slot: 3, incarnation: "new 3" }, { blank: [1, 2] });
+    const leader = emptyAtOnce(3);
+    incarnationRecord(leader, { slot: 3, incarnation: "new 3" }, { blank: [1, 2] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
   test("do not include one that was empty earlier and may follow another leader by now", () => {
-    const leader = blankAtOnce(4);
-    note(leader, { slot: 4, incarnation: "new 4" }, { blank: [2, 3] });
+    const leader = emptyAtOnce(4);
+    incarnationRecord(leader, { slot: 4, incarnation: "new 4" }, { blank: [2, 3] });
     expect(leader.take(WRITES)).toEqual([]);
   });
 
   test("do not include one that has synced or left in the meantime", () => {
-    const synced = blankAtOnce(4);
+    const synced = emptyAtOnce(4);
     synced.synced(1, "new 1");
-    note(synced, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
+    incarnationRecord(synced, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
     expect(synced.take(WRITES)).toEqual([]);
-    const left = blankAtOnce(4);
+    const left = emptyAtOnce(4);
     left.left(1);
-    note(left, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
+    incarnationRecord(left, { slot: 4, incarnation: "new 4" }, { blank: [1, 2, 3] });
     expect(left.take(WRITES)).toEqual([]);
   });
 });

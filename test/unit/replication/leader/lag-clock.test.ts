@@ -30,9 +30,9 @@ describe("the lag clock", () => {
       const nowMs = (timesMs.at(-1) as number) + laterMs;
       for (let watermark = 0; watermark < newest; watermark++) {
         const trueMs = nowMs - (timesMs[watermark] as number);
-        const saidMs = clock.lagMs(watermark, newest, nowMs);
-        expect(saidMs).toBeGreaterThanOrEqual(trueMs);
-        expect(saidMs - trueMs).toBeLessThan(5);
+        const reportedMs = clock.lagMs(watermark, newest, nowMs);
+        expect(reportedMs).toBeGreaterThanOrEqual(trueMs);
+        expect(reportedMs - trueMs).toBeLessThan(5);
       }
     });
     fc.assert(property, { numRuns: 200 });
@@ -53,9 +53,9 @@ describe("the lag clock", () => {
     const nowMs = (timesMs.at(-1) as number) + distanceMs;
     for (let watermark = 0; watermark < count; watermark += 997) {
       const trueMs = nowMs - (timesMs[watermark] as number);
-      const saidMs = clock.lagMs(watermark, count, nowMs);
-      expect(saidMs).toBeGreaterThanOrEqual(trueMs);
-      expect(saidMs - trueMs).toBeLessThanOrEqual(Math.max(5, trueMs / 8));
+      const reportedMs = clock.lagMs(watermark, count, nowMs);
+      expect(reportedMs).toBeGreaterThanOrEqual(trueMs);
+      expect(reportedMs - trueMs).toBeLessThanOrEqual(Math.max(5, trueMs / 8));
     }
   });
 });

@@ -9,9 +9,9 @@ import { NOTHING } from "../../../../src/replication/leader/progress.ts";
 const KEYS = 60;
 /** The minimum number of entries in a page, and how many are written while it is sent. */
 const PAGE = 5;
-const BESIDE_A_PAGE = 3;
+const WRITES_PER_PAGE = 3;
 /** The number of writes made while a lagging follower drains its queue. */
-const BREATH = 20;
+const WRITES_WHILE_DRAINING = 20;
 
 test("a follower that keeps falling behind still advances to newer states", () => {
   const leader = new Leader({
@@ -33,7 +33,7 @@ test("a follower that keeps falling behind still advances to newer states", () =
     if (leader.followers[0]?.behind === false) {
       follower.takeEntries(1, [entry]);
       leader.fellBehind(0);
-      for (let more = 0; more < BREATH; more++) write();
+      for (let more = 0; more < WRITES_WHILE_DRAINING; more++) write();
       leader.resume(0);
       turnPage();
     }
@@ -42,7 +42,7 @@ test("a follower that keeps falling behind still advances to newer states", () =
   const shown = new Set<string>();
   for (let round = 0; round < 500; round++) {
     turnPage();
-    for (let beside = 0; beside < BESIDE_A_PAGE; beside++) write();
+    for (let beside = 0; beside < WRITES_PER_PAGE; beside++) write();
     const values = follower.shown.list({ prefix: "", after: null, limit: KEYS });
     const sequences = values.map(({ value }) => Number(value));
     if (sequences.length === KEYS) {

@@ -279,6 +279,6 @@ describe("quorum changes", () => {
   });
 
   test("lose writes when each of them is forced", () => {
-    expect(String(run(true).errorInstance)).toMatch(/carry a takeover/);
+    expect(String(run(true).errorInstance)).toMatch(/can win an election/);
   });
 });

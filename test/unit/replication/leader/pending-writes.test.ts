@@ -16,7 +16,7 @@ interface SlowWrite {
 }
 
 /** The slow but obviously correct reference model. */
-class Counting {
+class ReferenceModel {
   readonly writes: SlowWrite[] = [];
 
   add(required: number, acceptedAtMs: number): number {
@@ -83,7 +83,7 @@ type Step =
   | { kind: "unreachable"; reachable: number };
 
 /** Applies one step to both implementations and returns their results. */
-function take(pending: PendingWrites<string>, slow: Counting, each: Step, nowMs: number) {
+function take(pending: PendingWrites<string>, slow: ReferenceModel, each: Step, nowMs: number) {
   const sorted = (found: { sequence: number }[]) =>
     found.map(({ sequence }) => sequence).sort((a, b) => a - b);
   const waiters = (found: { write: { sequence: number }; waiter: string }[]) =>
@@ -159,7 +159,7 @@ describe("pending writes", () => {
     const steps = fc.array(step as fc.Arbitrary<Step>, { maxLength: 120, size: "max" });
     const property = fc.property(steps, (taken) => {
       const pending = new PendingWrites<string>(0);
-      const slow = new Counting();
+      const slow = new ReferenceModel();
       taken.forEach((each, nowMs) => {
         const [ack, should] = take(pending, slow, each, nowMs);
         expect(ack).toEqual(should as number[]);

@@ -4,7 +4,7 @@ import { NOTHING, Progress } from "../../../../src/replication/leader/progress.t
 
 const SYNCED = { usable: true, synced: true, watermark: 5, pagedTo: 5 };
 
-function says(pagedTo: number) {
+function ackOf(pagedTo: number) {
   return { synced: true, watermark: pagedTo, pagedTo, above: [], round: 0 };
 }
 
@@ -23,10 +23,10 @@ describe("a follower's progress", () => {
     expect(progress.nextRange(9)).toEqual({ from: 0, until: 9, reset: true });
     progress.pageSent(4);
     expect(progress.nextRange(9)).toBeUndefined();
-    progress.acknowledge({ ...says(4), synced: false });
+    progress.acknowledge({ ...ackOf(4), synced: false });
     expect(progress.nextRange(9)).toEqual({ from: 4, until: 9, reset: false });
     progress.pageSent(9);
-    progress.acknowledge(says(9));
+    progress.acknowledge(ackOf(9));
     expect(traits(progress)).toEqual(["connected", "synced", "streaming"]);
     expect(progress.nextRange(12)).toBeUndefined();
   });
@@ -57,9 +57,9 @@ describe("a follower's progress", () => {
     for (const progress of [member, learner]) {
       progress.join(SYNCED, 9);
     }
-    expect([member.acknowledge(says(6)), member.acknowledge(says(8))]).toEqual([0, 6]);
-    expect(member.acknowledge({ ...says(9), synced: false })).toBeUndefined();
-    expect(learner.acknowledge(says(6))).toBeUndefined();
+    expect([member.acknowledge(ackOf(6)), member.acknowledge(ackOf(8))]).toEqual([0, 6]);
+    expect(member.acknowledge({ ...ackOf(9), synced: false })).toBeUndefined();
+    expect(learner.acknowledge(ackOf(6))).toBeUndefined();
     learner.remove();
     expect(traits(learner)).toEqual(["synced", "removed"]);
   });

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { SequenceWindow } from "../../../../src/replication/leader/sequence-window.ts";
 
 /** Zero, and values just below the limits of 32-bit integers and of safe integers. */
-const BEGINNINGS = [0, 2 ** 31 - 40, 2 ** 32 - 40, Number.MAX_SAFE_INTEGER - 1_000];
+const STARTS = [0, 2 ** 31 - 40, 2 ** 32 - 40, Number.MAX_SAFE_INTEGER - 1_000];
 
 interface Held {
   readonly name: string;
@@ -25,10 +25,10 @@ describe("a sequence window", () => {
       { weight: 1, arbitrary: fc.constant("empty" as const) },
     );
     const steps = fc.array(step, { maxLength: 400, size: "max" });
-    const property = fc.property(fc.constantFrom(...BEGINNINGS), steps, (beginning, taken) => {
-      const window = new SequenceWindow<Held>(beginning);
+    const property = fc.property(fc.constantFrom(...STARTS), steps, (start, taken) => {
+      const window = new SequenceWindow<Held>(start);
       const map = new Map<number, Held>();
-      let newest = beginning;
+      let newest = start;
       const remove = (sequence: number) => {
         window.delete(sequence);
         map.delete(sequence);

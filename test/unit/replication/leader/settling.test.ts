@@ -15,11 +15,11 @@ function outcomeOf(forgottenMs: number, ageMs?: number): string {
   const replica = new Replica();
   const value = metadataToValue({ clockMs: CLOCK_MS, forgottenMs });
   replica.apply({ key: METADATA_KEY, value, epoch: 1, sequence: 1 });
-  const doubtful: InDoubtRequest = {
+  const request: InDoubtRequest = {
     ...{ idempotencyKey: "lost", key: "a" },
     ...(ageMs !== undefined && { ageMs }),
   };
-  const plan = planSettling(doubtful, {
+  const plan = planSettling(request, {
     ...{ begunAt: 0, replica, clockMs: () => CLOCK_MS, required: () => 1 },
     checkUpgraded: () => {},
   });

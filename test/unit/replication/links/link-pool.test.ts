@@ -28,7 +28,7 @@ import { MemoryCluster } from "../../../support/memory-cluster.ts";
 import { StallableNetwork } from "../../../support/stallable-network.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 
-const BEAT_EVERY_MS = 500;
+const HEARTBEAT_EVERY_MS = 500;
 const HELLO: HelloMessage = {
   ...{ type: "hello", cluster: "test", node: "w1", instance: "one", address: "http://w1" },
 };
@@ -37,7 +37,7 @@ const HELLO: HelloMessage = {
 class OtherNode {
   readonly address: string;
   readonly links: Link[] = [];
-  readonly heard: PeerMessage[] = [];
+  readonly received: PeerMessage[] = [];
   closed = 0;
   /** How many of the received bytes it pretends were lost. */
   lostBytes = 0;
@@ -48,7 +48,7 @@ class OtherNode {
     network.listen(this.address, (link) => this.#accept(link, hello));
   }
 
-  say(message: PeerMessage): void {
+  send(message: PeerMessage): void {
     this.links.at(-1)?.send(message);
   }
 
@@ -63,7 +63,7 @@ class OtherNode {
         } else if (isProbe(message)) {
           link.send(answerToProbe(message));
         } else {
-          this.heard.push(message);
+          this.received.push(message);
         }
       },
       closed: () => {
@@ -76,16 +76,16 @@ class OtherNode {
 /** One group's links, and the events that it received. */
 class TestGroup {
   readonly links: PeerLinks;
-  readonly told: string[] = [];
-  readonly heard: GroupMessage[] = [];
+  readonly events: string[] = [];
+  readonly received: GroupMessage[] = [];
 
   constructor(pool: LinkPool, group: number, members: readonly Member[]) {
     this.links = new PeerLinks({
       ...{ group, members, slot: 0, pool },
       events: {
-        peerUp: (index) => this.told.push(`up ${index}`),
-        peerDown: (index) => this.told.push(`down ${index}`),
-        peerMessage: (_, message) => this.heard.push(message),
+        peerUp: (index) => this.events.push(`up ${index}`),
+        peerDown: (index) => this.events.push(`down ${index}`),
+        peerMessage: (_, message) => this.received.push(message),
       },
     });
   }
@@ -112,7 +112,7 @@ beforeEach(() => {
   const random = createSeededRandom(1);
   const greeting = { hello: HELLO, builds: new Builds(), silenceMs: 3_000 };
   pool = new LinkPool({ ...greeting, network, clock, random, logger });
-  clock.every(BEAT_EVERY_MS, () => pool.tick());
+  clock.every(HEARTBEAT_EVERY_MS, () => pool.tick());
   other = new OtherNode(network, "w2");
 });
 
@@ -131,17 +131,17 @@ describe("groups with the same peer", () => {
     await clock.advance(100);
     expect(other.links).toHaveLength(1);
     expect(pool.size).toBe(1);
-    expect(groups.every(({ told }) => told.join() === "up 0")).toBe(true);
+    expect(groups.every(({ events }) => events.join() === "up 0")).toBe(true);
   });
 
   test("receive only their own messages", async () => {
     const [one, two] = [groupOf(1), groupOf(2)];
     await clock.advance(100);
-    other.say(fenced(2));
-    other.say(fenced(3));
+    other.send(fenced(2));
+    other.send(fenced(3));
     await clock.advance(1);
-    expect(one.heard).toEqual([]);
-    expect(two.heard).toEqual([fenced(2)]);
+    expect(one.received).toEqual([]);
+    expect(two.received).toEqual([fenced(2)]);
   });
 
   test("find an existing link connected, without a notification", async () => {
@@ -151,8 +151,8 @@ describe("groups with the same peer", () => {
     expect(late.connected).toEqual([true]);
     late.links.peers[0]?.send(fetch(2));
     await clock.advance(100);
-    expect(late.told).toEqual([]);
-    expect(other.heard).toEqual([fetch(2)]);
+    expect(late.events).toEqual([]);
+    expect(other.received).toEqual([fetch(2)]);
   });
 
   test("keep the link when one of them releases it, and the other end is notified", async () => {
@@ -160,14 +160,14 @@ describe("groups with the same peer", () => {
     await clock.advance(100);
     one.links.stop();
     await clock.advance(10_000);
-    expect(other.heard).toEqual([{ type: "leave", group: 1 }]);
+    expect(other.received).toEqual([{ type: "leave", group: 1 }]);
     expect(other.closed).toBe(0);
-    other.say(fenced(1));
-    other.say(fenced(2));
+    other.send(fenced(1));
+    other.send(fenced(2));
     await clock.advance(1);
-    expect(one.heard).toEqual([]);
-    expect(two.heard).toEqual([fenced(2)]);
-    expect(two.told).toEqual(["up 0"]);
+    expect(one.received).toEqual([]);
+    expect(two.received).toEqual([fenced(2)]);
+    expect(two.events).toEqual(["up 0"]);
   });
 
   test("close the link shortly after the last one releases it", async () => {
@@ -190,7 +190,7 @@ describe("groups with the same peer", () => {
     await clock.advance(100);
     network.cut(other.address);
     await clock.advance(100);
-    expect([one.told, two.told]).toEqual([
+    expect([one.events, two.events]).toEqual([
       ["up 0", "down 0", "up 0"],
       ["up 0", "down 0", "up 0"],
     ]);
@@ -204,7 +204,7 @@ describe("an unresponsive node", () => {
     network.stall(other.address);
     await clock.advance(3_500);
     expect(one.connected).toEqual([false]);
-    expect(one.told).toEqual(["up 0", "down 0"]);
+    expect(one.events).toEqual(["up 0", "down 0"]);
   });
 
   test("is up again when it resumes", async () => {
@@ -220,7 +220,7 @@ describe("an unresponsive node", () => {
   test("stays connected as long as it answers pings", async () => {
     const one = groupOf(1);
     await clock.advance(60_000);
-    expect(one.told).toEqual(["up 0"]);
+    expect(one.events).toEqual(["up 0"]);
     expect(other.links).toHaveLength(1);
   });
 
@@ -231,7 +231,7 @@ describe("an unresponsive node", () => {
     await clock.advance(1_100);
     other.lostBytes = 0;
     await clock.advance(1_000);
-    expect(one.told.slice(0, 3)).toEqual(["up 0", "down 0", "up 0"]);
+    expect(one.events.slice(0, 3)).toEqual(["up 0", "down 0", "up 0"]);
     expect(one.connected).toEqual([true]);
   });
 });
@@ -242,24 +242,27 @@ describe("a node that receives small messages but not large ones", () => {
     const one = groupOf(1);
     await clock.advance(20_000);
     expect(other.links.length).toBeGreaterThan(1);
-    expect({ connected: one.connected, told: one.told }).toEqual({ connected: [false], told: [] });
+    expect({ connected: one.connected, events: one.events }).toEqual({
+      connected: [false],
+      events: [],
+    });
     network.resume(other.address);
     await clock.advance(6_000);
-    expect({ connected: one.connected, told: one.told }).toEqual({
+    expect({ connected: one.connected, events: one.events }).toEqual({
       connected: [true],
-      told: ["up 0"],
+      events: ["up 0"],
     });
   });
 
   test("is considered down within 5 s, even if no group sends large messages", async () => {
     const one = groupOf(1);
     await clock.advance(20_000);
-    expect(one.told).toEqual(["up 0"]);
+    expect(one.events).toEqual(["up 0"]);
     network.narrow(other.address, 1_000);
     await clock.advance(5_000);
-    expect(one.told).toEqual(["up 0", "down 0"]);
+    expect(one.events).toEqual(["up 0", "down 0"]);
     await clock.advance(60_000);
-    expect(one.told).toEqual(["up 0", "down 0"]);
+    expect(one.events).toEqual(["up 0", "down 0"]);
   });
 
   test("is dialed again at increasing intervals", async () => {
@@ -275,17 +278,17 @@ describe("a node that answers pings but not one group's messages", () => {
     const [one, two] = [groupOf(1), groupOf(2)];
     await clock.advance(100);
     one.links.peers[0]?.send(fetch(1));
-    const cancel = clock.every(BEAT_EVERY_MS, () => {
+    const cancel = clock.every(HEARTBEAT_EVERY_MS, () => {
       one.links.checkSilence();
       two.links.checkSilence();
     });
     await clock.advance(3_000);
-    expect(one.told).toEqual(["up 0"]);
+    expect(one.events).toEqual(["up 0"]);
     await clock.advance(2_000);
     cancel();
-    expect(one.told).toEqual(["up 0", "down 0", "up 0"]);
-    expect(two.told).toEqual(["up 0"]);
-    expect(other.heard).toEqual([fetch(1), { type: "leave", group: 1 }]);
+    expect(one.events).toEqual(["up 0", "down 0", "up 0"]);
+    expect(two.events).toEqual(["up 0"]);
+    expect(other.received).toEqual([fetch(1), { type: "leave", group: 1 }]);
   });
 
   test("is replaced by the node that its address now points to", async () => {
@@ -293,12 +296,12 @@ describe("a node that answers pings but not one group's messages", () => {
     await clock.advance(100);
     const newcomer = new OtherNode(network, "w2", "another instance");
     one.links.peers[0]?.send(fetch(1));
-    clock.every(BEAT_EVERY_MS, () => one.links.checkSilence());
+    clock.every(HEARTBEAT_EVERY_MS, () => one.links.checkSilence());
     await clock.advance(5_000);
     expect([one, two].map(({ connected }) => connected)).toEqual([[true], [true]]);
     two.links.peers[0]?.send(fetch(2));
     await clock.advance(100);
-    expect(newcomer.heard).toContainEqual(fetch(2));
+    expect(newcomer.received).toContainEqual(fetch(2));
   });
 
   test("is given time for messages that are still in flight", async () => {
@@ -306,11 +309,11 @@ describe("a node that answers pings but not one group's messages", () => {
     await clock.advance(100);
     network.stall(other.address);
     one.links.peers[0]?.send(fetch(1));
-    clock.every(BEAT_EVERY_MS, () => one.links.checkSilence());
+    clock.every(HEARTBEAT_EVERY_MS, () => one.links.checkSilence());
     await clock.advance(2_500);
     network.resume(other.address);
     await clock.advance(2_500);
-    expect(one.told).toEqual(["up 0"]);
+    expect(one.events).toEqual(["up 0"]);
   });
 });
 
@@ -335,7 +338,7 @@ describe("a rejected peer", () => {
     await clock.advance(900);
     expect({ links: other.links.length, closed: other.closed }).toEqual({ links: 1, closed: 1 });
     await clock.advance(1_100);
-    expect(one.told).toEqual(["up 0", "down 0", "up 0"]);
+    expect(one.events).toEqual(["up 0", "down 0", "up 0"]);
     expect(other.links).toHaveLength(2);
   });
 
@@ -345,14 +348,14 @@ describe("a rejected peer", () => {
     one.links.peers[0]?.reject("of no use");
     expect(one.connected).toEqual([false]);
     one.links.peers[0]?.send(fetch(1));
-    other.say(fenced(1));
+    other.send(fenced(1));
     await clock.advance(900);
-    expect(one.told).toEqual(["up 0", "down 0"]);
-    expect(one.heard).toEqual([]);
-    expect(other.heard).toEqual([{ type: "leave", group: 1 }]);
+    expect(one.events).toEqual(["up 0", "down 0"]);
+    expect(one.received).toEqual([]);
+    expect(other.received).toEqual([{ type: "leave", group: 1 }]);
     await clock.advance(1_100);
-    expect(one.told).toEqual(["up 0", "down 0", "up 0"]);
-    expect(two.told).toEqual(["up 0"]);
+    expect(one.events).toEqual(["up 0", "down 0", "up 0"]);
+    expect(two.events).toEqual(["up 0"]);
     expect(other.links).toHaveLength(1);
   });
 
@@ -362,8 +365,8 @@ describe("a rejected peer", () => {
     one.links.peers[0]?.reject("of no use");
     network.cut(other.address);
     await clock.advance(800);
-    expect(one.told).toEqual(["up 0", "down 0"]);
-    expect(two.told).toEqual(["up 0", "down 0", "up 0"]);
+    expect(one.events).toEqual(["up 0", "down 0"]);
+    expect(two.events).toEqual(["up 0", "down 0", "up 0"]);
     await clock.advance(1_200);
     expect(one.connected).toEqual([true]);
   });
@@ -398,7 +401,7 @@ describe("a rejected peer", () => {
     const one = groupOf(1, self.address);
     await clock.advance(100);
     expect(one.connected).toEqual([false]);
-    expect(one.told).toEqual(["down 0"]);
+    expect(one.events).toEqual(["down 0"]);
   });
 });
 
@@ -468,7 +471,7 @@ describe("a group's peers", () => {
     const index = one.links.add({ slot: 9, address: third.address });
     expect({ index, slot: one.links.slotOf(index) }).toEqual({ index: 1, slot: 9 });
     await clock.advance(100);
-    expect(one.told).toEqual(["up 0", "up 1"]);
+    expect(one.events).toEqual(["up 0", "up 1"]);
     expect(one.links.add({ slot: 10, address: third.address })).toBe(2);
   });
 
@@ -483,10 +486,10 @@ describe("a group's peers", () => {
     expect(one.connected).toEqual([false, true]);
     expect(one.links.indexOf(1)).toBe(-1);
     expect(one.links.indexOf(2)).toBe(1);
-    expect(one.told.toSorted()).toEqual(["up 0", "up 1"]);
-    expect(other.heard).toEqual([{ type: "leave", group: 1 }]);
+    expect(one.events.toSorted()).toEqual(["up 0", "up 1"]);
+    expect(other.received).toEqual([{ type: "leave", group: 1 }]);
     expect(other.closed).toBe(1);
-    expect(third.heard).toEqual([fetch(1)]);
+    expect(third.received).toEqual([fetch(1)]);
   });
 
   test("can be removed and added again with another index", async () => {
@@ -496,9 +499,9 @@ describe("a group's peers", () => {
     const index = one.links.add({ slot: 1, address: other.address });
     expect({ index, at: one.links.indexOf(1) }).toEqual({ index: 1, at: 1 });
     expect(one.connected).toEqual([false, true]);
-    other.say(fenced(1));
+    other.send(fenced(1));
     await clock.advance(1);
-    expect(one.heard).toEqual([fenced(1)]);
+    expect(one.received).toEqual([fenced(1)]);
   });
 });
 
@@ -534,13 +537,13 @@ describe("a real node", () => {
       5,
       members.map((address, slot) => ({ address, slot })),
     );
-    const stopPinging = time.every(BEAT_EVERY_MS, () => dialler.tick());
+    const stopPinging = time.every(HEARTBEAT_EVERY_MS, () => dialler.tick());
     idle.links.start();
     await time.advance(60_000);
-    expect(idle.told).toEqual(["up 0"]);
+    expect(idle.events).toEqual(["up 0"]);
     stopPinging();
     await time.advance(3_600);
-    expect(idle.told).toEqual(["up 0", "down 0", "up 0"]);
+    expect(idle.events).toEqual(["up 0", "down 0", "up 0"]);
     follower.stop();
     dialler.stop();
   });

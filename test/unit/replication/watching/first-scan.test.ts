@@ -16,7 +16,7 @@ function filled(): Replica {
 }
 
 /** Returns the keys, and the names of other events, up to `caught-up`. */
-async function told(watch: { next(): Promise<readonly WatchEvent[]> }): Promise<string[]> {
+async function received(watch: { next(): Promise<readonly WatchEvent[]> }): Promise<string[]> {
   const events: WatchEvent[] = [];
   while (events.at(-1)?.type !== "caught-up") {
     events.push(...(await watch.next()));
@@ -33,7 +33,7 @@ test("tombstones that were purged before the watch started do not restart the sc
   const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, historyId: "life" };
   const feed = new Feed({ ...source, read: (entries) => [...entries] });
   const watch = feed.watch({ prefix: "", after: undefined });
-  expect(await told(watch)).toEqual([...KEYS, "caught-up"]);
+  expect(await received(watch)).toEqual([...KEYS, "caught-up"]);
   watch.close();
 });
 
@@ -43,6 +43,6 @@ test("a value that an uncommitted write replaces is sent, whichever page it was 
   const feed = new Feed({ ...source, read: (entries) => [...entries] });
   const watch = feed.watch({ prefix: "", after: undefined });
   replica.apply({ key: "a", value: "1", epoch: 1, sequence: KEYS.length + 1 });
-  expect(await told(watch)).toEqual([...KEYS, "caught-up"]);
+  expect(await received(watch)).toEqual([...KEYS, "caught-up"]);
   watch.close();
 });

@@ -30,7 +30,7 @@ function audit(events: readonly WatchEvent[]) {
   return { totals: [...ledger.totals], gaps: ledger.gaps, caughtUp: ledger.caughtUp };
 }
 
-function standing({ leader }: MemoryCluster) {
+function stored({ leader }: MemoryCluster) {
   return new Map([...leader.service.entries()].map(({ key, value }) => [key, String(value)]));
 }
 
@@ -54,7 +54,7 @@ describe("a watcher of bank transfers sees a constant total", () => {
     group.resume(0);
     await group.clock.advance(5_000);
     expect(audit(events)).toEqual({ totals: [TOTAL], gaps: 1, caughtUp: true });
-    expect(heldAfter(events)).toEqual(standing(group));
+    expect(heldAfter(events)).toEqual(stored(group));
   });
 
   test("when it reads too slowly", async () => {
@@ -65,7 +65,7 @@ describe("a watcher of bank transfers sees a constant total", () => {
     await move(20);
     const events = [...first, ...(await group.outcome(watch.next()))];
     expect(audit(events)).toEqual({ totals: [TOTAL], gaps: 1, caughtUp: true });
-    expect(heldAfter(events)).toEqual(standing(group));
+    expect(heldAfter(events)).toEqual(stored(group));
   });
 
   test("when it has missed so much that it is reset", async () => {

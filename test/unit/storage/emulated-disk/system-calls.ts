@@ -26,12 +26,12 @@ export function interceptSystemCalls(calls: SystemCalls): (() => void) | string 
   });
   const wrote = new JSCallback(
     (handle: number, position: number, length: number) => {
-      orSayWhyNot(() => calls.wrote(handle, position, length));
+      orReportError(() => calls.wrote(handle, position, length));
     },
     { args: ["i32", "f64", "f64"], returns: "void" },
   );
   const sync = new JSCallback(
-    (handle: number) => (orSayWhyNot(() => calls.sync(handle)) ? 0 : EIO),
+    (handle: number) => (orReportError(() => calls.sync(handle)) ? 0 : EIO),
     {
       ...{ args: ["i32"], returns: "i32" },
     },
@@ -65,7 +65,7 @@ function waitsForDisk(handle: number): boolean {
 }
 
 /** An error thrown into native code would end the process silently. */
-function orSayWhyNot<Answer>(call: () => Answer): Answer | undefined {
+function orReportError<Answer>(call: () => Answer): Answer | undefined {
   try {
     return call();
   } catch (error) {

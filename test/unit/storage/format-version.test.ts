@@ -39,7 +39,7 @@ const KNOWN: readonly (readonly [string, readonly Entry[]])[] = [
   ["one sequence number in two epochs", [entry("a", "1", 1, 1), entry("b", "2", 1, 2)]],
 ];
 
-const NEWS: readonly (readonly [string, readonly Entry[]])[] = [
+const NEW_ENTRIES: readonly (readonly [string, readonly Entry[]])[] = [
   ["a batch", [entry("a", "1", 7), entry("b", "2", 7)]],
   ["a value with a TTL", [entry("a", seal("1", { expiresAtMs: 5 }), 7)]],
   ["an internal key", [entry(METADATA_KEY, metadataToValue({ clockMs: 1, forgottenMs: 0 }), 7)]],
@@ -64,18 +64,18 @@ describe("a file becomes version 3 in the same transaction", () => {
     ["among others", (entries) => changeOf([entry("x", "0", 6), ...entries], 8)],
     ["in a catch-up page", (incoming) => ({ ...changeOf([], 0), incoming })],
   ];
-  for (const [what, entries] of NEWS) {
+  for (const [what, entries] of NEW_ENTRIES) {
     for (const [how, changeFor] of ways) {
       test(`as ${what}, ${how}`, () => {
         const directory = newDirectory();
         const storage = open(directory);
         const model = new StorageModel();
         const before = [changeOf(entriesOf("k", 5), 5)];
-        const news = [changeFor(entries)];
+        const newEntry = [changeFor(entries)];
         const after = [changeOf(entriesOf("l", 5), 9)];
         for (const [changes, version] of [
           [before, 2],
-          [news, 3],
+          [newEntry, 3],
           [after, 3],
         ] as const) {
           storage.commit(changes);
@@ -97,7 +97,7 @@ describe("a file becomes version 3 in the same transaction", () => {
     const directory = newDirectory();
     const storage = openSqliteStorage({ directory, nodeId: "node", pagesMax: 40 });
     storage.commit([changeOf(entriesOf("k", 5), 5)]);
-    const [[, batch]] = NEWS as [(typeof NEWS)[0]];
+    const [[, batch]] = NEW_ENTRIES as [(typeof NEW_ENTRIES)[0]];
     const tooMuch = [...batch, entry("large", JSON.stringify("x".repeat(1_000_000)), 8)];
     expect(() => storage.commit([changeOf(tooMuch, 8)])).toThrow("full");
     expect(versionIn(copyTo(newDirectory(), directory))).toBe(2);

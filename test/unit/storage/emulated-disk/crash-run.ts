@@ -24,7 +24,7 @@ export interface StoreKind<Changes> {
   keptAfter(steps: readonly Step<Changes>[]): unknown;
 }
 
-export interface LivesOptions<Changes> {
+export interface CrashRunOptions<Changes> {
   readonly kind: StoreKind<Changes>;
   readonly newDirectory: () => string;
   /** The fraction of syncs that fail, and for which files. The directory itself has the name "". */
@@ -37,8 +37,8 @@ const FAILURES_MAX = 20;
 /** The probability of a power failure at each disk event. A commit has one to thirty events. */
 const POWER_CUTS = 0.03;
 
-export class Lives<Changes> {
-  readonly #options: LivesOptions<Changes>;
+export class CrashRun<Changes> {
+  readonly #options: CrashRunOptions<Changes>;
   readonly #random: Random;
   readonly #steps: Step<Changes>[] = [];
   /** The states that recovery may find now. */
@@ -50,7 +50,7 @@ export class Lives<Changes> {
   /** The number of failed syncs. */
   failures = 0;
 
-  constructor(options: LivesOptions<Changes>) {
+  constructor(options: CrashRunOptions<Changes>) {
     this.#options = options;
     this.#random = createSeededRandom(options.seed);
     this.#possible = [options.kind.keptAfter([])];

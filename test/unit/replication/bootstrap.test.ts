@@ -53,7 +53,7 @@ describe("a new group", () => {
 });
 
 describe("an empty leader whose followers have data", () => {
-  async function remembering(): Promise<MemoryCluster> {
+  async function withData(): Promise<MemoryCluster> {
     const group = new MemoryCluster({ followers: 5, writeQuorum: 3 });
     await group.start();
     await group.outcome(group.write("key", "1"));
@@ -63,7 +63,7 @@ describe("an empty leader whose followers have data", () => {
   }
 
   test("recovers from their replicas, in a new epoch", async () => {
-    const group = await remembering();
+    const group = await withData();
     group.leader.start();
     await group.untilHolds(() => group.synced === 5, 5_000);
     expect(group.leader.service.readLocal("key")).toMatchObject({ value: "1" });
@@ -75,7 +75,7 @@ describe("an empty leader whose followers have data", () => {
   });
 
   test("waits while too few of them answer, and reports which are missing", async () => {
-    const group = await remembering();
+    const group = await withData();
     for (const index of [0, 1, 2]) {
       group.follower(index).stop();
     }
@@ -92,7 +92,7 @@ describe("an empty leader whose followers have data", () => {
   });
 
   test("uses the remaining data once all have answered, and reports possible loss", async () => {
-    const group = await remembering();
+    const group = await withData();
     for (const index of [0, 1, 2]) {
       group.follower(index).stop();
       group.follower(index).start();
@@ -104,7 +104,7 @@ describe("an empty leader whose followers have data", () => {
   });
 
   test("bootstraps a new group once they have restarted too", async () => {
-    const group = await remembering();
+    const group = await withData();
     const before = group.follower(0).service.readLocal("key");
     await group.clock.advance(1_000);
     for (const follower of group.followers) {
@@ -120,7 +120,7 @@ describe("an empty leader whose followers have data", () => {
   });
 
   test("does not campaign when one of them is leader", async () => {
-    const group = await remembering();
+    const group = await withData();
     await group.outcome(group.follower(0).service.promote({ force: false }));
     group.leader.start();
     await group.untilHolds(() => group.leader.service.readiness().ready, 10_000);

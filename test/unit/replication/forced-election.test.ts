@@ -58,17 +58,17 @@ describe("a forced election (N=4, W=2)", () => {
     }
     await group.clock.advance(5_000);
     const [first, third] = [group.follower(0), group.follower(2)];
-    const told: WatchEvent[] = [];
+    const received: WatchEvent[] = [];
     const watching = first.service.watch({ prefix: "", after: undefined });
     const follow = async () => {
       for (;;) {
         const events = await watching.next();
         if (events.length === 0) return;
-        told.push(...events);
+        received.push(...events);
       }
     };
     const followed = follow();
-    await group.untilHolds(() => heldAfter(told).get("more") === "2");
+    await group.untilHolds(() => heldAfter(received).get("more") === "2");
 
     group.leader.stop();
     group.stall(0);
@@ -79,8 +79,8 @@ describe("a forced election (N=4, W=2)", () => {
     group.resume(1);
     await group.untilHolds(() => third.service.readiness().ready, 30_000);
     await group.outcome(third.service.write("new", "3"));
-    await group.untilHolds(() => heldAfter(told).has("new"));
-    expect(heldAfter(told)).toEqual(
+    await group.untilHolds(() => heldAfter(received).has("new"));
+    expect(heldAfter(received)).toEqual(
       new Map([
         ["everywhere", "1"],
         ["new", "3"],

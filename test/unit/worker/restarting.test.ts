@@ -224,7 +224,7 @@ describe("workers without disks", () => {
     await group.untilReady();
   }
 
-  async function lossesToldBy(group: MemoryPartitioned): Promise<string[]> {
+  async function lossesReportedBy(group: MemoryPartitioned): Promise<string[]> {
     await group.clock.advance(2_000);
     const types = group.controller.events.map(({ type }) => type);
     return types.filter((type) => type === "began_anew" || type === "possible_loss");
@@ -239,27 +239,27 @@ describe("workers without disks", () => {
     const { group, last } = await written();
     await restartAllBut(group, [last]);
     expect(await valueAt(group)).toBe("1");
-    const said = group.workers.flatMap(({ service }) => service.status().possibleLoss);
-    expect(said).toHaveLength(1);
-    expect(await lossesToldBy(group)).toEqual(["possible_loss"]);
+    const reported = group.workers.flatMap(({ service }) => service.status().possibleLoss);
+    expect(reported).toHaveLength(1);
+    expect(await lossesReportedBy(group)).toEqual(["possible_loss"]);
   });
 
   test("report no loss if the primary kept running", async () => {
     const { group, primary } = await written();
     await restartAllBut(group, [primary]);
     expect(await valueAt(group)).toBe("1");
-    const said = group.workers.flatMap(({ service }) => service.status().possibleLoss);
-    expect(said).toEqual([]);
-    expect(await lossesToldBy(group)).toEqual([]);
+    const reported = group.workers.flatMap(({ service }) => service.status().possibleLoss);
+    expect(reported).toEqual([]);
+    expect(await lossesReportedBy(group)).toEqual([]);
   });
 
   test("start empty after all stop at once, which only the controller reports", async () => {
     const { group } = await written();
     await restartAllBut(group, []);
     expect(await valueAt(group)).toBeUndefined();
-    const said = group.workers.flatMap(({ service }) => service.status().possibleLoss);
-    expect(said).toEqual([]);
-    expect(await lossesToldBy(group)).toEqual(["began_anew"]);
+    const reported = group.workers.flatMap(({ service }) => service.status().possibleLoss);
+    expect(reported).toEqual([]);
+    expect(await lossesReportedBy(group)).toEqual(["began_anew"]);
   });
 
   test("that start empty do not reuse earlier versions", async () => {

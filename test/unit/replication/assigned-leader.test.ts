@@ -8,7 +8,7 @@ import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directo
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const ABC = copies("abc");
 
-async function founded(options: { writeQuorum?: number } = {}): Promise<AppointedWorkers> {
+async function bootstrapped(options: { writeQuorum?: number } = {}): Promise<AppointedWorkers> {
   const workers = new AppointedWorkers({ replicas: 3, writeQuorum: options.writeQuorum ?? 2 });
   workers.start(..."abcd");
   workers.assign({ generation: 1, primary: "a", members: ABC });
@@ -25,7 +25,7 @@ const earlier = (...generations: readonly number[]) =>
 
 describe("a partition's group", () => {
   test("is bootstrapped by its first primary, in an epoch of that generation", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     expect(Math.floor(workers.leader("a").epoch)).toBe(1);
     await write(workers, "a", "k");
     await workers.untilHolds(() => workers.valueAt("b", "k") === '"k"');
@@ -38,14 +38,14 @@ describe("a partition's group", () => {
   });
 
   test("counts the primary's replica, which is enough at a write quorum of 1", async () => {
-    const workers = await founded({ writeQuorum: 1 });
+    const workers = await bootstrapped({ writeQuorum: 1 });
     workers.stop("b");
     workers.stop("c");
     await write(workers, "a", "k");
   });
 
   test("changes its primary when the controller assigns a new one, and loses nothing", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     await write(workers, "a", "k");
     workers.stop("a");
     workers.assign({ generation: 2, primary: "c", members: ABC, earlier: earlier(1) });
@@ -56,7 +56,7 @@ describe("a partition's group", () => {
   });
 
   test("is not led by an assigned primary that gets too few votes", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     workers.stop("a");
     workers.stop("b");
     workers.assign({ generation: 2, primary: "c", members: ABC, earlier: earlier(1) });
@@ -109,7 +109,7 @@ describe("a new primary", () => {
   const large = `"${"x".repeat(20_000)}"`;
 
   test("switches to another source if large messages from the first one are lost", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     const { network, clock } = workers;
     await write(workers, "a", "k");
     // b lacks the data that a and c have, and large messages from a do not reach b.
@@ -125,7 +125,7 @@ describe("a new primary", () => {
   });
 
   test("waits for a source whose large messages are lost if no other has enough data", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     const { network, clock } = workers;
     network.narrow("http://b", 15_000);
     await workers.outcome(workers.leader("a").write("l", large));
@@ -169,8 +169,8 @@ describe("a partition with data, on workers with disks", () => {
 });
 
 describe("a planned handover", () => {
-  test("fails no write: the old primary commits pending writes, then refuses new ones", async () => {
-    const workers = await founded();
+  test("fails no write: the old primary commits pending writes, then refuses more", async () => {
+    const workers = await bootstrapped();
     const accepted = Array.from({ length: 50 }, (_, at) =>
       workers.leader("a").write(`k${at}`, "1"),
     );
@@ -184,7 +184,7 @@ describe("a planned handover", () => {
   });
 
   test("a draining primary refuses writes as safe to retry", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     workers.leader("a").handOver(() => {});
     const error = await kvErrorOf(() => workers.leader("a").write("k", "1"));
     expect(error).toMatchObject({ code: "recovering", outcome: "refused" });
@@ -193,7 +193,7 @@ describe("a planned handover", () => {
   });
 
   test("completes even if the old primary stops answering", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     await write(workers, "a", "k");
     workers.network.stall("http://a");
     workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) }, ["b", "c"]);
@@ -206,7 +206,7 @@ describe("a replica that moves", () => {
   const ABD = copies("abd");
 
   test("starts as a learner, which catches up but does not count toward a quorum", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     await write(workers, "a", "k");
     workers.assign({ generation: 1, primary: "a", members: ABC, learners: copies("d") });
     await workers.untilHolds(() => workers.valueAt("d", "k") === '"k"');
@@ -222,7 +222,7 @@ describe("a replica that moves", () => {
   });
 
   test("counts from the next generation, which needs votes from both member sets", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     await write(workers, "a", "k");
     workers.assign({ generation: 1, primary: "a", members: ABC, learners: copies("d") });
     await workers.untilHolds(() => workers.valueAt("d", "k") === '"k"');
@@ -237,7 +237,7 @@ describe("a replica that moves", () => {
   });
 
   test("is discarded and starts empty when its replica number changes", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     await write(workers, "a", "k");
     await workers.untilHolds(() => workers.valueAt("c", "k") === '"k"');
     const { incarnation } = workers.group("c").record;
@@ -249,7 +249,7 @@ describe("a replica that moves", () => {
   });
 
   test("does not miss a delete while it is down and retained", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     await write(workers, "a", "k");
     await workers.untilHolds(() => workers.valueAt("c", "k") === '"k"');
     workers.network.stall("http://c");
@@ -276,7 +276,7 @@ describe("a replica that moves", () => {
 
 describe("linearizable reads", () => {
   test("are not answered by an isolated primary once there is a new one", async () => {
-    const workers = await founded();
+    const workers = await bootstrapped();
     await write(workers, "a", "k");
     workers.network.stall("http://a");
     workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) }, ["b", "c"]);
@@ -289,7 +289,7 @@ describe("linearizable reads", () => {
   });
 
   test("are confirmed by a write quorum, even if an election needs fewer votes", async () => {
-    const workers = await founded({ writeQuorum: 3 });
+    const workers = await bootstrapped({ writeQuorum: 3 });
     await write(workers, "a", "k");
     const read = workers.leader("a").readLinearizable("k");
     expect((await workers.outcome(read))?.value).toBe('"k"');
