@@ -2,9 +2,9 @@
 import { describe, expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { MISFORTUNES } from "../simulation/misfortunes/names.ts";
-import { MISFORTUNES as CLUSTER_MISFORTUNES } from "../simulation/partitioned/misfortunes/names.ts";
-import { RULES } from "../simulation/truth/violation.ts";
+import { FAULTS } from "../simulation/faults/names.ts";
+import { RULES } from "../simulation/invariants/violation.ts";
+import { FAULTS as CLUSTER_FAULTS } from "../simulation/partitioned/faults/names.ts";
 import { hasTest, testNamesIn } from "./test-names.ts";
 
 const ROOT = join(import.meta.dir, "../..");
@@ -29,8 +29,8 @@ const WITH_PART = /^(.+), (?:rule|fault) `([a-zA-Z]+)`$/;
 
 /** The rule and fault names that a citation of this test file may use. */
 function partsOf(file: string): string[] {
-  const misfortunes = file.includes("/partitioned/") ? CLUSTER_MISFORTUNES : MISFORTUNES;
-  return [...Object.keys(RULES), ...Object.keys(misfortunes)];
+  const faults = file.includes("/partitioned/") ? CLUSTER_FAULTS : FAULTS;
+  return [...Object.keys(RULES), ...Object.keys(faults)];
 }
 
 interface Reference {

@@ -1,8 +1,8 @@
 /**
- * The clients of a run. Each asks one thing after the other: it writes a value that nobody else
- * writes, removes, or reads what is committed; at the node that it believes to lead, and sometimes
- * at another one. It takes a hint of who leads, gives up on an answer that does not come, and never
- * asks the same thing twice.
+ * The simulated clients of a group. Each sends one request at a time: a write of a unique value, a
+ * delete, or a linearizable read. It usually contacts the node that it believes to be the leader,
+ * and sometimes a random one. It follows leader hints, times out when no response arrives, and
+ * never retries a request.
  */
 
 import type { WriteAnswer } from "../../src/api/service.ts";
@@ -10,48 +10,48 @@ import { KvError } from "../../src/base/errors.ts";
 import type { Random } from "../../src/base/random.ts";
 import type { OperationOutcome } from "../../src/linearizability/history.ts";
 import { between, chance, createStream, pick, untilNextMs } from "./draw.ts";
-import { type LoggedOperation, nameOf } from "./truth/operation-log.ts";
-import { isSame } from "./truth/state-watch.ts";
+import { type LoggedOperation, nameOf } from "./invariants/operation-log.ts";
+import { isSame } from "./invariants/state-watch.ts";
 import { addressOf, type SimulatedProcess } from "./world/member.ts";
 import type { World } from "./world/world.ts";
 
-/** How long a client waits for an answer: longer than any time-out of a node. */
-const PATIENCE_MS = 3_000;
-/** Longest way of a call to its node. */
-const WAY_MS = 2;
+/** How long a client waits for a response. This is longer than any timeout in a node. */
+const TIMEOUT_MS = 3_000;
+/** The maximum time that a request takes to reach its node. */
+const LATENCY_MS_MAX = 2;
 
 export class Clients {
   readonly #world: World;
   readonly #random: Random;
-  /** The slot that each believes to lead. */
-  readonly #beliefs: number[];
+  /** For each client, the slot that it believes to be the leader. */
+  readonly #leaderGuesses: number[];
   #working = true;
-  #underWay = 0;
+  #inFlight = 0;
 
   constructor(world: World) {
     const { seed, clients } = world.parameters;
     this.#world = world;
     this.#random = createStream(seed, "clients");
-    this.#beliefs = new Array(clients.count).fill(0);
+    this.#leaderGuesses = new Array(clients.count).fill(0);
   }
 
-  /** Questions that have not been answered and not been given up. */
-  get underWay(): number {
-    return this.#underWay;
+  /** The number of requests that have neither completed nor timed out. */
+  get inFlight(): number {
+    return this.#inFlight;
   }
 
   start(): void {
-    for (const client of this.#beliefs.keys()) {
+    for (const client of this.#leaderGuesses.keys()) {
       this.#later(client);
     }
   }
 
-  /** They ask nothing new. */
+  /** Stops sending new requests. */
   stop(): void {
     this.#working = false;
   }
 
-  /** Asks one thing at a node, once; resolves in the log. Returns what it asked. */
+  /** Sends one request without retries. Returns its log entry, which later receives the outcome. */
   ask(options: {
     readonly client: number;
     readonly slot: number;
@@ -62,23 +62,23 @@ export class Clients {
     const { log, clock, parameters, trace } = this.#world;
     const { client, slot, kind, key } = options;
     const operation = log.invoked({ client, kind, key, length: parameters.clients.valueLength });
-    this.#underWay += 1;
+    this.#inFlight += 1;
     const finish = (outcome: OperationOutcome, value?: string) => {
       if (operation.outcome !== undefined) {
         return;
       }
       cancel();
-      this.#underWay -= 1;
+      this.#inFlight -= 1;
       log.returned(operation, outcome, value);
-      const what = kind === "delete" ? "removal" : nameOf(operation.value);
-      trace.tell(`client ${client}: ${kind} ${key} ${what} at node${slot}: ${outcome}`);
+      const what = kind === "delete" ? "(tombstone)" : nameOf(operation.value);
+      trace.log(`client ${client}: ${kind} ${key} ${what} at node${slot}: ${outcome}`);
       if (outcome === "refused" && kind === "write") {
         this.#world.watch.refused(operation);
       }
       options.done?.(operation);
     };
-    const cancel = clock.after(PATIENCE_MS, () => finish("unknown"));
-    clock.after(this.#random.next() * WAY_MS, () => {
+    const cancel = clock.after(TIMEOUT_MS, () => finish("unknown"));
+    clock.after(this.#random.next() * LATENCY_MS_MAX, () => {
       const { process } = this.#world.member(slot);
       if (process === undefined) {
         finish("refused");
@@ -104,15 +104,21 @@ export class Clients {
     const { readShare, removeShare, wrongNodeShare } = parameters.clients;
     const random = this.#random;
     const wrong = chance(random, wrongNodeShare);
-    const slot = wrong ? between(random, 0, members.length - 1) : (this.#beliefs[client] ?? 0);
+    const slot = wrong
+      ? between(random, 0, members.length - 1)
+      : (this.#leaderGuesses[client] ?? 0);
     const kind = chance(random, readShare)
       ? "read"
       : chance(random, removeShare)
         ? "delete"
         : "write";
     const done = (operation: LoggedOperation) => {
-      if (operation.outcome !== "ok" && this.#beliefs[client] === slot && chance(random, 0.5)) {
-        this.#beliefs[client] = between(random, 0, members.length - 1);
+      if (
+        operation.outcome !== "ok" &&
+        this.#leaderGuesses[client] === slot &&
+        chance(random, 0.5)
+      ) {
+        this.#leaderGuesses[client] = between(random, 0, members.length - 1);
       }
       this.#later(client);
     };
@@ -143,7 +149,7 @@ export class Clients {
     });
   }
 
-  /** Rejects as the service does, also where that throws at once. */
+  /** Async, so that a synchronous exception from the service becomes a rejection. */
   async #perform(
     process: SimulatedProcess,
     operation: LoggedOperation,
@@ -173,26 +179,26 @@ export class Clients {
   }
 
   #acknowledged(process: SimulatedProcess, operation: LoggedOperation, answer: WriteAnswer): void {
-    // A dead process reaches nobody, whatever its code still does.
+    // A dead process cannot respond, even if its pending code still runs.
     if (process.gate.alive && operation.outcome === undefined) {
       this.#world.acknowledgements.came(process.name, operation, answer);
     }
   }
 
-  /** The outcome as HTTP would tell it, see ERROR_STATUS. Anything but a KvError is a fault. */
+  /** The outcome that HTTP would report (see ERROR_STATUS). Any error but a KvError is a bug. */
   #outcomeOf(
     error: unknown,
     process: SimulatedProcess,
     { client, kind }: LoggedOperation,
   ): OperationOutcome {
     if (!(error instanceof KvError) || error.status === 500) {
-      this.#world.faulty(process.name, error);
+      this.#world.unexpectedError(process.name, error);
       return "unknown";
     }
     const { leader } = error.details;
     const hinted = this.#world.members.findIndex(({ slot }) => addressOf(slot) === leader);
     if (hinted >= 0) {
-      this.#beliefs[client] = hinted;
+      this.#leaderGuesses[client] = hinted;
     }
     if (kind !== "read" && error.outcome === "indeterminate") {
       return "unknown";

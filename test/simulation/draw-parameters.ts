@@ -1,12 +1,12 @@
-/** Draws what a run is like, and whether it begins with a written schedule. */
+/** Draws the parameters of a run, including whether it starts with a scripted schedule. */
 import { chance, createStream, pick } from "./draw.ts";
 import { drawFreely, type Parameters } from "./parameters.ts";
 import { SCHEDULES, type Schedule, type ScheduleName } from "./schedules/schedules.ts";
 
-/** The share of runs that begin with a written schedule. */
+/** The fraction of runs that start with a scripted schedule. */
 const SCHEDULED = 0.1;
 
-/** A calm group: what goes wrong while a schedule is played is what it says. */
+/** A well-behaved group, so that a schedule sees only the faults that it injects itself. */
 const FOR_SCHEDULES = {
   ...{ durable: true, failoverMs: undefined },
   ...{ replicationTimeoutMs: 2_000, linkQueueBytes: 16 * 1024 * 1024 },
@@ -14,16 +14,14 @@ const FOR_SCHEDULES = {
   network: { delayMs: 1, spread: 1, gridMs: 0, loss: 0, duplication: 0, reordering: 0 },
 } as const satisfies Partial<Parameters>;
 
-/**
- * All that a run needs to know, the same for the same seed; with this schedule where one is told.
- */
-export function drawParameters(seed: number, told?: ScheduleName): Parameters {
+/** The parameters for this seed. If a schedule is given, the run starts with it. */
+export function drawParameters(seed: number, requested?: ScheduleName): Parameters {
   const drawn = drawFreely(seed);
   const random = createStream(seed, "which schedule");
-  if (told === undefined && !chance(random, SCHEDULED)) {
+  if (requested === undefined && !chance(random, SCHEDULED)) {
     return drawn;
   }
-  const schedule = told ?? pick(random, Object.keys(SCHEDULES) as ScheduleName[]);
+  const schedule = requested ?? pick(random, Object.keys(SCHEDULES) as ScheduleName[]);
   const { needs }: Schedule = SCHEDULES[schedule];
   return { ...drawn, ...FOR_SCHEDULES, ...needs, schedule };
 }

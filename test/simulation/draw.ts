@@ -1,10 +1,10 @@
 /**
- * Seeded draws. Each part of a run draws from a stream of its own, so that one more draw in one
- * part shifts nothing in another.
+ * Seeded random draws. Each component of a run has its own stream, so that an extra draw in one
+ * component does not affect the others.
  */
 import { createSeededRandom, type Random, randomBelow } from "../../src/base/random.ts";
 
-/** The stream of this name in the run of this seed. */
+/** The named stream for this seed. The name is hashed, so changing it changes every run. */
 export function createStream(seed: number, name: string): Random {
   let mixed = (seed ^ 0x9e3779b9) >>> 0;
   for (const letter of name) {
@@ -12,7 +12,7 @@ export function createStream(seed: number, name: string): Random {
     mixed ^= mixed >>> 13;
   }
   const random = createSeededRandom(mixed >>> 0);
-  // Neighbouring seeds differ in a few bits at first.
+  // Discard the first value, which is similar for adjacent seeds.
   random.next();
   return random;
 }
@@ -22,17 +22,17 @@ export function chance(random: Random, probability: number): boolean {
   return random.next() < probability;
 }
 
-/** In [low, high), each order of magnitude as likely as any other. */
+/** A number in [low, high), with each order of magnitude equally likely. */
 export function logUniform(random: Random, low: number, high: number): number {
   return low * (high / low) ** random.next();
 }
 
-/** A whole number in [low, high]. */
+/** An integer in [low, high]. */
 export function between(random: Random, low: number, high: number): number {
   return low + randomBelow(random, high - low + 1);
 }
 
-/** One of them, each as likely; throws where there is none. */
+/** A uniformly chosen item. Throws if the list is empty. */
 export function pick<T>(random: Random, items: readonly T[]): T {
   const item = items[randomBelow(random, items.length)];
   if (item === undefined) {
@@ -41,7 +41,7 @@ export function pick<T>(random: Random, items: readonly T[]): T {
   return item;
 }
 
-/** The waiting time until the next event of so many a second, in ms. */
+/** The time in ms until the next event of a Poisson process with this rate. */
 export function untilNextMs(random: Random, perSecond: number): number {
   return (-Math.log(1 - random.next()) / perSecond) * 1_000;
 }

@@ -1,13 +1,13 @@
 /**
- * What the nodes can do by now. A misfortune that needs what is not there yet is never drawn; to
- * switch a feature on here is all that the simulator needs.
+ * The node features that faults depend on. A fault is never injected if a feature that it needs is
+ * disabled here.
  */
 export const FEATURES = {
-  /** A node keeps its record and entries in its storage, and starts from them. */
+  /** A node stores its record and entries, and recovers from them after a restart. */
   disk: true,
-  /** A follower can be promoted; a leader that returns follows; a blank group recovers. */
-  takeover: true,
-  /** A change of the quorum is an entry that becomes committed. */
+  /** Followers can be promoted, a returning leader steps down, and an empty group recovers. */
+  election: true,
+  /** A quorum change is a replicated entry that is committed like any other. */
   quorumEntry: true,
 };
 

@@ -1,11 +1,13 @@
 /**
- * `bun run simulate`: runs seeds until all are run, time is over, or a promise is broken, and then
- * tells that run's story. Exit codes: 0 all kept (or the shortcut was found), 1 a promise was
- * broken (or the shortcut was not found), 2 wrong usage.
+ * `npm run simulate`: runs seeds until all are done, the time is up, or an invariant is violated.
+ * It then prints the trace of the failing run.
+ *
+ * Exit codes: 0 if all invariants held (or the injected bug was found), 1 if one was violated (or
+ * the injected bug was not found), 2 for invalid usage.
  */
 import { INJECTED_BUG, INJECTED_BUGS } from "../../src/api/injected-bug.ts";
-import { runCrew } from "./command/crew.ts";
 import { readOptions, type SimulateOptions } from "./command/options.ts";
+import { runPool } from "./command/pool.ts";
 import { ProgressLine } from "./command/progress.ts";
 import { count, formatRun, formatSums } from "./command/report.ts";
 import { serveBatches } from "./command/worker.ts";
@@ -20,37 +22,37 @@ async function main(args: readonly string[]): Promise<number> {
     serveBatches(runnerOf(options));
     return new Promise(() => {});
   }
-  if (options.listsShortcuts) {
-    return listShortcuts();
+  if (options.listsBugs) {
+    return listBugs();
   }
-  const { shortcut } = options;
-  if (shortcut !== undefined && !Object.hasOwn(INJECTED_BUGS, shortcut)) {
-    console.error(`There is no shortcut "${shortcut}"; --shortcuts lists them.`);
+  const { bug } = options;
+  if (bug !== undefined && !Object.hasOwn(INJECTED_BUGS, bug)) {
+    console.error(`There is no injected bug named "${bug}". Use --shortcuts to list them.`);
     return 2;
   }
-  if (shortcut !== INJECTED_BUG) {
-    return runWithShortcut(shortcut, args);
+  if (bug !== INJECTED_BUG) {
+    return runWithBug(bug, args);
   }
   return options.replays ? replay(options) : search(options);
 }
 
-function listShortcuts(): number {
+function listBugs(): number {
   for (const name of Object.keys(INJECTED_BUGS)) {
     console.log(name);
   }
   return 0;
 }
 
-/** The shortcut is compiled in, so it takes another process. */
-async function runWithShortcut(name: string | undefined, args: readonly string[]): Promise<number> {
+/** An injected bug is a compile-time constant, so it needs a new process. */
+async function runWithBug(name: string | undefined, args: readonly string[]): Promise<number> {
   const child = Bun.spawn([...runtime(name), ...args], {
     stdio: ["inherit", "inherit", "inherit"],
   });
   return child.exited;
 }
 
-function runtime(shortcut: string | undefined): string[] {
-  const define = shortcut === undefined ? [] : ["--define", `KVNODE_SHORTCUT="${shortcut}"`];
+function runtime(bug: string | undefined): string[] {
+  const define = bug === undefined ? [] : ["--define", `KVNODE_SHORTCUT="${bug}"`];
   return [process.execPath, ...define, SELF];
 }
 
@@ -66,7 +68,7 @@ function replay(options: SimulateOptions): number {
 
 async function search(options: SimulateOptions): Promise<number> {
   const line = new ProgressLine();
-  const done = await runCrew({
+  const done = await runPool({
     ...options,
     command: [
       ...runtime(INJECTED_BUG),
@@ -93,10 +95,10 @@ async function search(options: SimulateOptions): Promise<number> {
 
 function verdict({ seed, runs, partitioned }: SimulateOptions, failed: number | undefined): string {
   if (INJECTED_BUG === undefined) {
-    const again = `bun run simulate${partitioned ? " --partitioned" : ""} --seed ${failed}`;
+    const again = `npm run simulate --${partitioned ? " --partitioned" : ""} --seed ${failed}`;
     return failed === undefined
-      ? "Every promise was kept."
-      : `A promise was broken; see it again with: ${again}`;
+      ? "All invariants held."
+      : `An invariant was violated. To reproduce it, run: ${again}`;
   }
   return failed === undefined
     ? `${INJECTED_BUG}: not found in ${count(runs)} seeds`

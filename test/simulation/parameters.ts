@@ -1,21 +1,21 @@
 /**
- * What a run is like, all of it drawn from its seed: the group, its network, its clients, and how
- * often each misfortune comes. Rates are log-uniform, and many are off in any one run: a run with a
- * little of everything finds less than one with much of a few things.
+ * The parameters of a run, all drawn from its seed: the group, the network, the clients and the
+ * rate of each fault. Rates are log-uniform and many are zero in any one run, because a few
+ * frequent faults find more bugs than a little of everything.
  */
 import type { Random } from "../../src/base/random.ts";
 import { between, chance, createStream, logUniform, pick } from "./draw.ts";
+import { FAULTS, type FaultName } from "./faults/names.ts";
 import { FEATURES } from "./features.ts";
-import { MISFORTUNES, type MisfortuneName } from "./misfortunes/names.ts";
 
 export interface NetworkParameters {
-  /** The usual delay of a message. */
+  /** The typical delay of a message. */
   readonly delayMs: number;
-  /** How many times that the longest delay is, roughly. */
+  /** The approximate ratio of the longest delay to the typical one. */
   readonly spread: number;
-  /** Messages arrive at multiples of this, so that several make one turn; 0: at any time. */
+  /** Arrival times are rounded up to multiples of this, so that messages share turns. 0: off. */
   readonly gridMs: number;
-  /** Noise, see faulty-network.ts: probabilities for each message. */
+  /** Per-message probabilities of noise; see faulty-network.ts. */
   readonly loss: number;
   readonly duplication: number;
   readonly reordering: number;
@@ -24,21 +24,21 @@ export interface NetworkParameters {
 export interface ClientParameters {
   readonly count: number;
   readonly keys: number;
-  /** Pause between two operations of one client, on average. */
+  /** The mean pause between two operations of one client. */
   readonly thinkMs: number;
   readonly readShare: number;
   readonly removeShare: number;
-  /** How often a client asks a node that it does not believe to lead. */
+  /** The fraction of requests that go to a random node instead of the presumed leader. */
   readonly wrongNodeShare: number;
-  /** Text units of a value; large ones make catch-up take several pages. */
+  /** The length of a value in characters. Large values make catch-up take several pages. */
   readonly valueLength: number;
 }
 
-/** Clients that change keys together, see transactions/clients.ts. */
+/** The clients that send transactions; see transactions/clients.ts. */
 export interface TransactionParameters {
-  /** 0: there are none. */
+  /** 0 disables them. */
   readonly clients: number;
-  /** As above. */
+  /** The mean pause between two requests of one client. */
   readonly thinkMs: number;
 }
 
@@ -46,32 +46,32 @@ export interface Parameters {
   readonly seed: number;
   readonly nodes: number;
   readonly writeQuorum: number;
-  /** Each node has a disk; else a process that dies forgets all. */
+  /** Whether nodes have disks. Without one, a node loses its data when it crashes. */
   readonly durable: boolean;
-  /** How long misfortunes last, before all heals. */
+  /** How long faults are injected before they all heal. */
   readonly faultsMs: number;
   readonly replicationTimeoutMs: number;
-  /** After how long without a leader the group finds another; undefined: a person promotes. */
+  /** The timeout for automatic failover. If undefined, an operator has to promote a node. */
   readonly failoverMs?: number | undefined;
   readonly linkQueueBytes: number;
-  /** What may wait for its quorum. */
+  /** The limit on writes that are waiting for their quorum. */
   readonly pendingBytes: number;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
-  /** How far the nodes' clocks run apart, as a share of their speed. */
+  /** The maximum deviation of a node's clock speed, as a fraction. */
   readonly clockDrift: number;
   readonly network: NetworkParameters;
   readonly clients: ClientParameters;
   readonly transactions: TransactionParameters;
-  /** How often each happens in a second; 0 is never. */
-  readonly rates: Readonly<Record<MisfortuneName, number>>;
-  /** How likely each biased misfortune follows the message that it waits for. */
-  readonly ambush: number;
-  /** The written schedule that comes before all that, or "none". */
+  /** The rate of each fault per second; 0 disables it. */
+  readonly rates: Readonly<Record<FaultName, number>>;
+  /** Scales the probability that a trigger message is followed by a targeted fault. */
+  readonly targeting: number;
+  /** The scripted schedule that runs before the random faults, or "none". */
   readonly schedule: string;
 }
 
-/** All that a run needs to know, without a written schedule; the same for the same seed. */
+/** The parameters for this seed, without a scripted schedule. */
 export function drawFreely(seed: number): Parameters {
   const random = createStream(seed, "parameters");
   const nodes = between(random, 3, 7);
@@ -86,7 +86,7 @@ export function drawFreely(seed: number): Parameters {
     faultsMs: logUniform(random, 500, 8_000),
     replicationTimeoutMs: logUniform(random, 100, 2_000),
     failoverMs: drawFailover(createStream(seed, "failover")),
-    // The first ping takes 10 KB of it.
+    // The first ping alone takes 10 KB of the queue.
     linkQueueBytes: chance(random, 0.7) ? 16 * 1024 * 1024 : logUniform(random, 12_000, 60_000),
     pendingBytes: chance(random, 0.8) ? 64 * 1024 * 1024 : logUniform(random, 200, 5_000),
     minDelayMs: maxDelayMs * random.next(),
@@ -96,7 +96,7 @@ export function drawFreely(seed: number): Parameters {
     clients: drawClients(random),
     transactions: drawTransactions(createStream(seed, "transaction parameters")),
     rates: drawRates(random, durable),
-    ambush: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
+    targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
   };
 }
@@ -127,7 +127,7 @@ export function drawClients(random: Random): ClientParameters {
 }
 
 function drawFailover(random: Random): number | undefined {
-  return FEATURES.takeover && chance(random, 0.4) ? logUniform(random, 1_000, 4_000) : undefined;
+  return FEATURES.election && chance(random, 0.4) ? logUniform(random, 1_000, 4_000) : undefined;
 }
 
 function drawTransactions(random: Random): TransactionParameters {
@@ -135,19 +135,19 @@ function drawTransactions(random: Random): TransactionParameters {
   return { clients, thinkMs: logUniform(random, 10, 300) };
 }
 
-/** Of all that can happen in this kind of run, about half does. */
-function drawRates(random: Random, durable: boolean): Record<MisfortuneName, number> {
-  const rates = {} as Record<MisfortuneName, number>;
-  for (const [name, { needs, perSecond }] of Object.entries(MISFORTUNES)) {
+/** Enables about half of the faults that are possible in this run. */
+function drawRates(random: Random, durable: boolean): Record<FaultName, number> {
+  const rates = {} as Record<FaultName, number>;
+  for (const [name, { needs, perSecond }] of Object.entries(FAULTS)) {
     const possible = needs.every((need) => (need === "durable" ? durable : FEATURES[need]));
     const happens = chance(random, 0.5);
     const rate = logUniform(random, perSecond / 10, perSecond * 2);
-    rates[name as MisfortuneName] = possible && happens ? rate : 0;
+    rates[name as FaultName] = possible && happens ? rate : 0;
   }
   return rates;
 }
 
-/** For people: one line a group of settings, times in ms and rates a second. */
+/** One line per section. Times are in ms and rates are per second. */
 export function formatParameters(parameters: Parameters): string[] {
   const { network, clients, transactions, rates, ...rest } = parameters;
   const on = Object.entries(rates).filter(([, rate]) => rate > 0);
@@ -155,12 +155,12 @@ export function formatParameters(parameters: Parameters): string[] {
     `run      ${fields(rest)}`,
     `network  ${fields({ ...network })}`,
     `clients  ${fields({ ...clients })}`,
-    `together ${fields({ ...transactions })}`,
+    `txns     ${fields({ ...transactions })}`,
     `rates    ${fields(Object.fromEntries(on))}`,
   ];
 }
 
-/** `name=value` for each, short for people. */
+/** Formats values as `name=value`, with numbers rounded. */
 export function fields(values: Record<string, unknown>): string {
   return Object.entries(values)
     .map(([name, value]) => `${name}=${typeof value === "number" ? short(value) : value}`)

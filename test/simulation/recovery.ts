@@ -1,24 +1,24 @@
-/** What a group has to do by itself: form at first, and go on and end equal when all has healed. */
+/** The liveness checks: a group must form, and must recover and converge after faults heal. */
 import type { KvError } from "../../src/base/errors.ts";
 import { lastOf } from "../support/last-of.ts";
 import type { Clients } from "./clients.ts";
 import { createStream } from "./draw.ts";
+import { Operators } from "./faults/operators.ts";
+import { Victims } from "./faults/victims.ts";
 import { FEATURES } from "./features.ts";
-import { Operators } from "./misfortunes/operators.ts";
-import { Victims } from "./misfortunes/victims.ts";
-import { type LoggedOperation, nameOf } from "./truth/operation-log.ts";
+import { type LoggedOperation, nameOf } from "./invariants/operation-log.ts";
 import type { SimulatedProcess } from "./world/member.ts";
 import { PROBE_KEY, readShown, type World } from "./world/world.ts";
 
-/** How long the group may take to have a leader by itself; then an operator promotes a node. */
-const PATIENT_MS = 8_000;
-/** How often a question without an answer is asked again. */
-const ASK_EVERY_MS = 100;
-/** How often an operator tries another node. */
+/** How long the group may be without a leader before an operator promotes a node. */
+const PROMOTE_AFTER_MS = 8_000;
+/** The retry interval for failed requests. */
+const RETRY_EVERY_MS = 100;
+/** How often the operator tries to promote another node. */
 const PROMOTE_EVERY_MS = 2_000;
-/** How soon after the end of all misfortunes a write must succeed. */
+/** A write must succeed within this time after the faults heal. */
 const PROGRESS_MS = 60_000;
-/** How soon after that every node must hold the same. */
+/** All replicas must be equal within this time after that write. */
 const EQUAL_MS = 60_000;
 
 export class Recovery {
@@ -33,36 +33,36 @@ export class Recovery {
     this.#operators = new Operators(world, random, new Victims(world, random));
   }
 
-  /** The first leader takes writes, and every follower is synced. */
-  untilFormed(patienceMs: number): boolean {
+  /** Waits until the first leader accepts writes and every follower is synced. */
+  untilFormed(timeoutMs: number): boolean {
     return this.#world.pollUntil(() => {
       const status = this.#world.member(0).process?.service.status();
       const synced = status?.followers.filter((each) => each.connected && each.synced) ?? [];
       return status?.epoch !== 0 && synced.length === this.#world.members.length - 1;
-    }, patienceMs);
+    }, timeoutMs);
   }
 
-  /** A write succeeds, at a node that came to lead by itself or was promoted. */
-  untilItGoesOn(): void {
+  /** Waits until a write succeeds, promoting a node if necessary. */
+  untilWritable(): void {
     const { clock, members } = this.#world;
     const startMs = clock.nowMs();
-    // A group that heals itself needs no operator.
+    // A group with automatic failover must recover without an operator.
     const heals = this.#world.parameters.failoverMs !== undefined;
-    let promoteAtMs = heals ? Number.POSITIVE_INFINITY : startMs + PATIENT_MS;
+    let promoteAtMs = heals ? Number.POSITIVE_INFINITY : startMs + PROMOTE_AFTER_MS;
     let next = 0;
     let written: LoggedOperation | undefined;
     let writeAtMs = startMs;
-    let reason = "nobody leads";
-    const goesOn = this.#world.pollUntil(() => {
+    let reason = "there is no leader";
+    const isWritable = this.#world.pollUntil(() => {
       if (written?.outcome === "ok") {
         return true;
       }
       const { leader } = this.#world;
-      if (leader !== undefined && !isUnderWay(written) && clock.nowMs() >= writeAtMs) {
-        writeAtMs = clock.nowMs() + ASK_EVERY_MS;
-        reason = `node${leader.slot} leads and takes no write`;
+      if (leader !== undefined && !isInFlight(written) && clock.nowMs() >= writeAtMs) {
+        writeAtMs = clock.nowMs() + RETRY_EVERY_MS;
+        reason = `node${leader.slot} is the leader but accepts no writes`;
         written = this.#ask(leader, "write", PROBE_KEY);
-      } else if (leader === undefined && clock.nowMs() >= promoteAtMs && FEATURES.takeover) {
+      } else if (leader === undefined && clock.nowMs() >= promoteAtMs && FEATURES.election) {
         promoteAtMs = clock.nowMs() + PROMOTE_EVERY_MS;
         const candidate = members[next++ % members.length]?.process as SimulatedProcess;
         const refused = (error?: KvError) => {
@@ -72,12 +72,12 @@ export class Recovery {
       }
       return false;
     }, PROGRESS_MS);
-    if (!goesOn) {
-      this.#world.broken("progress", `no write within ${PROGRESS_MS} ms: ${reason}`);
+    if (!isWritable) {
+      this.#world.broken("progress", `no write succeeded within ${PROGRESS_MS} ms: ${reason}`);
     }
   }
 
-  /** Every node is synced and holds the same. */
+  /** Waits until every node is synced and has the same data. */
   untilEqual(): void {
     const equal = this.#world.pollUntil(() => {
       const { processes } = this.#world;
@@ -88,14 +88,16 @@ export class Recovery {
       return level && new Set(this.#digests()).size === 1;
     }, EQUAL_MS);
     if (!equal) {
-      const why = this.#differences().join("; ") || "they hold the same, but do not all say so";
-      this.#world.broken("equal", `not equal after ${EQUAL_MS} ms: ${why}`);
+      const why =
+        this.#differences().join("; ") ||
+        "the values match, but the nodes' statuses or digests do not";
+      this.#world.broken("equal", `the replicas did not converge within ${EQUAL_MS} ms: ${why}`);
     }
   }
 
   /**
-   * Reads every key at the leader, as a client does, until each is answered; the answers are part
-   * of the history. What an operator asked for long ago may still come to be in the middle of it.
+   * Reads every key at the leader, as a client would, and adds the reads to the history. Reads are
+   * retried because an earlier operator request may still take effect in the meantime.
    */
   readAll(): ReadonlyMap<string, string | undefined> {
     const { clock, keys } = this.#world;
@@ -105,15 +107,15 @@ export class Recovery {
       const open = keys.filter((key) => reads.get(key)?.outcome !== "ok");
       const { leader } = this.#world;
       if (leader !== undefined && clock.nowMs() >= askAtMs) {
-        askAtMs = clock.nowMs() + ASK_EVERY_MS;
-        for (const key of open.filter((each) => !isUnderWay(reads.get(each)))) {
+        askAtMs = clock.nowMs() + RETRY_EVERY_MS;
+        for (const key of open.filter((each) => !isInFlight(reads.get(each)))) {
           reads.set(key, this.#ask(leader, "read", key));
         }
       }
       return open.length === 0;
     }, PROGRESS_MS);
     if (!answered) {
-      this.#world.broken("progress", `no linearizable reads within ${PROGRESS_MS} ms`);
+      this.#world.broken("progress", `linearizable reads did not succeed within ${PROGRESS_MS} ms`);
     }
     return new Map([...reads].map(([key, { value }]) => [key, value]));
   }
@@ -130,13 +132,13 @@ export class Recovery {
     });
   }
 
-  /** Where nodes differ: the key, and what each shows there. */
+  /** The keys on which nodes differ, with each node's value. */
   #differences(): string[] {
     return this.#world.keys.flatMap((key) => {
       const shown = this.#world.processes.map(({ service }) => {
         const entry = readShown(service, key);
         if (entry === "refused") {
-          return "says nothing";
+          return "refuses reads";
         }
         return entry?.value === undefined
           ? "absent"
@@ -148,6 +150,6 @@ export class Recovery {
   }
 }
 
-function isUnderWay(operation: LoggedOperation | undefined): boolean {
+function isInFlight(operation: LoggedOperation | undefined): boolean {
   return operation !== undefined && operation.outcome === undefined;
 }

@@ -1,27 +1,27 @@
-/** What came of a run, whatever was simulated, and the judgement when it is over. */
+/** The result of a run, for groups and clusters alike, and the final checks on its history. */
 import { checkLinearizable } from "../../src/linearizability/check.ts";
+import { findLoss } from "./invariants/final-state.ts";
+import type { Violation } from "./invariants/violation.ts";
 import type { TraceLine } from "./trace.ts";
-import { findLoss } from "./truth/final-state.ts";
-import type { Violation } from "./truth/violation.ts";
 import type { SimulatedWorld } from "./world/simulated-world.ts";
 
 export interface SimulatedRun {
   readonly seed: number;
-  /** Its parameters, as lines for people. */
+  /** The parameters, formatted for printing. */
   readonly described: readonly string[];
-  /** Undefined where every promise was kept. */
+  /** Undefined if all invariants held. */
   readonly violation: Violation | undefined;
-  /** Equal for equal runs. */
+  /** Identical runs have the same hash. */
   readonly hash: string;
   readonly lines: readonly TraceLine[];
   readonly sums: RunSums;
 }
 
-/** What a run amounted to, to be added up over many. */
+/** The counters of a run, which can be added up over many runs. */
 export interface RunSums {
   steps: number;
   virtualMs: number;
-  misfortunes: number;
+  faults: number;
   operations: number;
   acknowledged: number;
   refused: number;
@@ -30,15 +30,15 @@ export interface RunSums {
   undecided: number;
 }
 
-/** Most steps of the linearizability checker for each key. */
+/** The linearizability checker's step limit per key. */
 const CHECK_STEPS_MAX = 300_000;
 
-/** The result of a run that is over. */
+/** Builds the result of a finished run. */
 export function resultOf(
   world: SimulatedWorld,
-  run: Pick<SimulatedRun, "seed" | "described"> & Pick<RunSums, "misfortunes" | "undecided">,
+  run: Pick<SimulatedRun, "seed" | "described"> & Pick<RunSums, "faults" | "undecided">,
 ): SimulatedRun {
-  const { seed, described, misfortunes, undecided } = run;
+  const { seed, described, faults, undecided } = run;
   const { violation, trace, log, clock, steps } = world;
   const count = (outcome: string) => {
     return log.operations.filter((each) => each.outcome === outcome).length;
@@ -46,7 +46,7 @@ export function resultOf(
   return {
     ...{ seed, described, violation, hash: trace.hash, lines: trace.lines },
     sums: {
-      ...{ steps, virtualMs: clock.nowMs(), misfortunes, operations: log.operations.length },
+      ...{ steps, virtualMs: clock.nowMs(), faults, operations: log.operations.length },
       ...{ acknowledged: count("ok"), refused: count("refused"), unknown: count("unknown") },
       undecided,
     },
@@ -54,8 +54,8 @@ export function resultOf(
 }
 
 /**
- * Looks for acknowledged writes that are gone, and checks the whole history. `values` are what is
- * read of the keys in the end. Returns for how many keys the checker could not decide.
+ * Checks for lost acknowledged writes and checks the history for linearizability. `values` holds
+ * the final value of each key. Returns 1 if the checker could not decide, and 0 otherwise.
  */
 export function judge(
   world: SimulatedWorld,

@@ -1,11 +1,14 @@
 /**
- * One run: a group forms in peace, misfortunes come while clients work, all heals, and then the
- * group has to go on by itself, to end equal, and to hold what it has acknowledged. The run stops
- * at the first promise that is broken. It is one synchronous call, and the same for the same seed.
+ * One run of a group. The group forms without faults, clients work while faults are injected, and
+ * then all faults heal. The group must then accept writes, converge, and still have every
+ * acknowledged write.
+ *
+ * A run stops at the first violated invariant. It is a single synchronous call and is deterministic
+ * for its seed.
  */
 import { Clients } from "./clients.ts";
 import { drawParameters } from "./draw-parameters.ts";
-import { Misfortunes } from "./misfortunes/misfortunes.ts";
+import { Faults } from "./faults/faults.ts";
 import { formatParameters, type Parameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { judge, resultOf, type SimulatedRun } from "./result.ts";
@@ -16,12 +19,12 @@ import { type Sabotage, World } from "./world/world.ts";
 
 export interface RunOptions {
   readonly seed: number;
-  /** Keep the lines of the trace, to print them. */
+  /** Keep the trace lines for printing. */
   readonly keepsTrace?: boolean;
   readonly sabotage?: Sabotage;
-  /** Begins with this, whatever the seed would draw. */
+  /** Start with this schedule, regardless of the seed. */
   readonly schedule?: ScheduleName;
-  /** Replaces what the seed would draw. */
+  /** Overrides the parameters drawn from the seed. */
   readonly change?: Partial<Parameters>;
 }
 
@@ -29,14 +32,13 @@ export interface RunResult extends SimulatedRun {
   readonly parameters: Parameters;
 }
 
-/** Time for the group to form, with nothing wrong. */
+/** The time limit for the group to form, without faults. */
 const FORMING_MS = 30_000;
-/** Time for all questions of clients to be answered or given up. */
+/** The time limit for all client requests to complete or time out. */
 const ANSWERS_MS = 10_000;
-/** How often what is bounded, and what only grows, is checked while clients work. */
-const LOOK_EVERY_MS = 100;
+/** How often limits and monotonic counters are checked. */
+const CHECK_EVERY_MS = 100;
 
-/** Runs this seed. */
 export function runSeed(options: RunOptions): RunResult {
   const { seed, keepsTrace = false, sabotage, schedule, change } = options;
   const drawn = drawParameters(seed, schedule);
@@ -44,16 +46,16 @@ export function runSeed(options: RunOptions): RunResult {
     change === undefined ? drawn : { ...drawn, schedule: schedule ?? "none", ...change };
   const world = new World({ parameters, keepsTrace, sabotage });
   const clients = new Clients(world);
-  const misfortunes = new Misfortunes(world);
-  const undecided = live({ world, clients, misfortunes });
+  const faults = new Faults(world);
+  const undecided = simulate({ world, clients, faults });
   const described = formatParameters(parameters);
-  const result = resultOf(world, { seed, described, misfortunes: misfortunes.count, undecided });
+  const result = resultOf(world, { seed, described, faults: faults.count, undecided });
   return { ...result, parameters };
 }
 
-/** Returns for how many keys the checker could not decide. */
-function live(parts: { world: World; clients: Clients; misfortunes: Misfortunes }): number {
-  const { world, clients, misfortunes } = parts;
+/** Returns the number of histories that the checker could not decide. */
+function simulate(parts: { world: World; clients: Clients; faults: Faults }): number {
+  const { world, clients, faults } = parts;
   const { parameters, clock } = world;
   const recovery = new Recovery(world, clients);
   const transactions = new TransactionClients(world);
@@ -65,20 +67,20 @@ function live(parts: { world: World; clients: Clients; misfortunes: Misfortunes 
     return 0;
   }
   world.bounds.formed(world.processes.map(({ service }) => service.status()));
-  const stopLooking = clock.every(LOOK_EVERY_MS, () => look(world));
+  const stopLooking = clock.every(CHECK_EVERY_MS, () => look(world));
   if (parameters.schedule !== "none") {
     const { play } = SCHEDULES[parameters.schedule as ScheduleName];
     new Stage(world, clients, transactions).play(play);
   }
   clients.start();
   transactions.start();
-  misfortunes.start();
+  faults.start();
   world.runUntil(() => false, parameters.faultsMs);
   clients.stop();
   transactions.stop();
-  misfortunes.heal();
-  world.runUntil(() => clients.underWay + transactions.underWay === 0, ANSWERS_MS);
-  recovery.untilItGoesOn();
+  faults.heal();
+  world.runUntil(() => clients.inFlight + transactions.inFlight === 0, ANSWERS_MS);
+  recovery.untilWritable();
   recovery.untilEqual();
   const values = recovery.readAll();
   const undecided = transactions.conclude();

@@ -1,7 +1,4 @@
-/**
- * A bounded number of runs for every test of the whole; `bun run simulate` runs as many as one
- * likes.
- */
+/** A fixed number of seeds for the test suite. Use `npm run simulate` to run more. */
 import { expect, test } from "bun:test";
 import { byTier } from "../support/tier.ts";
 import { formatVerdict } from "./command/report.ts";
@@ -9,7 +6,7 @@ import { runSeed } from "./run.ts";
 
 const SEEDS = byTier({ quick: 15, all: 150 });
 
-test(`${SEEDS} groups keep every promise through bad luck`, () => {
+test(`${SEEDS} groups hold all invariants under random faults`, () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const result = runSeed({ seed });
     expect(result.violation === undefined ? "" : formatVerdict(result)).toBe("");

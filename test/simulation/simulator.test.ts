@@ -1,28 +1,28 @@
 /**
- * The simulator itself: a run is the same each time, and what its watchers must see, they see. Each
- * sabotage breaks one promise in an otherwise sound group.
+ * Tests of the simulator itself: runs are deterministic, and the checkers detect violations. Each
+ * sabotage violates one invariant in an otherwise correct group.
  */
 import { describe, expect, test } from "bun:test";
 import { KvError } from "../../src/base/errors.ts";
 import type { Entry } from "../../src/entries/entry.ts";
 import type { PeerMessage } from "../../src/replication/messages.ts";
-import { MISFORTUNES } from "./misfortunes/names.ts";
+import { FAULTS } from "./faults/names.ts";
+import type { Rule } from "./invariants/violation.ts";
 import type { Parameters as SimulationParameters } from "./parameters.ts";
 import { runSeed } from "./run.ts";
-import type { Rule } from "./truth/violation.ts";
 import type { ClientService, Sabotage } from "./world/world.ts";
 
 const SEEDS_MAX = 30;
 const MAIN = `${import.meta.dir}/main.ts`;
 
-/** Nothing goes wrong, and clients have time. */
+/** No faults, and enough time for the clients. */
 const calm = {
   faultsMs: 4_000,
-  ambush: 0,
-  rates: Object.fromEntries(Object.keys(MISFORTUNES).map((name) => [name, 0])),
-} as Pick<SimulationParameters, "faultsMs" | "ambush" | "rates">;
+  targeting: 0,
+  rates: Object.fromEntries(Object.keys(FAULTS).map((name) => [name, 0])),
+} as Pick<SimulationParameters, "faultsMs" | "targeting" | "rates">;
 
-/** The rule that the first seed with a broken promise breaks; a fresh sabotage for each seed. */
+/** The rule that the first failing seed violates. Each seed gets a new sabotage. */
 function firstBroken(
   createSabotage: () => Sabotage,
   change: Parameters<typeof runSeed>[0]["change"] = {},
@@ -36,7 +36,7 @@ function firstBroken(
   return undefined;
 }
 
-/** Replaces some of what clients call at every node. */
+/** Replaces some of the service methods that clients call, on every node. */
 function withService(change: (service: ClientService) => Partial<ClientService>): Sabotage {
   return {
     service: (service) => ({
@@ -53,7 +53,7 @@ function withService(change: (service: ClientService) => Partial<ClientService>)
   };
 }
 
-/** Changes the entries that go to node 1. */
+/** Changes the entries that are sent to node 1. */
 function withEntries(change: (entries: readonly Entry[]) => Entry[]): Sabotage {
   return {
     tamper(message, _from, to) {
@@ -71,13 +71,13 @@ function withEntries(change: (entries: readonly Entry[]) => Entry[]): Sabotage {
 }
 
 describe("a run", () => {
-  test("is the same each time, and another one for each seed", () => {
+  test("is deterministic, and differs between seeds", () => {
     const hashes = [1, 2, 3, 1, 2, 3].map((seed) => runSeed({ seed }).hash);
     expect(hashes.slice(0, 3)).toEqual(hashes.slice(3));
     expect(new Set(hashes).size).toBe(3);
   });
 
-  test("is the same in another process, with its trace printed", async () => {
+  test("is identical in another process that prints its trace", async () => {
     const child = Bun.spawn([process.execPath, MAIN, "--seed", "4", "--detail"], {
       stdout: "pipe",
       stderr: "inherit",
@@ -89,8 +89,8 @@ describe("a run", () => {
   });
 });
 
-describe("the simulator finds", () => {
-  test("an acknowledgement for what was never taken in", () => {
+describe("the simulator detects", () => {
+  test("an acknowledgement of entries that were never received", () => {
     const sabotage = (): Sabotage => {
       let newest = 0;
       return {
@@ -100,7 +100,7 @@ describe("the simulator finds", () => {
             return { ...message, entries: [] };
           }
           return message.type === "acknowledge" && to === 0
-            ? { ...message, said: { ...message.ack, watermark: newest } }
+            ? { ...message, ack: { ...message.ack, watermark: newest } }
             : message;
         },
       };
@@ -108,24 +108,24 @@ describe("the simulator finds", () => {
     expect(firstBroken(sabotage, { writeQuorum: 2, nodes: 3 })).toBe("held");
   });
 
-  test("a value that nobody wrote", () => {
+  test("a value that no client wrote", () => {
     const forge = (entries: readonly Entry[]) =>
       entries.map((entry) => (entry.value === undefined ? entry : { ...entry, value: '"forged"' }));
-    // Another value of one version is seen first, where the leader's own is known.
+    // The leader's own value is already known, so the version conflict is detected first.
     expect(firstBroken(() => withEntries(forge))).toBe("version");
     const sabotage = () =>
       withService((service) => ({ write: (key) => service.write(key, '"forged"') }));
     expect(firstBroken(sabotage)).toBe("invented");
   });
 
-  test("copies that were left out", () => {
+  test("entries that a follower is missing", () => {
     const leaveOut = (entries: readonly Entry[]) =>
       entries.map((entry) => ({ ...entry, key: "elsewhere" }));
     expect(firstBroken(() => withEntries(leaveOut), { writeQuorum: 0 })).toBe("equal");
     expect(firstBroken(() => withEntries(leaveOut), { writeQuorum: 2, nodes: 3 })).toBe("held");
   });
 
-  test("a write that was called refused and is there", () => {
+  test("a refused write that was applied", () => {
     const sabotage = () =>
       withService((service) => ({
         async write(key, value) {
@@ -137,7 +137,7 @@ describe("the simulator finds", () => {
     expect(firstBroken(sabotage)).toBe("refused");
   });
 
-  test("a write that was called acknowledged and is not there", () => {
+  test("an acknowledged write that was not applied", () => {
     const sabotage = () =>
       withService(() => ({
         write: (key, value) =>
@@ -146,7 +146,7 @@ describe("the simulator finds", () => {
     expect(firstBroken(sabotage)).toBe("held");
   });
 
-  test("linearizable reads that are not", () => {
+  test("stale linearizable reads", () => {
     const sabotage = () => {
       let reads = 0;
       let first: Entry | undefined;
@@ -155,7 +155,7 @@ describe("the simulator finds", () => {
           const entry = await service.readLinearizable(key);
           first ??= entry;
           reads += 1;
-          // Later they are right again, so that the state in the end says nothing.
+          // Later reads are correct again, so that the final state does not reveal the bug.
           return reads < 50 ? first : entry;
         },
       }));
@@ -168,7 +168,7 @@ describe("the simulator finds", () => {
     expect(firstBroken(sabotage, change)).toBe("linearizable");
   });
 
-  test("a leader that takes no writes any more", () => {
+  test("a leader that no longer accepts writes", () => {
     const sabotage = () =>
       withService(() => ({
         write: () => Promise.reject(new KvError({ code: "overloaded", message: "never" })),
@@ -176,7 +176,7 @@ describe("the simulator finds", () => {
     expect(firstBroken(sabotage)).toBe("progress");
   });
 
-  test("a fault in the node's own code", () => {
+  test("an unexpected exception in a node", () => {
     const sabotage = () =>
       withService(() => ({ write: () => Promise.reject(new TypeError("of undefined")) }));
     expect(firstBroken(sabotage)).toBe("crash");

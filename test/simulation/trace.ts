@@ -1,10 +1,10 @@
 /**
- * What happened in a run, in order. Of each event a hash is kept, so that two runs of one seed can
- * be compared; the lines themselves only where somebody wants to read them, since a run that goes
- * well is never read, and one that does not is run again.
+ * The events of a run, in order. Every event goes into a hash, so that two runs of one seed can be
+ * compared. The lines are kept only on request: the trace of a passing run is never read, and a
+ * failing run can be repeated.
  */
 
-/** Rare events tell the story; frequent ones (each message) are for those who look closer. */
+/** "story" is for infrequent events; "detail" is for frequent ones, such as each message. */
 export type TraceLevel = "story" | "detail";
 
 export interface TraceLine {
@@ -29,25 +29,25 @@ export class Trace {
     return this.#lines;
   }
 
-  /** How many events there were. */
+  /** The number of events so far. */
   get events(): number {
     return this.#events;
   }
 
-  /** 8 hexadecimal digits; the same for the same events at the same times. */
+  /** 8 hexadecimal digits that depend only on the events and their times. */
   get hash(): string {
     return (this.#hash >>> 0).toString(16).padStart(8, "0");
   }
 
-  /** Takes in an event of the story. */
-  tell(text: string): void {
+  /** Records an infrequent event. */
+  log(text: string): void {
     this.#mixText(text);
     if (this.#keeps) {
       this.#lines.push({ atMs: this.#nowMs(), level: "story", text });
     }
   }
 
-  /** Takes in a frequent event by a few numbers; `text` is asked for where lines are kept. */
+  /** Records a frequent event by hashing `numbers`. `text` is called only if lines are kept. */
   note(numbers: readonly number[], text: () => string): void {
     this.#events += 1;
     this.#mix(Math.round(this.#nowMs() * 1_000));
@@ -73,7 +73,7 @@ export class Trace {
   }
 }
 
-/** Lines for people; those of `detail` only where asked. */
+/** Formats lines for printing. "detail" lines are included only on request. */
 export function formatTrace(lines: readonly TraceLine[], withDetail: boolean): string[] {
   return lines
     .filter(({ level }) => withDetail || level === "story")

@@ -1,6 +1,7 @@
-/** Seeds in a row, run one after the other, and what came of them together. */
+/** Runs a range of consecutive seeds and adds up their results. */
+
+import type { Violation } from "../invariants/violation.ts";
 import type { RunSums, SimulatedRun } from "../result.ts";
-import type { Violation } from "../truth/violation.ts";
 
 export interface Batch {
   readonly from: number;
@@ -9,11 +10,11 @@ export interface Batch {
 
 export interface BatchResult extends Batch {
   readonly sums: RunSums;
-  /** The first seed in which a promise was broken; the batch ends there. */
+  /** The first seed that violated an invariant. The batch stops there. */
   readonly failure: { readonly seed: number; readonly violation: Violation } | undefined;
 }
 
-/** What is simulated: a group, or a whole cluster. */
+/** Simulates one seed, for a group or for a partitioned cluster. */
 export type RunOne = (options: { readonly seed: number }) => SimulatedRun;
 
 export function runBatch({ from, count }: Batch, runOne: RunOne): BatchResult {
@@ -32,7 +33,7 @@ export function noSums(): RunSums {
   return {
     steps: 0,
     virtualMs: 0,
-    misfortunes: 0,
+    faults: 0,
     operations: 0,
     acknowledged: 0,
     refused: 0,

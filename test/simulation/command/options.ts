@@ -1,27 +1,27 @@
-/** What `bun run simulate` is asked, and its help. */
+/** The options and help text of `npm run simulate`. */
 import { availableParallelism } from "node:os";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { CLUSTER_BUGS } from "../../../src/api/injected-bug.ts";
 
 export interface SimulateOptions {
   readonly seed: number;
-  /** How many seeds from `seed` on; Infinity where only the time ends the search. */
+  /** The number of seeds to run, starting at `seed`. Infinity if only the time limit applies. */
   readonly runs: number;
   readonly minutes: number;
   readonly workers: number;
-  /** One run was asked for by its number: show it. */
+  /** A single seed was requested, so its trace is printed. */
   readonly replays: boolean;
-  /** Every message stands in a printed trace. */
+  /** The printed trace includes every message. */
   readonly detail: boolean;
-  /** Whole clusters with controller and workers, instead of single groups. */
+  /** Simulate partitioned clusters instead of single groups. */
   readonly partitioned: boolean;
-  readonly listsShortcuts: boolean;
-  readonly shortcut: string | undefined;
-  /** This process runs the seeds that another one deals. */
+  readonly listsBugs: boolean;
+  readonly bug: string | undefined;
+  /** This process is a pool worker and receives its seeds from the parent. */
   readonly isWorker: boolean;
 }
 
-const RUNS_UNASKED = 1_000;
+const DEFAULT_RUNS = 1_000;
 
 interface Flags {
   seed?: number;
@@ -35,48 +35,60 @@ interface Flags {
   worker?: boolean;
 }
 
-/** Exits with 2 on a wrong option. */
+/** Exits with code 2 if an option is invalid. */
 export function readOptions(args: readonly string[]): SimulateOptions {
   const flags = createCommand().parse(args, { from: "user" }).opts<Flags>();
   const isTimed = flags.minutes !== undefined;
   const replays = flags.seed !== undefined && flags.runs === undefined && !isTimed;
-  const unasked = replays ? 1 : isTimed ? Number.POSITIVE_INFINITY : RUNS_UNASKED;
+  const defaultRuns = replays ? 1 : isTimed ? Number.POSITIVE_INFINITY : DEFAULT_RUNS;
   return {
     seed: flags.seed ?? 1,
-    runs: flags.runs ?? (flags.shortcut === undefined ? unasked : SHORTCUT_RUNS),
+    runs: flags.runs ?? (flags.shortcut === undefined ? defaultRuns : BUG_SEARCH_RUNS),
     minutes: flags.minutes ?? Number.POSITIVE_INFINITY,
     workers: flags.workers,
     replays: replays && flags.shortcut === undefined,
     detail: flags.detail === true,
     partitioned: flags.partitioned === true || Object.hasOwn(CLUSTER_BUGS, flags.shortcut ?? ""),
-    listsShortcuts: flags.shortcuts === true,
-    shortcut: flags.shortcut,
+    listsBugs: flags.shortcuts === true,
+    bug: flags.shortcut,
     isWorker: flags.worker === true,
   };
 }
 
-/** How many seeds are tried for a shortcut unless told. */
-const SHORTCUT_RUNS = 100_000;
+/** The default number of seeds to try when searching for an injected bug. */
+const BUG_SEARCH_RUNS = 100_000;
 
 function createCommand(): Command {
   return new Command("simulate")
-    .description("Runs whole groups through bad luck, each run repeatable by its number.")
-    .option("--seed <number>", "the first run; alone: this run, with its trace", toWhole)
-    .option("--runs <number>", `how many runs; ${RUNS_UNASKED} unless told`, toWhole)
-    .option("--minutes <minutes>", "stop after so long", toMinutes)
-    .option("--workers <number>", "processes that share the runs", toWhole, availableParallelism())
-    .option("--partitioned", "whole clusters: a controller, workers, and many groups")
-    .option("--detail", "print every message of a trace")
-    .option("--shortcuts", "list the mistakes that can be switched on")
-    .option("--shortcut <name>", "switch one on and look for it; 1 if it is not found")
-    .addOption(new Option("--worker", "take seeds from another process").hideHelp())
+    .description("Simulates groups with random faults. Each run is reproducible from its seed.")
+    .option(
+      "--seed <number>",
+      "the first seed; without --runs or --minutes, print the trace of this seed",
+      toInteger,
+    )
+    .option("--runs <number>", `the number of runs (default: ${DEFAULT_RUNS})`, toInteger)
+    .option("--minutes <minutes>", "stop after this many minutes", toMinutes)
+    .option(
+      "--workers <number>",
+      "the number of processes to run in parallel",
+      toInteger,
+      availableParallelism(),
+    )
+    .option("--partitioned", "simulate partitioned clusters instead of single groups")
+    .option("--detail", "include every message in the trace")
+    .option("--shortcuts", "list the bugs that can be injected")
+    .option(
+      "--shortcut <name>",
+      "inject this bug and search for it; exit with 1 if it is not found",
+    )
+    .addOption(new Option("--worker", "receive seeds from the parent process").hideHelp())
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
 }
 
-function toWhole(text: string): number {
+function toInteger(text: string): number {
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value < 1) {
-    throw new InvalidArgumentError("It must be a whole number from 1.");
+    throw new InvalidArgumentError("It must be a positive integer.");
   }
   return value;
 }
@@ -84,7 +96,7 @@ function toWhole(text: string): number {
 function toMinutes(text: string): number {
   const value = Number(text);
   if (!(value > 0)) {
-    throw new InvalidArgumentError("It must be a number above 0.");
+    throw new InvalidArgumentError("It must be a number greater than 0.");
   }
   return value;
 }

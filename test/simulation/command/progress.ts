@@ -1,30 +1,30 @@
-/** One line that says how far it is: rewritten on a terminal, else a new one now and then. */
+/** A progress line. It is updated in place on a terminal, and printed periodically otherwise. */
 const ON_TERMINAL_EVERY_MS = 200;
 const ELSEWHERE_EVERY_MS = 10_000;
 
 export class ProgressLine {
   readonly #startedMs = performance.now();
-  #saidMs = performance.now();
+  #shownMs = performance.now();
   #shown = false;
 
-  /** Seconds since the beginning. */
+  /** Seconds since the start. */
   get seconds(): number {
     return (performance.now() - this.#startedMs) / 1_000;
   }
 
-  /** Shows it, if the last one is old enough. */
+  /** Shows this text unless the previous update was too recent. */
   show(text: string): void {
     const { isTTY } = process.stderr;
     const nowMs = performance.now();
-    if (nowMs - this.#saidMs < (isTTY ? ON_TERMINAL_EVERY_MS : ELSEWHERE_EVERY_MS)) {
+    if (nowMs - this.#shownMs < (isTTY ? ON_TERMINAL_EVERY_MS : ELSEWHERE_EVERY_MS)) {
       return;
     }
-    this.#saidMs = nowMs;
+    this.#shownMs = nowMs;
     this.#shown = true;
     process.stderr.write(isTTY ? `\r\u001b[K${text}` : `${text}\n`);
   }
 
-  /** Makes room for what comes next. */
+  /** Erases the line on a terminal. */
   clear(): void {
     if (this.#shown && process.stderr.isTTY) {
       process.stderr.write("\r\u001b[K");

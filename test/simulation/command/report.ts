@@ -1,9 +1,10 @@
-/** What is printed: how much was run, and the story of a run that broke a promise. */
+/** Formats the output: totals over all runs, and the trace of a single run. */
+
+import { RULES } from "../invariants/violation.ts";
 import type { RunSums, SimulatedRun } from "../result.ts";
 import { formatTrace } from "../trace.ts";
-import { RULES } from "../truth/violation.ts";
 
-/** Lines of a trace that are printed where not all are asked for; the end tells the most. */
+/** Without `--detail`, only this many lines from the end of a trace are printed. */
 const LINES_MAX = 200;
 
 export function formatSums(sums: RunSums): string {
@@ -11,24 +12,24 @@ export function formatSums(sums: RunSums): string {
   const parts = [
     `${hours.toPrecision(3)} virtual hours`,
     `${count(sums.steps)} steps`,
-    `${count(sums.misfortunes)} misfortunes`,
+    `${count(sums.faults)} faults`,
     `${count(sums.operations)} operations (${count(sums.acknowledged)} acknowledged, ` +
       `${count(sums.refused)} refused, ${count(sums.unknown)} unknown)`,
   ];
   if (sums.undecided > 0) {
-    parts.push(`${count(sums.undecided)} histories too entangled to decide`);
+    parts.push(`${count(sums.undecided)} histories too complex to check`);
   }
   return parts.join(", ");
 }
 
-/** Parameters, trace and verdict of one run. */
+/** The parameters, trace and verdict of one run. */
 export function formatRun(result: SimulatedRun, options: { readonly detail: boolean }): string[] {
   const lines = formatTrace(result.lines, options.detail);
   const shown = options.detail ? lines : lines.slice(-LINES_MAX);
   const left = lines.length - shown.length;
   return [
     ...result.described,
-    ...(left > 0 ? [`… ${left} lines before; --detail prints everything`] : []),
+    ...(left > 0 ? [`… ${left} earlier lines omitted; use --detail to print them all`] : []),
     ...shown,
     formatVerdict(result),
   ];
@@ -36,10 +37,13 @@ export function formatRun(result: SimulatedRun, options: { readonly detail: bool
 
 export function formatVerdict({ seed, violation, hash }: SimulatedRun): string {
   if (violation === undefined) {
-    return `seed ${seed}: every promise was kept (trace ${hash})`;
+    return `seed ${seed}: all invariants held (trace ${hash})`;
   }
   const { rule, message, atMs } = violation;
-  return `seed ${seed}, ${atMs.toFixed(3)} ms: broken: ${RULES[rule]}\n${message} (trace ${hash})`;
+  return (
+    `seed ${seed}, ${atMs.toFixed(3)} ms: violated the invariant "${RULES[rule]}"\n${message} ` +
+    `(trace ${hash})`
+  );
 }
 
 export function count(value: number): string {

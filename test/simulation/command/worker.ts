@@ -1,9 +1,8 @@
 /**
- * A process that runs the batches which another one deals to it, until that one is gone. A promise
- * of a node that was rejected and that nobody waited for is a fault of the node: it belongs to the
- * batch in which it happened.
+ * A pool worker. It runs the batches that its parent sends until the parent disconnects. An
+ * unhandled rejection is a bug in the node and fails the batch in which it occurred.
  */
-import type { Violation } from "../truth/violation.ts";
+import type { Violation } from "../invariants/violation.ts";
 import { type Batch, type BatchResult, type RunOne, runBatch } from "./batch.ts";
 
 export function serveBatches(runOne: RunOne): void {
@@ -14,7 +13,7 @@ export function serveBatches(runOne: RunOne): void {
   process.on("disconnect", () => process.exit(0));
   process.on("message", (batch: Batch) => {
     const result = runBatch(batch, runOne);
-    // The runtime speaks of rejections when this turn is over.
+    // The runtime reports unhandled rejections only at the end of this turn.
     setImmediate(() => {
       process.send?.(stray === undefined ? result : withStray(result, stray));
       stray = undefined;

@@ -1,23 +1,23 @@
 /**
- * The clients of a run. Each asks one thing after the other, at any worker: it writes a value that
- * nobody else writes, removes, reads what is committed, reads what that worker has, or lists. It
- * gives up on an answer that does not come, and never asks the same thing twice.
+ * The simulated clients of a cluster. Each sends one request at a time to any worker: a write of a
+ * unique value, a delete, a linearizable read, a local read or a list. It times out when no
+ * response arrives, and never retries a request.
  */
 import { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import type { OperationOutcome } from "../../../src/linearizability/history.ts";
 import { between, chance, createStream, pick, untilNextMs } from "../draw.ts";
-import { type LoggedOperation, nameOf } from "../truth/operation-log.ts";
+import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
 import type { ClusterWorld } from "./world/cluster-world.ts";
 import type { WorkerProcess } from "./world/surroundings.ts";
 
-/** Longest way of a call to its worker. */
-const WAY_MS = 2;
-/** The share of questions that are not part of the history: local reads and lists. */
+/** The maximum time that a request takes to reach its worker. */
+const LATENCY_MS_MAX = 2;
+/** The fraction of requests that are local reads or lists, which are not part of the history. */
 const ASIDE = 0.15;
 
-export interface Question {
+export interface ClientRequest {
   readonly client: number;
   readonly slot: number;
   readonly kind: LoggedOperation["kind"];
@@ -28,67 +28,65 @@ export interface Question {
 export class Clients {
   readonly #world: ClusterWorld;
   readonly #random: Random;
-  /** The worker that each likes to ask. */
-  readonly #favourites: number[];
-  readonly #patienceMs: number;
+  /** The preferred worker of each client. */
+  readonly #preferred: number[];
+  readonly #timeoutMs: number;
   #working = true;
-  #underWay = 0;
+  #inFlight = 0;
 
   constructor(world: ClusterWorld) {
     const { seed, clients, replicationTimeoutMs, calls } = world.parameters;
     this.#world = world;
     this.#random = createStream(seed, "clients");
-    this.#favourites = Array.from({ length: clients.count }, () => this.#anySlot());
-    // Longer than any worker's own time-outs.
-    this.#patienceMs = 3 * replicationTimeoutMs + calls.forwardPatienceMs;
+    this.#preferred = Array.from({ length: clients.count }, () => this.#anySlot());
+    // Longer than any timeout in a worker.
+    this.#timeoutMs = 3 * replicationTimeoutMs + calls.forwardTimeoutMs;
   }
 
-  /** Questions that have not been answered and not been given up. */
-  get underWay(): number {
-    return this.#underWay;
+  /** The number of requests that have neither completed nor timed out. */
+  get inFlight(): number {
+    return this.#inFlight;
   }
 
-  /** Time within which every question is answered or given up. */
-  get patienceMs(): number {
-    return this.#patienceMs + 100;
+  /** Every request completes or times out within this time. */
+  get timeoutMs(): number {
+    return this.#timeoutMs + 100;
   }
 
   start(): void {
-    for (const client of this.#favourites.keys()) {
+    for (const client of this.#preferred.keys()) {
       this.#later(client);
     }
   }
 
-  /** They ask nothing new. */
+  /** Stops sending new requests. */
   stop(): void {
     this.#working = false;
   }
 
-  /** Asks one thing at a worker, once; resolves in the log. Returns what it asked. */
-  ask(question: Question): LoggedOperation {
+  /** Sends one request without retries. Returns its log entry, which later receives the outcome. */
+  ask(request: ClientRequest): LoggedOperation {
     const { log, clock, parameters, trace } = this.#world;
-    const { client, slot, kind, key } = question;
+    const { client, slot, kind, key } = request;
     const operation = log.invoked({ client, kind, key, length: parameters.clients.valueLength });
-    this.#underWay += 1;
+    this.#inFlight += 1;
     const finish = (outcome: OperationOutcome, value?: string, why = "") => {
       if (operation.outcome !== undefined) {
         return;
       }
       cancel();
-      this.#underWay -= 1;
+      this.#inFlight -= 1;
       log.returned(operation, outcome, value);
-      const what = kind === "delete" ? "removal" : nameOf(operation.value);
-      trace.tell(`client ${client}: ${kind} ${key} ${what} at w${slot}: ${outcome}${why}`);
+      const what = kind === "delete" ? "(tombstone)" : nameOf(operation.value);
+      trace.log(`client ${client}: ${kind} ${key} ${what} at w${slot}: ${outcome}${why}`);
       if (outcome === "refused" && kind === "write") {
         this.#world.watchOf(key).refused(operation);
       }
-      question.done?.(operation);
+      request.done?.(operation);
     };
-    const cancel = clock.after(this.#patienceMs, () =>
-      finish("unknown", undefined, " (no answer)"),
-    );
-    clock.after(this.#random.next() * WAY_MS, () => {
-      const { process } = this.#world.place(slot);
+    const cancel = clock.after(this.#timeoutMs, () => finish("unknown", undefined, " (no answer)"));
+    clock.after(this.#random.next() * LATENCY_MS_MAX, () => {
+      const { process } = this.#world.machine(slot);
       if (process === undefined) {
         finish("refused");
       } else {
@@ -112,7 +110,7 @@ export class Clients {
     const { parameters, keys } = this.#world;
     const { readShare, removeShare, wrongNodeShare } = parameters.clients;
     const random = this.#random;
-    const slot = chance(random, wrongNodeShare) ? this.#anySlot() : (this.#favourites[client] ?? 0);
+    const slot = chance(random, wrongNodeShare) ? this.#anySlot() : (this.#preferred[client] ?? 0);
     if (chance(random, ASIDE)) {
       this.#askAside(slot);
       this.#later(client);
@@ -125,7 +123,7 @@ export class Clients {
         : "write";
     const done = (operation: LoggedOperation) => {
       if (operation.outcome !== "ok" && chance(random, 0.5)) {
-        this.#favourites[client] = this.#anySlot();
+        this.#preferred[client] = this.#anySlot();
       }
       this.#later(client);
     };
@@ -133,7 +131,7 @@ export class Clients {
   }
 
   #anySlot(): number {
-    return between(this.#random, 0, this.#world.places.length - 1);
+    return between(this.#random, 0, this.#world.machines.length - 1);
   }
 
   #call(call: {
@@ -144,8 +142,8 @@ export class Clients {
     const { process, operation, finish } = call;
     const died = () => finish("unknown", undefined, " (its process died)");
     process.unanswered.add(died);
-    // An answer of a process that dies before its own clock has got there was never sent.
-    const saidBy = (say: () => void) => {
+    // A dead process cannot respond, even if its pending code still runs.
+    const respond = (say: () => void) => {
       process.unanswered.delete(died);
       if (process.gate.alive) {
         say();
@@ -153,9 +151,9 @@ export class Clients {
     };
     process.gate.run(() => {
       this.#perform(process, operation).then(
-        ({ value }) => saidBy(() => finish("ok", value)),
+        ({ value }) => respond(() => finish("ok", value)),
         (error) =>
-          saidBy(() => finish(this.#outcomeOf(error, process, operation), undefined, why(error))),
+          respond(() => finish(this.#outcomeOf(error, process, operation), undefined, why(error))),
       );
     });
   }
@@ -172,7 +170,7 @@ export class Clients {
     }
     if (kind === "write") {
       const answer = await service.write(key, value as string);
-      if (answer.node === undefined || answer.node === process.place.id) {
+      if (answer.node === undefined || answer.node === process.machine.id) {
         world.acknowledged(process, answer);
       }
       return {};
@@ -184,9 +182,9 @@ export class Clients {
     return {};
   }
 
-  /** A local read or a list: nothing that was refused, or that nobody wrote, may be seen. */
+  /** Sends a local read or a list. It must return no refused write and no unwritten value. */
   #askAside(slot: number): void {
-    const { process } = this.#world.place(slot);
+    const { process } = this.#world.machine(slot);
     const random = this.#random;
     const key = pick(random, this.#world.keys.client);
     const lists = chance(random, 0.5);
@@ -203,7 +201,7 @@ export class Clients {
     });
   }
 
-  #seen({ place }: WorkerProcess, items: readonly (Entry | undefined)[]): void {
+  #seen({ machine }: WorkerProcess, items: readonly (Entry | undefined)[]): void {
     const { log } = this.#world;
     for (const item of items) {
       if (item?.value === undefined) {
@@ -211,22 +209,22 @@ export class Clients {
       }
       const writer = log.writerOf(item.value);
       if (writer?.key !== item.key) {
-        this.#world.broken("invented", `${place.id} gives ${nameOf(item.value)}`, item.key);
+        this.#world.broken("invented", `${machine.id} returned ${nameOf(item.value)}`, item.key);
       } else if (writer.outcome === "refused") {
-        const what = `${place.id} gives ${nameOf(item.value)}, which was refused`;
+        const what = `${machine.id} returned ${nameOf(item.value)}, which was refused`;
         this.#world.broken("refused", what, item.key);
       }
     }
   }
 
-  /** The outcome as HTTP would tell it, see ERROR_STATUS. Anything but a KvError is a fault. */
+  /** The outcome that HTTP would report (see ERROR_STATUS). Any error but a KvError is a bug. */
   #outcomeOf(
     error: unknown,
     process: WorkerProcess,
     { kind }: Pick<LoggedOperation, "kind">,
   ): OperationOutcome {
     if (!(error instanceof KvError) || error.status === 500) {
-      this.#world.faulty(process.name, error);
+      this.#world.unexpectedError(process.name, error);
       return "unknown";
     }
     if (kind !== "read" && error.outcome === "indeterminate") {

@@ -1,6 +1,6 @@
 /**
- * What a run of a whole cluster is like, all of it drawn from its seed: workers and partitions,
- * copies and quorum, heartbeats, network, clients, and how often each misfortune comes.
+ * The parameters of a cluster run, all drawn from its seed: workers and partitions, replicas and
+ * quorum, heartbeats, the network, the clients and the rate of each fault.
  */
 import type { Random } from "../../../src/base/random.ts";
 import { between, chance, createStream, logUniform, pick } from "../draw.ts";
@@ -11,17 +11,17 @@ import {
   fields,
   type NetworkParameters,
 } from "../parameters.ts";
-import { MISFORTUNES, type MisfortuneName } from "./misfortunes/names.ts";
+import { FAULTS, type FaultName } from "./faults/names.ts";
 
-/** Failure detection, and what befalls the calls that are no links. */
+/** Failure detection, and the faults of HTTP calls (heartbeats and forwarded requests). */
 export interface CallParameters {
   readonly heartbeatIntervalMs: number;
   readonly heartbeatTimeoutMs: number;
   readonly checkIntervalMs: number;
-  /** How long a worker waits for the answer to a heartbeat, and to a call that it sent on. */
-  readonly heartbeatPatienceMs: number;
-  readonly forwardPatienceMs: number;
-  /** Probabilities for each call: it or its answer is lost, comes very late, or comes twice. */
+  /** How long a worker waits for the response to a heartbeat and to a forwarded request. */
+  readonly heartbeatCallTimeoutMs: number;
+  readonly forwardTimeoutMs: number;
+  /** Per-call probabilities that a request or response is lost, very late, or duplicated. */
   readonly loss: number;
   readonly late: number;
   readonly duplication: number;
@@ -30,45 +30,45 @@ export interface CallParameters {
 export interface ClusterParameters {
   readonly seed: number;
   readonly workers: number;
-  /** How many of them are added only while things go wrong. */
+  /** How many of the workers join only while faults are being injected. */
   readonly lateWorkers: number;
   readonly partitions: number;
   readonly replicas: number;
-  /** Replicas behind an acknowledged write, the primary's included. */
+  /** The number of replicas that must hold a write, including the primary. */
   readonly writeQuorum: number;
-  /** How many moves at once; see PlanSettings. */
+  /** The maximum number of concurrent moves; see PlanSettings. */
   readonly movesAtOnce: number;
-  /** Each worker has a disk, as the controller always has; else a process that dies forgets all. */
+  /** Whether workers have disks and so keep their data in a crash. The controller always does. */
   readonly durable: boolean;
-  /** How long misfortunes last, before all heals. */
+  /** How long faults are injected before they all heal. */
   readonly faultsMs: number;
   readonly replicationTimeoutMs: number;
   readonly linkQueueBytes: number;
   readonly pendingBytes: number;
-  /** How fast learners are brought up to date. */
+  /** The rate limit for copying data to learners. */
   readonly rebalanceBytesPerSecond: number;
   readonly clockDrift: number;
   readonly calls: CallParameters;
   readonly network: NetworkParameters;
   readonly clients: ClientParameters;
-  /** How often each happens in a second; 0 is never. */
-  readonly rates: Readonly<Record<MisfortuneName, number>>;
-  /** How likely each biased misfortune follows the message that it waits for. */
-  readonly ambush: number;
-  /** The written schedule that comes before all that, or "none". */
+  /** The rate of each fault per second; 0 disables it. */
+  readonly rates: Readonly<Record<FaultName, number>>;
+  /** Scales the probability that a trigger message is followed by a targeted fault. */
+  readonly targeting: number;
+  /** The scripted schedule that runs before the random faults, or "none". */
   readonly schedule: string;
 }
 
-/** All that a run needs to know, without a written schedule; the same for the same seed. */
+/** The parameters for this seed, without a scripted schedule. */
 export function drawFreely(seed: number): ClusterParameters {
   const random = createStream(seed, "cluster parameters");
   const workers = between(random, 3, 6);
   const replicas = between(random, 2, 4);
   const durable = chance(random, 0.5);
   const clients = drawClients(random);
-  // A copy takes at most some seconds.
+  // Scale the rate limit to the data, so that copying a replica takes a few seconds at most.
   const copyBytes = 100 + clients.keys * clients.valueLength;
-  // Where one of three may be away and one acknowledgement is needed, most can happen.
+  // Prefer a quorum of 2. One of three replicas may then be down, which allows the most cases.
   const writeQuorum = chance(random, 0.5)
     ? Math.min(replicas, workers, 2)
     : between(random, 1, Math.min(replicas, workers));
@@ -83,7 +83,7 @@ export function drawFreely(seed: number): ClusterParameters {
     durable,
     faultsMs: logUniform(random, 1_000, 15_000),
     replicationTimeoutMs: logUniform(random, 300, 2_000),
-    // The first ping takes 10 KB of it.
+    // The first ping alone takes 10 KB of the queue.
     linkQueueBytes: chance(random, 0.8) ? 16 * 1024 * 1024 : logUniform(random, 12_000, 60_000),
     pendingBytes: 64 * 1024 * 1024,
     rebalanceBytesPerSecond: copyBytes * (chance(random, 0.6) ? 1e6 : logUniform(random, 0.2, 100)),
@@ -92,7 +92,7 @@ export function drawFreely(seed: number): ClusterParameters {
     network: { ...drawNetwork(random), delayMs: logUniform(random, 0.05, 10) },
     clients,
     rates: drawRates(random, durable),
-    ambush: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
+    targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
   };
 }
@@ -106,26 +106,26 @@ function drawCalls(random: Random): CallParameters {
     heartbeatTimeoutMs,
     heartbeatIntervalMs,
     checkIntervalMs: heartbeatTimeoutMs / pick(random, [3, 6]),
-    heartbeatPatienceMs: heartbeatTimeoutMs / 2,
-    forwardPatienceMs: logUniform(random, 300, 3_000),
+    heartbeatCallTimeoutMs: heartbeatTimeoutMs / 2,
+    forwardTimeoutMs: logUniform(random, 300, 3_000),
     loss: often(),
     late: often(),
     duplication: often(),
   };
 }
 
-/** Of all that can happen in this kind of run, about half does. */
-function drawRates(random: Random, durable: boolean): Record<MisfortuneName, number> {
-  const rates = {} as Record<MisfortuneName, number>;
-  for (const [name, { needsDisk, perSecond }] of Object.entries(MISFORTUNES)) {
+/** Enables about half of the faults that are possible in this run. */
+function drawRates(random: Random, durable: boolean): Record<FaultName, number> {
+  const rates = {} as Record<FaultName, number>;
+  for (const [name, { needsDisk, perSecond }] of Object.entries(FAULTS)) {
     const happens = chance(random, 0.5);
     const rate = logUniform(random, perSecond / 10, perSecond * 2);
-    rates[name as MisfortuneName] = happens && (durable || !needsDisk) ? rate : 0;
+    rates[name as FaultName] = happens && (durable || !needsDisk) ? rate : 0;
   }
   return rates;
 }
 
-/** For people: one line a group of settings, times in ms and rates a second. */
+/** One line per section. Times are in ms and rates are per second. */
 export function formatClusterParameters(parameters: ClusterParameters): string[] {
   const { calls, network, clients, rates, ...rest } = parameters;
   const on = Object.entries(rates).filter(([, rate]) => rate > 0);

@@ -1,24 +1,25 @@
 /**
- * What a cluster has to do by itself: form at first; and when all has healed go on, bring every
- * copy to where it belongs, end equal, and go on without its controller too.
+ * The liveness checks for a cluster. It must form at the start. After the faults heal it must
+ * accept writes, move every replica to its preferred worker, converge, and keep working without the
+ * controller.
  */
 import { createStream, pick } from "../draw.ts";
-import type { LoggedOperation } from "../truth/operation-log.ts";
-import type { Rule } from "../truth/violation.ts";
+import type { LoggedOperation } from "../invariants/operation-log.ts";
+import type { Rule } from "../invariants/violation.ts";
 import type { Clients } from "./clients.ts";
-import { findMisplaced } from "./truth/placement.ts";
+import { findMisplaced } from "./invariants/placement.ts";
 import type { ClusterWorld } from "./world/cluster-world.ts";
 
-/** How often a question without an answer is asked again. */
-const ASK_EVERY_MS = 100;
+/** The retry interval for failed requests. */
+const RETRY_EVERY_MS = 100;
 /**
- * How soon after the end of all misfortunes each partition must take writes, and everything must be
- * in its place.
+ * The time limits after the faults heal: for each partition to accept a write, and then for all
+ * replicas to be in place.
  */
 const PROGRESS_MS = 60_000;
 const IN_PLACE_MS = 120_000;
-/** How long the workers may take without a controller: they have to find each other again first. */
-const PATIENCE_ALONE_MS = 20_000;
+/** The time limit without a controller. The workers have to reconnect to each other first. */
+const WITHOUT_CONTROLLER_MS = 20_000;
 
 export class Recovery {
   readonly #world: ClusterWorld;
@@ -31,8 +32,8 @@ export class Recovery {
     this.#random = createStream(world.parameters.seed, "recovery");
   }
 
-  /** Every partition has its primary, and that one's followers are up to date. */
-  untilFormed(patienceMs: number): boolean {
+  /** Waits until every partition has a primary whose followers are synced. */
+  untilFormed(timeoutMs: number): boolean {
     return this.#world.pollUntil(() => {
       const { parameters, processes } = this.#world;
       const leads = processes.flatMap(({ worker }) =>
@@ -42,15 +43,15 @@ export class Recovery {
         ({ open, followers }) => open && followers.every(({ synced }) => synced),
       );
       return complete.length === parameters.partitions;
-    }, patienceMs);
+    }, timeoutMs);
   }
 
-  /** A write to each partition succeeds, at any worker. */
-  untilItGoesOn(): void {
+  /** Waits until a write to each partition succeeds, through any worker. */
+  untilWritable(): void {
     this.#untilAnswered("write", this.#world.keys.probes, "progress", PROGRESS_MS);
   }
 
-  /** All replicas are where they belong and hold the same, and there are no others. */
+  /** Waits until all replicas are in place and equal, and no extra ones remain. */
   untilInPlace(): void {
     let wrong: string | undefined;
     const inPlace = this.#world.pollUntil(() => {
@@ -62,39 +63,39 @@ export class Recovery {
     }
   }
 
-  /** Reads every key, as a client does, until each is answered; the answers are history. */
+  /** Reads every key as a client would, with retries, and adds the reads to the history. */
   readAll(): ReadonlyMap<string, string | undefined> {
     const { keys } = this.#world;
     return this.#untilAnswered("read", keys.all, "progress", PROGRESS_MS);
   }
 
   /**
-   * The controller is gone for good. With disks either all workers are started again, and go on as
-   * they were told last; or one worker is gone too, and the partitions that it did not lead go on
-   * where enough others are left.
+   * Kills the controller and checks that reads and writes continue. In some runs with disks, all
+   * workers also restart and must continue with their stored assignments. In others, one worker is
+   * killed, and the partitions that it did not lead must continue if enough members remain.
    */
-  untilItGoesOnAlone(): void {
+  untilServingWithoutController(): void {
     if (this.#world.violation !== undefined) {
       return;
     }
-    const { controller, places, parameters, trace, keys } = this.#world;
-    trace.tell("without the controller");
+    const { controller, machines, parameters, trace, keys } = this.#world;
+    trace.log("continuing without the controller");
     controller.kill("machine");
     const { probes } = keys;
-    const lone = pick(this.#random, places);
+    const lone = pick(this.#random, machines);
     const what = this.#random.next();
     let served = probes;
     if (parameters.durable && what < 0.4) {
-      for (const place of places) {
-        place.kill("process");
-        place.start();
+      for (const machine of machines) {
+        machine.kill("process");
+        machine.start();
       }
     } else if (parameters.durable && what < 0.8) {
       served = probes.filter((_, partition) => this.#canDoWithout(lone.id, partition));
       lone.kill("process");
     }
-    this.#untilAnswered("write", served, "alone", PATIENCE_ALONE_MS);
-    this.#untilAnswered("read", served, "alone", PATIENCE_ALONE_MS);
+    this.#untilAnswered("write", served, "alone", WITHOUT_CONTROLLER_MS);
+    this.#untilAnswered("read", served, "alone", WITHOUT_CONTROLLER_MS);
     if (lone.process === undefined) {
       lone.start();
     }
@@ -107,12 +108,12 @@ export class Recovery {
     return assignment?.primary !== worker && others.length >= this.#world.parameters.writeQuorum;
   }
 
-  /** Asks this of each key at one worker after another, until each has been answered. */
+  /** Sends this request for each key to random workers until each one has succeeded. */
   #untilAnswered(
     kind: "write" | "read",
     keys: readonly string[],
     rule: Rule,
-    patienceMs: number,
+    timeoutMs: number,
   ): ReadonlyMap<string, string | undefined> {
     const { clock, parameters } = this.#world;
     const client = parameters.clients.count;
@@ -121,22 +122,23 @@ export class Recovery {
     const isOpen = (key: string) => asked.get(key)?.outcome !== "ok";
     const answered = this.#world.pollUntil(() => {
       if (clock.nowMs() >= askAtMs) {
-        askAtMs = clock.nowMs() + ASK_EVERY_MS;
+        askAtMs = clock.nowMs() + RETRY_EVERY_MS;
         for (const key of keys.filter(isOpen)) {
           const last = asked.get(key);
           if (last === undefined || last.outcome !== undefined) {
-            const { places, processes } = this.#world;
-            const possible: readonly { slot: number }[] = processes.length > 0 ? processes : places;
+            const { machines, processes } = this.#world;
+            const possible: readonly { slot: number }[] =
+              processes.length > 0 ? processes : machines;
             const { slot } = pick(this.#random, possible);
             asked.set(key, this.#clients.ask({ client, slot, kind, key }));
           }
         }
       }
       return !keys.some(isOpen);
-    }, patienceMs);
+    }, timeoutMs);
     if (!answered) {
       const missing = keys.filter(isOpen).join(", ");
-      this.#world.broken(rule, `no ${kind} of ${missing} within ${patienceMs} ms`);
+      this.#world.broken(rule, `no ${kind} of ${missing} succeeded within ${timeoutMs} ms`);
     }
     return new Map([...asked].map(([key, { value }]) => [key, value]));
   }

@@ -1,14 +1,16 @@
 /**
- * One run of a whole cluster: it forms in peace, misfortunes come while clients work, all heals,
- * and then it has to go on by itself, to bring every copy to where it belongs, to end equal, and to
- * hold what it has acknowledged. The run stops at the first promise that is broken. It is one
- * synchronous call, and the same for the same seed.
+ * One run of a partitioned cluster. The cluster forms without faults, clients work while faults are
+ * injected, and then all faults heal. The cluster must then accept writes, move every replica to
+ * its preferred worker, converge, and still have every acknowledged write.
+ *
+ * A run stops at the first violated invariant. It is a single synchronous call and is deterministic
+ * for its seed.
  */
 import { createStream, pick } from "../draw.ts";
 import { judge, resultOf, type SimulatedRun } from "../result.ts";
 import { Clients } from "./clients.ts";
 import { drawClusterParameters } from "./draw-parameters.ts";
-import { Misfortunes } from "./misfortunes/misfortunes.ts";
+import { Faults } from "./faults/faults.ts";
 import { type ClusterParameters, formatClusterParameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { CLUSTER_SCHEDULES, type ClusterScheduleName } from "./schedules/schedules.ts";
@@ -17,20 +19,19 @@ import { ClusterWorld } from "./world/cluster-world.ts";
 
 export interface ClusterRunOptions {
   readonly seed: number;
-  /** Keep the lines of the trace, to print them. */
+  /** Keep the trace lines for printing. */
   readonly keepsTrace?: boolean;
-  /** Begins with this, whatever the seed would draw. */
+  /** Start with this schedule, regardless of the seed. */
   readonly schedule?: ClusterScheduleName;
-  /** Replaces what the seed would draw. */
+  /** Overrides the parameters drawn from the seed. */
   readonly change?: Partial<ClusterParameters>;
 }
 
-/** Time for the cluster to form, with nothing wrong. */
+/** The time limit for the cluster to form, without faults. */
 const FORMING_MS = 30_000;
-/** How often people would look for what may be lost. */
+/** How often the workers are checked for warnings of possible loss. */
 const LISTEN_EVERY_MS = 100;
 
-/** Runs this seed. */
 export function runClusterSeed(options: ClusterRunOptions): SimulatedRun {
   const { seed, keepsTrace = false, schedule, change } = options;
   const drawn = drawClusterParameters(seed, schedule);
@@ -39,24 +40,24 @@ export function runClusterSeed(options: ClusterRunOptions): SimulatedRun {
   const world = new ClusterWorld({ parameters, keepsTrace });
   const clients = new Clients(world);
   const random = createStream(seed, "woken");
-  // A process that was paused may still believe that it leads.
-  const misfortunes = new Misfortunes(world, (slot) => {
+  // A worker that was paused may still believe that it is the primary.
+  const faults = new Faults(world, (slot) => {
     const client = parameters.clients.count + 1;
     clients.ask({ client, slot, kind: "read", key: pick(random, world.keys.client) });
   });
-  const undecided = live({ world, clients, misfortunes });
+  const undecided = simulate({ world, clients, faults });
   const described = formatClusterParameters(parameters);
-  return resultOf(world, { seed, described, misfortunes: misfortunes.count, undecided });
+  return resultOf(world, { seed, described, faults: faults.count, undecided });
 }
 
-/** Returns for how many keys the checker could not decide. */
-function live(parts: { world: ClusterWorld; clients: Clients; misfortunes: Misfortunes }): number {
-  const { world, clients, misfortunes } = parts;
+/** Returns the number of histories that the checker could not decide. */
+function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Faults }): number {
+  const { world, clients, faults } = parts;
   const { parameters } = world;
   const recovery = new Recovery(world, clients);
   world.controller.start();
-  for (const place of world.places.slice(0, parameters.workers - parameters.lateWorkers)) {
-    place.start();
+  for (const machine of world.machines.slice(0, parameters.workers - parameters.lateWorkers)) {
+    machine.start();
   }
   if (!recovery.untilFormed(FORMING_MS)) {
     world.broken("formed", `the cluster did not form within ${FORMING_MS} ms`);
@@ -68,21 +69,21 @@ function live(parts: { world: ClusterWorld; clients: Clients; misfortunes: Misfo
     new ClusterStage(world, clients).play(play);
   }
   clients.start();
-  misfortunes.start();
+  faults.start();
   world.runUntil(() => false, parameters.faultsMs);
   clients.stop();
-  const stopReviving = misfortunes.heal();
-  world.runUntil(() => clients.underWay === 0, clients.patienceMs);
-  recovery.untilItGoesOn();
+  const stopReviving = faults.heal();
+  world.runUntil(() => clients.inFlight === 0, clients.timeoutMs);
+  recovery.untilWritable();
   recovery.untilInPlace();
   stopReviving();
-  recovery.untilItGoesOnAlone();
+  recovery.untilServingWithoutController();
   const values = recovery.readAll();
   stopListening();
   return judge(world, world.keys.all, values);
 }
 
-/** Nobody speaks of possible loss; what was said while the cluster formed is past. */
+/** Checks that no worker warns of possible loss. Warnings from cluster formation are ignored. */
 function listenForLoss(world: ClusterWorld): () => void {
   const said = () =>
     world.processes.flatMap(({ name, worker }) =>

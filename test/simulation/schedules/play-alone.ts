@@ -1,7 +1,6 @@
 /**
- * Plays written schedules with nothing else going wrong, and prints for each the rule that was
- * broken, `kept` if none was. With `--define KVNODE_SHORTCUT='"NAME"'` one of them breaks a
- * promise.
+ * Runs scripted schedules without random faults. For each it prints the violated rule, or `ok`. Use
+ * `--define KVNODE_SHORTCUT='"NAME"'` to inject a bug that one of them detects.
  */
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import type { SimulatedRun } from "../result.ts";
@@ -9,46 +8,46 @@ import { formatTrace } from "../trace.ts";
 
 const SEED = 1;
 
-/** A run in which only the schedule goes wrong. */
-export interface LoneRun<Schedule, Misfortune extends string> {
+/** A run whose only faults are those of the schedule. */
+export interface LoneRun<Schedule, Fault extends string> {
   readonly seed: number;
   readonly schedule: Schedule;
   readonly keepsTrace: boolean;
   readonly change: {
-    readonly rates: Readonly<Record<Misfortune, number>>;
-    readonly ambush: number;
+    readonly rates: Readonly<Record<Fault, number>>;
+    readonly targeting: number;
     readonly faultsMs: number;
   };
 }
 
-/** Plays those that the command line names, or all; with `--story` it prints what happened too. */
-export function playNamed<Schedule extends string, Misfortune extends string>(
+/** Runs the schedules named on the command line, or all. `--story` also prints their traces. */
+export function playNamed<Schedule extends string, Fault extends string>(
   schedules: Readonly<Record<Schedule, unknown>>,
-  misfortunes: Readonly<Record<Misfortune, unknown>>,
-  run: (options: LoneRun<Schedule, Misfortune>) => SimulatedRun,
+  faults: Readonly<Record<Fault, unknown>>,
+  run: (options: LoneRun<Schedule, Fault>) => SimulatedRun,
 ): void {
   const asked = process.argv.slice(2);
   const named = asked.filter((each) => each !== "--story");
   const names = (named.length > 0 ? named : Object.keys(schedules)) as Schedule[];
-  const never = Object.keys(misfortunes).map((name) => [name, 0]);
-  const change = { rates: Object.fromEntries(never), ambush: 0, faultsMs: 500 };
+  const never = Object.keys(faults).map((name) => [name, 0]);
+  const change = { rates: Object.fromEntries(never), targeting: 0, faultsMs: 500 };
   for (const schedule of names) {
     const keepsTrace = asked.includes("--story");
     const { violation, lines } = run({ seed: SEED, schedule, change, keepsTrace });
-    const broken = violation === undefined ? "kept" : `${violation.rule}\n  ${violation.message}`;
+    const broken = violation === undefined ? "ok" : `${violation.rule}\n  ${violation.message}`;
     for (const line of [...formatTrace(lines, false), `${schedule}: ${broken}`]) {
       process.stdout.write(`${line}\n`);
     }
   }
 }
 
-/** What the script prints for these schedules, or all, in a process with this mistake built in. */
+/** Runs the script for these schedules (all if empty) with this bug, and returns its output. */
 export async function outputOf(
   script: string,
   names: readonly string[],
-  shortcut?: InjectedBug,
+  bug?: InjectedBug,
 ): Promise<string> {
-  const define = shortcut === undefined ? [] : ["--define", `KVNODE_SHORTCUT="${shortcut}"`];
+  const define = bug === undefined ? [] : ["--define", `KVNODE_SHORTCUT="${bug}"`];
   const program = Bun.spawn({
     cmd: [process.execPath, ...define, script, ...names],
     stdout: "pipe",
@@ -57,7 +56,7 @@ export async function outputOf(
   const output = await new Response(program.stdout).text();
   const exitCode = await program.exited;
   if (exitCode !== 0) {
-    throw new Error(`${script} ended with exit code ${exitCode}`);
+    throw new Error(`${script} exited with code ${exitCode}`);
   }
   return output;
 }

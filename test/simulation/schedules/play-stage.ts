@@ -1,24 +1,24 @@
 /**
- * What the stages of groups and of whole clusters have in common. A step that does not come to pass
- * ends the play, and the run goes on as others do: a mistake may change what happens long before it
- * does harm.
+ * The base class for running scripted schedules on groups and clusters. If a step times out, the
+ * schedule is abandoned and the run continues normally, because an injected bug can change the
+ * course of events long before it causes a violation.
  */
-import type { Way } from "../world/cuts.ts";
+import type { Route } from "../world/cuts.ts";
 import type { FaultyNetwork } from "../world/faulty-network.ts";
 import { NOWHERE } from "../world/names.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 
-/** What the schedule waits for does not come. */
-class OffScript extends Error {}
+/** Thrown to abandon a schedule. */
+class ScheduleAbandoned extends Error {}
 
-/** Ends a misfortune of the play; calling it again does nothing. */
+/** Ends a fault of the schedule. Calling it again does nothing. */
 export type Heal = () => void;
 
 export abstract class PlayStage<
   World extends SimulatedWorld & { readonly network: FaultyNetwork },
 > {
   readonly world: World;
-  /** Called when the play is over. */
+  /** Called when the schedule ends. */
   protected readonly heals: Heal[] = [];
   protected over = false;
   readonly #stepMsMax: number;
@@ -28,18 +28,18 @@ export abstract class PlayStage<
     this.#stepMsMax = stepMsMax;
   }
 
-  /** Starts every process that does not run. */
+  /** Starts every process that is not running. */
   protected abstract startAll(): void;
 
-  /** Plays this; afterwards everybody runs and hears everybody. */
+  /** Runs a schedule, then heals its faults and restarts all dead processes. */
   play(schedule: (stage: this) => void): void {
     try {
       schedule(this);
     } catch (error) {
-      if (!(error instanceof OffScript)) {
+      if (!(error instanceof ScheduleAbandoned)) {
         throw error;
       }
-      this.world.trace.tell(`off the script: ${error.message}`);
+      this.world.trace.log(`schedule abandoned: ${error.message}`);
     }
     this.over = true;
     for (const heal of this.heals) {
@@ -48,34 +48,34 @@ export abstract class PlayStage<
     this.startAll();
   }
 
-  /** Goes on once this holds. */
+  /** Runs until the condition holds. `what` describes the condition for the trace. */
   until(what: string, holds: () => boolean): void {
     if (!this.world.runUntil(holds, this.#stepMsMax)) {
-      throw new OffScript(`never ${what}`);
+      throw new ScheduleAbandoned(`stopped waiting until ${what}`);
     }
   }
 
-  /** Lets time pass; a promise that is broken meanwhile ends the play. */
+  /** Advances time. A violation in the meantime ends the schedule. */
   pass(ms: number): void {
     this.world.clock.advanceNow(ms);
     if (this.world.violation !== undefined) {
-      throw new OffScript("a promise is broken");
+      throw new ScheduleAbandoned("an invariant was violated");
     }
   }
 
-  /** Nothing comes through on these ways. */
-  protected cutWays(ways: readonly Way[]): Heal {
-    const heal = this.world.network.cuts.cut(ways);
+  /** Blocks all messages on these routes. */
+  protected cutRoutes(routes: readonly Route[]): Heal {
+    const heal = this.world.network.cuts.cut(routes);
     this.heals.push(heal);
-    this.world.trace.tell(`cut: ${ways.map(({ from, to }) => `${from}→${to}`).join(" ")}`);
+    this.world.trace.log(`cut: ${routes.map(({ from, to }) => `${from}→${to}`).join(" ")}`);
     return heal;
   }
 
-  /** A lookup of this address finds the other one, or nobody. */
-  protected misleadTo(name: string, address: string, target = NOWHERE): Heal {
-    const correct = this.world.network.names.mislead(address, target);
+  /** Makes this address resolve to `target`, or to no node. */
+  protected misrouteTo(name: string, address: string, target = NOWHERE): Heal {
+    const correct = this.world.network.names.misroute(address, target);
     this.heals.push(correct);
-    this.world.trace.tell(`the name of ${name} leads to ${target}`);
+    this.world.trace.log(`the hostname of ${name} resolves to ${target}`);
     return correct;
   }
 }

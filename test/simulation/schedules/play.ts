@@ -1,7 +1,7 @@
 /** `bun test/simulation/schedules/play.ts [NAME…] [--story]`: see play-alone.ts. */
-import { MISFORTUNES } from "../misfortunes/names.ts";
+import { FAULTS } from "../faults/names.ts";
 import { runSeed } from "../run.ts";
 import { playNamed } from "./play-alone.ts";
 import { SCHEDULES } from "./schedules.ts";
 
-playNamed(SCHEDULES, MISFORTUNES, runSeed);
+playNamed(SCHEDULES, FAULTS, runSeed);

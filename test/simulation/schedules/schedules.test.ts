@@ -1,34 +1,34 @@
-/** Each mistake that can be switched on is found by the schedule that was written for it. */
+/** Each injected bug is detected by the schedule that was written for it. */
 import { expect, test } from "bun:test";
 import { CLUSTER_BUGS, INJECTED_BUGS, type InjectedBug } from "../../../src/api/injected-bug.ts";
-import { SOON_FOUND } from "../transactions/soon-found.ts";
+import { QUICKLY_FOUND } from "../transactions/quickly-found.ts";
 import { outputOf } from "./play-alone.ts";
 import { SCHEDULES } from "./schedules.ts";
 
-const WITH_SHORTCUT = Object.entries(SCHEDULES).flatMap(([name, { finds }]) =>
+const WITH_BUG = Object.entries(SCHEDULES).flatMap(([name, { finds }]) =>
   finds === undefined ? [] : [[name, finds] as const],
 );
 
-/** Which rule the schedule breaks with this shortcut: sooner or later the harm is plain. */
-const play = (names: readonly string[], shortcut?: InjectedBug) =>
-  outputOf(`${import.meta.dir}/play.ts`, names, shortcut);
+/** Runs these schedules in a new process, and returns the rule that each one violates. */
+const play = (names: readonly string[], bug?: InjectedBug) =>
+  outputOf(`${import.meta.dir}/play.ts`, names, bug);
 
-test("without a mistake every schedule keeps every promise", async () => {
+test("every schedule holds all invariants without an injected bug", async () => {
   const output = await play([]);
-  expect(output.trim().split("\n")).toEqual(Object.keys(SCHEDULES).map((name) => `${name}: kept`));
+  expect(output.trim().split("\n")).toEqual(Object.keys(SCHEDULES).map((name) => `${name}: ok`));
 });
 
-/** See transactions/shortcuts.test.ts and partitioned/schedules. */
-const ELSEWHERE: readonly string[] = [...SOON_FOUND, ...Object.keys(CLUSTER_BUGS)];
+/** See transactions/injected-bugs.test.ts and partitioned/schedules. */
+const ELSEWHERE: readonly string[] = [...QUICKLY_FOUND, ...Object.keys(CLUSTER_BUGS)];
 
-test("every shortcut has a schedule that finds it", () => {
-  const found: readonly InjectedBug[] = WITH_SHORTCUT.map(([, finds]) => finds);
+test("every injected bug has a schedule that detects it", () => {
+  const found: readonly InjectedBug[] = WITH_BUG.map(([, finds]) => finds);
   const names = Object.keys(INJECTED_BUGS) as InjectedBug[];
   const inGroups = names.filter((name) => !ELSEWHERE.includes(name));
   expect(found.toSorted()).toEqual(inGroups.toSorted());
 });
 
-test.each(WITH_SHORTCUT)("the schedule %s finds its shortcut", async (name, finds) => {
+test.each(WITH_BUG)("the schedule %s detects its injected bug", async (name, finds) => {
   expect(await play([name], finds)).toMatch(
     /^[a-z-]+: (backwards|held|lost|linearizable|equal|batch|calm)$/m,
   );

@@ -1,18 +1,18 @@
 /**
- * Schedules that chance finds seldom or never, written down: each shows the harm that one mistake
- * does. In a part of the runs one of them comes first, before the run's own misfortunes.
+ * Scripted schedules: event orders that random faults rarely or never produce. Most expose one
+ * injected bug. Some runs start with one of them before their random faults.
  */
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import type { Parameters } from "../parameters.ts";
-import * as copies from "./copies.ts";
+import * as elections from "./elections.ts";
+import * as replicas from "./replicas.ts";
 import type { Stage } from "./stage.ts";
-import * as elections from "./takeovers.ts";
-import * as together from "./together.ts";
+import * as transactions from "./transactions.ts";
 
 export interface Schedule {
-  /** Where this is switched on it breaks a promise; undefined: it once found a fault. */
+  /** The injected bug that this schedule detects. Undefined for a regression schedule. */
   readonly finds: InjectedBug | undefined;
-  /** What it needs of the group; all else is drawn. */
+  /** The parameters that the schedule requires. All others are drawn from the seed. */
   readonly needs: Pick<Parameters, "nodes" | "writeQuorum"> & Partial<Parameters>;
   readonly play: (stage: Stage) => void;
 }
@@ -22,14 +22,14 @@ const CLIENTS = {
   ...{ readShare: 0.2, removeShare: 0.1, wrongNodeShare: 0 },
 };
 const THREE = { nodes: 3, writeQuorum: 1, clients: CLIENTS };
-/** With a client that changes keys together, who also looks at what each node shows. */
-const TOGETHER = { ...THREE, transactions: { clients: 1, thinkMs: 100 } };
-const SLOW_COPIES = { minDelayMs: 40, maxDelayMs: 60 };
-/** Three fill a page. */
+/** Adds a transaction client, which also enables the check for partially visible batches. */
+const WITH_TRANSACTIONS = { ...THREE, transactions: { clients: 1, thinkMs: 100 } };
+const SLOW_REPLICATION = { minDelayMs: 40, maxDelayMs: 60 };
+/** Three of these values fill a catch-up page. */
 const LARGE_VALUES = { ...CLIENTS, valueLength: 100_000 };
 
 export const SCHEDULES = {
-  "own-promise-alone": { finds: "r-minus-1", needs: THREE, play: elections.ownPromiseAlone },
+  "own-promise-alone": { finds: "r-minus-1", needs: THREE, play: elections.ownVoteOnly },
   overtaken: {
     finds: "most-advanced",
     needs: { ...THREE, minDelayMs: 0, maxDelayMs: 50 },
@@ -39,25 +39,25 @@ export const SCHEDULES = {
   "half-way-there": {
     finds: "ack-unsynced",
     needs: { ...THREE, clients: LARGE_VALUES },
-    play: copies.halfWayThere,
+    play: replicas.halfWayThere,
   },
   "unfenced-leader": { finds: "no-fence", needs: THREE, play: elections.unfencedLeader },
-  "blank-promise": { finds: "blank-votes", needs: THREE, play: elections.blankPromise },
-  "promise-under-way": { finds: "forget-promise", needs: THREE, play: elections.promiseUnderWay },
+  "blank-promise": { finds: "blank-votes", needs: THREE, play: elections.emptyVoter },
+  "promise-under-way": { finds: "forget-promise", needs: THREE, play: elections.voteInFlight },
   "forgotten-tombstone": {
     finds: "tombstone-at-quorum",
     needs: THREE,
-    play: copies.forgottenTombstone,
+    play: replicas.forgottenTombstone,
   },
   "unnoted-memory": {
     finds: "no-notes",
     needs: { nodes: 6, writeQuorum: 3 },
-    play: elections.unnotedMemory,
+    play: elections.unrecordedIncarnation,
   },
   "forgotten-promise": {
     finds: "notes-ignored",
     needs: { nodes: 6, writeQuorum: 3 },
-    play: elections.forgottenPromise,
+    play: elections.forgottenVote,
   },
   "led-since": {
     finds: "again-c-minus-1",
@@ -69,16 +69,16 @@ export const SCHEDULES = {
     needs: { nodes: 5, writeQuorum: 3 },
     play: elections.quorumUnheard,
   },
-  "full-disk": { finds: "ack-before-commit", needs: THREE, play: copies.fullDisk },
+  "full-disk": { finds: "ack-before-commit", needs: THREE, play: replicas.fullDisk },
   "overwritten-in-catch-up": {
     finds: "jump-early",
     needs: { ...THREE, clients: LARGE_VALUES, minDelayMs: 40, maxDelayMs: 60 },
-    play: copies.overwrittenInCatchUp,
+    play: replicas.overwrittenInCatchUp,
   },
   "two-names": {
     finds: "by-address",
     needs: { nodes: 4, writeQuorum: 2, clients: CLIENTS },
-    play: copies.twoNames,
+    play: replicas.twoNames,
   },
   "read-of-the-deposed": {
     finds: "read-unconfirmed",
@@ -93,7 +93,7 @@ export const SCHEDULES = {
   "leader-with-one-ear": {
     finds: undefined,
     needs: { nodes: 5, writeQuorum: 2, clients: CLIENTS, failoverMs: 1_000 },
-    play: elections.leaderWithOneEar,
+    play: elections.leaderWithOneFollower,
   },
   "all-at-once": {
     finds: undefined,
@@ -102,25 +102,25 @@ export const SCHEDULES = {
   },
   "decided-too-early": {
     finds: "decided-on-uncommitted",
-    needs: { ...TOGETHER, ...SLOW_COPIES },
-    play: together.decidedTooEarly,
+    needs: { ...WITH_TRANSACTIONS, ...SLOW_REPLICATION },
+    play: transactions.decidedTooEarly,
   },
   "read-too-early": {
     finds: "read-in-batch",
-    needs: { ...TOGETHER, ...SLOW_COPIES },
-    play: together.readTooEarly,
+    needs: { ...WITH_TRANSACTIONS, ...SLOW_REPLICATION },
+    play: transactions.readTooEarly,
   },
   "half-a-batch": {
     finds: "shown-half-way",
-    needs: { ...TOGETHER, clients: LARGE_VALUES },
-    play: together.halfABatch,
+    needs: { ...WITH_TRANSACTIONS, clients: LARGE_VALUES },
+    play: transactions.halfABatch,
   },
   "half-on-disk": {
     finds: undefined,
-    needs: { ...TOGETHER, clients: LARGE_VALUES },
-    play: together.halfOnDisk,
+    needs: { ...WITH_TRANSACTIONS, clients: LARGE_VALUES },
+    play: transactions.halfOnDisk,
   },
-  "dies-inheriting": { finds: undefined, needs: THREE, play: elections.diesInheriting },
+  "dies-inheriting": { finds: undefined, needs: THREE, play: elections.crashWhileMerging },
 } as const satisfies Record<string, Schedule>;
 
 export type ScheduleName = keyof typeof SCHEDULES;

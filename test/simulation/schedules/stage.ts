@@ -1,24 +1,21 @@
 /**
- * What a written schedule is played on: a group that has formed, with nothing going wrong but what
- * the schedule does. A step that does not come to pass ends the play, and the run goes on as others
- * do: a mistake may change what happens long before it does harm.
+ * The operations of a scripted schedule on a group. The group has already formed, and its only
+ * faults are those that the schedule injects. See play-stage.ts for steps that time out.
  */
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { Clients } from "../clients.ts";
 import { createStream } from "../draw.ts";
-import { Operators } from "../misfortunes/operators.ts";
-import { Victims } from "../misfortunes/victims.ts";
+import { Operators } from "../faults/operators.ts";
+import { Victims } from "../faults/victims.ts";
+import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
 import type { TransactionClients } from "../transactions/clients.ts";
-import type { Wish } from "../transactions/wishes.ts";
-import { type LoggedOperation, nameOf } from "../truth/operation-log.ts";
-import { waysBetween } from "../world/cuts.ts";
+import type { RequestSpec } from "../transactions/workload.ts";
+import { routesBetween } from "../world/cuts.ts";
 import { addressOf } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import { type Heal, PlayStage } from "./play-stage.ts";
 
-/**
- * Longer than a candidate waits for those who do not answer, shorter than it waits for promises.
- */
+/** Longer than a candidate waits for unresponsive members, but shorter than it waits for votes. */
 const STEP_MS_MAX = 2_500;
 
 export class Stage extends PlayStage<World> {
@@ -46,12 +43,12 @@ export class Stage extends PlayStage<World> {
     }
   }
 
-  /** These and those hear nothing of each other. */
+  /** Cuts both directions between two sets of nodes. */
   cut(these: readonly number[], those: readonly number[]): Heal {
-    return this.cutWays(waysBetween(these, those));
+    return this.cutRoutes(routesBetween(these, those));
   }
 
-  /** What is under way between these is lost; both notice at once. */
+  /** Closes the link between two nodes. Messages in flight are lost, and both notice at once. */
   breakLink(one: number, other: number): void {
     const ends = [one, other];
     const isBetween = (here: number, there: number) => {
@@ -60,18 +57,18 @@ export class Stage extends PlayStage<World> {
     this.world.network.breakLinks(isBetween, 0);
   }
 
-  /** A lookup of this node finds the other one, or nobody. */
-  mislead(slot: number, to: number | undefined): Heal {
+  /** Makes this node's hostname resolve to another node, or to none. */
+  misroute(slot: number, to: number | undefined): Heal {
     const target = to === undefined ? undefined : addressOf(to);
-    return this.misleadTo(`node${slot}`, addressOf(slot), target);
+    return this.misrouteTo(`node${slot}`, addressOf(slot), target);
   }
 
-  /** Nothing comes through from one to the other; the other way is open. */
+  /** Blocks messages in one direction only. */
   cutOneWay(from: number, to: number): Heal {
-    return this.cutWays([{ from, to }]);
+    return this.cutRoutes([{ from, to }]);
   }
 
-  /** Does this in the very moment in which the first such message goes out. */
+  /** Calls `act` at the moment the first matching message is sent. */
   onceSent(type: PeerMessage["type"], from: number, to: number, act: () => void): void {
     let done = false;
     this.#cues.push((message, sender, receiver) => {
@@ -86,7 +83,7 @@ export class Stage extends PlayStage<World> {
     this.world.member(slot).kill("process");
   }
 
-  /** Its transaction is lost. */
+  /** Crashes the node during its next commit, so that the transaction is lost. */
   dieAtNextCommit(slot: number): void {
     const { disk } = this.world.member(slot);
     if (disk !== undefined) {
@@ -102,8 +99,8 @@ export class Stage extends PlayStage<World> {
     this.world.member(slot).start();
   }
 
-  /** It dies, forgets everything, and is back. */
-  forget(slot: number): void {
+  /** Kills the node, erases its disk and restarts it. */
+  wipe(slot: number): void {
     const member = this.world.member(slot);
     member.kill("process");
     member.loseDisk();
@@ -124,7 +121,7 @@ export class Stage extends PlayStage<World> {
     }
   }
 
-  /** It takes nothing until the play is over. */
+  /** Makes the node's disk refuse writes until the schedule ends. */
   fillDisk(slot: number): void {
     const { disk } = this.world.member(slot);
     if (disk !== undefined) {
@@ -139,12 +136,12 @@ export class Stage extends PlayStage<World> {
     return this.world.member(slot).process?.service.status().role === "leader";
   }
 
-  /** The epoch that this node is in; 0 where none runs. */
+  /** The node's current epoch, or 0 if it is not running. */
   epochOf(slot: number): number {
     return this.world.member(slot).process?.service.status().epoch ?? 0;
   }
 
-  /** This one leads and these are up to date with it. */
+  /** Whether these followers are connected to this leader and synced. */
   isFollowed(leader: number, followers: readonly number[]): boolean {
     const status = this.world.member(leader).process?.service.status();
     return followers.every((slot) =>
@@ -154,20 +151,22 @@ export class Stage extends PlayStage<World> {
     );
   }
 
-  /** A client asks this; the returned function tells whether it was answered with success. */
+  /** Sends a client request. The returned function reports whether it has succeeded. */
   ask(slot: number, kind: LoggedOperation["kind"], key: string): () => boolean {
     const client = this.world.parameters.clients.count;
     const operation = this.#clients.ask({ client, slot, kind, key });
-    this.world.trace.tell(`a client asks node${slot}: ${kind} ${key} ${nameOf(operation.value)}`);
+    this.world.trace.log(
+      `client request to node${slot}: ${kind} ${key} ${nameOf(operation.value)}`,
+    );
     return () => operation.outcome === "ok";
   }
 
-  /** As `ask`, of keys that change together. */
-  together(slot: number, wish: Wish): () => boolean {
-    return this.#transactions.ask(slot, wish);
+  /** Like `ask`, but for a transaction. */
+  transact(slot: number, spec: RequestSpec): () => boolean {
+    return this.#transactions.ask(slot, spec);
   }
 
-  /** The sequence of what this node shows at the key; 0 where that is nothing. */
+  /** The sequence number of the entry that this node shows for the key, or 0 if there is none. */
   sequenceAt(slot: number, key: string): number {
     return this.world.watch.shownAt(slot, key)?.sequence ?? 0;
   }

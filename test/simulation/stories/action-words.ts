@@ -1,5 +1,5 @@
 /** Describes faults and operator actions in words. */
-import type { Way } from "../world/cuts.ts";
+import type { Route } from "../world/cuts.ts";
 import type { FaultAction, NodeAction } from "./events.ts";
 import { type Cast, capital, listOf, namesOf } from "./names.ts";
 
@@ -79,7 +79,7 @@ function wordsOfNodeAction(action: NodeAction, cast: Cast): ActionWords {
 }
 
 /** Describes links that are cut or restored. */
-export function wordsOfWays(does: "cut" | "open", ways: readonly Way[], cast: Cast): ActionWords {
+export function wordsOfWays(does: "cut" | "open", ways: readonly Route[], cast: Cast): ActionWords {
   const what = does === "cut" ? "The network is cut" : "The network is restored";
   const parts = sidesOf(ways).map(({ near, far, both }) => {
     const [here, there] = [namesOf(cast, near), namesOf(cast, far)];
@@ -109,7 +109,7 @@ interface Sides {
 }
 
 /** Greedily groups the links into a few pairs of sides. Each link belongs to exactly one pair. */
-function sidesOf(ways: readonly Way[]): Sides[] {
+function sidesOf(ways: readonly Route[]): Sides[] {
   const left = new Map(ways.map((way) => [`${way.from}→${way.to}`, way]));
   const has = (from: number, to: number) => left.has(`${from}→${to}`);
   const sides: Sides[] = [];

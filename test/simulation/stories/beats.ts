@@ -3,7 +3,7 @@
  * of all nodes at that time. shorten.ts merges beats into steps.
  */
 import type { NodeState, Tone } from "../../../src/ui/stories/story.ts";
-import type { Way } from "../world/cuts.ts";
+import type { Route } from "../world/cuts.ts";
 import type { Answer, Question } from "./events.ts";
 import type { Cast } from "./names.ts";
 import type { Words } from "./words.ts";
@@ -15,7 +15,7 @@ export type BeatContent =
   | { readonly kind: "ends"; readonly text: string; readonly sign: string }
   | { readonly kind: "dies"; readonly node: number }
   | { readonly kind: "starts"; readonly node: number }
-  | { readonly kind: "ways"; readonly does: "cut" | "open"; readonly ways: readonly Way[] }
+  | { readonly kind: "ways"; readonly does: "cut" | "open"; readonly ways: readonly Route[] }
   | { readonly kind: "sends"; readonly from: number; readonly to: number; readonly words: Words }
   /** The arrival of a message that was sent several beats earlier. */
   | { readonly kind: "late"; readonly arrow: DraftArrow }

@@ -1,10 +1,11 @@
 /** A ClusterStage that records its schedule for a story; see story-stage.ts. */
+
+import type { LoggedOperation } from "../invariants/operation-log.ts";
 import type { Clients } from "../partitioned/clients.ts";
 import { ClusterStage } from "../partitioned/schedules/stage.ts";
 import type { ClusterWorld } from "../partitioned/world/cluster-world.ts";
 import type { Heal } from "../schedules/play-stage.ts";
-import type { LoggedOperation } from "../truth/operation-log.ts";
-import type { Way } from "../world/cuts.ts";
+import type { Route } from "../world/cuts.ts";
 import type { NodeAction } from "./events.ts";
 import { plainConversation } from "./questions.ts";
 import type { Recorder } from "./recorder.ts";
@@ -22,8 +23,8 @@ export class ClusterStoryStage extends ClusterStage {
     super.startAll();
   }
 
-  protected override cutWays(ways: readonly Way[]): Heal {
-    return this.#recorder.cutting(ways, super.cutWays(ways), () => this.over);
+  protected override cutRoutes(ways: readonly Route[]): Heal {
+    return this.#recorder.cutting(ways, super.cutRoutes(ways), () => this.over);
   }
 
   override breakLinks(these: string, those: string): void {

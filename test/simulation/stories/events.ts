@@ -2,8 +2,8 @@
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { NodeState } from "../../../src/ui/stories/story.ts";
-import type { Violation } from "../truth/violation.ts";
-import type { Way } from "../world/cuts.ts";
+import type { Violation } from "../invariants/violation.ts";
+import type { Route } from "../world/cuts.ts";
 
 /** A fault or operator action on one node. */
 export type NodeAction =
@@ -26,7 +26,7 @@ export type NodeAction =
 /** Any fault or operator action. */
 export type FaultAction =
   | NodeAction
-  | { readonly does: "cut" | "heal"; readonly ways: readonly Way[] }
+  | { readonly does: "cut" | "heal"; readonly ways: readonly Route[] }
   | {
       readonly does: "break";
       readonly these: readonly number[];

@@ -1,6 +1,7 @@
 /** Converts simulated clients' requests and responses to the form that stories use. */
+
+import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
 import type { Request } from "../transactions/requests.ts";
-import { type LoggedOperation, nameOf } from "../truth/operation-log.ts";
 import type { Answer, Part, Question } from "./events.ts";
 
 /** A request, and its response once there is one. */

@@ -2,6 +2,8 @@
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { HeartbeatAnswer } from "../../../src/api/heartbeat.ts";
 import type { NodeState } from "../../../src/ui/stories/story.ts";
+import { nameOf } from "../invariants/operation-log.ts";
+import type { Rule } from "../invariants/violation.ts";
 import { Clients } from "../partitioned/clients.ts";
 import { drawClusterParameters } from "../partitioned/draw-parameters.ts";
 import { Recovery } from "../partitioned/recovery.ts";
@@ -9,8 +11,6 @@ import { CLUSTER_SCHEDULES, type ClusterScheduleName } from "../partitioned/sche
 import { ClusterWorld } from "../partitioned/world/cluster-world.ts";
 import type { WorkerProcess } from "../partitioned/world/surroundings.ts";
 import { judge } from "../result.ts";
-import { nameOf } from "../truth/operation-log.ts";
-import type { Rule } from "../truth/violation.ts";
 import { ClusterStoryStage } from "./cluster-stage.ts";
 import type { Recording } from "./record.ts";
 import { Recorder } from "./recorder.ts";
@@ -26,8 +26,8 @@ export function recordCluster(schedule: ClusterScheduleName): Recording {
   const clients = new Clients(world);
   const recovery = new Recovery(world, clients);
   world.controller.start();
-  for (const place of world.places) {
-    place.start();
+  for (const machine of world.machines) {
+    machine.start();
   }
   const isStored = () => world.decisions.newest.has(PARTITION);
   if (!recovery.untilFormed(FORMING_MS) || !world.runUntil(isStored, FORMING_MS)) {
@@ -38,7 +38,7 @@ export function recordCluster(schedule: ClusterScheduleName): Recording {
   new ClusterStoryStage(world, clients, recorder).play(CLUSTER_SCHEDULES[schedule].play);
   let values: ReadonlyMap<string, string | undefined> = new Map();
   if (world.violation === undefined) {
-    recovery.untilItGoesOn();
+    recovery.untilWritable();
     recovery.untilInPlace();
     values = recovery.readAll();
     judge(world, world.keys.all, values);
@@ -69,7 +69,7 @@ function observe(world: ClusterWorld, recorder: Recorder): void {
   world.observers.push(look);
   world.processes.forEach(look);
   lookAtController();
-  const underWay = new Map<string, number>();
+  const inFlight = new Map<string, number>();
   const each = (answer: HeartbeatAnswer, act: (assignment: Assignment) => void) => {
     answer.assignments.filter(({ partition }) => partition === PARTITION).forEach(act);
   };
@@ -78,14 +78,14 @@ function observe(world: ClusterWorld, recorder: Recorder): void {
       lookAtController();
       each(answer, (assignment) => {
         const name = `${to} ${assignment.revision}`;
-        if (!underWay.has(name)) {
+        if (!inFlight.has(name)) {
           const message = { type: "decision" as const, assignment };
-          underWay.set(name, recorder.sent(controller.slot, to, message));
+          inFlight.set(name, recorder.sent(controller.slot, to, message));
         }
       });
     },
     heard(answer, by) {
-      each(answer, ({ revision }) => recorder.arrived(underWay.get(`${by} ${revision}`)));
+      each(answer, ({ revision }) => recorder.arrived(inFlight.get(`${by} ${revision}`)));
     },
   };
 }

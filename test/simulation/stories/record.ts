@@ -2,15 +2,15 @@
 import type { NodeState } from "../../../src/ui/stories/story.ts";
 import { Clients } from "../clients.ts";
 import { drawParameters } from "../draw-parameters.ts";
+import { nameOf } from "../invariants/operation-log.ts";
+import type { Rule } from "../invariants/violation.ts";
 import type { Parameters } from "../parameters.ts";
 import { Recovery } from "../recovery.ts";
 import { judge } from "../result.ts";
 import { SCHEDULES, type ScheduleName } from "../schedules/schedules.ts";
 import { TransactionClients } from "../transactions/clients.ts";
 import { PAIR } from "../transactions/requests.ts";
-import { MIXED, PLAIN, READ_ALL } from "../transactions/wishes.ts";
-import { nameOf } from "../truth/operation-log.ts";
-import type { Rule } from "../truth/violation.ts";
+import { MIXED, PLAIN, READ_ALL } from "../transactions/workload.ts";
 import type { SimulatedProcess } from "../world/member.ts";
 import { readShown, World } from "../world/world.ts";
 import { CLASSICS, type ClassicName } from "./classics.ts";
@@ -40,7 +40,7 @@ export function record(schedule: ScheduleName): Recording {
   play(SCHEDULES[schedule].play);
   let values: ReadonlyMap<string, string | undefined> = new Map();
   if (world.violation === undefined) {
-    recovery.untilItGoesOn();
+    recovery.untilWritable();
     recovery.untilEqual();
     values = recovery.readAll();
     judge(world, world.keys, values);

@@ -4,8 +4,8 @@
  */
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { NodeState } from "../../../src/ui/stories/story.ts";
-import type { Way } from "../world/cuts.ts";
-import type { Parcel } from "../world/faulty-link.ts";
+import type { Route } from "../world/cuts.ts";
+import type { Packet } from "../world/faulty-link.ts";
 import type { FaultyNetwork } from "../world/faulty-network.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { DecisionMessage, FaultAction, RecordedEvent } from "./events.ts";
@@ -15,7 +15,7 @@ export class Recorder {
   readonly events: RecordedEvent[] = [];
   readonly #world: SimulatedWorld;
   readonly #portraits = new Map<number, string>();
-  readonly #underWay = new Map<Parcel, number>();
+  readonly #underWay = new Map<Packet, number>();
   readonly #open = new Set<Conversation>();
   #sent = 0;
   #isBroken = false;
@@ -24,10 +24,10 @@ export class Recorder {
   constructor(world: SimulatedWorld & { readonly network: FaultyNetwork }) {
     this.#world = world;
     world.network.watcher = {
-      sent: (parcel, message, { from, to }) => {
-        this.#underWay.set(parcel, this.sent(from, to, message));
+      sent: (packet, message, { from, to }) => {
+        this.#underWay.set(packet, this.sent(from, to, message));
       },
-      arrived: (parcel) => this.arrived(this.#underWay.get(parcel)),
+      arrived: (packet) => this.arrived(this.#underWay.get(packet)),
     };
   }
 
@@ -46,7 +46,7 @@ export class Recorder {
   }
 
   /** Records that these links are cut, and returns a function that restores them. */
-  cutting(ways: readonly Way[], heal: () => void, isOver: () => boolean): () => void {
+  cutting(ways: readonly Route[], heal: () => void, isOver: () => boolean): () => void {
     this.did({ does: "cut", ways });
     let healed = false;
     return () => {

@@ -4,7 +4,7 @@
  * rules apply to every story, and nothing is invented.
  */
 import type { Arrow, StoryRun } from "../../../src/ui/stories/story.ts";
-import type { Way } from "../world/cuts.ts";
+import type { Route } from "../world/cuts.ts";
 import { wordsOfAction, wordsOfWays } from "./action-words.ts";
 import { type Beat, type BeatOf, type Draft, isBeat } from "./beats.ts";
 import { calmAt, calmText } from "./calm.ts";
@@ -173,7 +173,7 @@ function waysThatChange({ beats, arrows, cast }: Draft, at: number): Scene {
 
 /** The links whose final state differs from their initial one. */
 function changesOf(beats: readonly BeatOf<"ways">[]) {
-  const changes = new Map<string, { does: "cut" | "open"; way: Way }>();
+  const changes = new Map<string, { does: "cut" | "open"; way: Route }>();
   for (const { content } of beats) {
     for (const way of content.ways) {
       const name = `${way.from}→${way.to}`;

@@ -1,12 +1,12 @@
 /** A Stage that records every action of its schedule for a story. */
 import type { Clients } from "../clients.ts";
+import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
 import type { Heal } from "../schedules/play-stage.ts";
 import { Stage } from "../schedules/stage.ts";
 import type { TransactionClients } from "../transactions/clients.ts";
 import type { Request } from "../transactions/requests.ts";
-import type { Wish } from "../transactions/wishes.ts";
-import { type LoggedOperation, nameOf } from "../truth/operation-log.ts";
-import type { Way } from "../world/cuts.ts";
+import type { RequestSpec } from "../transactions/workload.ts";
+import type { Route } from "../world/cuts.ts";
 import type { World } from "../world/world.ts";
 import type { Answer } from "./events.ts";
 import { jointConversation, plainConversation } from "./questions.ts";
@@ -33,8 +33,8 @@ export class StoryStage extends Stage {
     super.startAll();
   }
 
-  protected override cutWays(ways: readonly Way[]): Heal {
-    return this.#recorder.cutting(ways, super.cutWays(ways), () => this.over);
+  protected override cutRoutes(ways: readonly Route[]): Heal {
+    return this.#recorder.cutting(ways, super.cutRoutes(ways), () => this.over);
   }
 
   override breakLink(one: number, other: number): void {
@@ -42,9 +42,9 @@ export class StoryStage extends Stage {
     super.breakLink(one, other);
   }
 
-  override mislead(slot: number, to: number | undefined): Heal {
+  override misroute(slot: number, to: number | undefined): Heal {
     this.#recorder.did({ does: "misname", node: slot, to });
-    return super.mislead(slot, to);
+    return super.misroute(slot, to);
   }
 
   override kill(slot: number): void {
@@ -58,9 +58,9 @@ export class StoryStage extends Stage {
     super.start(slot);
   }
 
-  override forget(slot: number): void {
+  override wipe(slot: number): void {
     this.#recorder.did({ does: "forget", node: slot });
-    super.forget(slot);
+    super.wipe(slot);
   }
 
   override promote(slot: number): void {
@@ -81,7 +81,7 @@ export class StoryStage extends Stage {
   /** Holds the messages on this link until the returned function is called. */
   slow(from: number, to: number): Heal {
     this.#recorder.did({ does: "slow", from, to });
-    const arrive = super.cutWays([{ from, to }]);
+    const arrive = super.cutRoutes([{ from, to }]);
     return () => {
       this.#recorder.did({ does: "arrive", from, to });
       arrive();
@@ -121,7 +121,7 @@ export class StoryStage extends Stage {
         (entry) => {
           answer = { outcome: "ok", found: [nameOf(entry?.value)] };
         },
-        (error) => this.world.faulty(`node${slot}`, error),
+        (error) => this.world.unexpectedError(`node${slot}`, error),
       );
     });
     return () => answer !== undefined;
@@ -134,8 +134,8 @@ export class StoryStage extends Stage {
     return answered;
   }
 
-  override together(slot: number, wish: Wish): () => boolean {
-    const answered = super.together(slot, wish);
+  override transact(slot: number, spec: RequestSpec): () => boolean {
+    const answered = super.transact(slot, spec);
     const request = this.#transactions.log.requests.at(-1) as Request;
     this.#recorder.asked(slot, jointConversation(request));
     return answered;

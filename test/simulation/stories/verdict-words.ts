@@ -1,8 +1,8 @@
 /** Describes which guarantee was violated, and the key and values that show it. */
 import type { NodeState } from "../../../src/ui/stories/story.ts";
+import { RULES, type Rule, type Violation } from "../invariants/violation.ts";
 import { PAIR } from "../transactions/requests.ts";
-import { MIXED } from "../transactions/wishes.ts";
-import { RULES, type Rule, type Violation } from "../truth/violation.ts";
+import { MIXED } from "../transactions/workload.ts";
 import { stateText } from "./client-words.ts";
 import type { Closing } from "./closing.ts";
 import { ABSENT } from "./events.ts";
@@ -45,7 +45,7 @@ export function wordsOfViolation(violation: Violation, scene: Scene): string {
     const is = stateText(key, now);
     return `${was} was acknowledged and ${who} had it, but ${who} now has ${is}.`;
   }
-  const held = /^(\w+), acknowledged.* held by \w+ ([\d, ]+) alone/.exec(
+  const held = /^(\w+), acknowledged.* held only by \w+ ([\d, ]+)/.exec(
     plain.replace("nodes", "n"),
   );
   if (held !== null) {

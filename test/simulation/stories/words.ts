@@ -4,7 +4,7 @@ import type { Entry } from "../../../src/entries/entry.ts";
 import { generationOf } from "../../../src/entries/epoch.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { Tone } from "../../../src/ui/stories/story.ts";
-import { nameOf } from "../truth/operation-log.ts";
+import { nameOf } from "../invariants/operation-log.ts";
 import type { DecisionMessage } from "./events.ts";
 import { type Cast, listOf, namesOf } from "./names.ts";
 
@@ -104,8 +104,8 @@ function wordsOfElection(message: PeerMessage, cast: Cast): Words | undefined {
     case "requestVote": {
       const epoch = generationOf(message.epoch);
       return say(`epoch ${epoch}?`, ({ from, to, s }) => {
-        const wish = `${from} ${s("campaign")} for epoch ${epoch}`;
-        return `${wish} and ${s("ask")} ${to} to vote.`;
+        const campaigns = `${from} ${s("campaign")} for epoch ${epoch}`;
+        return `${campaigns} and ${s("ask")} ${to} to vote.`;
       });
     }
     case "vote":

@@ -1,9 +1,9 @@
 /**
- * Clients that change keys together: batches with and without conditions, plain writes between
- * them, sums, requests that are sent twice, and doubts that they settle.
+ * The transaction clients. They send batches with and without preconditions, plain writes,
+ * increments and duplicate requests, and they settle indeterminate outcomes.
  *
- * `ta` and `tb` are only ever written together, so nobody may ever see them differ. `tn` counts
- * these batches. `tc` is written by plain writes, and each batch reads it.
+ * `ta` and `tb` are always written together, so they must never be seen to differ. `tn` counts
+ * these batches. `tc` is written by plain writes and read by each batch.
  */
 
 import type { Condition, Settled } from "../../../src/api/transaction.ts";
@@ -13,36 +13,36 @@ import { between, chance, createStream, untilNextMs } from "../draw.ts";
 import { addressOf, type SimulatedProcess } from "../world/member.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";
 import { readShown, type World } from "../world/world.ts";
-import { Lives } from "./lives.ts";
+import { ExpiringKeys } from "./expiring-keys.ts";
 import { Locks } from "./locks.ts";
 import { RequestLog } from "./request-log.ts";
 import { PAIR, type Request } from "./requests.ts";
 import { Watcher } from "./watcher.ts";
-import { drawWish, type Known, MIXED, READ_ALL, SUM, type Wish } from "./wishes.ts";
+import { drawRequest, type Known, MIXED, READ_ALL, type RequestSpec, SUM } from "./workload.ts";
 
 const [ONE] = PAIR;
-/** How often a request is sent whose answer does not come. */
+/** The maximum number of attempts for a request that gets no response. */
 const TRIES = 3;
-/** How soon after the end of all misfortunes everything is answered. */
+/** Each request must succeed within this time after the faults heal. */
 const PROGRESS_MS = 60_000;
-const ASK_EVERY_MS = 100;
+const RETRY_EVERY_MS = 100;
 
-/** What a client was told of each operation. */
-interface Told {
+/** The response to a request, with one result per operation. */
+interface Reply {
   readonly results: readonly (string | undefined)[];
-  /** Of what it wrote; null: of nothing. */
+  /** The version of the write, or null if there is none. */
   readonly version: string | null;
 }
 
-interface Errand {
+interface Submission {
   readonly request: Request;
   readonly conditions: readonly Condition[];
-  /** Undefined: it is sent once, and stays in doubt. */
+  /** If undefined, the request is not retried and its outcome may remain unknown. */
   readonly idempotencyKey: string | undefined;
-  /** A plain write, removal or read. */
+  /** A plain write, delete or read instead of a batch. */
   readonly isPlain: boolean;
   tries: number;
-  /** Some try may have been carried out. */
+  /** An earlier attempt may have been applied. */
   inDoubt: boolean;
 }
 
@@ -50,23 +50,23 @@ export class TransactionClients {
   readonly log: RequestLog;
   readonly #world: World;
   readonly #random: Random;
-  readonly #beliefs: number[];
-  /** What each client was told last of ONE. */
+  readonly #leaderGuesses: number[];
+  /** The last value and version of ONE that each client received. */
   readonly #known = new Map<number, Known>();
-  readonly #doubts = new Set<Errand>();
-  readonly #lives: Lives;
+  readonly #indeterminate = new Set<Submission>();
+  readonly #expiringKeys: ExpiringKeys;
   readonly #locks: Locks;
   readonly #watcher: Watcher;
   #working = true;
-  #underWay = 0;
+  #inFlight = 0;
 
   constructor(world: World) {
     const { seed, transactions } = world.parameters;
     this.#world = world;
     this.#random = createStream(seed, "transactions");
-    this.#beliefs = new Array(transactions.clients).fill(0);
+    this.#leaderGuesses = new Array(transactions.clients).fill(0);
     this.log = new RequestLog(world);
-    this.#lives = new Lives(world);
+    this.#expiringKeys = new ExpiringKeys(world);
     this.#locks = new Locks(world);
     this.#watcher = new Watcher(world, this.log);
     if (transactions.clients > 0) {
@@ -74,16 +74,16 @@ export class TransactionClients {
     }
   }
 
-  get underWay(): number {
-    return this.#underWay;
+  get inFlight(): number {
+    return this.#inFlight;
   }
 
   start(): void {
-    for (const client of this.#beliefs.keys()) {
+    for (const client of this.#leaderGuesses.keys()) {
       this.#later(client);
     }
-    if (this.#beliefs.length > 0) {
-      this.#lives.start();
+    if (this.#leaderGuesses.length > 0) {
+      this.#expiringKeys.start();
       void this.#locks.start();
       this.#watcher.start();
     }
@@ -91,70 +91,70 @@ export class TransactionClients {
 
   stop(): void {
     this.#working = false;
-    this.#lives.stop();
+    this.#expiringKeys.stop();
     this.#locks.stop();
   }
 
-  /** Asks this at a node, once; the returned function tells whether it was answered. */
-  ask(slot: number, wish: Wish): () => boolean {
-    const errand = { ...this.#errand(0, wish), idempotencyKey: undefined };
-    this.#send(errand, slot, () => {});
-    return () => errand.request.outcome === "ok";
+  /** Sends a request once. The returned function reports whether it has succeeded. */
+  ask(slot: number, spec: RequestSpec): () => boolean {
+    const submission = { ...this.#submission(0, spec), idempotencyKey: undefined };
+    this.#send(submission, slot, () => {});
+    return () => submission.request.outcome === "ok";
   }
 
-  /** When all has healed: settles every doubt, reads everything, and judges all that was said. */
+  /** After recovery, settles all indeterminate requests, reads all keys and checks the history. */
   conclude(): number {
-    if (this.#beliefs.length === 0) {
+    if (this.#leaderGuesses.length === 0) {
       return 0;
     }
     const { trace } = this.#world;
-    trace.tell("clients settle their doubts");
-    for (const errand of this.#doubts) {
-      this.#untilAnswered((slot, done) => this.#settle(errand, slot, done));
+    trace.log("clients settle their indeterminate requests");
+    for (const submission of this.#indeterminate) {
+      this.#untilAnswered((slot, done) => this.#settle(submission, slot, done));
     }
     this.#untilAnswered((slot, done) => {
-      const errand = this.#errand(0, { operations: READ_ALL });
-      this.#send(errand, slot, () => done(errand.request.outcome === "ok"));
+      const submission = this.#submission(0, { operations: READ_ALL });
+      this.#send(submission, slot, () => done(submission.request.outcome === "ok"));
     });
-    this.#lives.conclude();
+    this.#expiringKeys.conclude();
     this.#watcher.conclude();
     if (this.#world.violation !== undefined) {
       return 0;
     }
-    this.#judgeSum();
+    this.#checkCounter();
     return this.log.judge();
   }
 
-  /** Sends this once, or again where no answer comes; `done` when nothing more will be heard. */
-  #send(errand: Errand, slot: number, done: () => void): void {
-    errand.tries += 1;
-    this.#underWay += 1;
-    const { request } = errand;
-    callNode<Told>(this.#world, {
-      ...{ slot, way: this.#random.next() },
-      perform: (process) => this.#perform(process, errand),
+  /** Sends a request and retries if it is indeterminate. Calls `done` after the last attempt. */
+  #send(submission: Submission, slot: number, done: () => void): void {
+    submission.tries += 1;
+    this.#inFlight += 1;
+    const { request } = submission;
+    callNode<Reply>(this.#world, {
+      ...{ slot, latency: this.#random.next() },
+      perform: (process) => this.#perform(process, submission),
       ended: (end) => {
-        this.#underWay -= 1;
-        this.#hear(errand, end);
-        if (request.outcome === undefined && this.#working && errand.tries < TRIES) {
-          this.#underWay += 1;
+        this.#inFlight -= 1;
+        this.#handle(submission, end);
+        if (request.outcome === undefined && this.#working && submission.tries < TRIES) {
+          this.#inFlight += 1;
           this.#world.clock.after(this.#random.next() * 200, () => {
-            this.#underWay -= 1;
-            this.#send(errand, this.#slotOf(request.client), done);
+            this.#inFlight -= 1;
+            this.#send(submission, this.#slotOf(request.client), done);
           });
           return;
         }
         if (request.outcome === undefined) {
-          this.#doubts.add(errand);
+          this.#indeterminate.add(submission);
         }
         done();
       },
     });
   }
 
-  async #perform(process: SimulatedProcess, errand: Errand): Promise<Told> {
+  async #perform(process: SimulatedProcess, submission: Submission): Promise<Reply> {
     const service = this.#world.serviceOf(process);
-    const { request, conditions, idempotencyKey, isPlain } = errand;
+    const { request, conditions, idempotencyKey, isPlain } = submission;
     const { operations } = request;
     const [first] = operations;
     if (isPlain && first?.do === "put") {
@@ -170,7 +170,7 @@ export class TransactionClients {
     }
     const once = idempotencyKey && { idempotencyKey, fingerprint: String(request.id) };
     const answer = await service.transact({ conditions, operations, ...(once && { once }) });
-    // Of a put it says the version alone.
+    // The result of a put has only the version, so take the value from the request.
     const values = answer.results.map(({ value }, index) => {
       const operation = operations[index];
       return operation?.do === "put" ? operation.value : value;
@@ -185,51 +185,51 @@ export class TransactionClients {
     return { results: values, version: answer.version && formatVersion(answer.version) };
   }
 
-  /** What the end of one try says of the request. */
-  #hear(errand: Errand, end: CallEnd<Told>): void {
-    const { request } = errand;
-    if (end === "nobody") {
-      this.#believeAnother(request.client);
-    } else if (end === "silence") {
-      errand.inDoubt = true;
+  /** Updates the request with the outcome of one attempt. */
+  #handle(submission: Submission, end: CallEnd<Reply>): void {
+    const { request } = submission;
+    if (end === "no-process") {
+      this.#guessLeader(request.client);
+    } else if (end === "no-response") {
+      submission.inDoubt = true;
     } else if ("answer" in end) {
       this.log.returned(request, { outcome: "ok", results: end.answer.results });
-      this.#sendLateCopy(errand, end.answer);
+      this.#sendDuplicate(submission, end.answer);
       return;
     } else {
       const { error } = end;
       const { leader, value } = error.details;
       const hinted = this.#world.members.findIndex(({ slot }) => addressOf(slot) === leader);
-      this.#believeAnother(request.client, hinted);
+      this.#guessLeader(request.client, hinted);
       if (error.code === "key_reused" || error.code === "settled_void") {
-        this.#world.broken("once", `request #${request.id} is answered ${error.code}`);
+        this.#world.broken("once", `request #${request.id} failed with ${error.code}`);
       }
-      if (error.code === "condition_failed" && !errand.inDoubt) {
+      if (error.code === "condition_failed" && !submission.inDoubt) {
         const found = value === undefined ? undefined : JSON.stringify(value);
         this.log.returned(request, { outcome: "failed", found });
         return;
       }
-      errand.inDoubt ||= error.outcome !== "refused";
+      submission.inDoubt ||= error.outcome !== "refused";
     }
-    if (!errand.inDoubt) {
+    if (!submission.inDoubt) {
       this.log.returned(request, { outcome: "refused" });
-    } else if (errand.idempotencyKey === undefined) {
+    } else if (submission.idempotencyKey === undefined) {
       this.log.returned(request, { outcome: "unknown" });
     }
   }
 
-  /** The network may bring a request twice: the second time it changes nothing. */
-  #sendLateCopy(errand: Errand, first: Told | "void"): void {
-    const { request, idempotencyKey } = errand;
+  /** Sometimes sends a duplicate of the request, as a network might. It must have no effect. */
+  #sendDuplicate(submission: Submission, first: Reply | "void"): void {
+    const { request, idempotencyKey } = submission;
     if (idempotencyKey === undefined || !chance(this.#random, 0.3)) {
       return;
     }
-    this.#underWay += 1;
-    callNode<Told>(this.#world, {
-      ...{ slot: this.#slotOf(request.client), way: this.#random.next() },
-      perform: (process) => this.#perform(process, errand),
+    this.#inFlight += 1;
+    callNode<Reply>(this.#world, {
+      ...{ slot: this.#slotOf(request.client), latency: this.#random.next() },
+      perform: (process) => this.#perform(process, submission),
       ended: (end) => {
-        this.#underWay -= 1;
+        this.#inFlight -= 1;
         if (typeof end === "string") {
           return;
         }
@@ -237,29 +237,29 @@ export class TransactionClients {
         const isForgotten = again === "condition_failed" || again === "key_reused";
         if (isForgotten || ("answer" in end && again !== JSON.stringify(first))) {
           const before = JSON.stringify(first);
-          const message = `request #${request.id} was answered ${before} and then ${again}`;
+          const message = `request #${request.id} returned ${before} and then ${again}`;
           this.#world.broken("once", message);
         }
       },
     });
   }
 
-  #settle(errand: Errand, slot: number, done: (answered: boolean) => void): void {
-    const { request, idempotencyKey = "" } = errand;
+  #settle(submission: Submission, slot: number, done: (answered: boolean) => void): void {
+    const { request, idempotencyKey = "" } = submission;
     const ageMs = this.#world.clock.nowMs() - request.invokedAtMs;
     callNode<Settled>(this.#world, {
-      ...{ slot, way: this.#random.next() },
+      ...{ slot, latency: this.#random.next() },
       perform: (process) =>
         this.#world.serviceOf(process).settle({ idempotencyKey, key: ONE, ageMs }),
       ended: (end) => {
         const settled = typeof end === "object" && "answer" in end ? end.answer : undefined;
         if (settled?.outcome === "unknown") {
-          this.#world.broken("once", `nobody knows what became of request #${request.id}`);
+          this.#world.broken("once", `settling request #${request.id} returned an unknown outcome`);
         } else if (settled !== undefined) {
           const outcome = settled.outcome === "applied" ? "ok" : "refused";
           this.log.returned(request, { outcome });
           if (outcome === "refused") {
-            this.#sendLateCopy(errand, "void");
+            this.#sendDuplicate(submission, "void");
           }
         }
         done(settled !== undefined);
@@ -273,13 +273,16 @@ export class TransactionClients {
     clock.after(waitMs, () => {
       if (this.#working) {
         const value = JSON.stringify(`t${this.log.requests.length}`);
-        const wish = drawWish(this.#random, { value, known: this.#known.get(client) });
-        this.#send(this.#errand(client, wish), this.#slotOf(client), () => this.#later(client));
+        const spec = drawRequest(this.#random, { value, known: this.#known.get(client) });
+        this.#send(this.#submission(client, spec), this.#slotOf(client), () => this.#later(client));
       }
     });
   }
 
-  #errand(client: number, { operations, condition, asked, isPlain = false }: Wish): Errand {
+  #submission(
+    client: number,
+    { operations, condition, asked, isPlain = false }: RequestSpec,
+  ): Submission {
     const request = this.log.invoked({ client, condition, operations });
     const isKeyed = !isPlain && operations !== READ_ALL && chance(this.#random, 0.8);
     return {
@@ -289,7 +292,7 @@ export class TransactionClients {
     };
   }
 
-  /** Asks at whoever leads until there is an answer. */
+  /** Sends a request to the current leader, and retries until it succeeds. */
   #untilAnswered(ask: (slot: number, done: (answered: boolean) => void) => void): void {
     const { clock } = this.#world;
     let isAnswered = false;
@@ -299,7 +302,7 @@ export class TransactionClients {
       const leader = this.#world.leader;
       if (leader !== undefined && !isAnswered && !isAsked && clock.nowMs() >= askAtMs) {
         isAsked = true;
-        askAtMs = clock.nowMs() + ASK_EVERY_MS;
+        askAtMs = clock.nowMs() + RETRY_EVERY_MS;
         ask(leader.slot, (done) => {
           isAsked = false;
           isAnswered = done;
@@ -308,12 +311,12 @@ export class TransactionClients {
       return isAnswered;
     }, PROGRESS_MS);
     if (!answered) {
-      this.#world.broken("progress", `a transaction is not answered within ${PROGRESS_MS} ms`);
+      this.#world.broken("progress", `a transaction did not succeed within ${PROGRESS_MS} ms`);
     }
   }
 
-  /** The sum is exact: nothing is counted twice, and nothing that was acknowledged is missing. */
-  #judgeSum(): void {
+  /** Checks that the counter includes every acknowledged increment exactly once. */
+  #checkCounter(): void {
     const { requests } = this.log;
     const adds = requests.filter(({ operations }) => operations.some(({ key }) => key === SUM));
     const counted = adds.filter((each) => each.operations !== READ_ALL);
@@ -323,11 +326,15 @@ export class TransactionClients {
     const sum = Number(last?.results?.[READ_ALL.findIndex(({ key }) => key === SUM)] ?? 0);
     if (sum < acknowledged || sum > acknowledged + unknown) {
       const most = acknowledged + unknown;
-      this.#world.broken("sum", `${sum} instead of ${acknowledged} to ${most}`, SUM);
+      this.#world.broken(
+        "sum",
+        `the counter is ${sum}, but must be from ${acknowledged} to ${most}`,
+        SUM,
+      );
     }
   }
 
-  /** No node shows one key of a batch without the others. */
+  /** Checks that this node does not show one key of a batch without the others. */
   #look({ service, name }: SimulatedProcess): void {
     const [one, other, mixed] = [...PAIR, MIXED].map((key) => readShown(service, key));
     if (one === "refused" || other === "refused" || mixed === "refused") {
@@ -335,24 +342,24 @@ export class TransactionClients {
     }
     if (one?.value !== undefined && (mixed === undefined || compareVersions(mixed, one) < 0)) {
       const shown = [one, mixed].map((entry) => (entry ? formatVersion(entry) : "nothing"));
-      this.#world.broken("batch", `${name} shows ${shown.join(" and ")} of one batch`, MIXED);
+      this.#world.broken("batch", `${name} shows a partial batch: ${shown.join(" and ")}`, MIXED);
     }
     if (one?.value !== other?.value) {
       const shown = [one, other].map((entry) => entry?.value ?? "nothing").join(" and ");
-      this.#world.broken("batch", `${name} shows ${shown} of one batch`, ONE);
+      this.#world.broken("batch", `${name} shows a partial batch: ${shown}`, ONE);
     }
     this.log.sighted(ONE, one?.value, one ?? null);
   }
 
   #slotOf(client: number): number {
-    return this.#beliefs[client] ?? 0;
+    return this.#leaderGuesses[client] ?? 0;
   }
 
-  #believeAnother(client: number, hinted = -1): void {
+  #guessLeader(client: number, hinted = -1): void {
     if (hinted >= 0) {
-      this.#beliefs[client] = hinted;
+      this.#leaderGuesses[client] = hinted;
     } else if (chance(this.#random, 0.5)) {
-      this.#beliefs[client] = between(this.#random, 0, this.#world.members.length - 1);
+      this.#leaderGuesses[client] = between(this.#random, 0, this.#world.members.length - 1);
     }
   }
 }

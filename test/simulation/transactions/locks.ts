@@ -1,7 +1,7 @@
 /**
- * Locks as clients of Redis take them, by lenient transactions: one WATCHes a free lock, two race
- * for it with SET NX, it is removed, and the first sends its EXEC. At most one of the two gets the
- * lock, and then the EXEC fails, whoever has led meanwhile.
+ * Redis-style locks, using lenient transactions. One client WATCHes a free lock, two others race
+ * for it with SET NX, the lock is deleted, and the first client sends EXEC. At most one of the two
+ * may get the lock. If one does, the EXEC must fail, regardless of leader changes.
  */
 import type { Condition, Operation, TransactionAnswer } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
@@ -9,7 +9,7 @@ import { createStream, logUniform } from "../draw.ts";
 import { callNode } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
 
-/** Before each call: long enough for a takeover, and for a tombstone to go. */
+/** The maximum pause before a request. It allows for an election and for purging a tombstone. */
 const PAUSE_MS_MAX = 1_500;
 
 export class Locks {
@@ -39,13 +39,17 @@ export class Locks {
     }
     const [one, other] = await Promise.all([this.#take(key, "1"), this.#take(key, "2")]);
     if (one && other) {
-      this.#world.broken("lock", `two have got ${key}`, key);
+      this.#world.broken("lock", `two clients acquired ${key}`, key);
     }
     await this.#ask([{ do: "delete", key }]);
     const unchanged = { key, exists: false, unchangedSince: watched.from };
     const executed = await this.#ask([{ do: "get", key }], [unchanged]);
     if (executed !== undefined && (one || other)) {
-      this.#world.broken("lock", `${key} came and went, and WATCH has not noticed it`, key);
+      this.#world.broken(
+        "lock",
+        `${key} was created and deleted, but WATCH did not detect it`,
+        key,
+      );
     }
   }
 
@@ -57,7 +61,7 @@ export class Locks {
     return answer !== undefined && answer.version !== null;
   }
 
-  /** Asks whoever leads after a pause; undefined: it was refused, or there is no answer. */
+  /** Sends a request to the leader after a pause. Returns undefined if it fails or times out. */
   async #ask(operations: readonly Operation[], conditions: readonly Condition[] = []) {
     const world = this.#world;
     const pauseMs = logUniform(this.#random, 1, PAUSE_MS_MAX);
@@ -67,7 +71,7 @@ export class Locks {
     }
     return new Promise<TransactionAnswer | undefined>((resolve) => {
       callNode<TransactionAnswer>(world, {
-        ...{ slot: world.leader?.slot ?? 0, way: this.#random.next() },
+        ...{ slot: world.leader?.slot ?? 0, latency: this.#random.next() },
         perform: (process) =>
           world.serviceOf(process).transact({ conditions, operations, lenient: true }),
         ended: (end) =>

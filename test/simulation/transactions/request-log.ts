@@ -1,6 +1,7 @@
 /**
- * All requests of a run, and which version each value has: what a client was told never changes,
- * whoever leads, and versions tell the checker in which order to try.
+ * The transaction requests of a run and the version of each value. A version that a client has
+ * received must never change, even across elections. Versions also tell the checker which order to
+ * try first.
  */
 import { formatVersion, type Version } from "../../../src/entries/version.ts";
 import { searchSteps } from "../../linearizability/steps.ts";
@@ -13,19 +14,19 @@ import {
   type RequestStep,
 } from "./requests.ts";
 
-/** Most steps of the checker for one run. */
+/** The checker's step limit for one run. */
 const STEPS_MAX = 300_000;
-/** How many requests of a long order a person is shown. */
+/** The maximum number of requests per list in a violation message. */
 const SHOWN_MAX = 12;
 
 export class RequestLog {
   readonly requests: Request[] = [];
   readonly #world: SimulatedWorld;
-  /** By key and value. */
+  /** The request that wrote each key and value. */
   readonly #writers = new Map<string, Request>();
-  /** By key and value: where it was seen last. */
+  /** The last observed version of each key and value. */
   readonly #versions = new Map<string, Version>();
-  /** By key and value: what clients know it by. */
+  /** The version of each key and value that was returned to clients. */
   readonly #told = new Map<string, string>();
   #stamps = 0;
 
@@ -53,12 +54,12 @@ export class RequestLog {
     told: Pick<Request, "outcome"> & Partial<Pick<Request, "results" | "found">>,
   ): void {
     Object.assign(request, told, { returnedAtMs: this.#stamp() });
-    this.#world.trace.tell(describeRequest(request));
+    this.#world.trace.log(describeRequest(request));
   }
 
   /**
-   * A node shows this value under this version. It may vanish and be written anew when its request
-   * is sent again, so this only helps the checker to guess the order.
+   * Records that a node shows this value with this version. The value may be discarded and written
+   * again by a retry, so this is only an ordering hint for the checker.
    */
   sighted(key: string, value: string | undefined, version: Version | null): void {
     if (value !== undefined && version !== null) {
@@ -66,7 +67,7 @@ export class RequestLog {
     }
   }
 
-  /** A client is told that this value stands under this version, which it keeps from then on. */
+  /** Records that a client received this value and version. The version must never change. */
   told(key: string, value: string | undefined, version: Version | null): void {
     if (value === undefined || version === null) {
       return;
@@ -80,7 +81,7 @@ export class RequestLog {
     this.#versions.set(name, version);
   }
 
-  /** Somebody who watches is shown this value: it is committed by now. */
+  /** Records that a watch delivered this value, which means that it is committed by now. */
   shown(key: string, value: string): void {
     const request = this.#writers.get(`${key} ${value}`);
     if (request !== undefined) {
@@ -88,7 +89,9 @@ export class RequestLog {
     }
   }
 
-  /** Looks for an order that explains all answers. Returns 1 where it could not be decided. */
+  /**
+   * Searches for an order that explains all responses. Returns 1 if the search was inconclusive.
+   */
   judge(): number {
     const steps = this.requests.flatMap((request) => this.#toStep(request));
     const result = searchSteps(steps, GROUP_MODEL, STEPS_MAX);
@@ -96,10 +99,10 @@ export class RequestLog {
       const lines = (of: readonly RequestStep[]) =>
         of.slice(-SHOWN_MAX).map(({ request }) => `  ${describeRequest(request)}`);
       const message = [
-        `no order explains what clients were told; the longest one found has ` +
+        "no order explains the responses; the longest valid one has " +
           `${result.longest.length} requests and ends with:`,
         ...lines(result.longest),
-        "behind it none of these fits:",
+        "none of these requests can come next:",
         ...lines(result.stuck),
       ].join("\n");
       this.#world.broken("linearizable", message);
@@ -111,7 +114,7 @@ export class RequestLog {
     const { outcome, invokedAtMs, returnedAtMs, shownAtMs } = request;
     const isKnown = outcome === "ok" || outcome === "failed";
     if (shownAtMs !== undefined && (outcome === "refused" || outcome === "failed")) {
-      const message = `who watches was shown what was not done: ${describeRequest(request)}`;
+      const message = `a watch delivered a write that was not applied: ${describeRequest(request)}`;
       this.#world.broken("watch", message);
     }
     if (outcome === "refused" || (!isKnown && isRead(request))) {
@@ -122,7 +125,7 @@ export class RequestLog {
     return [{ request, invokedAtMs, endMs, rank: this.#rankOf(request), isRead: isRead(request) }];
   }
 
-  /** By the version that its first value has got. */
+  /** Ranks a request by the version of the first value that it wrote. */
   #rankOf({ operations }: Request): number {
     for (const operation of operations) {
       const version =
@@ -134,7 +137,7 @@ export class RequestLog {
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Later than every stamp before it, also within one moment. */
+  /** A strictly increasing timestamp, which orders events at the same virtual time. */
   #stamp(): number {
     this.#stamps += 1;
     return this.#world.clock.nowMs() + this.#stamps * 1e-7;

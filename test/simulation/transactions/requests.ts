@@ -1,16 +1,16 @@
 /**
- * What clients asked of keys that change together, and what they were told: each request is one
- * step of a small model, for the checker of test/linearizability/steps.ts. The model knows nothing
- * of versions: values are unique, so a condition on a version is one on its value.
+ * Transaction requests and their responses. Each request is one step of a small model for the
+ * checker in test/linearizability/steps.ts. The model has no versions: values are unique, so a
+ * precondition on a version is equivalent to one on its value.
  */
 import type { Operation } from "../../../src/api/transaction.ts";
 import type { Model, Step } from "../../linearizability/steps.ts";
 
-/** Only ever written together. */
+/** These keys are always written together. */
 export const PAIR = ["ta", "tb"] as const;
 
-/** What stands at a key; undefined: nothing. */
-export interface Standing {
+/** A key and its value, which is undefined if the key is absent. */
+export interface KeyValue {
   readonly key: string;
   readonly value: string | undefined;
 }
@@ -18,28 +18,28 @@ export interface Standing {
 export interface Request {
   readonly id: number;
   readonly client: number;
-  /** Done only if just this stands there. */
-  readonly condition: Standing | undefined;
+  /** The request applies only if the key has exactly this value. */
+  readonly condition: KeyValue | undefined;
   readonly operations: readonly Operation[];
   readonly invokedAtMs: number;
   returnedAtMs: number | undefined;
-  /** Undefined while it is under way; `failed`: its condition did not hold. */
+  /** Undefined while the request is in flight. `failed` means that its precondition was false. */
   outcome: "ok" | "failed" | "refused" | "unknown" | undefined;
-  /** What stood at the key of each operation behind it; undefined: nobody was told. */
+  /** The value of each operation's key after that operation. Undefined if none were returned. */
   results: readonly (string | undefined)[] | undefined;
-  /** What a client was told that stood there instead. */
+  /** The actual value that was reported when the precondition failed. */
   found: string | undefined;
-  /** When somebody who watches was shown what it has written. */
+  /** When a watch first delivered a value that this request wrote. */
   shownAtMs: number | undefined;
 }
 
-/** What stands at all keys. */
-export type Standings = Readonly<Record<string, string>>;
+/** The values of all keys. */
+export type Values = Readonly<Record<string, string>>;
 
 export type RequestStep = Step & { readonly request: Request };
 
-/** A group as one object that does one request after the other. */
-export const GROUP_MODEL: Model<Standings, RequestStep> = {
+/** Models a group as a single object that executes one request at a time. */
+export const GROUP_MODEL: Model<Values, RequestStep> = {
   initial: {},
   step: (state, { request }) => after(state, request),
   textOf: (state) =>
@@ -50,27 +50,27 @@ export const GROUP_MODEL: Model<Standings, RequestStep> = {
   nameOf: ({ request: { condition, operations } }) => JSON.stringify([condition, operations]),
 };
 
-function after(state: Standings, request: Request): Standings | undefined {
+function after(state: Values, request: Request): Values | undefined {
   const { condition, operations, outcome, results, found } = request;
   const holds = condition === undefined || state[condition.key] === condition.value;
   if (outcome === "failed") {
     return !holds && condition !== undefined && state[condition.key] === found ? state : undefined;
   }
   if (!holds) {
-    // One that nobody was told of was refused then.
+    // A request with an unknown outcome has no effect if its precondition is false.
     return outcome === "ok" ? undefined : state;
   }
-  let standing = state;
+  let current = state;
   for (const [index, operation] of operations.entries()) {
-    standing = applied(standing, operation);
-    if (results !== undefined && results[index] !== standing[operation.key]) {
+    current = applied(current, operation);
+    if (results !== undefined && results[index] !== current[operation.key]) {
       return undefined;
     }
   }
-  return standing;
+  return current;
 }
 
-function applied(state: Standings, operation: Operation): Standings {
+function applied(state: Values, operation: Operation): Values {
   const { key } = operation;
   switch (operation.do) {
     case "put":
@@ -86,22 +86,22 @@ function applied(state: Standings, operation: Operation): Standings {
   }
 }
 
-/** Whether it changes nothing, whatever stands. */
+/** Whether the request leaves every state unchanged. */
 export function isRead({ outcome, operations }: Request): boolean {
   return outcome === "failed" || operations.every((operation) => operation.do === "get");
 }
 
-/** One request as a line for people. */
+/** Formats a request as one line. */
 export function describeRequest(request: Request): string {
   const { client, condition, operations, outcome, results, found } = request;
   const told = { ok: `→ ${results?.map((value) => value ?? "–").join(" ") ?? "applied"}` };
-  const said = outcome === "failed" ? `failed, as ${found ?? "nothing"} stands` : outcome;
+  const said = outcome === "failed" ? `failed, found ${found ?? "nothing"}` : outcome;
   const only = condition && `if ${condition.key} is ${condition.value ?? "absent"}: `;
   const steps = operations.map((operation) => {
     const what = operation.do === "put" ? ` ${operation.value}` : "";
     return `${operation.do} ${operation.key}${what}`;
   });
   const time = `[${request.invokedAtMs.toFixed(3)} – ${request.returnedAtMs?.toFixed(3) ?? "…"}]`;
-  const end = outcome === "ok" ? told.ok : (said ?? "under way");
+  const end = outcome === "ok" ? told.ok : (said ?? "in flight");
   return `client ${client} #${request.id} ${time}: ${only ?? ""}${steps.join(", ")} ${end}`;
 }

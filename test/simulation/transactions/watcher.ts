@@ -1,8 +1,8 @@
 /**
- * One who watches everything, now at this node and now at that one, and goes on from the last event
- * that it has heard. Whatever it is told is committed: the write has happened by then. Outside
- * announced gaps it gets single writes, and its state is one that the store had. When all is over
- * it knows the state of the store.
+ * A client that watches all keys. It moves between nodes and resumes from its last event. Every
+ * write that it receives must already be committed. Outside announced gaps it must receive writes
+ * one at a time, and its state must be one that the store had. At the end, its state must equal the
+ * store's.
  */
 import type { Watch, WatchEvent } from "../../../src/api/watch.ts";
 import { KvError } from "../../../src/base/errors.ts";
@@ -14,20 +14,20 @@ import type { SimulatedProcess } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import type { RequestLog } from "./request-log.ts";
 import { PAIR } from "./requests.ts";
-import { MIXED, SUM } from "./wishes.ts";
+import { MIXED, SUM } from "./workload.ts";
 
-/** How often it goes to another node in a second. */
+/** How often per second it moves to another node. */
 const MOVES_PER_SECOND = 1;
-/** When it tries again where no node lets it watch. */
-const AGAIN_MS = 50;
-/** How soon it knows everything once nothing is written any more. */
+/** The minimum delay before it tries another node. */
+const RETRY_MS = 50;
+/** It must catch up within this time after the last write. */
 const CAUGHT_UP_MS = 20_000;
 
 export class Watcher {
   readonly #world: World;
   readonly #log: RequestLog;
   readonly #random: Random;
-  /** What stands, as far as it was told. */
+  /** The state built from the events received so far. */
   readonly #known = new Map<string, ReadEntry>();
   #token: string | undefined;
   /** Only events change this: moving to another node does not, so resuming must be announced. */
@@ -41,37 +41,37 @@ export class Watcher {
     this.#random = createStream(world.parameters.seed, "watcher");
   }
 
-  /** It begins, or goes on at another node. */
+  /** Starts watching, or resumes on another node. */
   start(): void {
     const { processes, clock } = this.#world;
     this.#watch = undefined;
     this.#moves += 1;
     if (processes.length === 0) {
-      clock.after(AGAIN_MS, () => this.start());
+      clock.after(RETRY_MS, () => this.start());
       return;
     }
     const process = pick(this.#random, processes);
     const stayMs = untilNextMs(this.#random, MOVES_PER_SECOND);
     const move = this.#moves;
-    // A process that is stopped for a while may get to it when nobody wants it any more.
+    // A paused process may run this after the watcher has already moved on.
     process.gate.run(() => move === this.#moves && this.#watchAt(process));
-    clock.after(Math.max(AGAIN_MS, stayMs), () => {
+    clock.after(Math.max(RETRY_MS, stayMs), () => {
       const watch = this.#watch;
       this.start();
       process.gate.run(() => watch?.close());
     });
   }
 
-  /** Nobody writes any more: in the end it knows what stands, and nothing else. */
+  /** After the last write, checks that the watcher's state converges to the leader's. */
   conclude(): void {
-    let difference = "nobody leads";
+    let difference = "there is no leader";
     const isEqual = this.#world.pollUntil(() => {
       const { leader } = this.#world;
       difference = leader === undefined ? difference : this.#differenceTo(leader);
       return difference === "";
     }, CAUGHT_UP_MS);
     if (!isEqual) {
-      this.#world.broken("watch", `who watches does not know what stands: ${difference}`);
+      this.#world.broken("watch", `the watcher's state differs from the store's: ${difference}`);
     }
   }
 
@@ -79,7 +79,9 @@ export class Watcher {
     try {
       const watch = process.service.watch({ prefix: "", after: this.#token, requireLeader: true });
       this.#watch = watch;
-      this.#listen(watch, process).catch((error) => this.#world.faulty(process.name, error));
+      this.#listen(watch, process).catch((error) =>
+        this.#world.unexpectedError(process.name, error),
+      );
     } catch (error) {
       if (!(error instanceof KvError)) {
         throw error;
@@ -94,12 +96,12 @@ export class Watcher {
         return;
       }
       for (const event of events) {
-        this.#hear(event, name);
+        this.#handle(event, name);
       }
     }
   }
 
-  #hear(event: WatchEvent, name: string): void {
+  #handle(event: WatchEvent, name: string): void {
     this.#token = event.token ?? this.#token;
     if (event.type === "changes") {
       this.#apply(event.entries);
@@ -140,14 +142,14 @@ export class Watcher {
   }
 
   #differenceTo({ service }: SimulatedProcess): string {
-    const standing = new Map([...service.entries()].map(({ key, value }) => [key, value]));
+    const current = new Map([...service.entries()].map(({ key, value }) => [key, value]));
     const held = new Map([...this.#known].map(([key, { value }]) => [key, value]));
-    const keys = new Set([...standing.keys(), ...held.keys()]);
+    const keys = new Set([...current.keys(), ...held.keys()]);
     return [...keys]
-      .filter((key) => standing.get(key) !== held.get(key))
+      .filter((key) => current.get(key) !== held.get(key))
       .map((key) => {
-        const [stands, known] = [standing, held].map((each) => each.get(key)?.slice(0, 20));
-        return `${key} is ${stands ?? "absent"} and not ${known ?? "absent"}`;
+        const [stored, known] = [current, held].map((each) => each.get(key)?.slice(0, 20));
+        return `${key} is ${stored ?? "absent"}, but the watcher has ${known ?? "absent"}`;
       })
       .join(", ");
   }
@@ -156,8 +158,8 @@ export class Watcher {
 /** Describes an event that may come only inside a gap. */
 function unannouncedGap(event: WatchEvent): string | undefined {
   if (event.type === "reset") {
-    return "is sent a reset without catching-up";
+    return "received a reset without a catching-up event";
   }
   const merged = event.type === "changes" && new Set(event.entries.map(formatVersion)).size > 1;
-  return merged ? "is sent several writes as one without catching-up" : undefined;
+  return merged ? "received merged writes without a catching-up event" : undefined;
 }

@@ -1,10 +1,10 @@
 /**
- * Cuts between nodes, each for one direction. Several may cover the same way, which is open again
- * when the last of them has healed.
+ * Network cuts between nodes, per direction. Cuts may overlap, and a route reopens when the last
+ * cut that covers it heals.
  */
 
 /** One direction between two nodes, by slot. */
-export interface Way {
+export interface Route {
   readonly from: number;
   readonly to: number;
 }
@@ -14,7 +14,7 @@ export class Cuts {
   readonly #depth: number[];
   readonly #healed: () => void;
 
-  /** `healed` is called whenever some way may have opened again. */
+  /** `healed` is called whenever a route may have reopened. */
   constructor(nodes: number, healed: () => void) {
     this.#nodes = nodes;
     this.#depth = new Array(nodes * nodes).fill(0);
@@ -25,29 +25,29 @@ export class Cuts {
     return (this.#depth[from * this.#nodes + to] ?? 0) > 0;
   }
 
-  /** Cuts these ways; the returned function heals them, once. */
-  cut(ways: readonly Way[]): () => void {
-    this.#add(ways, 1);
+  /** Cuts these routes. The returned function heals them; calling it again does nothing. */
+  cut(routes: readonly Route[]): () => void {
+    this.#add(routes, 1);
     let open = false;
     return () => {
       if (!open) {
         open = true;
-        this.#add(ways, -1);
+        this.#add(routes, -1);
         this.#healed();
       }
     };
   }
 
-  #add(ways: readonly Way[], change: number): void {
-    for (const { from, to } of ways) {
+  #add(routes: readonly Route[], change: number): void {
+    for (const { from, to } of routes) {
       const at = from * this.#nodes + to;
       this.#depth[at] = (this.#depth[at] ?? 0) + change;
     }
   }
 }
 
-/** Both directions between any of these and any of those, none to itself. */
-export function waysBetween(these: readonly number[], those: readonly number[]): Way[] {
+/** Both directions between each node of one set and each different node of the other. */
+export function routesBetween(these: readonly number[], those: readonly number[]): Route[] {
   return these.flatMap((one) =>
     those.flatMap((other) =>
       one === other

@@ -1,4 +1,4 @@
-/** The simulated disk: what it keeps, and what it loses. */
+/** Tests of what the simulated disk keeps and loses. */
 import { describe, expect, test } from "bun:test";
 import { blankRecord } from "../../../src/api/group-record.ts";
 import { StorageError } from "../../../src/api/storage.ts";
@@ -35,7 +35,7 @@ describeStorage("the storage on a simulated disk", {
 });
 
 describe("a simulated disk", () => {
-  test("keeps what was committed, for whoever opens it next", () => {
+  test("keeps committed data for the next process that opens it", () => {
     const { disk, store, user } = setUp();
     expect(disk.blank).toBe(true);
     store.commit([{ group: 0, entries: [ENTRY], record: RECORD }]);
@@ -45,7 +45,7 @@ describe("a simulated disk", () => {
     expect(disk.blank).toBe(false);
   });
 
-  test("keeps the incoming side apart until it is adopted, and not over a restart", () => {
+  test("keeps a staged snapshot separate until it is adopted, and drops it on restart", () => {
     const { store, kept } = setUp();
     const other = { ...ENTRY, key: "other" };
     store.commit([{ group: 0, entries: [ENTRY], record: RECORD }]);
@@ -60,7 +60,7 @@ describe("a simulated disk", () => {
     expect(kept()).toEqual([other]);
   });
 
-  test("refuses while it is full, and keeps nothing of that", () => {
+  test("refuses commits while it is full, and stores none of their data", () => {
     const { disk, store, kept } = setUp();
     disk.conditions.full = true;
     expect(() => store.commit([{ group: 0, entries: [ENTRY], record: RECORD }])).toThrow(
@@ -76,20 +76,20 @@ describe("a simulated disk", () => {
     ["before", []],
     ["after", [ENTRY]],
   ] as const) {
-    test(`lets its process die right ${crash} a commit`, () => {
+    test(`can crash its process just ${crash} a commit`, () => {
       const { disk, store, user, kept } = setUp();
       disk.conditions.crash = crash;
       const commit = () => store.commit([{ group: 0, entries: [ENTRY], record: RECORD }]);
       expect(commit).toThrow(ProcessKilled);
       expect(user.alive).toBe(false);
       expect(kept()).toEqual([...entries]);
-      // The dead can't write.
+      // A dead process cannot write.
       expect(() => store.commit([{ group: 0, forgotten: ["k"] }])).toThrow(ProcessKilled);
       expect(kept()).toEqual([...entries]);
     });
   }
 
-  test("takes its time where it is slow", () => {
+  test("delays commits when it is slow", () => {
     const { disk, store, user } = setUp();
     disk.conditions.syncMs = 40;
     store.commit([{ group: 0, entries: [ENTRY] }]);

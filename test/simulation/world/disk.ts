@@ -1,7 +1,7 @@
 /**
- * A node's disk, and the store on it. What a commit has returned from is kept for good; what is not
- * committed is gone with its process. The disk can be full for a while, take its time, or be lost;
- * and a process can die right before a commit, within it (the transaction is lost), or right after.
+ * A node's simulated disk and its storage. Committed data is durable, and uncommitted data is lost
+ * with the process. The disk can be full, slow or lost. A process can crash just before or during a
+ * commit (which loses the transaction), or just after it.
  */
 
 import type { GroupRecord } from "../../../src/api/group-record.ts";
@@ -15,10 +15,10 @@ import type { Entry } from "../../../src/entries/entry.ts";
 import { createMemoryStorage } from "../../../src/storage/memory.ts";
 import { type ProcessGate, ProcessKilled } from "./process-gate.ts";
 
-/** When the process dies at its next commit. */
+/** Whether the process crashes before or after its next commit takes effect. */
 export type CommitCrash = "before" | "after";
 
-/** What the disk is like now; whoever makes trouble changes it. */
+/** The current faults of a disk. Fault injectors change these fields. */
 export interface DiskConditions {
   full: boolean;
   /** How long a commit takes. */
@@ -26,11 +26,11 @@ export interface DiskConditions {
   crash: CommitCrash | undefined;
 }
 
-/** What a store needs of the process that uses it. */
+/** The process that uses the storage. */
 export interface DiskUser {
   readonly alive: boolean;
   spend(ms: number): void;
-  /** Ends the process at once. */
+  /** Kills the process immediately. */
   kill(): void;
 }
 
@@ -45,28 +45,28 @@ export class Disk {
   readonly #groups = new Map<number, KeptGroup>();
   #commits = 0;
 
-  /** Transactions that it has kept. */
+  /** The number of transactions committed so far. */
   get commits(): number {
     return this.#commits;
   }
 
-  /** What the node on it would remember: nothing, as long as it never was synced. */
+  /** Whether a node started on this disk would be empty, because it was never synced. */
   get blank(): boolean {
     return ![...this.#groups.values()].some(({ record }) => (record?.synced ?? 0) > 0);
   }
 
-  /** What it has kept at a key of this group. */
+  /** The stored entry of a key in this group. */
   read(key: string, group = 0): Entry | undefined {
     return this.#groups.get(group)?.current.get(key);
   }
 
-  /** The record that it keeps of this group, if one that was synced once. */
+  /** The stored record of this group, if the group was ever synced. */
   recordOf(group: number): GroupRecord | undefined {
     const record = this.#groups.get(group)?.record;
     return record !== undefined && record.synced > 0 ? record : undefined;
   }
 
-  /** The store of one process; the disk outlives it. */
+  /** Opens the storage for one process. The disk outlives the process. */
   open(user: DiskUser): Storage {
     return {
       durable: true,
@@ -89,7 +89,7 @@ export class Disk {
       throw new ProcessKilled();
     }
     if (conditions.full) {
-      throw new StorageError("the disk is full; make room and it goes on by itself");
+      throw new StorageError("the disk is full; free some space and writes will resume");
     }
     const { crash } = conditions;
     conditions.crash = undefined;
@@ -146,7 +146,7 @@ function isNewer(one: Entry, other: Entry): boolean {
   return one.epoch > other.epoch || (one.epoch === other.epoch && one.sequence > other.sequence);
 }
 
-/** What a process stores on: its place's disk, or memory that dies with it. */
+/** Opens a process's storage: on its disk if it has one, and in memory otherwise. */
 export function openStorage(disk: Disk | undefined, gate: ProcessGate, kill: () => void): Storage {
   const user: DiskUser = {
     get alive() {

@@ -1,6 +1,6 @@
 /**
- * One link of the simulated network: two ends, each in a process, and a wire for each direction.
- * What is sent is really encoded, and really decoded where it arrives.
+ * One link of the simulated network: an end in each of two processes, and a wire for each
+ * direction. Messages go through the real encoder and decoder.
  */
 
 import type { Link, LinkEvents } from "../../../src/replication/links/network.ts";
@@ -13,14 +13,14 @@ export interface Host {
   readonly slot: number;
   readonly gate: ProcessGate;
   readonly encoder: FrameEncoder;
-  /** Its machine answers, and tells those who speak to a dead process that it is gone. */
+  /** Whether its machine is up, and so resets connections to the process if that is dead. */
   machineUp: boolean;
-  /** When it died, on the shared clock. */
+  /** When the process died, on the shared clock. */
   diedAtMs: number;
 }
 
 /** What travels on a wire. */
-export type Parcel =
+export type Packet =
   | { readonly kind: "frame"; readonly bytes: Uint8Array; readonly sentAtMs: number }
   | { readonly kind: "close"; readonly reason: string; readonly sentAtMs: number }
   | { readonly kind: "run"; readonly run: () => void; readonly sentAtMs: number };
@@ -29,14 +29,14 @@ export type Parcel =
 export interface Wire {
   readonly from: LinkEnd;
   readonly to: LinkEnd;
-  /** In the order of sending. */
-  readonly parcels: Parcel[];
-  /** Messages that met a cut; as many arrive when it heals. */
+  /** In the order they were sent. */
+  readonly packets: Packet[];
+  /** The number of arrivals blocked by a cut. They are rescheduled when it heals. */
   blocked: number;
   lastArrivalMs: number;
 }
 
-/** What an end needs of the network around it. */
+/** The network operations that a link end needs. */
 export interface Carrier {
   transmit(end: LinkEnd, message: PeerMessage): number;
   transmitClose(end: LinkEnd, reason: string): void;
@@ -47,7 +47,7 @@ export class LinkEnd implements Link {
   readonly host: Host;
   readonly #carrier: Carrier;
   events: LinkEvents | undefined;
-  /** To the other end; undefined until that one has accepted. */
+  /** The wire to the other end. Undefined until that end has accepted the link. */
   wire: Wire | undefined;
   closed = false;
   receivedBytes = 0;
@@ -68,7 +68,7 @@ export class LinkEnd implements Link {
     }
   }
 
-  /** It is closed, whoever did it; the other end is not told by this. */
+  /** Marks this end as closed, without notifying the other end. */
   gone(reason: string): void {
     if (!this.closed) {
       this.closed = true;
@@ -77,21 +77,21 @@ export class LinkEnd implements Link {
     }
   }
 
-  /** Takes in what has arrived, as a step of its process. */
-  take(parcel: Parcel): void {
+  /** Handles an arriving packet. Must be called within a step of this end's process. */
+  take(packet: Packet): void {
     if (this.closed) {
       return;
     }
-    switch (parcel.kind) {
+    switch (packet.kind) {
       case "frame":
-        this.receivedBytes += parcel.bytes.length;
-        this.events?.message(decodeFrame(parcel.bytes));
+        this.receivedBytes += packet.bytes.length;
+        this.events?.message(decodeFrame(packet.bytes));
         return;
       case "close":
-        this.gone(parcel.reason);
+        this.gone(packet.reason);
         return;
       case "run":
-        parcel.run();
+        packet.run();
     }
   }
 }

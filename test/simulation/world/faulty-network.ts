@@ -1,13 +1,15 @@
 /**
- * The in-memory network of a run. Each direction between two nodes has its own delay; a message
- * that meets a cut waits, as under TCP, until the cut heals or its link is given up; a way can be
- * too narrow for large messages, and what stands behind one of them waits too; a link can break so
- * that one end learns of it much later than the other; a process that dies takes its links with it,
- * and a machine that dies tells nobody.
+ * The in-memory network of a run.
  *
- * A link keeps the order of its messages, as the real one does, except in runs with *noise*: there
- * messages are lost, doubled and overtake one another within a link, which no real link does. The
- * nodes may get stuck by that, until the link is closed; they may never do wrong.
+ * - Each direction between two nodes has its own delay.
+ * - As with TCP, a message that meets a cut waits until the cut heals or the link is closed.
+ * - A route can block large messages, which also blocks the messages queued after them.
+ * - When a link breaks, one end may notice much later than the other.
+ * - When a process dies, its links are reset. When a machine dies, its peers are not notified.
+ *
+ * A link preserves message order like a real one, except in runs with *noise*. There, messages are
+ * lost, duplicated and reordered within a link, which never happens on a real link. Noise may stall
+ * nodes until the link is closed, but must never make them violate an invariant.
  */
 import type { Random } from "../../../src/base/random.ts";
 import type {
@@ -20,11 +22,11 @@ import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
 import { chance, logUniform } from "../draw.ts";
 import type { NetworkParameters } from "../parameters.ts";
-import { Cuts, type Way } from "./cuts.ts";
-import { type Carrier, type Host, LinkEnd, type Parcel, type Wire } from "./faulty-link.ts";
+import { Cuts, type Route } from "./cuts.ts";
+import { type Carrier, type Host, LinkEnd, type Packet, type Wire } from "./faulty-link.ts";
 import { Names } from "./names.ts";
 
-/** Sees every message as it is sent, and may change or drop it (undefined). */
+/** Intercepts each message as it is sent. It can change it, or return undefined to drop it. */
 export type Tamper = (message: PeerMessage, from: number, to: number) => PeerMessage | undefined;
 
 export interface FaultyNetworkOptions {
@@ -42,20 +44,20 @@ interface Listener {
   readonly accept: AcceptLink;
 }
 
-/** Ways on which only messages up to a size come through. */
+/** Routes that deliver only messages up to `bytesMax`. */
 interface Narrowing {
-  readonly ways: readonly Way[];
+  readonly routes: readonly Route[];
   readonly bytesMax: number;
 }
 
-/** Is told of each message as it leaves, and as it arrives if it does. */
-export interface ParcelWatcher {
-  sent(parcel: Parcel, message: PeerMessage, way: Way): void;
-  arrived(parcel: Parcel): void;
+/** Notified when each message is sent and when it arrives. */
+export interface PacketWatcher {
+  sent(packet: Packet, message: PeerMessage, route: Route): void;
+  arrived(packet: Packet): void;
 }
 
 export class FaultyNetwork implements Carrier {
-  watcher: ParcelWatcher | undefined;
+  watcher: PacketWatcher | undefined;
   readonly cuts: Cuts;
   readonly names = new Names();
   readonly #options: FaultyNetworkOptions;
@@ -65,9 +67,9 @@ export class FaultyNetwork implements Carrier {
   readonly #blockedWires = new Set<Wire>();
   readonly #narrowings = new Set<Narrowing>();
   #blockedDials: (() => void)[] = [];
-  /** A factor of the delay for each direction. */
+  /** The delay multiplier for each direction. */
   readonly #slowness: number[];
-  /** From the first misfortune until all heals. */
+  /** Whether noise is enabled. True from the start of the faults until they heal. */
   noisy = false;
 
   constructor(options: FaultyNetworkOptions) {
@@ -78,18 +80,18 @@ export class FaultyNetwork implements Carrier {
     );
   }
 
-  /** The network as one process has it. */
+  /** The network interface for one process. */
   endpoint(host: Host): Network {
     return { connect: (address, events) => this.#connect(host, address, events) };
   }
 
-  /** From now on links to this address come to this process. */
+  /** Directs new links for this address to this process. */
   listen(address: string, host: Host, accept: AcceptLink): void {
     this.#slots.set(address, host.slot);
     this.#listeners.set(address, { host, accept });
   }
 
-  /** The process is dead; if its machine lives, the others are told. */
+  /** Closes the links of a dead process. Its peers are notified if its machine is still up. */
   died(host: Host): void {
     for (const end of this.#endsOf((other) => other.host === host)) {
       end.closed = true;
@@ -100,7 +102,7 @@ export class FaultyNetwork implements Carrier {
     }
   }
 
-  /** Breaks links: one end learns of it at once, the other up to `lateMs` later. */
+  /** Breaks links. One end notices at once, and the other up to `lateMs` later. */
   breakLinks(picks: (one: number, other: number) => boolean, lateMs: number): void {
     const { clock, random } = this.#options;
     for (const end of this.#endsOf((each) => each.wire !== undefined)) {
@@ -115,11 +117,11 @@ export class FaultyNetwork implements Carrier {
   }
 
   /**
-   * Larger messages vanish on these ways, as where a router drops large packets and nobody is told;
-   * the returned function heals it.
+   * Blocks larger messages on these routes, like a router that silently drops large packets. The
+   * returned function heals the fault.
    */
-  narrow(ways: readonly Way[], bytesMax: number): () => void {
-    const narrowing = { ways, bytesMax };
+  narrow(routes: readonly Route[], bytesMax: number): () => void {
+    const narrowing = { routes, bytesMax };
     this.#narrowings.add(narrowing);
     return () => {
       this.#narrowings.delete(narrowing);
@@ -127,9 +129,7 @@ export class FaultyNetwork implements Carrier {
     };
   }
 
-  /**
-   * Makes all ways to and from this slot `factor` times as long; the returned function ends that.
-   */
+  /** Multiplies the delays to and from this slot by `factor`. The returned function undoes it. */
   slowDown(slot: number, factor: number): () => void {
     const { nodes } = this.#options;
     const change = (by: number) => {
@@ -156,13 +156,13 @@ export class FaultyNetwork implements Carrier {
     }
     sent(said, host.slot, slot);
     const bytes = host.encoder.encode(said);
-    const parcel: Parcel = { kind: "frame", bytes, sentAtMs: host.gate.nowMs };
-    this.watcher?.sent(parcel, said, { from: host.slot, to: slot });
+    const packet: Packet = { kind: "frame", bytes, sentAtMs: host.gate.nowMs };
+    this.watcher?.sent(packet, said, { from: host.slot, to: slot });
     if (!this.noisy || !chance(random, parameters.loss)) {
-      this.#carry(wire, parcel);
+      this.#carry(wire, packet);
     }
     if (this.noisy && chance(random, parameters.duplication)) {
-      this.#carry(wire, parcel);
+      this.#carry(wire, packet);
     }
     return bytes.length;
   }
@@ -181,7 +181,7 @@ export class FaultyNetwork implements Carrier {
     return this.#options.clock.nowMs();
   }
 
-  /** As a new list, since the caller changes the set. */
+  /** Returns a copy, because callers modify the set. */
   #endsOf(picks: (end: LinkEnd) => boolean): LinkEnd[] {
     return [...this.#open].filter(picks);
   }
@@ -209,12 +209,12 @@ export class FaultyNetwork implements Carrier {
       return;
     }
     const far = new LinkEnd(host, this);
-    const there: Wire = { from: near, to: far, parcels: [], blocked: 0, lastArrivalMs: 0 };
-    const back: Wire = { from: far, to: near, parcels: [], blocked: 0, lastArrivalMs: 0 };
+    const there: Wire = { from: near, to: far, packets: [], blocked: 0, lastArrivalMs: 0 };
+    const back: Wire = { from: far, to: near, packets: [], blocked: 0, lastArrivalMs: 0 };
     if (!host.gate.alive) {
-      // Its machine says so.
+      // The machine refuses the connection.
       this.#options.clock.after(this.delayMs(host.slot, near.host.slot), () => {
-        near.host.gate.run(() => near.gone("nobody listens there"));
+        near.host.gate.run(() => near.gone("connection refused"));
       });
       return;
     }
@@ -227,9 +227,9 @@ export class FaultyNetwork implements Carrier {
     });
   }
 
-  #carry(wire: Wire, parcel: Parcel): void {
-    wire.parcels.push(parcel);
-    this.#arriveLater(wire, parcel.sentAtMs);
+  #carry(wire: Wire, packet: Packet): void {
+    wire.packets.push(packet);
+    this.#arriveLater(wire, packet.sentAtMs);
   }
 
   #arriveLater(wire: Wire, fromMs: number): void {
@@ -248,44 +248,44 @@ export class FaultyNetwork implements Carrier {
       this.#blockedWires.add(wire);
       return;
     }
-    const parcel = this.#takeParcel(wire);
-    // A message that the process would have sent after its death was never sent.
-    if (parcel === undefined || parcel.sentAtMs > from.host.diedAtMs) {
+    const packet = this.#takePacket(wire);
+    // Drop a message whose send time is after its sender's death.
+    if (packet === undefined || packet.sentAtMs > from.host.diedAtMs) {
       return;
     }
     if (to.host.gate.alive) {
       if (!to.closed) {
-        this.watcher?.arrived(parcel);
+        this.watcher?.arrived(packet);
       }
-      to.host.gate.run(() => to.take(parcel));
+      to.host.gate.run(() => to.take(packet));
     } else if (to.host.machineUp && !from.closed) {
       this.#reset(from);
     }
   }
 
-  /** Nothing arrives on it now: its way is cut, or too narrow for what comes next. */
-  #isBlocked({ from, to, parcels }: Wire): boolean {
+  /** Whether the route is cut, or the next message is too large for it. */
+  #isBlocked({ from, to, packets }: Wire): boolean {
     const [one, other] = [from.host.slot, to.host.slot];
-    const [next] = parcels;
+    const [next] = packets;
     const bytes = next?.kind === "frame" ? next.bytes.length : 0;
     return (
       this.cuts.isCut(one, other) ||
-      [...this.#narrowings].some(({ ways, bytesMax }) => {
-        return bytes > bytesMax && ways.some((way) => way.from === one && way.to === other);
+      [...this.#narrowings].some(({ routes, bytesMax }) => {
+        return bytes > bytesMax && routes.some((route) => route.from === one && route.to === other);
       })
     );
   }
 
-  #takeParcel(wire: Wire): Parcel | undefined {
+  #takePacket(wire: Wire): Packet | undefined {
     const { random, parameters } = this.#options;
-    const { parcels } = wire;
-    if (this.noisy && parcels.length > 1 && chance(random, parameters.reordering)) {
-      const at = Math.floor(random.next() * parcels.length);
-      if (parcels.every(({ kind }) => kind === "frame")) {
-        return parcels.splice(at, 1)[0];
+    const { packets } = wire;
+    if (this.noisy && packets.length > 1 && chance(random, parameters.reordering)) {
+      const at = Math.floor(random.next() * packets.length);
+      if (packets.every(({ kind }) => kind === "frame")) {
+        return packets.splice(at, 1)[0];
       }
     }
-    return parcels.shift();
+    return packets.shift();
   }
 
   #reset(end: LinkEnd): void {
@@ -308,7 +308,7 @@ export class FaultyNetwork implements Carrier {
     }
   }
 
-  /** A delay for this way, drawn anew each time. */
+  /** Draws a new delay for this route. */
   delayMs(from: number, to: number): number {
     const { random, parameters, nodes } = this.#options;
     const slowness = this.#slowness[from * nodes + to] ?? 1;

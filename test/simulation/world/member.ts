@@ -1,7 +1,7 @@
 /**
- * One place in the simulated group: its address, its disk if it has one, and the process that runs
- * there now. A process is the real node, built from simulated parts; its parts are all that knows
- * of the simulation.
+ * One member of the simulated group: its address, its optional disk, and its current process. The
+ * process is the real node with simulated dependencies, so the node's code is unaware of the
+ * simulation.
  */
 import { Node, type NodeSettings } from "../../../src/replication/node.ts";
 import { NodeService } from "../../../src/replication/service.ts";
@@ -17,20 +17,20 @@ import { NodeClock } from "./node-clock.ts";
 import { ProcessGate } from "./process-gate.ts";
 import { createTraceLogger } from "./trace-logger.ts";
 
-/** How a process ends: its machine lives and says so, or is gone too, for a while. */
+/** What fails: only the process, so that peers see a reset, or the whole machine, silently. */
 export type Death = "process" | "machine";
 
 export interface SimulatedProcess extends Host {
-  /** `node2.1`: the second start of node 2. */
+  /** For example `node2.1`, the second start of node 2. */
   readonly name: string;
   readonly clock: NodeClock;
   readonly node: Node;
   readonly service: NodeService;
-  /** Clients' calls that it has not answered; told when it dies. */
+  /** Callbacks for pending client requests. They are called if the process dies. */
   readonly unanswered: Set<() => void>;
 }
 
-/** What a member needs of the world that it is in. */
+/** The parts of the world that a member uses. */
 export interface Surroundings {
   readonly parameters: Parameters;
   readonly clock: VirtualClock;
@@ -38,8 +38,8 @@ export interface Surroundings {
   readonly network: FaultyNetwork;
   stepped(process: SimulatedProcess): void;
   died(member: Member): void;
-  /** A node's own code has thrown what no client can have caused. */
-  faulty(name: string, error: unknown): void;
+  /** Reports an exception in a node that no client request can legitimately cause. */
+  unexpectedError(name: string, error: unknown): void;
 }
 
 export class Member {
@@ -49,7 +49,7 @@ export class Member {
   #disk: Disk | undefined;
   #process: SimulatedProcess | undefined;
   #starts = 0;
-  /** When it lost its disk last, on the shared clock. */
+  /** When it last lost its disk, on the shared clock. */
   diskLostAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(world: Surroundings, slot: number) {
@@ -63,25 +63,25 @@ export class Member {
     return this.#disk;
   }
 
-  /** The process that lives here, if one does. */
+  /** The running process, if there is one. */
   get process(): SimulatedProcess | undefined {
     return this.#process;
   }
 
-  /** It knows nothing, or would not if it were started. */
+  /** Whether the node is empty, or would be if it were started now. */
   get blank(): boolean {
     return this.#process?.service.status().blank ?? this.#disk?.blank ?? true;
   }
 
-  /** A process starts here, with what is on the disk, if there is one. */
+  /** Starts a process, which recovers from the disk if there is one. */
   start(): void {
     const world = this.#world;
-    const groupId = this.#starts++;
-    const name = `node${this.slot}.${groupId}`;
+    const startNumber = this.#starts++;
+    const name = `node${this.slot}.${startNumber}`;
     const random = createStream(world.parameters.seed, name);
     const gate = new ProcessGate(world.clock, {
       stepped: () => world.stepped(started),
-      threw: (error) => world.faulty(name, error),
+      threw: (error) => world.unexpectedError(name, error),
     });
     const host = { slot: this.slot, gate, encoder: new FrameEncoder() };
     const clock = new NodeClock({
@@ -99,12 +99,12 @@ export class Member {
     });
     Object.assign(started, { node, service: new NodeService(node) });
     this.#process = started;
-    world.trace.tell(`${name} starts`);
+    world.trace.log(`${name} starts`);
     world.network.listen(this.address, started, node.accept);
     gate.run(() => node.start());
   }
 
-  /** The process dies at once, whatever it was doing. */
+  /** Kills the process immediately. */
   kill(death: Death): void {
     const process = this.#process;
     if (process === undefined) {
@@ -114,16 +114,16 @@ export class Member {
     process.diedAtMs = this.#world.clock.nowMs();
     process.machineUp = death === "process";
     process.gate.kill();
-    this.#world.trace.tell(`${process.name} dies${death === "machine" ? " with its machine" : ""}`);
+    this.#world.trace.log(`${process.name} dies${death === "machine" ? " with its machine" : ""}`);
     this.#world.network.died(process);
     this.#world.died(this);
-    for (const tell of [...process.unanswered]) {
-      tell();
+    for (const notify of [...process.unanswered]) {
+      notify();
     }
   }
 
-  /** It ends as it does when a person stops it. */
-  stopGently(): void {
+  /** Shuts the process down gracefully. */
+  stopGracefully(): void {
     const process = this.#process;
     process?.gate.run(() => {
       process.node.stop();
@@ -131,11 +131,11 @@ export class Member {
     });
   }
 
-  /** What the disk held is gone; only where no process lives on it. */
+  /** Replaces the disk with an empty one. The process must not be running. */
   loseDisk(): void {
     this.#disk = new Disk();
     this.diskLostAtMs = this.#world.clock.nowMs();
-    this.#world.trace.tell(`node${this.slot} loses its disk`);
+    this.#world.trace.log(`node${this.slot} loses its disk`);
   }
 }
 
@@ -143,7 +143,7 @@ export function addressOf(slot: number): string {
   return `http://node${slot}`;
 }
 
-/** Filled in as soon as the node is built, which needs the rest of it. */
+/** The initial state of a process. Its node is added later, because the node needs the host. */
 function placeholder() {
   return { machineUp: true, diedAtMs: Number.POSITIVE_INFINITY, unanswered: new Set<() => void>() };
 }

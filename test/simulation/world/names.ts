@@ -1,27 +1,27 @@
 /**
- * Where host names lead: each to its own node, unless it is misled for a while, as where a machine
- * has got the address that another one had, or where an old answer of the name service is kept.
+ * Hostname resolution. Each name resolves to its own node unless it is temporarily misrouted, as
+ * with a reused IP address or a stale DNS entry.
  */
 
-/** A name that nobody has. */
+/** An address that belongs to no node. */
 export const NOWHERE = "http://nowhere";
 
 export class Names {
-  /** By name, where it leads by mistake; the last of several counts. */
-  readonly #misled = new Map<string, readonly { readonly to: string }[]>();
+  /** The wrong targets of each name. The last one applies. */
+  readonly #misrouted = new Map<string, readonly { readonly to: string }[]>();
 
-  /** The address whose machine answers at this name now. */
+  /** The address that this name currently resolves to. */
   resolve(name: string): string {
-    return this.#misled.get(name)?.at(-1)?.to ?? name;
+    return this.#misrouted.get(name)?.at(-1)?.to ?? name;
   }
 
-  /** A connection to this name meets that node; the returned function corrects it. */
-  mislead(name: string, to: string): () => void {
-    const mistake = { to };
-    this.#misled.set(name, [...(this.#misled.get(name) ?? []), mistake]);
+  /** Makes this name resolve to another address. The returned function undoes it. */
+  misroute(name: string, to: string): () => void {
+    const override = { to };
+    this.#misrouted.set(name, [...(this.#misrouted.get(name) ?? []), override]);
     return () => {
-      const others = this.#misled.get(name)?.filter((other) => other !== mistake) ?? [];
-      this.#misled.set(name, others);
+      const others = this.#misrouted.get(name)?.filter((other) => other !== override) ?? [];
+      this.#misrouted.set(name, others);
     };
   }
 }

@@ -1,37 +1,37 @@
 /**
- * One call of a client to a node: it takes its way, and ends with an answer, an error, or none at
- * all, as the node may die or take too long.
+ * One client request to a node. After a network delay it ends with a result, an error, or no
+ * response, because the node may crash or take too long.
  */
 import { KvError } from "../../../src/base/errors.ts";
 import type { SimulatedProcess } from "./member.ts";
 import type { World } from "./world.ts";
 
-/** How long a client waits for an answer: longer than any time-out of a node. */
-const PATIENCE_MS = 3_000;
-/** Longest way of a call to its node. */
-const WAY_MS = 2;
+/** How long a client waits for a response. This is longer than any timeout in a node. */
+const TIMEOUT_MS = 3_000;
+/** The maximum time that a request takes to reach its node. */
+const LATENCY_MS_MAX = 2;
 
-/** How a call ends. */
+/** The outcome of a request. */
 export type CallEnd<Answer> =
   | { readonly answer: Answer }
   | { readonly error: KvError }
-  /** `nobody`: no process was there to take it. `silence`: it may have been carried out. */
-  | "nobody"
-  | "silence";
+  /** After "no-process" it was not applied. After "no-response" it may have been. */
+  | "no-process"
+  | "no-response";
 
 export interface NodeCall<Answer> {
   readonly slot: number;
-  /** In [0, 1): how long the way takes. */
-  readonly way: number;
-  /** Called within the node's process; it may throw as the service does. */
+  /** The network delay as a fraction of the maximum, in [0, 1). */
+  readonly latency: number;
+  /** Runs in the node's process, and may throw the service's errors. */
   perform(process: SimulatedProcess): Promise<Answer>;
   /** Called once. */
   ended(end: CallEnd<Answer>): void;
 }
 
-/** Makes that call. Anything but a `KvError` that a client can cause is a fault of the node. */
+/** Sends the request. Any error other than a client-facing `KvError` is a bug in the node. */
 export function callNode<Answer>(world: World, call: NodeCall<Answer>): void {
-  const { slot, way, perform } = call;
+  const { slot, latency, perform } = call;
   let isOver = false;
   const finish = (end: CallEnd<Answer>) => {
     if (!isOver) {
@@ -40,34 +40,34 @@ export function callNode<Answer>(world: World, call: NodeCall<Answer>): void {
       call.ended(end);
     }
   };
-  const cancel = world.clock.after(PATIENCE_MS, () => finish("silence"));
-  world.clock.after(way * WAY_MS, () => {
+  const cancel = world.clock.after(TIMEOUT_MS, () => finish("no-response"));
+  world.clock.after(latency * LATENCY_MS_MAX, () => {
     const { process } = world.member(slot);
     if (process === undefined) {
-      finish("nobody");
+      finish("no-process");
       return;
     }
-    const died = () => finish("silence");
+    const died = () => finish("no-response");
     process.unanswered.add(died);
-    // What a dead process still says reaches nobody.
-    const tell = (end: () => CallEnd<Answer>) => {
+    // A dead process cannot respond.
+    const notify = (end: () => CallEnd<Answer>) => {
       process.unanswered.delete(died);
       if (process.gate.alive) {
         finish(end());
       }
     };
     process.gate.run(() => {
-      // Also what the service throws at once becomes a rejection.
+      // Turn a synchronous exception from the service into a rejection.
       const performed = async () => perform(process);
       performed().then(
-        (answer) => tell(() => ({ answer })),
+        (answer) => notify(() => ({ answer })),
         (error) =>
-          tell(() => {
+          notify(() => {
             if (error instanceof KvError && error.status !== 500) {
               return { error };
             }
-            world.faulty(process.name, error);
-            return "silence";
+            world.unexpectedError(process.name, error);
+            return "no-response";
           }),
       );
     });

@@ -1,6 +1,6 @@
 /**
- * One node's own clock: it runs a little too fast or too slow, jumps forward as after a suspend,
- * and stands still in the eyes of a process that is stopped.
+ * One node's clock. It can run slightly fast or slow, and can jump forward as after a suspend. Its
+ * timers do not fire while the process is paused.
  */
 import type { Cancel, Clock } from "../../../src/base/clock.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
@@ -11,7 +11,7 @@ const SHORTEST_WAIT_MS = 1e-5;
 export class NodeClock implements Clock {
   readonly #shared: VirtualClock;
   readonly #gate: ProcessGate;
-  /** It showed `zeroMs` when the shared clock, or the process, showed `sinceMs`. */
+  /** This clock read `zeroMs` when the process's shared time was `sinceMs`. */
   #zeroMs: number;
   #sinceMs: number;
   #rate: number;
@@ -21,9 +21,9 @@ export class NodeClock implements Clock {
     readonly shared: VirtualClock;
     readonly gate: ProcessGate;
     readonly offsetMs: number;
-    /** How many of its seconds pass in a true one; above 0. */
+    /** Its speed relative to the shared clock; greater than 0. */
     readonly rate: number;
-    /** What the machine's time of day is ahead of the truth. */
+    /** How far the machine's wall clock is ahead of the true time. */
     readonly wallAheadMs?: () => number;
   }) {
     this.#shared = options.shared;
@@ -42,7 +42,7 @@ export class NodeClock implements Clock {
     return this.#shared.timeOfDayMs() + this.#wallAheadMs();
   }
 
-  /** It jumps forward by `ms`. */
+  /** Moves the clock forward by `ms`. */
   jump(ms: number): void {
     this.#zeroMs += ms;
   }
@@ -68,7 +68,7 @@ export class NodeClock implements Clock {
       if (cancelled) {
         return;
       }
-      // Its rate may have changed meanwhile, or a rounding error has woken it too early.
+      // The timer may fire early because of a rate change or a rounding error.
       if (this.nowMs() < deadlineMs) {
         wait(SHORTEST_WAIT_MS);
       } else {

@@ -1,12 +1,12 @@
 /**
- * What a process may do now. Everything that reaches a simulated node (a message, a timer, a
- * client's call) comes through its gate, as one step: while the process runs it is done at once,
- * while it is stopped or waits for its disk it is held in order, and once it is dead it is dropped.
+ * Controls when a simulated process runs. Every message, timer and client request passes through
+ * its gate as one step. A step runs immediately if the process is running, is queued while it is
+ * paused or waiting for its disk, and is dropped once it is dead.
  */
 import { drainMicrotasks } from "bun:jsc";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
 
-/** Thrown to leave a node's code where its process dies; nothing is to be concluded from it. */
+/** Thrown to unwind a node's code when its process dies. It does not indicate a bug. */
 export class ProcessKilled extends Error {
   constructor() {
     super("this process was killed");
@@ -15,9 +15,9 @@ export class ProcessKilled extends Error {
 }
 
 export interface GateEvents {
-  /** A step is over, and all promises that could go on have. */
+  /** Called when a step and all its microtasks have finished. */
   stepped(): void;
-  /** The node's own code threw. */
+  /** Called when the node's code throws. */
   threw(error: unknown): void;
 }
 
@@ -39,17 +39,17 @@ export class ProcessGate {
     return this.#alive;
   }
 
-  /** Alive and not stopped. */
+  /** Alive and not paused. */
   get running(): boolean {
     return this.#alive && this.#stops === 0;
   }
 
-  /** The time on the shared clock that the code of this process has reached. */
+  /** The shared-clock time that this process has reached, including time spent on its disk. */
   get nowMs(): number {
     return Math.max(this.#clock.nowMs(), this.#busyUntilMs);
   }
 
-  /** Does this as one step of the process: now, or when it goes on, or never. */
+  /** Runs `work` as one step: now, when the process resumes, or never if it dies first. */
   run(work: () => void): void {
     if (!this.#alive) {
       return;
@@ -61,7 +61,7 @@ export class ProcessGate {
     }
   }
 
-  /** The process does nothing until `resume`; stops add up. */
+  /** Pauses the process until `resume` is called. Pauses nest. */
   stop(): void {
     this.#stops += 1;
   }
@@ -74,20 +74,20 @@ export class ProcessGate {
     }
   }
 
-  /** Called from within a step: the rest of it happens `ms` later, and nothing else meanwhile. */
+  /** Blocks the process for `ms`. Call it within a step; the rest of that step happens later. */
   spend(ms: number): void {
     this.#busyUntilMs = this.nowMs + ms;
     this.stop();
     this.#clock.at(this.#busyUntilMs, () => this.resume());
   }
 
-  /** The process does nothing from now on. */
+  /** Stops the process permanently. */
   kill(): void {
     this.#alive = false;
     this.#held = [];
   }
 
-  /** What was held comes first, each in a step of its own; what came meanwhile queues behind it. */
+  /** Runs the queued work in order, one step each. New work is queued after it. */
   #drain(): void {
     if (this.#stops > 0) {
       this.#draining = false;

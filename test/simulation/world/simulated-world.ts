@@ -1,23 +1,23 @@
 /**
- * What the worlds of groups and of whole clusters have in common: one clock, the trace, what
- * clients asked and were told, and the first promise that was broken.
+ * The state shared by group and cluster simulations: the clock, the trace, the client history and
+ * the first violation.
  */
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
+import { OperationLog } from "../invariants/operation-log.ts";
+import type { Rule, Violation } from "../invariants/violation.ts";
 import { Trace } from "../trace.ts";
-import { OperationLog } from "../truth/operation-log.ts";
-import type { Rule, Violation } from "../truth/violation.ts";
 
-/** How often a world is looked at while it recovers. */
+/** How often `pollUntil` checks its condition. */
 const POLL_MS = 20;
 
 export abstract class SimulatedWorld {
   readonly clock = new VirtualClock();
   readonly trace: Trace;
   readonly log = new OperationLog(() => this.clock.nowMs());
-  /** Called with each message between nodes as it is sent, and with the slots of both. */
+  /** Called when a node sends a message, with the slots of the sender and the receiver. */
   readonly listeners: ((message: PeerMessage, from: number, to: number) => void)[] = [];
-  /** Steps of all processes together. */
+  /** The total number of steps of all processes. */
   steps = 0;
   #violation: Violation | undefined;
 
@@ -25,39 +25,39 @@ export abstract class SimulatedWorld {
     this.trace = new Trace(() => this.clock.nowMs(), keepsTrace);
   }
 
-  /** The first promise that was broken. */
+  /** The first violated invariant. */
   get violation(): Violation | undefined {
     return this.#violation;
   }
 
-  /** Lines that tell of the world as it is when a promise is broken. */
-  protected portray(): readonly string[] {
+  /** A description of the current state, which is added to the trace after a violation. */
+  protected describeState(): readonly string[] {
     return [];
   }
 
   broken(rule: Rule, message: string, key?: string): void {
     if (this.#violation === undefined) {
       this.#violation = { rule, message, key, atMs: this.clock.nowMs() };
-      for (const line of [`BROKEN: ${message}`, ...this.portray()]) {
-        this.trace.tell(line);
+      for (const line of [`VIOLATION: ${message}`, ...this.describeState()]) {
+        this.trace.log(line);
       }
     }
   }
 
-  /** A process' own code has thrown what no client can have caused. */
-  faulty(name: string, error: unknown): void {
+  /** Reports an exception in a process that no client request can legitimately cause. */
+  unexpectedError(name: string, error: unknown): void {
     this.broken("crash", `${name}: ${error instanceof Error ? error.stack : String(error)}`);
   }
 
-  /** Runs until it holds, a promise is broken, or the time is up; true if it holds. */
-  runUntil(holds: () => boolean, patienceMs: number): boolean {
+  /** Runs until the condition holds, a violation or the timeout. Returns true in the first case. */
+  runUntil(holds: () => boolean, timeoutMs: number): boolean {
     const over = () => this.#violation !== undefined || holds();
-    return this.clock.runUntilNow(over, patienceMs) && this.#violation === undefined;
+    return this.clock.runUntilNow(over, timeoutMs) && this.#violation === undefined;
   }
 
-  /** As `runUntil`, but looks only now and then: for what takes long to find out. */
-  pollUntil(holds: () => boolean, patienceMs: number): boolean {
-    const endMs = this.clock.nowMs() + patienceMs;
+  /** Like `runUntil`, but checks only periodically. Use it for expensive conditions. */
+  pollUntil(holds: () => boolean, timeoutMs: number): boolean {
+    const endMs = this.clock.nowMs() + timeoutMs;
     while (this.#violation === undefined) {
       if (holds()) {
         return true;
@@ -65,13 +65,13 @@ export abstract class SimulatedWorld {
       if (this.clock.nowMs() >= endMs) {
         return false;
       }
-      // The next thing may come due later than the next look.
+      // Advance by a fixed interval, because the next timer may be due after the next check.
       this.clock.advanceNow(POLL_MS);
     }
     return false;
   }
 
-  /** A message goes out; `mark` stands before the slots in the trace. */
+  /** Records a sent message. `mark` is the prefix for slots in the trace. */
   protected sent(message: PeerMessage, from: number, to: number, mark = ""): void {
     this.trace.note([from, to, message.type.length], () => {
       return `${mark}${from} → ${mark}${to} ${summary(message)}`;

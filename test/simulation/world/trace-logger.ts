@@ -1,8 +1,8 @@
-/** The processes' own log lines are part of the story, where somebody reads it. */
+/** Adds the log output of simulated processes to the trace. */
 import type { Logger } from "../../../src/base/log.ts";
 import type { Trace } from "../trace.ts";
 
-/** Lines of the process of this name go into the trace. */
+/** Creates the logger for the process with this name. */
 export function createTraceLogger(trace: Trace, name: string): Logger {
   const line = (event: string, fields: object = {}) => {
     trace.note([event.length], () => `${name} ${event} ${JSON.stringify(fields)}`);

@@ -1,31 +1,31 @@
 /**
- * Everything that a run consists of, and where its parts meet: one clock, one network, the members,
- * what the clients were told, and the watchers of what must never happen.
+ * Connects all parts of a group simulation: the clock, the network, the members, the client history
+ * and the invariant checkers.
  */
 import { KvError } from "../../../src/base/errors.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import type { NodeService } from "../../../src/replication/service.ts";
 import { createStream } from "../draw.ts";
+import { Acknowledgements } from "../invariants/acknowledgements.ts";
+import { Bounds } from "../invariants/bounds.ts";
+import { StateWatch } from "../invariants/state-watch.ts";
+import type { Rule } from "../invariants/violation.ts";
 import type { Parameters } from "../parameters.ts";
-import { Acknowledgements } from "../truth/acknowledgements.ts";
-import { Bounds } from "../truth/bounds.ts";
-import { StateWatch } from "../truth/state-watch.ts";
-import type { Rule } from "../truth/violation.ts";
 import { FaultyNetwork, type Tamper } from "./faulty-network.ts";
 import { Member, type SimulatedProcess } from "./member.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
 
-/** Written in the end, to see whether writes go on; so that it hides no loss at the others. */
+/** The key for the final progress check. It is separate so that it cannot mask a lost write. */
 export const PROBE_KEY = "probe";
 
-/** Ways to break a run on purpose, to see that the watchers notice. */
+/** Hooks that break a run on purpose, to test the checkers. */
 export interface Sabotage {
   readonly tamper?: Tamper;
-  /** Stands between the clients and a node. */
+  /** Wraps the service that clients call. */
   readonly service?: (service: NodeService, slot: number) => ClientService;
 }
 
-/** What clients call. */
+/** The service methods that clients call. */
 export type ClientService = Pick<
   NodeService,
   | "write"
@@ -48,15 +48,15 @@ export class World extends SimulatedWorld {
   readonly parameters: Parameters;
   readonly network: FaultyNetwork;
   readonly members: readonly Member[];
-  /** What clients work on, and PROBE_KEY. */
+  /** The clients' keys and PROBE_KEY. */
   readonly keys: readonly string[];
   readonly clientKeys: readonly string[];
   readonly watch: StateWatch;
   readonly acknowledgements: Acknowledgements;
   readonly bounds: Bounds;
-  /** Called with each process that has made a step. */
+  /** Called after each step of any process. */
   readonly observers: ((process: SimulatedProcess) => void)[] = [];
-  /** The lowest write quorum that was ever asked for. */
+  /** The lowest write quorum that was ever requested. */
   quorumMin: number;
   readonly #sabotage: Sabotage;
 
@@ -86,7 +86,7 @@ export class World extends SimulatedWorld {
     return this.members.flatMap(({ process }) => (process === undefined ? [] : [process]));
   }
 
-  /** Who leads in the highest epoch, if anybody does. */
+  /** The leader with the highest epoch, if there is one. */
   get leader(): SimulatedProcess | undefined {
     return this.processes
       .filter(({ service }) => service.status().role === "leader")
@@ -101,7 +101,7 @@ export class World extends SimulatedWorld {
     return member;
   }
 
-  /** The service of a process, as its clients have it. */
+  /** The service that clients of this process call, including any sabotage. */
   serviceOf(process: SimulatedProcess): ClientService {
     return this.#sabotage.service?.(process.service, process.slot) ?? process.service;
   }
@@ -134,7 +134,7 @@ export class World extends SimulatedWorld {
   }
 }
 
-/** What a node shows at a key now; "refused" where it does not answer reads. */
+/** The entry that a node currently shows for a key, or "refused" if it refuses reads. */
 export function readShown(service: NodeService, key: string): Entry | "refused" | undefined {
   try {
     return service.readLocal(key);

@@ -1,7 +1,7 @@
 /** `bun test/simulation/partitioned/schedules/play.ts [NAME…] [--story]`: see play-alone.ts. */
 import { playNamed } from "../../schedules/play-alone.ts";
-import { MISFORTUNES } from "../misfortunes/names.ts";
+import { FAULTS } from "../faults/names.ts";
 import { runClusterSeed } from "../run.ts";
 import { CLUSTER_SCHEDULES } from "./schedules.ts";
 
-playNamed(CLUSTER_SCHEDULES, MISFORTUNES, runClusterSeed);
+playNamed(CLUSTER_SCHEDULES, FAULTS, runClusterSeed);

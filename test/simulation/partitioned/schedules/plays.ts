@@ -1,159 +1,159 @@
-/** The written schedules: what each does, and why that does harm where its mistake is made. */
+/** The scripted schedules for clusters. Each comment explains the case that one covers. */
 import type { ClusterStage } from "./stage.ts";
 
 /**
- * C is to go and D comes in its place. What A and C hold alone was acknowledged in the generation
- * before: who asks only the members of the newest one, B and D, misses it.
+ * D replaces C. A write that only A and C hold was acknowledged in the previous generation, so an
+ * election that asks only the newest members, B and D, misses it.
  */
-export function takesOverInTheMiddle(stage: ClusterStage): void {
+export function electionDuringMove(stage: ClusterStage): void {
   stage.drain("C");
-  stage.until("is decided that D counts", () => stage.membersAre("ABD"));
+  stage.until("D is a member", () => stage.membersAre("ABD"));
   stage.cut("A", "BD*");
   const written = stage.ask("A", "write", stage.key);
-  stage.until("is acknowledged by C alone", written);
+  stage.until("only C acknowledges the write", written);
   stage.kill("A");
-  stage.until("is there another primary", () => stage.leads("B") || stage.leads("D"));
-  stage.until("is it read", stage.ask("B", "read", stage.key));
+  stage.until("there is a new primary", () => stage.leads("B") || stage.leads("D"));
+  stage.until("the read succeeds", stage.ask("B", "read", stage.key));
 }
 
 /**
- * As before, C and A alone hold what was acknowledged; A itself leads the new generation and is cut
- * off before B and D are up to date with it. C may not delete its copy as long as that is so.
+ * As above, only A and C hold an acknowledged write. A leads the new generation itself and is cut
+ * off before B and D have caught up. C must keep its replica until they have.
  */
-export function opensWithNobody(stage: ClusterStage): void {
+export function opensBeforeCatchUp(stage: ClusterStage): void {
   stage.drain("C");
-  stage.until("is decided that D counts", () => stage.membersAre("ABD"));
+  stage.until("D is a member", () => stage.membersAre("ABD"));
   const fromController = stage.cut("A", "*");
   const fromOthers = stage.cut("A", "BD");
-  stage.until("is acknowledged by C alone", stage.ask("A", "write", stage.key));
+  stage.until("only C acknowledges the write", stage.ask("A", "write", stage.key));
   fromController();
-  stage.until("does A want to lead anew", () => stage.group("A")?.role === "candidate");
+  stage.until("A campaigns again", () => stage.group("A")?.role === "candidate");
   stage.breakLinks("A", "BD");
   fromOthers();
-  stage.until("does A lead anew", () => stage.group("A")?.leader !== undefined);
+  stage.until("A leads again", () => stage.group("A")?.leader !== undefined);
   stage.cut("A", "BD");
   stage.world.runUntil(() => stage.isStable, 400);
   stage.pass(100);
   stage.kill("A");
-  stage.until("is there another primary", () => stage.leads("B") || stage.leads("D"));
-  stage.until("is it read", stage.ask("B", "read", stage.key));
+  stage.until("there is a new primary", () => stage.leads("B") || stage.leads("D"));
+  stage.until("the read succeeds", stage.ask("B", "read", stage.key));
 }
 
-/** D learns, and nobody will ask it: what it alone has acknowledged is lost with A. */
+/** D is a learner, so no election asks it. A write that only D acknowledged is lost with A. */
 export function learnerAlone(stage: ClusterStage): void {
   stage.drain("C");
   const learners = () => stage.group("A")?.assignment?.learners ?? [];
-  stage.until("does A hear that D learns", () => learners().length > 0);
+  stage.until("A knows that D is a learner", () => learners().length > 0);
   stage.cut("A", "*");
-  stage.until("has D learned", () => stage.group("D")?.blank === false);
+  stage.until("D has caught up", () => stage.group("D")?.blank === false);
   stage.cutOneWay("A", "BC");
   const written = stage.ask("A", "write", stage.key);
-  // Before the controller misses A.
+  // This is shorter than the controller takes to notice that A is unreachable.
   stage.world.runUntil(written, 300);
   stage.kill("A");
-  stage.until("is there another primary", () => stage.leads("B") || stage.leads("C"));
-  stage.until("is it read", stage.ask("B", "read", stage.key));
+  stage.until("there is a new primary", () => stage.leads("B") || stage.leads("C"));
+  stage.until("the read succeeds", stage.ask("B", "read", stage.key));
 }
 
 /**
- * A and B are cut off, and C, D and E go on without them, in a generation in which A is no member.
- * Two answers are enough for a takeover of four that write with three; for a read they are not.
+ * A and B are cut off, and C, D and E continue in a generation without A. With four replicas and a
+ * write quorum of three, two responses are enough for an election but not for a read.
  */
 export function readOfTheReplaced(stage: ClusterStage): void {
-  stage.until("is it there", stage.ask("A", "write", stage.key));
+  stage.until("the write is acknowledged", stage.ask("A", "write", stage.key));
   stage.pass(50);
   stage.cut("AB", "CDE*");
-  const heir = () => "CDE".split("").find((letter) => stage.leads(letter));
-  stage.until("do others go on", () => heir() !== undefined);
-  stage.until("is it written anew", stage.ask(heir() ?? "C", "write", stage.key));
+  const successor = () => "CDE".split("").find((letter) => stage.leads(letter));
+  stage.until("there is a new primary", () => successor() !== undefined);
+  stage.until("the key is overwritten", stage.ask(successor() ?? "C", "write", stage.key));
   const read = stage.ask("A", "read", stage.key);
   stage.world.runUntil(read, 2_500);
 }
 
 /**
- * C is emptied while it is away, so nobody waits for its return and the tombstone goes. It comes
- * back as a new copy, and what it still held of the old one is dead.
+ * C is drained while it is down, so the tombstone is purged without waiting for it. It returns as a
+ * new replica and must discard the data of its old one.
  */
-export function oldCopy(stage: ClusterStage): void {
-  stage.until("is it there", stage.ask("A", "write", stage.key));
-  settleAt(stage, "C");
+export function oldReplica(stage: ClusterStage): void {
+  stage.until("the write is acknowledged", stage.ask("A", "write", stage.key));
+  untilCommittedAt(stage, "C");
   stage.drain("C");
   stage.kill("C");
-  stage.until("is C forgotten", () => stage.membersAre("ABD") && stage.leads("A"));
-  stage.until("is that settled", () => stage.isStable);
-  stage.until("is it removed", stage.ask("A", "delete", stage.key));
-  stage.until("is the tombstone gone", () => isForgotten(stage, "ABD"));
-  stage.until("is C taken for down", () => stage.isDown("C"));
+  stage.until("C is removed", () => stage.membersAre("ABD") && stage.leads("A"));
+  stage.until("the assignment is stable", () => stage.isStable);
+  stage.until("the key is deleted", stage.ask("A", "delete", stage.key));
+  stage.until("the tombstone is purged", () => isForgotten(stage, "ABD"));
+  stage.until("C is marked as down", () => stage.isDown("C"));
   stage.drain("C", false);
   stage.pass(200);
   stage.start("C");
-  stage.until("is C back", () => stage.membersAre("ABC"));
+  stage.until("C is back", () => stage.membersAre("ABC"));
   stage.pass(1_000);
 }
 
-/** C is replaced while it is away and comes back to what it had: a tombstone must wait for it. */
+/** C is replaced while it is down and returns with its data, so tombstones must be kept for it. */
 export function returnsToTombstones(stage: ClusterStage): void {
-  stage.until("is it there", stage.ask("A", "write", stage.key));
-  settleAt(stage, "C");
+  stage.until("the write is acknowledged", stage.ask("A", "write", stage.key));
+  untilCommittedAt(stage, "C");
   stage.kill("C");
-  stage.until("is C replaced", () => stage.membersAre("ABD") && stage.leads("A"));
-  stage.until("is that settled", () => stage.isStable);
-  stage.until("is it removed", stage.ask("A", "delete", stage.key));
+  stage.until("C is replaced", () => stage.membersAre("ABD") && stage.leads("A"));
+  stage.until("the assignment is stable", () => stage.isStable);
+  stage.until("the key is deleted", stage.ask("A", "delete", stage.key));
   stage.pass(2_000);
   stage.start("C");
-  stage.until("is C back", () => stage.membersAre("ABC"));
+  stage.until("C is back", () => stage.membersAre("ABC"));
   stage.pass(1_000);
 }
 
 /**
- * B takes over from A alone, C learns that and takes A's place, and B forgets all of it. A, which
- * has not heard of that, must find nobody to acknowledge what it accepts: C's state is a newer one.
+ * B replaces A as primary, C catches up and becomes a member, and B loses its disk. A, which knows
+ * none of this, must not get a write acknowledged, because C has a newer state.
  */
 export function forgetsWhatOthersLearned(stage: ClusterStage): void {
   stage.kill("A");
-  stage.until("does C count", () => stage.membersAre("BC"));
-  stage.forget("B");
+  stage.until("C is a member", () => stage.membersAre("BC"));
+  stage.wipe("B");
   const heal = stage.cut("A", "C*");
   stage.start("A");
-  stage.until("does A lead again", () => stage.group("A")?.leader !== undefined);
+  stage.until("A leads again", () => stage.group("A")?.leader !== undefined);
   stage.world.runUntil(stage.ask("A", "write", stage.key), 3_000);
   heal();
   const isLed = () => "ABC".split("").some((letter) => stage.leads(letter) && letter !== "A");
-  stage.until("does another one lead", isLed);
+  stage.until("another worker leads", isLed);
   stage.pass(500);
 }
 
-/** The primary is emptied, others take over and take it in again: nobody's write fails by that. */
-export function movesInPeace(stage: ClusterStage): void {
-  stage.steadily("ABCD", () => {
+/** The primary is drained and then added back. No write may fail. */
+export function plannedMove(stage: ClusterStage): void {
+  stage.whileWriting("ABCD", () => {
     stage.pass(100);
     stage.drain("A");
-    stage.until("is A emptied", () => stage.membersAre("BCD") && stage.leads("B"));
-    stage.until("is that settled", () => stage.isStable);
+    stage.until("A is drained", () => stage.membersAre("BCD") && stage.leads("B"));
+    stage.until("the assignment is stable", () => stage.isStable);
     stage.drain("A", false);
-    stage.until("is A back", () => stage.membersAre("ABC") && stage.leads("A"));
-    stage.until("is that settled", () => stage.isStable);
+    stage.until("A is back", () => stage.membersAre("ABC") && stage.leads("A"));
+    stage.until("the assignment is stable", () => stage.isStable);
     stage.pass(100);
   });
 }
 
-/** The primary is stopped by a person, and is back later. */
-export function leavesInPeace(stage: ClusterStage): void {
-  stage.steadily("BCD", () => {
+/** An operator stops the primary and restarts it later. No write may fail. */
+export function gracefulShutdown(stage: ClusterStage): void {
+  stage.whileWriting("BCD", () => {
     stage.pass(100);
     stage.leave("A");
-    stage.until("is A gone", () => stage.at("A").process === undefined);
+    stage.until("A is gone", () => stage.at("A").process === undefined);
     stage.pass(100);
     stage.start("A");
-    stage.until("is A back", () => stage.membersAre("ABC") && stage.leads("A"));
-    stage.until("is that settled", () => stage.isStable);
+    stage.until("A is back", () => stage.membersAre("ABC") && stage.leads("A"));
+    stage.until("the assignment is stable", () => stage.isStable);
     stage.pass(100);
   });
 }
 
 /**
- * The controller dies in the moment in which it has told who leads after A, and that one is cut
- * off. A controller that has forgotten what it said lets A go on, whom nobody obeys any more.
+ * The controller crashes just after announcing A's successor, which is then cut off. A controller
+ * that forgot this decision would keep A as primary, although no member follows it any more.
  */
 export function diesDeciding(stage: ClusterStage): void {
   const { world } = stage;
@@ -166,10 +166,10 @@ export function diesDeciding(stage: ClusterStage): void {
       world.clock.after(1, () => stage.kill("*"));
     }
   });
-  stage.until("does the controller die", () => controller.process === undefined);
-  stage.until("does another one lead", () => stage.leads("B") || stage.leads("C"));
-  const [heir, other] = stage.leads("B") ? ["B", "C"] : ["C", "B"];
-  stage.cut(heir, `A${other}D*`);
+  stage.until("the controller crashes", () => controller.process === undefined);
+  stage.until("another worker leads", () => stage.leads("B") || stage.leads("C"));
+  const [successor, other] = stage.leads("B") ? ["B", "C"] : ["C", "B"];
+  stage.cut(successor, `A${other}D*`);
   stage.start("A");
   stage.start("*");
   world.runUntil(() => stage.leads("A"), 2_000);
@@ -180,32 +180,32 @@ function isForgotten(stage: ClusterStage, letters: string): boolean {
   return [...letters].every((letter) => stage.group(letter)?.replica.get(stage.key) === undefined);
 }
 
-/** Until this one has stored that what was written is committed; it does so with other entries. */
-function settleAt(stage: ClusterStage, letter: string): void {
+/** Waits until this worker has stored that the key is committed, which takes further writes. */
+function untilCommittedAt(stage: ClusterStage, letter: string): void {
   const another = stage.world.keys.probes[0] as string;
   const { sequence = Number.POSITIVE_INFINITY } = stage.group("A")?.replica.get(stage.key) ?? {};
   const stored = () => stage.at(letter).disk?.recordOf(0)?.commitWatermark ?? 0;
   for (let attempt = 0; attempt < 10 && stored() < sequence; attempt++) {
     stage.pass(300);
-    stage.until("is something else written", stage.ask("A", "write", another));
+    stage.until("another key is written", stage.ask("A", "write", another));
   }
 }
 
 /**
- * B is down and its name leads to C, which holds a write and says so as B; and once more as C when
- * the names are right again.
+ * B is down and its hostname resolves to C. C acknowledges a write once as B, and again as itself
+ * after the hostnames are fixed.
  */
 export function twoNames(stage: ClusterStage): void {
   stage.cut("A", "*");
   stage.kill("B");
   stage.kill("C");
   stage.until(
-    "does A miss them",
+    "A loses contact with B and C",
     () => !stage.isFollowedBy("A", "B") && !stage.isFollowedBy("A", "C"),
   );
-  const corrects = [stage.mislead("B", "C"), stage.mislead("C", undefined)];
+  const corrects = [stage.misroute("B", "C"), stage.misroute("C", undefined)];
   stage.start("C");
-  stage.until("is C taken for B", () => stage.isFollowedBy("A", "B"));
+  stage.until("C is mistaken for B", () => stage.isFollowedBy("A", "B"));
   stage.cut("A", "D");
   const written = stage.ask("A", "write", stage.key);
   stage.pass(50);
@@ -213,5 +213,5 @@ export function twoNames(stage: ClusterStage): void {
     correct();
   }
   stage.breakLinks("A", "C");
-  stage.until("is it acknowledged", written);
+  stage.until("the write is acknowledged", written);
 }

@@ -1,6 +1,6 @@
 /**
- * Schedules of a whole cluster that chance finds seldom or never, written down: each shows the harm
- * that one mistake does.
+ * Scripted schedules for clusters: event orders that random faults rarely or never produce. Most
+ * expose one injected bug.
  */
 import type { InjectedBug } from "../../../../src/api/injected-bug.ts";
 import type { ClusterParameters } from "../parameters.ts";
@@ -8,9 +8,9 @@ import * as plays from "./plays.ts";
 import type { ClusterStage } from "./stage.ts";
 
 export interface ClusterSchedule {
-  /** Where this is switched on it breaks a promise; undefined: it once found a fault. */
+  /** The injected bug that this schedule detects. Undefined for a regression schedule. */
   readonly finds: InjectedBug | undefined;
-  /** What it needs of the cluster; all else is drawn. */
+  /** The parameters that the schedule requires. All others are drawn from the seed. */
   readonly needs: Pick<ClusterParameters, "workers" | "replicas" | "writeQuorum"> &
     Partial<ClusterParameters>;
   readonly play: (stage: ClusterStage) => void;
@@ -22,16 +22,16 @@ export const CLUSTER_SCHEDULES = {
   "takes-over-in-the-middle": {
     finds: "earlier-forgotten",
     needs: FOUR,
-    play: plays.takesOverInTheMiddle,
+    play: plays.electionDuringMove,
   },
-  "opens-with-nobody": { finds: "open-too-early", needs: FOUR, play: plays.opensWithNobody },
+  "opens-with-nobody": { finds: "open-too-early", needs: FOUR, play: plays.opensBeforeCatchUp },
   "learner-alone": { finds: "learner-counts", needs: FOUR, play: plays.learnerAlone },
   "read-of-the-replaced": {
     finds: "read-by-min",
     needs: { workers: 5, replicas: 4, writeQuorum: 3 },
     play: plays.readOfTheReplaced,
   },
-  "old-copy": { finds: "old-copy-kept", needs: FOUR, play: plays.oldCopy },
+  "old-copy": { finds: "old-copy-kept", needs: FOUR, play: plays.oldReplica },
   "returns-to-tombstones": {
     finds: "tombstones-not-kept",
     needs: FOUR,
@@ -47,8 +47,8 @@ export const CLUSTER_SCHEDULES = {
     needs: { workers: 3, replicas: 2, writeQuorum: 2 },
     play: plays.forgetsWhatOthersLearned,
   },
-  "moves-in-peace": { finds: undefined, needs: FOUR, play: plays.movesInPeace },
-  "leaves-in-peace": { finds: undefined, needs: FOUR, play: plays.leavesInPeace },
+  "moves-in-peace": { finds: undefined, needs: FOUR, play: plays.plannedMove },
+  "leaves-in-peace": { finds: undefined, needs: FOUR, play: plays.gracefulShutdown },
   "dies-deciding": { finds: "generation-reissued", needs: FOUR, play: plays.diesDeciding },
 } as const satisfies Record<string, ClusterSchedule>;
 

@@ -1,96 +1,96 @@
 /**
- * What a written schedule is played on: a cluster of one partition that has formed, with nothing
- * going wrong but what the schedule does. Its workers are called by letters, in the order in which
- * rendezvous hashing wants them: "A" leads, and the first REPLICAS of them are members. A step that
- * does not come to pass ends the play, and the run goes on as others do.
+ * The operations of a scripted schedule on a cluster with one partition. The cluster has already
+ * formed, and its only faults are those that the schedule injects. Workers are named by letters in
+ * rendezvous-hashing order: "A" is the primary, and the first REPLICAS workers are members. If a
+ * step times out, the schedule is abandoned and the run continues normally.
  */
 import type { Assignment } from "../../../../src/api/assignment.ts";
 import { Candidates } from "../../../../src/api/placement.ts";
 import type { Group } from "../../../../src/replication/group.ts";
+import { type LoggedOperation, nameOf } from "../../invariants/operation-log.ts";
 import { type Heal, PlayStage } from "../../schedules/play-stage.ts";
-import { type LoggedOperation, nameOf } from "../../truth/operation-log.ts";
-import { waysBetween } from "../../world/cuts.ts";
+import { routesBetween } from "../../world/cuts.ts";
 import type { Clients } from "../clients.ts";
-import { drain } from "../misfortunes/operators.ts";
+import { drain } from "../faults/operators.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
-import type { ControllerPlace } from "../world/controller-place.ts";
-import type { WorkerPlace } from "../world/worker-place.ts";
+import type { ControllerMachine } from "../world/controller-machine.ts";
+import type { WorkerMachine } from "../world/worker-machine.ts";
 
 const STEP_MS_MAX = 6_000;
-/** How often somebody writes, where somebody writes all the time. */
+/** The interval between the writes of `whileWriting`. */
 const WRITE_EVERY_MS = 5;
-/** The one partition, and the controller among the letters. */
+/** The only partition, and the name of the controller in a string of letters. */
 const PARTITION = 0;
 const CONTROLLER = "*";
 
 export class ClusterStage extends PlayStage<ClusterWorld> {
   readonly #clients: Clients;
-  readonly #order: readonly WorkerPlace[];
+  readonly #order: readonly WorkerMachine[];
 
   constructor(world: ClusterWorld, clients: Clients) {
     super(world, STEP_MS_MAX);
     this.#clients = clients;
-    this.#order = inOrder(world.places);
+    this.#order = inOrder(world.machines);
   }
 
   protected override startAll(): void {
-    const { places, controller } = this.world;
-    for (const place of places.filter(({ process }) => process === undefined)) {
-      place.start();
+    const { machines, controller } = this.world;
+    for (const machine of machines.filter(({ process }) => process === undefined)) {
+      machine.start();
     }
     if (controller.process === undefined) {
       controller.start();
     }
   }
 
-  /** The worker of this letter. */
-  at(letter: string): WorkerPlace {
-    const place = this.#order[letter.charCodeAt(0) - "A".charCodeAt(0)];
-    if (place === undefined) {
+  /** The worker with this letter. */
+  at(letter: string): WorkerMachine {
+    const machine = this.#order[letter.charCodeAt(0) - "A".charCodeAt(0)];
+    if (machine === undefined) {
       throw new Error(`there is no worker ${letter}`);
     }
-    return place;
+    return machine;
   }
 
-  /** Its copy of the partition; undefined where it has none or does not run. */
+  /** The worker's replica of the partition. Undefined if it has none or is not running. */
   group(letter: string): Group | undefined {
     return this.at(letter).process?.worker.node.groups.get(PARTITION);
   }
 
-  /** The newest decision that is stored. */
+  /** The newest stored assignment. */
   get decided(): Assignment {
     const newest = this.world.decisions.newest.get(PARTITION);
     if (newest === undefined) {
-      throw new Error("the partition is placed before a schedule begins");
+      throw new Error("the partition must be assigned before a schedule starts");
     }
     return newest;
   }
 
-  /** The controller has not heard it for too long. */
+  /** Whether the controller considers this worker down. */
   isDown(letter: string): boolean {
     const { process } = this.world.controller;
     return process?.controller.state?.byId.get(this.at(letter).id)?.liveness === "down";
   }
 
-  /** The newest generation holds all that earlier ones did, and nobody learns. */
+  /** Whether the newest generation holds all data of earlier ones, and there are no learners. */
   get isStable(): boolean {
     const { earlier, learners } = this.decided;
     return earlier.length === 0 && learners.length === 0;
   }
 
-  /** It leads and is open. */
+  /** Whether this worker leads the partition and accepts writes. */
   leads(letter: string): boolean {
     return this.group(letter)?.leader?.open === true;
   }
 
-  /** Whether these letters, and no others, are members by the newest decision. */
+  /** Whether exactly these workers are members in the newest assignment. */
   membersAre(letters: string): boolean {
     const ids = [...letters].map((letter) => this.at(letter).id).sort();
     const members = this.decided.members.map(({ worker }) => worker).sort();
     return ids.join() === members.join();
   }
 
-  /** Whether the leader at this letter holds these members up to date. */
+  /** Whether these followers are connected to this leader and synced. */
   isFollowedBy(letter: string, followers: string): boolean {
     const seen = this.group(letter)?.report().leads?.followers ?? [];
     return [...followers].every((other) =>
@@ -100,18 +100,18 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
     );
   }
 
-  /** These and those hear nothing of each other; "*" is the controller. */
+  /** Cuts both directions between two sets of workers. "*" is the controller. */
   cut(these: string, those: string): Heal {
-    return this.cutWays(waysBetween(this.#slots(these), this.#slots(those)));
+    return this.cutRoutes(routesBetween(this.#slots(these), this.#slots(those)));
   }
 
-  /** Nothing comes through from one to the others; the other way is open. */
+  /** Blocks messages from one worker to the others, in that direction only. */
   cutOneWay(from: string, to: string): Heal {
     const [slot] = this.#slots(from) as [number];
-    return this.cutWays(this.#slots(to).map((other) => ({ from: slot, to: other })));
+    return this.cutRoutes(this.#slots(to).map((other) => ({ from: slot, to: other })));
   }
 
-  /** What is under way between these and those is lost; all notice at once. */
+  /** Closes the links between two sets. Messages in flight are lost, and all notice at once. */
   breakLinks(these: string, those: string): void {
     const [here, there] = [this.#slots(these), this.#slots(those)];
     this.world.network.breakLinks((one, other) => {
@@ -121,44 +121,44 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
     }, 0);
   }
 
-  /** A lookup of this worker finds the other one, or nobody. */
-  mislead(letter: string, to: string | undefined): Heal {
+  /** Makes this worker's hostname resolve to another worker, or to none. */
+  misroute(letter: string, to: string | undefined): Heal {
     const target = to === undefined ? undefined : this.at(to).address;
-    return this.misleadTo(letter, this.at(letter).address, target);
+    return this.misrouteTo(letter, this.at(letter).address, target);
   }
 
   kill(letter: string): void {
-    this.#placeOf(letter).kill("process");
+    this.#machineOf(letter).kill("process");
   }
 
-  /** It dies, forgets everything, and is back. */
-  forget(letter: string): void {
-    const place = this.at(letter);
-    place.kill("process");
-    place.loseDisk();
-    place.start();
+  /** Kills the worker, erases its disk and restarts it. */
+  wipe(letter: string): void {
+    const machine = this.at(letter);
+    machine.kill("process");
+    machine.loseDisk();
+    machine.start();
   }
 
   start(letter: string): void {
-    this.#placeOf(letter).start();
+    this.#machineOf(letter).start();
   }
 
-  /** Somebody wants this worker emptied, or no longer. */
+  /** Starts or cancels draining this worker. */
   drain(letter: string, draining = true): void {
     drain(this.world, this.at(letter).id, draining);
   }
 
-  /** A client asks this; the returned function tells whether it was answered with success. */
+  /** Sends a client request. The returned function reports whether it has succeeded. */
   ask(letter: string, kind: LoggedOperation["kind"], key: string): () => boolean {
     const client = this.world.parameters.clients.count;
     const { slot } = this.at(letter);
     const operation = this.#clients.ask({ client, slot, kind, key });
-    this.world.trace.tell(`a client asks ${letter}: ${kind} ${key} ${nameOf(operation.value)}`);
+    this.world.trace.log(`client request to ${letter}: ${kind} ${key} ${nameOf(operation.value)}`);
     return () => operation.outcome === "ok";
   }
 
-  /** While this goes on clients write all the time, at these workers, and none of them may fail. */
-  steadily(letters: string, act: () => void): void {
+  /** Runs `act` while clients write continuously to these workers. No write may fail. */
+  whileWriting(letters: string, act: () => void): void {
     const { world } = this;
     const client = world.parameters.clients.count;
     let going = true;
@@ -182,11 +182,11 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
       act();
     } finally {
       going = false;
-      world.runUntil(() => this.#clients.underWay === 0, STEP_MS_MAX);
+      world.runUntil(() => this.#clients.inFlight === 0, STEP_MS_MAX);
     }
   }
 
-  /** It is told to stop, as by a person. */
+  /** Shuts this worker down gracefully. */
   leave(letter: string): void {
     this.at(letter).leave();
   }
@@ -195,7 +195,7 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
     return this.world.keys.staged;
   }
 
-  #placeOf(letter: string): WorkerPlace | ControllerPlace {
+  #machineOf(letter: string): WorkerMachine | ControllerMachine {
     return letter === CONTROLLER ? this.world.controller : this.at(letter);
   }
 
@@ -204,13 +204,13 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
   }
 
   protected slotOf(letter: string): number {
-    return this.#placeOf(letter).slot;
+    return this.#machineOf(letter).slot;
   }
 }
 
-function inOrder(places: readonly WorkerPlace[]): readonly WorkerPlace[] {
-  const slots = new Int32Array(places.length);
-  const scores = new Float64Array(places.length);
-  new Candidates(places).best(PARTITION, places.length, { slots, scores, at: 0 });
-  return [...slots].map((slot) => places[slot] as WorkerPlace);
+function inOrder(machines: readonly WorkerMachine[]): readonly WorkerMachine[] {
+  const slots = new Int32Array(machines.length);
+  const scores = new Float64Array(machines.length);
+  new Candidates(machines).best(PARTITION, machines.length, { slots, scores, at: 0 });
+  return [...slots].map((slot) => machines[slot] as WorkerMachine);
 }

@@ -1,8 +1,8 @@
 /**
- * Calls that are no links: heartbeats and forwarded requests, each a question and an answer that
- * travel by themselves over the ways of the same network. Either may be lost or come very late, a
- * question may come twice, nobody may listen there, and who was asked may die over it. A call that
- * its caller has given up may still come to be carried out.
+ * Simulated HTTP calls: heartbeats and forwarded requests. The request and the response travel
+ * separately over the simulated network, and either may be lost or very late. A request may be
+ * duplicated or refused, and the target may crash while handling it. A request may still be
+ * executed after its caller has timed out.
  */
 import type { Random } from "../../../../src/base/random.ts";
 import type { VirtualClock } from "../../../support/virtual-clock.ts";
@@ -11,24 +11,24 @@ import type { Cuts } from "../../world/cuts.ts";
 import type { Host } from "../../world/faulty-link.ts";
 import type { CallParameters } from "../parameters.ts";
 
-/** What became of a call, as whoever made it can know. */
+/** The result of a call as its caller sees it. */
 export type Returned<T> =
   | { readonly kind: "answer"; readonly answer: T }
   | { readonly kind: "threw"; readonly error: unknown }
-  /** Certainly nothing arrived: nobody listens there. */
+  /** The connection was refused, so the request was certainly not received. */
   | { readonly kind: "unsent" }
   /** The connection broke. */
   | { readonly kind: "lost" };
 
 export interface Call<T, Target extends Host> {
   readonly from: Host;
-  /** The slot of whoever is asked. */
+  /** The slot of the target. */
   readonly to: number;
-  /** The process that lives there now; undefined: its machine answers that none does. */
+  /** The process currently in that slot, or the reason why there is none. */
   readonly target: () => Target | "no process" | "no machine";
-  /** Runs in the target's process; a process that died meanwhile says nothing. */
+  /** Runs in the target's process. If that dies in the meantime, no response is sent. */
   readonly perform: (target: Target) => Promise<T>;
-  /** In the caller's process; at most once, and perhaps never. */
+  /** Runs in the caller's process, at most once and possibly never. */
   readonly returned: (returned: Returned<T>) => void;
   readonly mayComeTwice: boolean;
 }
@@ -38,19 +38,19 @@ export interface CallsOptions {
   readonly cuts: Cuts;
   readonly random: Random;
   readonly parameters: CallParameters;
-  /** How long a way takes now. */
+  /** Draws the current delay of a route. */
   readonly delayMs: (from: number, to: number) => number;
 }
 
-/** How often a call that meets a cut tries again, before it gives up. */
-const AGAIN_MS = 25;
+/** The retry interval and time limit for a message that is blocked by a cut. */
+const RETRY_MS = 25;
 const GIVEN_UP_MS = 5_000;
-/** How late anything comes at most, cuts aside. */
+/** The maximum extra delay of a late message, not counting cuts. */
 const LATE_MS = 5_000;
 
 export class Calls {
   readonly #options: CallsOptions;
-  /** From the first misfortune until all heals: what the parameters say befalls them. */
+  /** Whether calls are lost, delayed and duplicated. True from the first fault until all heal. */
   rough = false;
 
   constructor(options: CallsOptions) {
@@ -102,28 +102,28 @@ export class Calls {
     });
   }
 
-  readonly #mourners = new WeakMap<Host, (() => void)[]>();
+  readonly #deathListeners = new WeakMap<Host, (() => void)[]>();
 
-  /** This process is dead: whoever waits for its answers is told, where its machine lives. */
+  /** Fails the pending calls to a dead process, if its machine is still up. */
   died(host: Host): void {
-    for (const tell of this.#mourners.get(host) ?? []) {
-      tell();
+    for (const notify of this.#deathListeners.get(host) ?? []) {
+      notify();
     }
-    this.#mourners.delete(host);
+    this.#deathListeners.delete(host);
   }
 
-  #whenDead(host: Host, tell: () => void): void {
-    const known = this.#mourners.get(host);
+  #whenDead(host: Host, notify: () => void): void {
+    const known = this.#deathListeners.get(host);
     if (known === undefined) {
-      this.#mourners.set(host, [tell]);
+      this.#deathListeners.set(host, [notify]);
     } else {
-      known.push(tell);
+      known.push(notify);
     }
   }
 
   /**
-   * A message leaves when the clock of its sender, if that is a process, has got so far; if the
-   * sender dies before, it never leaves.
+   * Sends a message. One from a process leaves at that process's current time, and is never sent if
+   * the process dies before then.
    */
   #travel(sender: Host | { slot: number }, to: number, arrive: () => void): void {
     const { clock, random, parameters, delayMs } = this.#options;
@@ -145,7 +145,7 @@ export class Calls {
     if (!cuts.isCut(from, to)) {
       arrive();
     } else if (clock.nowMs() < untilMs) {
-      clock.after(AGAIN_MS, () => this.#enter(from, to, untilMs, arrive));
+      clock.after(RETRY_MS, () => this.#enter(from, to, untilMs, arrive));
     }
   }
 }

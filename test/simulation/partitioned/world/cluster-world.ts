@@ -1,7 +1,6 @@
 /**
- * Everything that a run of a cluster consists of, and where its parts meet: one clock, one network,
- * the controller and the workers, what clients were told, and the watchers of what must never
- * happen: for each partition one of each kind.
+ * Connects all parts of a cluster simulation: the clock, the network, the controller, the workers,
+ * the client history, and a set of invariant checkers for each partition.
  */
 
 import type { HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
@@ -9,34 +8,34 @@ import { partitionOf } from "../../../../src/api/placement.ts";
 import type { RemoveAnswer, WriteAnswer } from "../../../../src/api/service.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { createStream } from "../../draw.ts";
-import type { LoggedOperation } from "../../truth/operation-log.ts";
-import { isSame, StateWatch } from "../../truth/state-watch.ts";
-import type { Rule } from "../../truth/violation.ts";
+import type { LoggedOperation } from "../../invariants/operation-log.ts";
+import { isSame, StateWatch } from "../../invariants/state-watch.ts";
+import type { Rule } from "../../invariants/violation.ts";
 import { FaultyNetwork } from "../../world/faulty-network.ts";
 import { SimulatedWorld } from "../../world/simulated-world.ts";
+import { Decisions } from "../invariants/decisions.ts";
+import { describeCluster } from "../invariants/describe-cluster.ts";
+import { Leaderships } from "../invariants/leaderships.ts";
 import type { ClusterParameters } from "../parameters.ts";
-import { Decisions } from "../truth/decisions.ts";
-import { Leaderships } from "../truth/leaderships.ts";
-import { portrayCluster } from "../truth/portrait.ts";
 import { Calls } from "./calls.ts";
-import { ControllerPlace } from "./controller-place.ts";
+import { ControllerMachine } from "./controller-machine.ts";
 import { type KeySpace, spreadKeys } from "./keys.ts";
 import type { WorkerProcess } from "./surroundings.ts";
-import { WorkerPlace } from "./worker-place.ts";
+import { WorkerMachine } from "./worker-machine.ts";
 
-/** How long a removal may still be carried out after its client has given up. */
+/** How long after it was sent a delete may still be applied, even if its client has timed out. */
 const LINGERS_MS = 20_000;
 
-/** Sees what the controller answers, as it leaves and as it arrives. */
+/** Notified when each controller response is sent and when it arrives. */
 export interface HeartbeatWatcher {
   told(answer: HeartbeatAnswer, to: number): void;
   heard(answer: HeartbeatAnswer, by: number): void;
 }
 
-interface PartitionTruth {
+interface PartitionCheckers {
   readonly keys: readonly string[];
   readonly watch: StateWatch;
-  /** By slot, the number of the copy that was seen there last. */
+  /** The replica number that was last seen in each slot. */
   readonly copies: number[];
   readonly leaderships: Leaderships;
 }
@@ -45,17 +44,17 @@ export class ClusterWorld extends SimulatedWorld {
   readonly parameters: ClusterParameters;
   readonly network: FaultyNetwork;
   readonly calls: Calls;
-  readonly places: readonly WorkerPlace[];
-  readonly controller: ControllerPlace;
+  readonly machines: readonly WorkerMachine[];
+  readonly controller: ControllerMachine;
   readonly keys: KeySpace;
   readonly decisions: Decisions;
-  /** Called with everything that the controller tells. */
+  /** Called with every response that the controller sends. */
   readonly answerListeners: ((answer: HeartbeatAnswer) => void)[] = [];
-  /** Called with each worker that has made a step. */
+  /** Called after each step of any worker. */
   readonly observers: ((process: WorkerProcess) => void)[] = [];
   heartbeats: HeartbeatWatcher | undefined;
-  readonly #truths: readonly PartitionTruth[];
-  /** By key and version without its fraction, entries as they were acknowledged. */
+  readonly #checkers: readonly PartitionCheckers[];
+  /** The acknowledged entries, by key and by version without the epoch's fraction. */
   readonly #acknowledged = new Map<string, Entry>();
 
   constructor({ parameters, keepsTrace }: { parameters: ClusterParameters; keepsTrace: boolean }) {
@@ -74,51 +73,53 @@ export class ClusterWorld extends SimulatedWorld {
     });
     this.keys = spreadKeys(partitions, parameters.clients.keys);
     this.decisions = new Decisions((rule, message) => this.broken(rule, message));
-    this.places = Array.from({ length: workers }, (_, slot) => new WorkerPlace(this, slot));
-    this.controller = new ControllerPlace(this, workers);
-    this.#truths = Array.from({ length: partitions }, (_, partition) => this.#truthOf(partition));
+    this.machines = Array.from({ length: workers }, (_, slot) => new WorkerMachine(this, slot));
+    this.controller = new ControllerMachine(this, workers);
+    this.#checkers = Array.from({ length: partitions }, (_, partition) =>
+      this.#createCheckers(partition),
+    );
   }
 
   get processes(): WorkerProcess[] {
-    return this.places.flatMap(({ process }) => (process === undefined ? [] : [process]));
+    return this.machines.flatMap(({ process }) => (process === undefined ? [] : [process]));
   }
 
-  place(slot: number): WorkerPlace {
-    const place = this.places[slot];
-    if (place === undefined) {
+  machine(slot: number): WorkerMachine {
+    const machine = this.machines[slot];
+    if (machine === undefined) {
       throw new Error(`there is no worker ${slot}`);
     }
-    return place;
+    return machine;
   }
 
   watchOf(key: string): StateWatch {
-    return this.#truth(partitionOf(key, this.parameters.partitions)).watch;
+    return this.#checkersOf(partitionOf(key, this.parameters.partitions)).watch;
   }
 
-  /** This worker's copy of that number was up to date at some time. */
+  /** Whether this replica on this worker was ever synced. */
   hasHeld(worker: string, partition: number, copy: number): boolean {
-    const slot = this.places.findIndex(({ id }) => id === worker);
-    return this.#truth(partition).copies[slot] === copy;
+    const slot = this.machines.findIndex(({ id }) => id === worker);
+    return this.#checkersOf(partition).copies[slot] === copy;
   }
 
-  protected override portray(): readonly string[] {
-    return portrayCluster(this);
+  protected override describeState(): readonly string[] {
+    return describeCluster(this);
   }
 
   stepped(process: WorkerProcess): void {
-    const { slot, worker, place } = process;
+    const { slot, worker, machine } = process;
     this.steps += 1;
-    const kept = place.disk && place.dropped.find(place.disk);
+    const kept = machine.disk && machine.dropped.find(machine.disk);
     if (kept !== undefined) {
-      this.broken("dropped", `${place.id} keeps its copy of partition ${kept}`);
+      this.broken("dropped", `${machine.id} still stores its dropped replica of partition ${kept}`);
     }
     if (worker.node.journal.failure !== undefined) {
-      // What is not on its disk it shows nobody.
+      // A worker whose disk has failed shows readers nothing that is not stored.
       return;
     }
     for (const [partition, group] of worker.node.groups) {
       if (!group.blank) {
-        const { watch, copies } = this.#truth(partition);
+        const { watch, copies } = this.#checkersOf(partition);
         const { copy } = group.record;
         if (copies[slot] !== copy) {
           copies[slot] = copy;
@@ -141,8 +142,8 @@ export class ClusterWorld extends SimulatedWorld {
     this.steps += 1;
   }
 
-  died({ slot }: WorkerPlace): void {
-    for (const { watch } of this.#truths) {
+  died({ slot }: WorkerMachine): void {
+    for (const { watch } of this.#checkers) {
       watch.died(slot);
     }
   }
@@ -159,9 +160,9 @@ export class ClusterWorld extends SimulatedWorld {
     this.heartbeats?.heard(answer, by);
   }
 
-  /** Said by the primary's own process: a write, or a removal that made an entry. */
-  acknowledged({ name, place, gate }: WorkerProcess, answer: WriteAnswer): void {
-    // What a process still does once it is dead reaches nobody.
+  /** Called in the primary's process for a write, or for a delete that created a tombstone. */
+  acknowledged({ name, machine, gate }: WorkerProcess, answer: WriteAnswer): void {
+    // A dead process cannot respond, even if its pending code still runs.
     if (!gate.alive) {
       return;
     }
@@ -170,11 +171,11 @@ export class ClusterWorld extends SimulatedWorld {
     const partition = partitionOf(entry.key, this.parameters.partitions);
     const asked = entry.value === undefined ? undefined : this.log.writerOf(entry.value);
     const sinceMs = asked?.invokedAtMs ?? this.clock.nowMs() - LINGERS_MS;
-    const leader = { process: name, worker: place.id, answer, sinceMs };
-    this.#truth(partition).leaderships.acknowledged(leader);
+    const leader = { process: name, worker: machine.id, answer, sinceMs };
+    this.#checkersOf(partition).leaderships.acknowledged(leader);
   }
 
-  /** A client has been told that its removal made this entry. */
+  /** Called when a client learns that its delete created this tombstone. */
   removed(operation: LoggedOperation, entry: Entry): void {
     const exact = this.#acknowledged.get(publicName(entry));
     if (exact !== undefined) {
@@ -182,17 +183,17 @@ export class ClusterWorld extends SimulatedWorld {
     }
   }
 
-  /** Removes a key at a process that may lead its partition, and sees which entry that makes. */
+  /** Deletes a key at a worker that may be its primary, and records the resulting tombstone. */
   async watchRemoval(
     process: WorkerProcess,
     key: string,
     remove: () => Promise<RemoveAnswer>,
   ): Promise<RemoveAnswer> {
     const partition = partitionOf(key, this.parameters.partitions);
-    const standing = () => process.worker.node.groups.get(partition)?.replica.get(key);
-    const before = standing();
+    const current = () => process.worker.node.groups.get(partition)?.replica.get(key);
+    const before = current();
     const removal = remove();
-    const after = standing();
+    const after = current();
     const operation = this.#onlyRemoval(key);
     const isNew = after !== undefined && !isSame(after, before);
     if (isNew && after.value === undefined && operation) {
@@ -200,13 +201,13 @@ export class ClusterWorld extends SimulatedWorld {
     }
     const answer = await removal;
     const { existed, entry, acks, required, node } = answer;
-    if (existed && entry !== undefined && (node === undefined || node === process.place.id)) {
+    if (existed && entry !== undefined && (node === undefined || node === process.machine.id)) {
       this.acknowledged(process, { entry, acks, required });
     }
     return answer;
   }
 
-  /** The removal of this key that may be carried out now, if it is only one. */
+  /** The delete of this key that could be executing now, if there is exactly one. */
   #onlyRemoval(key: string): LoggedOperation | undefined {
     const earliestMs = this.clock.nowMs() - LINGERS_MS;
     const possible = this.log.operations.filter(
@@ -219,11 +220,11 @@ export class ClusterWorld extends SimulatedWorld {
     return possible.length === 1 ? possible[0] : undefined;
   }
 
-  #truth(partition: number): PartitionTruth {
-    return this.#truths[partition] as PartitionTruth;
+  #checkersOf(partition: number): PartitionCheckers {
+    return this.#checkers[partition] as PartitionCheckers;
   }
 
-  #truthOf(partition: number): PartitionTruth {
+  #createCheckers(partition: number): PartitionCheckers {
     const { workers } = this.parameters;
     const keys = this.keys.all.filter(
       (key) => partitionOf(key, this.parameters.partitions) === partition,
@@ -232,7 +233,7 @@ export class ClusterWorld extends SimulatedWorld {
       this.broken(rule, `partition ${partition}: ${message}`, key);
     const watch = new StateWatch({ nodes: workers, keys, log: this.log, broken });
     const heldAt = (slot: number, key: string, sinceMs: number) => {
-      const { disk, diskLostAtMs } = this.place(slot);
+      const { disk, diskLostAtMs } = this.machine(slot);
       if (disk === undefined) {
         return watch.heldAt(slot, key);
       }
@@ -242,7 +243,7 @@ export class ClusterWorld extends SimulatedWorld {
   }
 }
 
-/** As clients see a version. */
+/** The version and key as clients see them. */
 function publicName({ key, epoch, sequence }: Entry): string {
   return `${Math.floor(epoch)}.${sequence} ${key}`;
 }

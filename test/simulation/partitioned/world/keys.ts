@@ -1,17 +1,17 @@
-/** Keys for a run: every partition has some, and one that tells whether writes go on. */
+/** The keys of a run. Each partition has client keys and one probe key for the progress check. */
 import { partitionOf } from "../../../../src/api/placement.ts";
 
 export interface KeySpace {
-  /** What clients work on; at least one in each partition. */
+  /** The keys that clients use; at least one per partition. */
   readonly client: readonly string[];
-  /** By partition; hides no loss at the others. */
+  /** One per partition. They are separate so that they cannot mask a lost write. */
   readonly probes: readonly string[];
-  /** What a written schedule works on, in partition 0; clients leave it as it is. */
+  /** The key for scripted schedules, in partition 0. Random clients do not change it. */
   readonly staged: string;
   readonly all: readonly string[];
 }
 
-/** One key of each partition for the clients, or so many in all if that is more. */
+/** Creates `keys` client keys, but at least one per partition. */
 export function spreadKeys(partitions: number, keys: number): KeySpace {
   const count = Math.max(keys, partitions);
   const client = Array.from({ length: count }, (_, index) =>
@@ -24,7 +24,7 @@ export function spreadKeys(partitions: number, keys: number): KeySpace {
   return { client, probes, staged, all: [...client, ...probes, staged] };
 }
 
-/** The first key of this name that belongs to the partition. */
+/** The first key with this prefix that hashes to the partition. */
 function keyOf(name: string, partition: number, partitions: number): string {
   for (let attempt = 0; ; attempt++) {
     const key = attempt === 0 ? name : `${name}-${attempt}`;

@@ -1,4 +1,4 @@
-/** What stands in a cluster's world, as its parts see one another. */
+/** The interfaces through which the parts of a cluster simulation use each other. */
 
 import type { HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
 import type { RemoveAnswer, WriteAnswer } from "../../../../src/api/service.ts";
@@ -11,29 +11,29 @@ import type { Host } from "../../world/faulty-link.ts";
 import type { FaultyNetwork } from "../../world/faulty-network.ts";
 import type { Death } from "../../world/member.ts";
 import type { NodeClock } from "../../world/node-clock.ts";
+import type { Decisions } from "../invariants/decisions.ts";
+import type { DroppedReplicas } from "../invariants/dropped-replicas.ts";
 import type { ClusterParameters } from "../parameters.ts";
-import type { Decisions } from "../truth/decisions.ts";
-import type { DroppedCopies } from "../truth/dropped-copies.ts";
 import type { Calls } from "./calls.ts";
 
 export interface WorkerProcess extends Host {
   readonly kind: "worker";
-  /** `w2.1`: the second start of worker 2. */
+  /** For example `w2.1`, the second start of worker 2. */
   readonly name: string;
-  readonly place: WorkerSite;
+  readonly machine: WorkerSite;
   readonly clock: NodeClock;
   readonly worker: Worker;
-  /** Clients' calls that it has not answered; told when it dies. */
+  /** Callbacks for pending client requests. They are called if the process dies. */
   readonly unanswered: Set<() => void>;
 }
 
-/** See WorkerPlace. */
+/** See WorkerMachine. */
 export interface WorkerSite {
   readonly slot: number;
   readonly id: string;
   readonly address: string;
   readonly disk: Disk | undefined;
-  readonly dropped: DroppedCopies;
+  readonly dropped: DroppedReplicas;
   readonly process: WorkerProcess | undefined;
   readonly target: WorkerProcess | "no process" | "no machine";
   readonly leaving: boolean;
@@ -48,7 +48,7 @@ export interface ControllerProcess extends Host {
   readonly controller: Controller;
 }
 
-/** See ControllerPlace. */
+/** See ControllerMachine. */
 export interface ControllerSite {
   readonly slot: number;
   readonly process: ControllerProcess | undefined;
@@ -63,19 +63,19 @@ export interface Surroundings {
   readonly network: FaultyNetwork;
   readonly calls: Calls;
   readonly decisions: Decisions;
-  readonly places: readonly WorkerSite[];
+  readonly machines: readonly WorkerSite[];
   readonly controller: ControllerSite;
   stepped(process: WorkerProcess): void;
   controllerStepped(): void;
-  /** A process' own code has thrown what no client can have caused. */
-  faulty(name: string, error: unknown): void;
-  died(place: WorkerSite): void;
-  /** The controller tells this worker something, and it hears it. */
+  /** Reports an exception in a process that no client request can legitimately cause. */
+  unexpectedError(name: string, error: unknown): void;
+  died(machine: WorkerSite): void;
+  /** Called when the controller sends a response, and when the worker receives it. */
   told(answer: HeartbeatAnswer, to: number): void;
   heard(answer: HeartbeatAnswer, by: number): void;
-  /** Said by the primary's own process: a write, or a removal that made an entry. */
+  /** Called in the primary's process for a write, or for a delete that created a tombstone. */
   acknowledged(process: WorkerProcess, answer: WriteAnswer): void;
-  /** Removes a key at a process that may lead its partition, and sees which entry that makes. */
+  /** Deletes a key at a worker that may be its primary, and records the resulting tombstone. */
   watchRemoval(
     process: WorkerProcess,
     key: string,

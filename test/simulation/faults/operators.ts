@@ -1,0 +1,103 @@
+/** Simulated operators, who promote nodes and change the quorum and delays during faults. */
+import { KvError } from "../../../src/base/errors.ts";
+import type { Random } from "../../../src/base/random.ts";
+import { between, logUniform, pick } from "../draw.ts";
+import type { SimulatedProcess } from "../world/member.ts";
+import type { World } from "../world/world.ts";
+import type { Victims } from "./victims.ts";
+
+export class Operators {
+  readonly #world: World;
+  readonly #random: Random;
+  readonly #victims: Victims;
+
+  constructor(world: World, random: Random, victims: Victims) {
+    this.#world = world;
+    this.#random = random;
+    this.#victims = victims;
+  }
+
+  /** Promotes a random node, which may be empty or lagging. */
+  promoteOne(): void {
+    const { processes } = this.#world;
+    if (processes.length > 0) {
+      this.promote(pick(this.#random, processes));
+    }
+  }
+
+  /** Promotes two nodes at once. */
+  promoteTwo(): void {
+    this.promoteOne();
+    this.promoteOne();
+  }
+
+  /** Never forces the election, because a forced election is allowed to lose data. */
+  promote(process: SimulatedProcess, done: (error?: KvError) => void = () => {}): void {
+    this.#do(process, "promote", (service) => service.promote({ force: false }), done);
+  }
+
+  /** Changes the quorum at a node that believes it is the leader. */
+  changeQuorum(): void {
+    const process = this.#anyLeader();
+    const writeQuorum = between(this.#random, 0, this.#world.members.length - 1);
+    if (process !== undefined) {
+      this.askForQuorum(process, writeQuorum);
+    }
+  }
+
+  /** Does nothing if too many nodes are empty for this quorum. */
+  askForQuorum(process: SimulatedProcess, writeQuorum: number): void {
+    if (this.#victims.allowsQuorum(writeQuorum)) {
+      this.#do(process, `set quorum to ${writeQuorum}`, (service) =>
+        service.configure({ writeQuorum }),
+      );
+    }
+  }
+
+  changeDelay(): void {
+    const process = this.#anyLeader();
+    const maxDelayMs = this.#random.next() < 0.3 ? 0 : logUniform(this.#random, 0.1, 50);
+    const minDelayMs = maxDelayMs * this.#random.next();
+    if (process !== undefined) {
+      const change = { minDelayMs, maxDelayMs };
+      this.#do(process, `set delay to ${maxDelayMs.toFixed(1)} ms`, (service) => {
+        return service.configure(change);
+      });
+    }
+  }
+
+  #anyLeader(): SimulatedProcess | undefined {
+    const leaders = this.#world.processes.filter(
+      ({ service }) => service.status().role === "leader",
+    );
+    return leaders.length === 0 ? undefined : pick(this.#random, leaders);
+  }
+
+  #do(
+    process: SimulatedProcess,
+    what: string,
+    act: (service: ReturnType<World["serviceOf"]>) => Promise<unknown>,
+    done: (error?: KvError) => void = () => {},
+  ): void {
+    const { trace } = this.#world;
+    trace.log(`operator: ${what} at ${process.name}`);
+    process.gate.run(() => {
+      // Turn a synchronous exception from the service into a rejection.
+      const call = async () => act(this.#world.serviceOf(process));
+      call().then(
+        () => {
+          trace.log(`operator: ${what} at ${process.name} done`);
+          done();
+        },
+        (error) => {
+          if (!(error instanceof KvError) || error.status === 500) {
+            this.#world.unexpectedError(process.name, error);
+          } else {
+            trace.log(`operator: ${what} at ${process.name} refused: ${error.message}`);
+            done(error);
+          }
+        },
+      );
+    });
+  }
+}

@@ -1,0 +1,213 @@
+/**
+ * Sequences of faults that are harmful only in an order that random faults rarely produce. The
+ * nodes and times are random, and the order is fixed. Like all faults, they stay within what the
+ * guarantees cover.
+ *
+ * - *Lost vote*: a candidate that is cut off from the leader requests votes, and its requests reach
+ *   one node at a time. The first voter is wiped or killed and restarts; the leader may admit it
+ *   again and continue writing. Later voters also vote, without the leader's knowledge.
+ * - *Isolated leader*: the leader and a few followers are cut off, and the rest elect a new leader.
+ *   Meanwhile, the old leader restarts on its side of the cut.
+ * - *Wrong address*: one node's hostname resolves to another node, which may be unreachable under
+ *   its own name, as when an IP address is reused. Before this is fixed, the leader may lose other
+ *   followers, so that writes have to wait.
+ */
+import type { Random } from "../../../src/base/random.ts";
+import { between, chance, logUniform, pick } from "../draw.ts";
+import { type Route, routesBetween } from "../world/cuts.ts";
+import type { Death, Member } from "../world/member.ts";
+import { NOWHERE } from "../world/names.ts";
+import type { World } from "../world/world.ts";
+import type { Operators } from "./operators.ts";
+import type { Victims } from "./victims.ts";
+
+export interface ScenarioParts {
+  readonly world: World;
+  readonly random: Random;
+  readonly victims: Victims;
+  readonly operators: Operators;
+  die(member: Member, death: Death): void;
+  wipe(member: Member): void;
+  /** Cuts routes for `forMs`. The returned function heals them early. */
+  cut(routes: readonly Route[], what: string, forMs: number): () => void;
+  /** Calls `end` after `forMs`, or earlier if all faults heal. */
+  lasting(forMs: number, end: () => void): void;
+}
+
+/** The state of a lost-vote scenario in progress. */
+interface LostVote {
+  readonly candidate: number;
+  readonly leader: number;
+  /** The routes from the candidate that are still cut, with the functions that heal them. */
+  readonly shut: Map<number, () => void>;
+  readonly untilMs: number;
+  asked: boolean;
+  voteLost: boolean;
+}
+
+export class Scenarios {
+  readonly #parts: ScenarioParts;
+  #lostVote: LostVote | undefined;
+
+  constructor(parts: ScenarioParts) {
+    this.#parts = parts;
+  }
+
+  loseVote(): void {
+    const { world, random, operators, cut } = this.#parts;
+    const leader = this.#leader();
+    const others = world.processes.filter(
+      ({ slot, gate, service }) => slot !== leader && gate.running && !service.status().blank,
+    );
+    if (leader === undefined || others.length === 0) {
+      return;
+    }
+    const process = pick(random, others);
+    const forMs = logUniform(random, 500, 5_000);
+    cut(routesBetween([process.slot], [leader]), "candidate cut off from the leader", forMs);
+    this.#lostVote = {
+      ...{ candidate: process.slot, leader, shut: new Map(), asked: false, voteLost: false },
+      untilMs: world.clock.nowMs() + forMs,
+    };
+    operators.promote(process);
+  }
+
+  isolateLeader(): void {
+    const { world, random, operators, victims, cut, die } = this.#parts;
+    const leader = this.#leader();
+    if (leader === undefined) {
+      return;
+    }
+    const slots = world.members.map(({ slot }) => slot);
+    const few = between(random, 0, Math.max(0, world.parameters.writeQuorum - 1));
+    const companions = this.#shuffled(slots.filter((slot) => slot !== leader)).slice(0, few);
+    const isolated = [leader, ...companions];
+    const rest = slots.filter((slot) => !isolated.includes(slot));
+    const forMs = logUniform(random, 2_000, 6_000);
+    cut(routesBetween(isolated, rest), "leader isolated", forMs);
+    const successors = world.processes.filter(({ slot }) => rest.includes(slot));
+    if (successors.length > 0) {
+      operators.promote(pick(random, successors));
+    }
+    world.clock.after(forMs * random.next() * 0.7, () => {
+      const member = world.member(leader);
+      // No node may be killed after the faults have healed.
+      const lasts = rest.some((other) => world.network.cuts.isCut(leader, other));
+      if (lasts && world.violation === undefined && victims.mayDie(member)) {
+        die(member, "process");
+      }
+    });
+  }
+
+  wrongAddress(): void {
+    const { world, random, cut, die, lasting } = this.#parts;
+    const { network, trace } = world;
+    const spared = chance(random, 0.8) ? this.#leader() : undefined;
+    const slots = world.members.map(({ slot }) => slot).filter((slot) => slot !== spared);
+    const [missed, found, ...others] = this.#shuffled(slots).map((slot) => world.member(slot));
+    if (missed === undefined || found === undefined) {
+      return;
+    }
+    const redial = () => {
+      const pair = [missed.slot, found.slot];
+      network.breakLinks((from, to) => pair.includes(from) || pair.includes(to), 0);
+    };
+    const corrects = [network.names.misroute(missed.address, found.address)];
+    if (chance(random, 0.7)) {
+      const elsewhere = chance(random, 0.3) ? missed.address : NOWHERE;
+      corrects.push(network.names.misroute(found.address, elsewhere));
+    }
+    trace.log(`the hostname of node${missed.slot} resolves to node${found.slot}`);
+    if (chance(random, 0.7)) {
+      die(missed, "machine");
+    }
+    redial();
+    const forMs = logUniform(random, 200, 5_000);
+    let wrong = true;
+    if (spared !== undefined && chance(random, 0.7)) {
+      // Leave one node too few for a write, unless a node is counted twice.
+      const cutOff = others.slice(Math.max(0, world.parameters.writeQuorum - 2));
+      const routes = cutOff.flatMap(({ slot }) => routesBetween([spared], [slot]));
+      world.clock.after(forMs * random.next(), () => {
+        if (wrong) {
+          cut(routes, "leader left one follower short", forMs);
+        }
+      });
+    }
+    lasting(forMs, () => {
+      wrong = false;
+      for (const correct of corrects) {
+        correct();
+      }
+      trace.log(
+        `the hostnames of node${missed.slot} and node${found.slot} resolve correctly again`,
+      );
+      redial();
+    });
+  }
+
+  /** Called when a message of this type is sent. */
+  sent(type: string, from: number, to: number): void {
+    const lostVote = this.#lostVote;
+    if (lostVote === undefined) {
+      return;
+    }
+    if (this.#parts.world.clock.nowMs() > lostVote.untilMs) {
+      this.#lostVote = undefined;
+    } else if (type === "requestVote" && from === lostVote.candidate && !lostVote.asked) {
+      lostVote.asked = true;
+      this.#delayVoteRequests(lostVote, to);
+    } else if (type === "vote" && to === lostVote.candidate) {
+      this.#parts.world.clock.endOfTurn(() => this.#promised(lostVote, from));
+    }
+  }
+
+  /** Lets the vote request reach only `first` for now, and the others one by one later. */
+  #delayVoteRequests(lostVote: LostVote, first: number): void {
+    const { world, random, cut } = this.#parts;
+    const { candidate, leader, shut, untilMs } = lostVote;
+    const leftMs = untilMs - world.clock.nowMs();
+    const later = world.members
+      .map(({ slot }) => slot)
+      .filter((slot) => slot !== candidate && slot !== leader && slot !== first);
+    let atMs = logUniform(random, 20, 1_500);
+    for (const slot of this.#shuffled(later)) {
+      const open = cut([{ from: candidate, to: slot }], "vote request delayed", leftMs);
+      shut.set(slot, open);
+      world.clock.after(atMs, open);
+      atMs += logUniform(random, 20, 1_500);
+    }
+  }
+
+  /** Wipes or kills the first voter. Later voters keep their votes but lose the leader. */
+  #promised(lostVote: LostVote, voter: number): void {
+    const { world, random, die, wipe, cut } = this.#parts;
+    const member = world.member(voter);
+    if (!lostVote.voteLost) {
+      lostVote.voteLost = true;
+      if (chance(random, 0.5)) {
+        wipe(member);
+      } else {
+        die(member, "process");
+      }
+    } else {
+      const leftMs = Math.max(1, lostVote.untilMs - world.clock.nowMs());
+      cut(routesBetween([voter], [lostVote.leader]), "voter cut off from the leader", leftMs);
+    }
+  }
+
+  #leader(): number | undefined {
+    const leaders = this.#parts.world.processes.filter(
+      ({ service }) => service.status().role === "leader",
+    );
+    return leaders.length === 0 ? undefined : pick(this.#parts.random, leaders).slot;
+  }
+
+  #shuffled(slots: readonly number[]): number[] {
+    const { random } = this.#parts;
+    return slots
+      .map((slot) => ({ slot, at: random.next() }))
+      .sort((one, other) => one.at - other.at)
+      .map(({ slot }) => slot);
+  }
+}

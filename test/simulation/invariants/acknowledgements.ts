@@ -1,0 +1,56 @@
+/** The invariants that must hold at the moment a write is acknowledged to its client. */
+
+import type { WriteAnswer } from "../../../src/api/service.ts";
+import type { Entry } from "../../../src/entries/entry.ts";
+import { compareVersions } from "../../../src/entries/version.ts";
+import { type LoggedOperation, nameOf } from "./operation-log.ts";
+import type { Rule } from "./violation.ts";
+
+/** The newest entry that a node has held for a key; on its disk, if it has one. */
+export type HeldAt = (slot: number, key: string, sinceMs: number) => Entry | "lost" | undefined;
+
+export interface AcknowledgementsOptions {
+  readonly nodes: number;
+  readonly heldAt: HeldAt;
+  readonly broken: (rule: Rule, message: string, key: string) => void;
+}
+
+export class Acknowledgements {
+  readonly #options: AcknowledgementsOptions;
+  /** The process that acknowledged writes in each epoch. */
+  readonly #leaders = new Map<number, string>();
+
+  constructor(options: AcknowledgementsOptions) {
+    this.#options = options;
+  }
+
+  /** `leader` is the name of the process, which changes each time a node starts. */
+  came(leader: string, operation: Pick<LoggedOperation, "invokedAtMs">, answer: WriteAnswer): void {
+    const { broken, nodes } = this.#options;
+    const { entry, acks, required } = answer;
+    const known = this.#leaders.get(entry.epoch);
+    if (known === undefined) {
+      this.#leaders.set(entry.epoch, leader);
+    } else if (known !== leader) {
+      broken(
+        "leaders",
+        `${known} and ${leader} both acknowledged writes in epoch ${entry.epoch}`,
+        entry.key,
+      );
+    }
+    const slots = Array.from({ length: nodes }, (_, slot) => slot);
+    const holders = slots.filter((slot) => this.#holds(slot, entry, operation.invokedAtMs));
+    if (acks < required || holders.length < required + 1) {
+      const { key, value, epoch, sequence } = entry;
+      const what = `${nameOf(value)} of ${epoch}.${sequence}`;
+      const claim = `acknowledged with ${acks} of ${required}`;
+      broken("held", `${what}, ${claim}, is held only by nodes ${holders.join(", ")}`, key);
+    }
+  }
+
+  /** A node that lost its disk after the write started may have held the entry until then. */
+  #holds(slot: number, entry: Entry, sinceMs: number): boolean {
+    const held = this.#options.heldAt(slot, entry.key, sinceMs);
+    return held === "lost" || (held !== undefined && compareVersions(held, entry) >= 0);
+  }
+}

@@ -1,0 +1,43 @@
+/** The invariants, and the record of a violation. */
+
+/** The invariants that every run must satisfy. */
+export const RULES = {
+  formed: "a new group forms when there are no faults",
+  crash: "no node throws an unexpected error or returns an internal error",
+  version: "no two entries have the same version",
+  invented: "every visible value was written by a client",
+  refused: "no refused write is ever visible",
+  backwards: "a key on a node never reverts to before an acknowledged write",
+  held: "an acknowledged write is held by the leader and the required number of followers",
+  leaders: "at most one leader acknowledges writes in an epoch",
+  bounds: "memory use stays within its limits",
+  grows: "monotonic counters never decrease",
+  loss: "no node warns of possible loss while the guarantees cover all faults",
+  lost: "no acknowledged write is lost",
+  linearizable: "writes, deletes and linearizable reads are linearizable",
+  batch: "a batch is never partially visible",
+  sum: "a counter includes every acknowledged increment once, and no refused one",
+  once: "a request with an idempotency key is applied at most once, and never after it is voided",
+  expiry: "a key with a TTL expires on time and never early, even across elections",
+  lock: "SET NX gives a lock to one client, and WATCH detects a key that was created and deleted",
+  watch: "a watch delivers only committed writes, and ends with the state of the store",
+  equal: "all replicas converge after the faults heal",
+  progress: "writes succeed after the faults heal",
+  calm: "a node that reconnects does not depose a leader that has its quorum",
+  generation: "no generation is assigned twice or announced before it is stored",
+  dropped: "a dropped replica is deleted in the transaction that records the drop",
+  placement: "after the faults heal, every partition is on its preferred workers and no others",
+  moves: "no write fails because of a planned partition move",
+  alone: "reads and writes continue without the controller",
+} as const;
+
+export type Rule = keyof typeof RULES;
+
+export interface Violation {
+  readonly rule: Rule;
+  /** A readable description of what was observed. */
+  readonly message: string;
+  /** The affected key, if there is one. */
+  readonly key?: string | undefined;
+  readonly atMs: number;
+}

@@ -1,0 +1,92 @@
+/** Request forwarding between simulated workers. As with HTTP, responses can be lost. */
+
+import type { ForwardPort, Sent } from "../../../../src/api/forward-port.ts";
+import type { KvService } from "../../../../src/api/service.ts";
+import { KvError } from "../../../../src/base/errors.ts";
+import type { Entry } from "../../../../src/entries/entry.ts";
+import type { Returned } from "./calls.ts";
+import type { Surroundings, WorkerProcess } from "./surroundings.ts";
+
+/** Creates the port through which this process forwards requests. */
+export function createForwardPort(world: Surroundings, from: WorkerProcess): ForwardPort {
+  const send = <T>(
+    to: string,
+    ask: (service: KvService, target: WorkerProcess) => T | Promise<T>,
+  ): Promise<Sent<T>> =>
+    new Promise((resolve) => {
+      const machine = world.machines.find(({ address }) => address === to);
+      if (machine === undefined) {
+        resolve({ kind: "unsent" });
+        return;
+      }
+      const giveUp = from.clock.after(world.parameters.calls.forwardTimeoutMs, () =>
+        resolve({ kind: "lost" }),
+      );
+      world.calls.make({
+        ...{ from, to: machine.slot, target: () => machine.target, mayComeTwice: false },
+        // Async, so that a synchronous exception becomes a rejection.
+        perform: async (target: WorkerProcess) =>
+          ask(target.worker.service.partitioned.here, target),
+        returned: (returned) => {
+          giveUp();
+          resolve(sentOf(world, machine.id, returned));
+        },
+      });
+    });
+  return {
+    write: (to, key, value) =>
+      send(to, async (service, target) => {
+        const answer = await service.write(key, value);
+        world.acknowledged(target, answer);
+        return { ...answer, entry: asOverHttp(answer.entry), node: target.machine.id };
+      }),
+    transact: (to, asked) => send(to, async (service) => service.transact(asked)),
+    settle: (to, doubtful) => send(to, async (service) => service.settle(doubtful)),
+    remove: (to, key) =>
+      send(to, async (service, target) => {
+        const answer = await world.watchRemoval(target, key, () => service.remove(key));
+        const entry = answer.entry && asOverHttp(answer.entry);
+        return { ...answer, entry, node: target.machine.id };
+      }),
+    read: (to, key, level) =>
+      send(to, async (service, target) => {
+        const entry = await (level === "local"
+          ? service.readLocal(key)
+          : service.readLinearizable(key));
+        return entry && { ...asOverHttp(entry), node: target.machine.id };
+      }),
+    list: (to, options) =>
+      send(to, async (service) => {
+        const page = await service.list(options);
+        return { ...page, items: page.items.map(asOverHttp) };
+      }),
+    dump: (to, partition) =>
+      send(to, async (_service, { worker }) => {
+        const entries = worker.service.partitioned.entries(partition);
+        return [...entries].map(asOverHttp);
+      }),
+    hold: (to, call) =>
+      send(to, async (_service, { worker }) => worker.service.partitioned.hold(call)),
+    watch: () => {
+      throw new Error("simulated clients do not watch a partitioned cluster");
+    },
+    close() {},
+  };
+}
+
+function sentOf<T>(world: Surroundings, to: string, returned: Returned<T>): Sent<T> {
+  if (returned.kind !== "threw") {
+    return returned;
+  }
+  const { error } = returned;
+  if (error instanceof KvError && error.status !== 500) {
+    return { kind: "error", error };
+  }
+  world.unexpectedError(to, error);
+  return { kind: "lost" };
+}
+
+/** HTTP responses omit the fractional part of an epoch. */
+function asOverHttp(entry: Entry): Entry {
+  return { ...entry, epoch: Math.floor(entry.epoch) };
+}

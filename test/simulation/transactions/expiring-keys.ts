@@ -1,0 +1,134 @@
+/**
+ * A client that writes keys with a TTL and reads each until it expires. A key must not expire
+ * early, its remaining TTL must not grow by more than LATE_MS, and all keys must eventually expire,
+ * regardless of leader changes.
+ */
+import type { Random } from "../../../src/base/random.ts";
+import { createStream, logUniform, untilNextMs } from "../draw.ts";
+import type { SimulatedProcess } from "../world/member.ts";
+import { callNode } from "../world/node-call.ts";
+import type { World } from "../world/world.ts";
+
+const TTL_MS_MAX = 2_000;
+/** An election can extend a TTL by this much, because the group clock is stored once a second. */
+const LATE_MS = 2_000;
+/** All keys must be gone this long after the last write, even if the leader's clock is slow. */
+const GONE_MS = 20_000;
+/** The average number of reads of a key during its TTL. */
+const READS = 3;
+
+interface ExpiringKey {
+  readonly key: string;
+  readonly ttlMs: number;
+  readonly writtenAtMs: number;
+}
+
+export class ExpiringKeys {
+  readonly #world: World;
+  readonly #random: Random;
+  /** True if no clock jumps or drifts, so that expiry times can be checked. */
+  readonly #isExact: boolean;
+  #count = 0;
+  #working = true;
+
+  constructor(world: World) {
+    const { seed, clockDrift, rates } = world.parameters;
+    this.#world = world;
+    this.#random = createStream(seed, "lives");
+    this.#isExact = clockDrift === 0 && rates.clockJump === 0;
+  }
+
+  start(): void {
+    const { clock, parameters } = this.#world;
+    const waitMs = untilNextMs(this.#random, 1_000 / parameters.transactions.thinkMs);
+    clock.after(waitMs, () => this.#working && this.#begin());
+  }
+
+  stop(): void {
+    this.#working = false;
+  }
+
+  /** Checks that all keys eventually expire. */
+  conclude(): void {
+    let left: readonly string[] = [];
+    const isOver = this.#world.pollUntil(() => {
+      left = this.#world.processes.flatMap(({ node, name }) => {
+        const keys = [...node.group.replica.ordered({ prefix: "life", after: null })];
+        return keys.map(({ key }) => `${key} at ${name}`);
+      });
+      return left.length === 0;
+    }, GONE_MS);
+    if (!isOver) {
+      this.#world.broken("expiry", `not expired after ${GONE_MS} ms: ${left.join(", ")}`);
+    }
+  }
+
+  #begin(): void {
+    const key = `life${this.#count++}`;
+    const ttlMs = Math.round(logUniform(this.#random, 50, TTL_MS_MAX));
+    const written: ExpiringKey = { key, ttlMs, writtenAtMs: this.#world.clock.nowMs() };
+    this.#ask(
+      (process) => {
+        const operations = [{ do: "put", key, value: "1", ttlMs }] as const;
+        return this.#world.serviceOf(process).transact({ conditions: [], operations });
+      },
+      (answer) => (answer === undefined ? this.start() : this.#follow(written)),
+    );
+  }
+
+  /** Reads the key at random intervals until it has expired. */
+  #follow(written: ExpiringKey): void {
+    const { clock } = this.#world;
+    const { key, ttlMs, writtenAtMs } = written;
+    clock.after(this.#random.next() * 2 * (ttlMs / READS), () => {
+      if (!this.#working) {
+        return;
+      }
+      const operations = [{ do: "get", key }] as const;
+      this.#ask(
+        (process) => this.#world.serviceOf(process).transact({ conditions: [], operations }),
+        (answer) => {
+          const result = answer?.results[0];
+          const ageMs = clock.nowMs() - writtenAtMs;
+          if (result === undefined) {
+            this.#follow(written);
+          } else if (result.value === undefined) {
+            this.#checkExpiredAfter(written, ageMs);
+            this.start();
+          } else {
+            this.#checkRemaining(written, result.ttlMs ?? Number.POSITIVE_INFINITY);
+            this.#follow(written);
+          }
+        },
+      );
+    });
+  }
+
+  #checkExpiredAfter({ key, ttlMs }: ExpiringKey, ageMs: number): void {
+    if (this.#isExact && ageMs < ttlMs) {
+      this.#world.broken(
+        "expiry",
+        `${key} expired after ${ageMs} ms, but its TTL is ${ttlMs} ms`,
+        key,
+      );
+    }
+  }
+
+  #checkRemaining({ key, ttlMs }: ExpiringKey, leftMs: number): void {
+    if (leftMs > ttlMs + LATE_MS) {
+      this.#world.broken("expiry", `${key} has ${leftMs} ms left, but its TTL is ${ttlMs} ms`, key);
+    }
+  }
+
+  /** Sends a request to the leader. `ended` receives undefined if the request fails. */
+  #ask<Answer>(
+    perform: (process: SimulatedProcess) => Promise<Answer>,
+    ended: (answer: Answer | undefined) => void,
+  ): void {
+    const slot = this.#world.leader?.slot ?? 0;
+    callNode<Answer>(this.#world, {
+      ...{ slot, latency: this.#random.next(), perform },
+      ended: (end) => ended(typeof end === "object" && "answer" in end ? end.answer : undefined),
+    });
+  }
+}
