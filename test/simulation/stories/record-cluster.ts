@@ -107,7 +107,7 @@ class TolerantWorld extends ClusterWorld {
   }
 
   override broken(rule: Rule, message: string, key?: string): void {
-    if (rule !== "generation" || !/told of/.test(message)) {
+    if (rule !== "generation" || !message.startsWith("sent ")) {
       super.broken(rule, message, key);
     }
   }
