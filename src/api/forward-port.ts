@@ -43,7 +43,7 @@ export type Sent<T> =
 export interface ForwardPort {
   write(to: string, key: string, value: string): Promise<Sent<WriteAnswer>>;
   transact(to: string, transaction: Transaction): Promise<Sent<TransactionAnswer>>;
-  settle(to: string, doubtful: InDoubtRequest): Promise<Sent<Settled>>;
+  settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>>;
   remove(to: string, key: string): Promise<Sent<RemoveAnswer>>;
   read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
   /** Returns a page of keys from the partitions that the worker leads, in key order. */

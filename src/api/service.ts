@@ -121,7 +121,7 @@ export interface KvService {
    * Leader only (else `not_leader`). Determines the final outcome of a request. `key` is any key
    * that the request used.
    */
-  settle(doubtful: InDoubtRequest): Promise<Settled>;
+  settle(request: InDoubtRequest): Promise<Settled>;
   /** Leader only (else `not_leader`). */
   remove(key: string): Promise<RemoveAnswer>;
   /**

@@ -61,9 +61,9 @@ export function scopeService(service: KeyService, token: Token): KeyService {
     readLinearizable: (key) => service.readLinearizable(checkScope(token, key)),
     holds: (key, version) => service.holds(checkScope(token, key), version),
     list: (options) => service.list({ ...options, prefix: narrowed(options.prefix) }),
-    settle(doubtful) {
-      checkScope(token, doubtful.key);
-      return service.settle(ownedBy(token, doubtful));
+    settle(request) {
+      checkScope(token, request.key);
+      return service.settle(ownedBy(token, request));
     },
     watch(options) {
       const prefix = options.exact ? checkScope(token, options.prefix) : narrowed(options.prefix);
