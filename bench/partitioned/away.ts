@@ -3,7 +3,7 @@ import type { WorkerStatus } from "../../src/api/status.ts";
 import { Metrics } from "../cluster/metrics.ts";
 import { barChart } from "../plot/charts.ts";
 import { inPart } from "../runner/figures.ts";
-import type { Results } from "../runner/report.ts";
+import type { Results } from "../runner/results.ts";
 import { count } from "../runner/words.ts";
 import { FOUR_WORKERS, nameOf, PartitionedCluster } from "./cluster.ts";
 import { isSyncedEverywhere, replicasIn } from "./cluster-map.ts";

@@ -3,7 +3,7 @@ import { median, sum } from "simple-statistics";
 import { lineChart } from "../plot/charts.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { type Figure, inPart } from "../runner/figures.ts";
-import type { Results } from "../runner/report.ts";
+import type { Results } from "../runner/results.ts";
 import { toRows } from "../runner/samples.ts";
 import { type FOUR_WORKERS, type Heartbeats, PartitionedCluster } from "./cluster.ts";
 import { primariesOf } from "./cluster-map.ts";

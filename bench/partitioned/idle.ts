@@ -1,7 +1,7 @@
 /** Measures the CPU and memory use of an idle cluster. */
 import { Metrics } from "../cluster/metrics.ts";
 import { inPart } from "../runner/figures.ts";
-import type { Results } from "../runner/report.ts";
+import type { Results } from "../runner/results.ts";
 import { FOUR_WORKERS, PartitionedCluster } from "./cluster.ts";
 
 const PARTITIONS = [64, 1024];

@@ -2,7 +2,7 @@
 import { summarize } from "../load/statistics.ts";
 import { lineChart } from "../plot/charts.ts";
 import { inPart } from "../runner/figures.ts";
-import type { Results } from "../runner/report.ts";
+import type { Results } from "../runner/results.ts";
 import { toRows } from "../runner/samples.ts";
 import { count } from "../runner/words.ts";
 import { FOUR_WORKERS, PartitionedCluster } from "./cluster.ts";

@@ -7,23 +7,11 @@ import { type Benchmark, defineBenchmark, type WithOut } from "./benchmark.ts";
 import { describeEnvironment } from "./environment.ts";
 import { type Figure, figureRows, figuresTable } from "./figures.ts";
 import { type Chosen, common } from "./options.ts";
-import { type Measure, type Sample, type Series, spreadOf, toRows, toSeries } from "./samples.ts";
+import type { Results } from "./results.ts";
+import { type Measure, type Series, spreadOf, toRows, toSeries } from "./samples.ts";
 import { Session } from "./session.ts";
-import { factLines, markdownTable, type Rows, type Table, terminalTable } from "./tables.ts";
+import { factLines, markdownTable, type Table, terminalTable } from "./tables.ts";
 import { count } from "./words.ts";
-
-/** Everything that a benchmark has recorded so far. */
-export interface Results {
-  readonly environment: Map<string, string>;
-  readonly samples: Sample[];
-  /** Part, point and system of each case, in the order of the tables. */
-  readonly order: string[];
-  readonly figures: Figure[];
-  readonly csv: Record<string, Rows | undefined>;
-  readonly plots: (Plot | undefined)[];
-  /** Any entry makes the command exit with code 1. */
-  readonly errors: string[];
-}
 
 /** What a benchmark derives from its samples, in addition to the standard report. */
 export type Analysis = Partial<Pick<Results, "figures" | "csv" | "plots" | "errors">> & {

@@ -10,7 +10,7 @@ import type { Deployment, DeployOptions } from "../systems/deployment.ts";
 import { describePoint, IN_FLIGHT_BYTES_MAX, type Point, resolvePoint } from "../workloads.ts";
 import type { Bench } from "./bench.ts";
 import { BenchError } from "./bench-error.ts";
-import type { Results } from "./report.ts";
+import type { Results } from "./results.ts";
 import type { Sample } from "./samples.ts";
 import { shuffled } from "./shuffled.ts";
 import { count } from "./words.ts";

@@ -12,6 +12,7 @@ import {
 } from "../support/browser.ts";
 import { call } from "../support/call.ts";
 import { type Group, startGroup } from "../support/kvnode-process.ts";
+import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const FOCUSED_TEXT = "document.activeElement.textContent";
@@ -95,7 +96,7 @@ describe.skipIf(!hasBrowser)("a leader's page", () => {
     await inCard(page, "List Keys").getByText("3 days left").waitFor();
   });
 
-  test("paginates a long list of keys", async () => {
+  test.if(FULL_SUITE)("paginates a long list of keys", async () => {
     for (let number = 100; number < 125; number++) {
       await call("PUT", `${group.leader.url}/kv/many%2F${number}`, { value: number });
     }
@@ -110,7 +111,7 @@ describe.skipIf(!hasBrowser)("a leader's page", () => {
     expect(await list.getByRole("button", { name: "Next page" }).count()).toBe(0);
   });
 
-  test("does not send invalid JSON unless the type is String", async () => {
+  test.if(FULL_SUITE)("does not send invalid JSON unless the type is String", async () => {
     const page = await open(group.leader.url);
     await write(page, "odd", '{"a":');
     await inCard(page, "Write Key").getByText("Not sent.").waitFor();
@@ -131,7 +132,7 @@ describe.skipIf(!hasBrowser)("a leader's page", () => {
     expect(await page.locator("main b, main img").count()).toBe(0);
   });
 
-  test("shows that latency rises with the write quorum", async () => {
+  test.if(FULL_SUITE)("shows that latency rises with the write quorum", async () => {
     const page = await open(group.leader.url);
     const lab = inCard(page, "Quorum and Latency");
     // Use long delays, so that they outweigh the noise of a busy machine.
@@ -174,7 +175,7 @@ describe.skipIf(!hasBrowser)("a leader's page", () => {
     await lab.getByText("Simulated network: no delay").waitFor();
   });
 
-  test("sets a custom delay and explains an invalid one", async () => {
+  test.if(FULL_SUITE)("sets a custom delay and explains an invalid one", async () => {
     const page = await open(group.leader.url);
     const lab = inCard(page, "Quorum and Latency");
     await lab.getByText("Custom delay").click();
@@ -189,7 +190,7 @@ describe.skipIf(!hasBrowser)("a leader's page", () => {
     await lab.getByText("Simulated network: no delay").waitFor();
   });
 
-  test("works with the keyboard alone", async () => {
+  test.if(FULL_SUITE)("works with the keyboard alone", async () => {
     const page = await open(group.leader.url);
     const { keyboard } = page;
     const focused = () => page.evaluate<string>("document.activeElement.id");
@@ -218,7 +219,7 @@ describe.skipIf(!hasBrowser)("a leader's page", () => {
     expect((await call("GET", `${group.leader.url}/kv/typed`)).status).toBe(200);
   });
 
-  test("keeps input and selections across refreshes", async () => {
+  test.if(FULL_SUITE)("keeps input and selections across refreshes", async () => {
     const page = await open(group.leader.url);
     await inCard(page, "Write Key").getByLabel("Value").fill("half a sen");
     await inCard(page, "Read Key").getByLabel("Level").selectOption("linearizable");
@@ -232,7 +233,7 @@ describe.skipIf(!hasBrowser)("a leader's page", () => {
     expect(asked).toBeLessThan(10);
   });
 
-  test("sends no requests while paused, and refreshes on resume", async () => {
+  test.if(FULL_SUITE)("sends no requests while paused, and refreshes on resume", async () => {
     const page = await open(group.leader.url);
     await page.clock.install();
     await page.reload();
@@ -251,7 +252,7 @@ describe.skipIf(!hasBrowser)("a leader's page", () => {
     await waitUntil(() => asked > before, { what: "a refresh after the pause" });
   });
 
-  test("fits a phone in dark mode and labels every control", async () => {
+  test.if(FULL_SUITE)("fits a phone in dark mode and labels every control", async () => {
     const page = await open(group.leader.url, { ...PHONE, colorScheme: "dark" });
     await write(page, "phone", "1");
     await inCard(page, "Write Key").getByText("Written.").waitFor();

@@ -158,20 +158,17 @@ describe("the checker", () => {
   });
 
   test("agrees with brute force on small random histories", () => {
+    const numRuns = byTier({ quick: 3_000, all: 6_000 });
     const found = { linearizable: 0, not: 0 };
     const agree = (history: Operation[]) => {
       const expected = isLinearizableByBruteForce(history);
       found[expected ? "linearizable" : "not"] += 1;
       expect(checkLinearizable(history).linearizable).toBe(expected);
     };
-    fc.assert(fc.property(fc.array(anyOperation, { maxLength: 7 }), agree), {
-      numRuns: byTier({ quick: 1_000, all: 6_000 }),
-    });
-    fc.assert(fc.property(nearlyLinearizable, agree), {
-      numRuns: byTier({ quick: 1_000, all: 6_000 }),
-    });
-    expect(found.linearizable).toBeGreaterThan(3_000);
-    expect(found.not).toBeGreaterThan(3_000);
+    fc.assert(fc.property(fc.array(anyOperation, { maxLength: 7 }), agree), { numRuns });
+    fc.assert(fc.property(nearlyLinearizable, agree), { numRuns });
+    expect(found.linearizable).toBeGreaterThan(numRuns / 2);
+    expect(found.not).toBeGreaterThan(numRuns / 2);
   });
 });
 

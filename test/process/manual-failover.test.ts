@@ -170,6 +170,10 @@ describe("a lower quorum that can't be committed", () => {
     const group = await startGroup({ followers: 2, env: { WRITE_QUORUM: "2" } });
     const [first] = group.followers as [GroupNode, GroupNode];
     await kill(first);
+    // A change sent before the leader notices the loss would stay pending instead of being refused.
+    await waitUntil(async () => (await call("GET", `${group.leader.url}/ready`)).status === 503, {
+      what: "the leader to lose its quorum",
+    });
     const patch = (body: unknown) => call("PATCH", `${group.leader.url}/config`, body);
     const refused = await waitUntil(
       async () => {

@@ -9,6 +9,7 @@ import { freePort } from "../support/free-port.ts";
 import { type Group, runKvnode, startGroup, startKvnode } from "../support/kvnode-process.ts";
 import { startLabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const newDirectory = temporaryDirectories();
@@ -52,7 +53,7 @@ describe("kvnode prove, with faults", () => {
     await Promise.all([desk.stop(), stop()]);
   });
 
-  test("injects faults into a local cluster through its faults page", async () => {
+  test.if(FULL_SUITE)("injects faults into a local cluster through its faults page", async () => {
     const lab = await startLabCluster();
     const { leader } = await lab.see();
     const options = ["--node", leader?.url ?? "", "--lab", lab.url, "--for", "4s"];
@@ -67,33 +68,43 @@ describe("kvnode prove, with faults", () => {
     await lab.stop();
   });
 
-  test("injects faults into a local partitioned cluster through its faults page", async () => {
-    const lab = await startPartitionedLab();
-    const { controller } = await lab.see();
-    const options = ["--node", controller?.url ?? "", "--lab", lab.url, "--for", "4s"];
-    const { code, stdout, stderr } = await runKvnode(["prove", ...options]);
-    expect({ code, stdout }).toEqual({
-      code: 0,
-      stdout: expect.stringContaining("guarantees held"),
-    });
-    expect(stderr).toMatch(/(worker\d|controller) (killed|frozen|isolated)/);
-    const states = Object.values(await lab.see()).map(({ state }) => state);
-    expect(states).toEqual(Array(5).fill("running"));
-    await lab.stop();
-  });
+  test.if(FULL_SUITE)(
+    "injects faults into a local partitioned cluster through its faults page",
+    async () => {
+      const lab = await startPartitionedLab();
+      const { controller } = await lab.see();
+      const options = ["--node", controller?.url ?? "", "--lab", lab.url, "--for", "4s"];
+      const { code, stdout, stderr } = await runKvnode(["prove", ...options]);
+      expect({ code, stdout }).toEqual({
+        code: 0,
+        stdout: expect.stringContaining("guarantees held"),
+      });
+      expect(stderr).toMatch(/(worker\d|controller) (killed|frozen|isolated)/);
+      const states = Object.values(await lab.see()).map(({ state }) => state);
+      expect(states).toEqual(Array(5).fill("running"));
+      await lab.stop();
+    },
+  );
 
-  test("kills workers of a partitioned cluster, whose controller handles failover", async () => {
-    const cluster = await startCluster({ workers: 4, partitions: 8, makeDirectory: newDirectory });
-    const desk = startFaultServer({ kill: cluster.kill, start: cluster.restart });
-    const options = ["--node", cluster.url, "--for", "3s"];
-    const { code, stdout } = await runKvnode(["prove", ...options, ...desk.flags]);
-    expect({ code, stdout }).toEqual({
-      code: 0,
-      stdout: expect.stringContaining("guarantees held"),
-    });
-    expect(desk.done.length).toBeGreaterThan(1);
-    await Promise.all([desk.stop(), cluster.stop()]);
-  });
+  test.if(FULL_SUITE)(
+    "kills workers of a partitioned cluster, whose controller handles failover",
+    async () => {
+      const cluster = await startCluster({
+        workers: 4,
+        partitions: 8,
+        makeDirectory: newDirectory,
+      });
+      const desk = startFaultServer({ kill: cluster.kill, start: cluster.restart });
+      const options = ["--node", cluster.url, "--for", "3s"];
+      const { code, stdout } = await runKvnode(["prove", ...options, ...desk.flags]);
+      expect({ code, stdout }).toEqual({
+        code: 0,
+        stdout: expect.stringContaining("guarantees held"),
+      });
+      expect(desk.done.length).toBeGreaterThan(1);
+      await Promise.all([desk.stop(), cluster.stop()]);
+    },
+  );
 });
 
 describe("kvnode prove", () => {

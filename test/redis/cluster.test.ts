@@ -34,7 +34,7 @@ test("ports that overlap, are in use or are out of range are rejected", () => {
   const port = freePort();
   expect(() => refuseTakenPorts([{ port, redisPort: port }], host)).toThrow("further apart");
   expect(() => refuseTakenPorts([{ port, redisPort: taken.port }], host)).toThrow("--redis-port");
-  expect(() => plannedPorts({ REDIS_PORT: "65535" })).toThrow("from 1 to 65535");
+  expect(() => plannedPorts({ REDIS_PORT: "65535" })).toThrow("range 1 to 65535");
 });
 
 test("the table shows the ports, and the fault page does not use them", async () => {
