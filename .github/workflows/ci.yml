@@ -20,7 +20,8 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      - run: .ci/run
+      - name: Checks and both test tiers (npm test and npm run test:all)
+        run: .ci/run
       - run: npm run build
       - run: dist/kvnode --version
 

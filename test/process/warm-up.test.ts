@@ -43,7 +43,7 @@ test("a follower also warms up, and is empty afterward", async () => {
 test("a local cluster reports that its nodes are warming up, and can be stopped then", async () => {
   const line = `cluster --followers 0 --port ${freePorts(2)[0]}`;
   const cluster = startKvnode(line.split(" "), { env: { WARM_UP: "60" } });
-  await waitUntil(() => cluster.stderr().includes("warm up for 60s"), {
+  await waitUntil(() => cluster.stderr().includes("warming up for 60s"), {
     what: "the warm-up message",
   });
   cluster.kill("SIGTERM");
