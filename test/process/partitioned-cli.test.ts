@@ -1,7 +1,6 @@
 /** The CLI commands against a real partitioned cluster started by `kvnode cluster`. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readdirSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { freePorts } from "../support/free-port.ts";
 import { type KvnodeProcess, runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -33,8 +32,9 @@ async function startCluster(
   args: readonly string[],
   nodes: number,
   port = freePorts(nodes)[0] ?? 0,
+  env: Record<string, string> = {},
 ): Promise<LocalCluster> {
-  const started = startKvnode(["cluster", "--port", String(port), ...FAST, ...args]);
+  const started = startKvnode(["cluster", "--port", String(port), ...FAST, ...args], { env });
   await waitUntil(() => started.stdout().includes("Ctrl-C stops all nodes."), {
     what: "the cluster to be ready",
     timeoutMs: 30_000,
@@ -211,15 +211,17 @@ describe("the commands with a partitioned cluster of four", () => {
 
 describe("kvnode cluster --partitioned", () => {
   test("stops all nodes and removes the controller's temporary directory", async () => {
-    const ours = () => readdirSync(tmpdir()).filter((name) => name.startsWith("kvnode-cluster-"));
-    const before = new Set(ours());
-    const cluster = await startCluster(["--partitioned", "--workers", "1", "--partitions", "4"], 2);
-    expect(ours().filter((name) => !before.has(name)).length).toBeGreaterThan(0);
+    // A private TMPDIR, because other test files start clusters at the same time.
+    const TMPDIR = makeDirectory();
+    const ours = () => readdirSync(TMPDIR).filter((name) => name.startsWith("kvnode-cluster-"));
+    const args = ["--partitioned", "--workers", "1", "--partitions", "4"];
+    const cluster = await startCluster(args, 2, undefined, { TMPDIR });
+    expect(ours().length).toBeGreaterThan(0);
     expect(cluster.process.stdout()).toContain("write quorum 1,");
     const pids = [cluster.pidOf("controller"), cluster.pidOf("worker1")];
     expect(await cluster.stop()).toBe(0);
     expect(pids.map(isGone)).toEqual([true, true]);
-    expect(ours().filter((name) => !before.has(name))).toEqual([]);
+    expect(ours()).toEqual([]);
   });
 
   test("recovers all data from its directory", async () => {
