@@ -4,13 +4,14 @@ groups:
   - name: kvnode
     rules:
       # A first installation is in progress: not every node has been started yet. This suppresses
-      # alerts about the missing nodes for one hour from the first scrape.
+      # alerts about the missing nodes for one hour from the first scrape. In a partitioned cluster,
+      # a missing worker that the controller does not report as down has never registered.
       - record: job:kvnode_installing
         expr: |
           group by (job) (
               kvnode_possible_losses_pending > 0
             or min by (job) (kvnode_blank) == 1
-            or sum by (job) (kvnode_partitions{state!="unplaced"}) == 0
+            or kvnode_workers{status="down"} == 0
           )
           and on (job) max_over_time(up[1h]) == 0
           unless on (job) last_over_time(process_start_time_seconds[1d] offset 1h)

@@ -222,7 +222,6 @@ describe("alerts of a partitioned cluster", () => {
     const urls = newUrls(4);
     const [controller = "", ...workers] = urls;
     const hold = async (minutes: number) => ({ scrape: await scrape(urls), minutes });
-    // The controller waits one HEARTBEAT_TIMEOUT for all workers, then places partitions anyway.
     const timers = { HEARTBEAT_INTERVAL: "100ms", HEARTBEAT_TIMEOUT: "5s", CHECK_INTERVAL: "50ms" };
     await start(controller, {
       ROLE: "controller",
@@ -231,12 +230,18 @@ describe("alerts of a partitioned cluster", () => {
       ...timers,
     });
     const startWorker = (url: string) => start(url, { CONTROLLER: controller });
+    const allUnderReplicated = /"under-replicated"\} 4[\s\S]*^kvnode_partitions_unavailable 0/m;
     const installation: Phase[] = [];
     const nodes: KvnodeProcess[] = [];
     for (const url of workers) {
       installation.push(await hold(16));
       nodes.push(await startWorker(url));
       await untilMetric(url, /^kvnode_blank 0/m);
+      if (nodes.length === 2) {
+        // After one HEARTBEAT_TIMEOUT, the controller places partitions without the third worker.
+        await untilMetric(controller, allUnderReplicated);
+        await untilReady(workers.slice(0, 2));
+      }
     }
     const allOk = /^kvnode_partitions\{state="ok"\} 4/m;
     await untilMetric(controller, allOk);
@@ -250,7 +255,7 @@ describe("alerts of a partitioned cluster", () => {
     await expectChecks([{ ...healthy, since }], drawn(isForClusters));
 
     await kill(...nodes.slice(0, 1));
-    await untilMetric(controller, /"under-replicated"\} 4[\s\S]*^kvnode_partitions_unavailable 0/m);
+    await untilMetric(controller, allUnderReplicated);
     await expectAlerts([healthy, await hold(10)], ["NodeDown", "PartitionsUnderReplicated"]);
     await kill(...nodes.slice(1, 2));
     await untilMetric(controller, /^kvnode_partitions_unavailable 4/m);
