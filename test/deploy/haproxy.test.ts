@@ -44,7 +44,10 @@ describe.skipIf(Bun.which("haproxy") === null || process.platform !== "linux")("
     const holds = async () => {
       const seen = new Set<string>();
       for (let count = 0; count < 10; count++) {
-        seen.add((await call("GET", `${proxy}/health`)).body.node);
+        // On a reused connection, HAProxy may keep using its open connection to a name's old
+        // address. That node is still running here, unlike a machine that has really moved.
+        const { body } = await call("GET", `${proxy}/health`, undefined, { connection: "close" });
+        seen.add(body.node);
       }
       expect([...seen].sort()).toEqual([...expected]);
       return true;
