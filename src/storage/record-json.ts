@@ -1,47 +1,33 @@
-/** Converts a group record to and from its stored JSON, in which some fields have other names. */
-import type { GroupIdentity, GroupRecord, IncarnationRecord } from "../api/group-record.ts";
+/** A group record as the JSON text of a node file, where some fields have other names. */
+import type { GroupRecord } from "../api/group-record.ts";
 
-type StoredIdentity = Omit<GroupIdentity, "groupId"> & { readonly life: string };
-type StoredIncarnation = Omit<IncarnationRecord, "incarnation"> & { readonly memory: string };
-
-/** These names are part of the file format. */
-interface StoredRecord
-  extends Omit<GroupRecord, "identity" | "incarnation" | "incarnationRecords" | "forcedEpoch"> {
-  readonly identity: StoredIdentity | undefined;
-  readonly memory: string;
-  readonly notes: readonly StoredIncarnation[];
-  readonly severed: number;
-}
+/** By the name in the code, the name in the file. The latter are part of the file format. */
+const STORED_NAMES = new Map([
+  ["groupId", "life"],
+  ["incarnation", "memory"],
+  ["incarnationRecords", "notes"],
+  ["forcedEpoch", "severed"],
+]);
+const CODE_NAMES = new Map([...STORED_NAMES].map(([name, stored]) => [stored, name]));
 
 /** Encodes a record for the `groups` table and the commit log. */
 export function recordToJson(record: GroupRecord): string {
-  const { identity, incarnation, incarnationRecords, forcedEpoch, ...same } = record;
-  const stored: StoredRecord = {
-    identity: identity && toStoredIdentity(identity),
-    ...same,
-    memory: incarnation,
-    notes: incarnationRecords.map(({ incarnation: memory, ...rest }) => ({ ...rest, memory })),
-    severed: forcedEpoch,
-  };
-  return JSON.stringify(stored);
+  return JSON.stringify(renameFields(record, STORED_NAMES));
 }
 
 /** Decodes what `recordToJson` has written, in this release or an earlier one. */
 export function recordFromJson(text: string): GroupRecord {
-  const { identity, memory, notes, severed, ...same } = JSON.parse(text) as StoredRecord;
-  return {
-    identity: identity && fromStoredIdentity(identity),
-    ...same,
-    incarnation: memory,
-    incarnationRecords: notes.map(({ memory: incarnation, ...rest }) => ({ ...rest, incarnation })),
-    forcedEpoch: severed,
-  };
+  const record = renameFields(JSON.parse(text), CODE_NAMES) as GroupRecord;
+  // JSON omits the undefined identity of an empty node.
+  return { ...record, identity: record.identity };
 }
 
-function toStoredIdentity({ groupId, ...same }: GroupIdentity): StoredIdentity {
-  return { life: groupId, ...same };
-}
-
-function fromStoredIdentity({ life, ...same }: StoredIdentity): GroupIdentity {
-  return { groupId: life, ...same };
+function renameFields(value: unknown, names: ReadonlyMap<string, string>): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map((item) => renameFields(item, names));
+  const renamed: Record<string, unknown> = {};
+  for (const [name, field] of Object.entries(value)) {
+    renamed[names.get(name) ?? name] = renameFields(field, names);
+  }
+  return renamed;
 }
