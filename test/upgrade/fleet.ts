@@ -1,4 +1,5 @@
 /** Nodes at fixed addresses, each of which can be restarted with another version of kvnode. */
+import { call } from "../support/call.ts";
 import {
   type Finished,
   type KvnodeProcess,
@@ -40,6 +41,7 @@ export class Fleet {
 
   /** Stops the node with SIGTERM and starts another executable. Resolves when that is ready. */
   async restart(id: string, command: Command): Promise<void> {
+    await this.#followersSynced();
     await this.#end(id, "SIGTERM");
     const place = this.place(id);
     this.#start(place, command);
@@ -58,6 +60,20 @@ export class Fleet {
 
   async stop(): Promise<void> {
     await Promise.all(this.places.map(({ id }) => this.#end(id, "SIGTERM")));
+  }
+
+  /** A leader is ready with a bare quorum, which stopping the next node would take away. */
+  async #followersSynced(): Promise<void> {
+    const leader = this.places.find(({ id }) => id === "leader");
+    if (leader === undefined) return;
+    await waitUntil(
+      async () => {
+        const { body } = await call("GET", `${leader.url}/status`);
+        const followers: { connected: boolean; synced: boolean }[] = body.followers;
+        return followers.every(({ connected, synced }) => connected && synced);
+      },
+      { what: "all followers to be synced" },
+    );
   }
 
   async #end(id: string, signal: NodeJS.Signals): Promise<void> {
