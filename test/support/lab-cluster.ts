@@ -45,7 +45,7 @@ async function startLab(nodes: number, flags: readonly string[]): Promise<LabClu
     what: "the cluster to be ready",
     timeoutMs: 60_000,
   });
-  const url = /^Break it by hand: (\S+)\/$/m.exec(cluster.stdout())?.[1] ?? "";
+  const url = /^Faults page: (\S+)\/$/m.exec(cluster.stdout())?.[1] ?? "";
   return {
     url,
     pidOf: (node) => Number(new RegExp(`^${node} +\\S+ +(\\d+)$`, "m").exec(cluster.stdout())?.[1]),

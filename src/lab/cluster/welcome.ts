@@ -102,7 +102,7 @@ export function welcomeToAutoFailover(
   const after = `${formatDuration(failoverMs)} to ${formatDuration(failoverMs * 1.5)}`;
   printLine(`
 Web console: ${colors.bold(`${addressOf(plan, settings.security.tls)}/`)}
-${lab === undefined ? "" : `Break it by hand: ${colors.bold(lab)}\n`}\
+${lab === undefined ? "" : `Faults page: ${colors.bold(lab)}\n`}\
 Try from another terminal${clientNeeds(settings)}:
   ${program} put greeting hello --node ${other?.address}
   kill -9 ${leading?.pid}    # kills the leader; failover takes ${after}
@@ -144,7 +144,7 @@ Ctrl-C stops all nodes.`);
 
 /** The line with the URL of the faults page, or "" if it is not served. */
 function showFaults(url: string | undefined): string {
-  return url === undefined ? "" : `Break it by hand: ${colors.bold(url)}\n`;
+  return url === undefined ? "" : `Faults page: ${colors.bold(url)}\n`;
 }
 
 /** Lists the variables that the example commands need in order to be accepted. */

@@ -8,7 +8,7 @@ import type { FaultAction, FaultInjector } from "./faults.ts";
 export async function labInjectorOf(lab: NodeClient): Promise<FaultInjector> {
   const { nodes, partitioned } = (await lab.get("/lab/state")) as unknown as LabView;
   if (!Array.isArray(nodes)) {
-    const hint = 'Use the URL that kvnode cluster prints after "Break it by hand"';
+    const hint = 'Use the URL that kvnode cluster prints after "Faults page"';
     throw new CommandError(`${lab.url} is not a faults page. ${hint}.`, EXIT.usage);
   }
   const names = nodes.map(({ name }) => name);
