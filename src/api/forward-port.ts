@@ -39,13 +39,18 @@ export type Sent<T> =
   /** The request was at least partly sent but got no response, so it may have been applied. */
   | { readonly kind: "lost" };
 
-/** `to` is the other node's URL. The promises never reject. */
-export interface ForwardPort {
+/** Forwards the requests on keys. `to` is the other node's URL. The promises never reject. */
+export interface KeyForward {
+  execute(to: string, transaction: Transaction): Promise<Sent<TransactionAnswer>>;
+  settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>>;
+  read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
+}
+
+/** Forwards every kind of request. */
+export interface ForwardPort extends KeyForward {
   write(to: string, key: string, value: string): Promise<Sent<WriteAnswer>>;
   transact(to: string, transaction: Transaction): Promise<Sent<TransactionAnswer>>;
-  settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>>;
   remove(to: string, key: string): Promise<Sent<RemoveAnswer>>;
-  read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
   /** Returns a page of keys from the partitions that the worker leads, in key order. */
   list(to: string, options: ListOptions): Promise<Sent<ListPage>>;
   /** Returns the live entries in the worker's replica of the partition, in no particular order. */

@@ -118,6 +118,8 @@ export interface Result {
   readonly ttlMs?: number;
   /** For a `delete`: whether the key existed. */
   readonly existed?: boolean;
+  /** For a `delete` or `get` of an absent key: the version of its tombstone, if it has one. */
+  readonly tombstone?: Version;
   readonly failed?: Failure;
 }
 

@@ -5,22 +5,20 @@ import type { GroupNodeSettings } from "../config/settings.ts";
 import { MembershipCheck } from "../replication/follower/membership-check.ts";
 import { Node } from "../replication/node.ts";
 import { NodeService } from "../replication/service.ts";
-import { createHttpForward } from "../transport/http-forward.ts";
 import { AnyNodeService } from "../worker/any-node.ts";
+import { createForward, FORWARD_MARGIN_MS } from "./forward.ts";
 import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
 
 /** How long a stopping leader waits for its handover to complete. */
 const HAND_OVER_MS = 2_000;
-/** Extra time to wait for the leader's response, whose error is more precise than a timeout. */
-const FORWARD_MARGIN_MS = 500;
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
 export function serveGroupNode(
   options: ServeInput<GroupNodeSettings> & Pick<ServeOptions<GroupNodeSettings>, "onLinkRules">,
 ): Promise<void> {
   const { configured, logger } = options;
-  const { nodeId, replicationTimeoutMs, failoverMs } = configured;
+  const { replicationTimeoutMs, failoverMs } = configured;
   const timeoutMs = replicationTimeoutMs + FORWARD_MARGIN_MS;
   const autoFailover = failoverMs !== undefined;
   return servePeerNode({
@@ -29,7 +27,7 @@ export function serveGroupNode(
     requestMsMax: autoFailover ? replicationTimeoutMs + timeoutMs : replicationTimeoutMs,
     create: (parts) => {
       const node = new Node({ ...parts, clock: systemClock, random: systemRandom, logger });
-      const forward = createHttpForward({ nodeId, timeoutMs });
+      const forward = createForward(configured);
       const anyKey = new AnyNodeService(node, { forward, clock: systemClock });
       const membership = new MembershipCheck({ ...parts, node, clock: systemClock, logger });
       return {

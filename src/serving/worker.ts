@@ -5,15 +5,13 @@ import { systemRandom } from "../base/random.ts";
 import type { ReadSettings } from "../config/read-settings.ts";
 import type { WorkerSettings } from "../config/settings.ts";
 import { createHttpController } from "../transport/http-controller.ts";
-import { createHttpForward } from "../transport/http-forward.ts";
 import { Worker } from "../worker/worker.ts";
+import { createForward, FORWARD_MARGIN_MS } from "./forward.ts";
 import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
 
 /** How long a stopping worker waits for others to become primaries of its partitions. */
 const LEAVE_MS = 5_000;
-/** Extra time to wait for the primary's response, whose error is more precise than a timeout. */
-const FORWARD_MARGIN_MS = 500;
 
 /** The limits on the heartbeat timeout, which must not delay the next heartbeat for long. */
 const HEARTBEAT_ANSWER_MS = { least: 500, most: 2_000 };
@@ -25,7 +23,7 @@ export function serveWorker(
     Pick<ServeOptions<WorkerSettings>, "onLinkRules">,
 ): Promise<void> {
   const { configured, given, logger } = options;
-  const { nodeId, controller, heartbeatIntervalMs, replicationTimeoutMs } = configured;
+  const { controller, heartbeatIntervalMs, replicationTimeoutMs } = configured;
   const { least, most } = HEARTBEAT_ANSWER_MS;
   const answerMs = Math.min(most, Math.max(least, 2 * heartbeatIntervalMs));
   return servePeerNode({
@@ -37,7 +35,7 @@ export function serveWorker(
         settings: { ...settings, partitionsGiven: given.has("PARTITIONS") },
         ...{ clock: systemClock, random: systemRandom, network, storage, logger },
         controller: createHttpController({ address: controller, timeoutMs: answerMs }),
-        forward: createHttpForward({ nodeId, timeoutMs: replicationTimeoutMs + FORWARD_MARGIN_MS }),
+        forward: createForward(configured),
       });
       return {
         accept: worker.accept,

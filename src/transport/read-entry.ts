@@ -1,7 +1,7 @@
 /** Parses an entry in the HTTP API's format, given the JSON text of each member. */
 import type { FoundEntry } from "../api/service.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
-import { readVersion } from "./transaction-call.ts";
+import type { Version } from "../entries/version.ts";
 
 export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {
   const text = (name: string): string => JSON.parse(members.get(name) ?? "");
@@ -12,4 +12,13 @@ export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {
   const expiry = ttl?.unit === undefined ? {} : { ttlMs: durationMs(ttl.amount, ttl.unit) };
   const node = members.has("node") ? { node: text("node") } : {};
   return { key: text("key"), value, ...readVersion(text("version")), ...raw, ...expiry, ...node };
+}
+
+/** Parses a version: `"1.42"` is epoch 1, sequence number 42. */
+export function readVersion(text: string): Version;
+export function readVersion(text: string | null): Version | null;
+export function readVersion(text: string | null): Version | null {
+  if (text === null) return null;
+  const [epoch, sequence] = text.split(".");
+  return { epoch: Number(epoch), sequence: Number(sequence) };
 }

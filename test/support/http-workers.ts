@@ -8,9 +8,9 @@ import type { ForwardPort } from "../../src/api/forward-port.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { systemRandom } from "../../src/base/random.ts";
 import { createApp } from "../../src/http/app.ts";
+import { createForward } from "../../src/serving/forward.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { createHttpController } from "../../src/transport/http-controller.ts";
-import { createHttpForward } from "../../src/transport/http-forward.ts";
 import { createWebSocketNetwork } from "../../src/transport/web-socket-network.ts";
 import { Worker, type WorkerSettings } from "../../src/worker/worker.ts";
 import { type HttpController, startHttpController } from "./http-controller.ts";
@@ -107,7 +107,6 @@ export function startHttpWorker({
     pendingBytes: 64 * MEBIBYTE,
     ...given,
   };
-  const timeoutMs = settings.replicationTimeoutMs + 500;
   worker = new Worker({
     settings,
     clock: systemClock,
@@ -116,7 +115,7 @@ export function startHttpWorker({
     storage: createMemoryStorage(),
     logger,
     controller: createHttpController({ address: given.controller, timeoutMs: 1_000 }),
-    forward: watchingLate(createHttpForward({ nodeId: given.nodeId, timeoutMs }), watchLateMs),
+    forward: watchingLate(createForward(settings), watchLateMs),
   });
   const app = createApp({
     service: worker.service,

@@ -251,6 +251,7 @@ export class MemoryPartitioned extends VirtualWorld {
     };
     return {
       write: (to, key, value) => send(to, (service) => service.write(key, value)),
+      execute: (to, asked) => send(to, (service) => service.transact(asked)),
       transact: (to, asked) => send(to, (service) => service.transact(asked)),
       settle: (to, doubtful) => send(to, (service) => service.settle(doubtful)),
       remove: (to, key) => send(to, (service) => service.remove(key)),

@@ -40,6 +40,7 @@ export function createForwardPort(world: Surroundings, from: WorkerProcess): For
         world.acknowledged(target, answer);
         return { ...answer, entry: asOverHttp(answer.entry), node: target.machine.id };
       }),
+    execute: (to, asked) => send(to, async (service) => service.transact(asked)),
     transact: (to, asked) => send(to, async (service) => service.transact(asked)),
     settle: (to, doubtful) => send(to, async (service) => service.settle(doubtful)),
     remove: (to, key) =>

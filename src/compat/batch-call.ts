@@ -8,7 +8,7 @@ import type {
 } from "../api/transaction.ts";
 import { durationMs, formatDuration, readDuration } from "../base/duration.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
-import type { Version } from "../entries/version.ts";
+import { readVersion } from "../transport/read-entry.ts";
 
 /** Returns the request body for this transaction. */
 export function batchBody({ conditions, operations }: Transaction): string {
@@ -68,13 +68,4 @@ function readResult(text: string): Result {
     ...(ttl?.unit === undefined ? {} : { ttlMs: durationMs(ttl.amount, ttl.unit) }),
     ...(existed === undefined ? {} : { existed: existed === "true" }),
   };
-}
-
-/** Parses a version: `"1.42"` is epoch 1, sequence number 42. */
-export function readVersion(text: string): Version;
-export function readVersion(text: string | null): Version | null;
-export function readVersion(text: string | null): Version | null {
-  if (text === null) return null;
-  const [epoch, sequence] = text.split(".");
-  return { epoch: Number(epoch), sequence: Number(sequence) };
 }
