@@ -1,8 +1,8 @@
 /**
  * The import rules between folders. Dependencies point inward:
  *
- *   main → serving → http, worker → replication → api → entries     (base is shared)
- *   controller, storage, transport → api                            (they implement its ports)
+ *   main → serving → http, worker → routing → replication → api → entries   (base is shared)
+ *   controller, storage, transport → api                                    (they implement its ports)
  *
  * A rule's comment is printed when the rule is violated. Some rules allow `type-only` imports,
  * because those create no dependency at run time.
@@ -153,10 +153,16 @@ module.exports = {
       to: [inside("controller", "api", "entries", "base")],
     }),
     ...only({
+      name: "routing-knows-ports-not-parts",
+      comment: "src/routing may import only replication, api, entries and base; inject the rest",
+      from: { path: inside("routing") },
+      to: [inside("routing", "replication", "api", "entries", "base")],
+    }),
+    ...only({
       name: "worker-knows-ports-not-parts",
-      comment: "src/worker may import only replication, api, entries and base; inject the rest",
+      comment: "src/worker may import only routing, replication, api, entries and base",
       from: { path: inside("worker") },
-      to: [inside("worker", "replication", "api", "entries", "base")],
+      to: [inside("worker", "routing", "replication", "api", "entries", "base")],
     }),
     ...only({
       name: "security-is-protocol-independent",

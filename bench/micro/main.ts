@@ -14,7 +14,7 @@ import { Leader } from "../../src/replication/leader/leader.ts";
 import { QuorumRace } from "../../src/replication/leader/quorum-race.ts";
 import type { EntriesMessage } from "../../src/replication/messages.ts";
 import { Node } from "../../src/replication/node.ts";
-import { NodeService } from "../../src/replication/service.ts";
+import { createGroupService } from "../../src/routing/group/service.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { decodeFrame, FrameEncoder } from "../../src/transport/frames.ts";
 import { createMemoryNetwork } from "../../src/transport/memory-network.ts";
@@ -135,7 +135,10 @@ function benchRouting(service: KvService): void {
 }
 
 /** A real leader with write quorum 0, which responds to a write at the end of the turn. */
-function startLoneNode(): { readonly service: NodeService; stop(): void } {
+function startLoneNode(): {
+  readonly service: ReturnType<typeof createGroupService>;
+  stop(): void;
+} {
   const node = new Node({
     settings: {
       nodeId: "leader",
@@ -157,7 +160,7 @@ function startLoneNode(): { readonly service: NodeService; stop(): void } {
     logger: silentLogger,
   });
   node.start();
-  return { service: new NodeService(node), stop: () => node.stop() };
+  return { service: createGroupService(node), stop: () => node.stop() };
 }
 
 console.log(await measureDelayLine());

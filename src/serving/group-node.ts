@@ -4,8 +4,7 @@ import { systemRandom } from "../base/random.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
 import { MembershipCheck } from "../replication/follower/membership-check.ts";
 import { Node } from "../replication/node.ts";
-import { NodeService } from "../replication/service.ts";
-import { AnyNodeService } from "../worker/any-node.ts";
+import { createForwardingService } from "../routing/group/service.ts";
 import { createForward, FORWARD_MARGIN_MS } from "./forward.ts";
 import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
@@ -28,11 +27,11 @@ export function serveGroupNode(
     create: (parts) => {
       const node = new Node({ ...parts, clock: systemClock, random: systemRandom, logger });
       const forward = createForward(configured);
-      const anyKey = new AnyNodeService(node, { forward, clock: systemClock });
+      const anyKey = createForwardingService(node, { forward, clock: systemClock });
       const membership = new MembershipCheck({ ...parts, node, clock: systemClock, logger });
       return {
         accept: node.accept,
-        service: autoFailover ? anyKey : new NodeService(node),
+        service: autoFailover ? anyKey : anyKey.here,
         anyKey,
         start: () => {
           node.start();

@@ -6,12 +6,15 @@
 import type { ForwardPort } from "../api/forward-port.ts";
 import { partitionOf } from "../api/placement.ts";
 import type { FoundEntry, ListPage } from "../api/service.ts";
+import type { PartitionGeneration } from "../api/status.ts";
 import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
+import { generationOf } from "../entries/epoch.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { ListOptions } from "../entries/replica.ts";
+import type { ReadEntry } from "../entries/sealed-value.ts";
 import type { Node } from "../replication/node.ts";
-import { mergeOrdered } from "./ordered-merge.ts";
+import { mergeOrdered } from "../routing/ordered-merge.ts";
 
 const PAUSE_MS = 50;
 
@@ -26,6 +29,26 @@ export interface ListingOptions {
   readonly primaryOf: (partition: number) => string | undefined;
   /** Returns a page from the partitions that this worker leads. */
   readonly here: () => ListPage | Promise<ListPage>;
+}
+
+/** Returns a page from the partitions that this worker leads, without injected entries. */
+export function listLed({ groups }: Node, { prefix, after, limit }: ListOptions): ListPage {
+  const partitions: PartitionGeneration[] = [];
+  const sources: Iterable<ReadEntry>[] = [];
+  for (const [partition, group] of groups) {
+    const { leader } = group;
+    if (leader !== undefined) {
+      partitions.push({ partition, generation: generationOf(leader.epoch) });
+      sources.push(group.readAll(leader.replica.ordered({ prefix, after })));
+    }
+  }
+  const items: ReadEntry[] = [];
+  for (const entry of mergeOrdered(sources)) {
+    if (entry.epoch === 0) continue;
+    if (items.length === limit) return { items, next: items.at(-1)?.key ?? null, partitions };
+    items.push(entry);
+  }
+  return { items, next: null, partitions };
 }
 
 /** Rejects with `recovering` if some partitions have no primary for too long. */
@@ -128,27 +151,4 @@ function noPrimariesError(missing: readonly number[]): KvError {
     message: `No primary responded for ${missing.length} partitions (${some}${more}); try again.`,
     details: { partitions: missing },
   });
-}
-
-/** How many keys are read at once. The replicas may change between pages. */
-const PAGE_KEYS = 1_000;
-
-/** Yields the live keys of all local replicas, in order. It is safe to consume during writes. */
-export function* keysOf({ groups }: Pick<Node, "groups">): Generator<string> {
-  for (let after: string | null = null; ; ) {
-    const page: string[] = [];
-    const copies = [...groups.values()];
-    const range = { prefix: "", after };
-    for (const { key } of mergeOrdered(copies.map(({ replica }) => replica.ordered(range)))) {
-      page.push(key);
-      if (page.length === PAGE_KEYS) {
-        break;
-      }
-    }
-    yield* page;
-    if (page.length < PAGE_KEYS) {
-      return;
-    }
-    after = page[page.length - 1] ?? null;
-  }
 }

@@ -2,17 +2,11 @@
 import type { Assignment } from "../api/assignment.ts";
 import type { ReplicaStatus, WorkerStatus } from "../api/status.ts";
 import type { Group } from "../replication/group.ts";
-import type { LocalServiceOptions } from "./local-service.ts";
-import { isSynced } from "./readiness.ts";
+import { isSynced, type ReadinessOptions } from "./readiness.ts";
 import { routeOf } from "./refusals.ts";
 
 /** Iterates over the replicas, but never over their keys. */
-export function workerStatusOf({
-  node,
-  map,
-  controller,
-  contact,
-}: LocalServiceOptions): WorkerStatus {
+export function workerStatusOf({ node, map, controller, contact }: ReadinessOptions): WorkerStatus {
   const { settings, lab, durable } = node;
   const how = contact();
   const groups = [...node.groups].sort(([one], [other]) => one - other);

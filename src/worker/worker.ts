@@ -22,12 +22,8 @@ import type { AcceptLink, Network } from "../replication/links/network.ts";
 import { Node, type NodeSettings } from "../replication/node.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { checkCluster } from "./other-cluster.ts";
-import { PendingBudget } from "./pending-budget.ts";
-import { PARTITION_REFUSALS, routeOf } from "./refusals.ts";
-import { Router } from "./router.ts";
-import { WorkerService } from "./service.ts";
+import { createWorkerService, type WorkerService } from "./service.ts";
 import { MAP_GROUP, WorkerMap } from "./worker-map.ts";
-import { WriteGate } from "./write-gate.ts";
 
 const POLL_INTERVAL_MS = 10;
 const LINGER_MS = 300;
@@ -70,7 +66,6 @@ export class Worker {
   readonly service: WorkerService;
   readonly heartbeats: Heartbeats;
   readonly #parts: WorkerParts;
-  readonly #router: Router;
   readonly #instance: string;
   #leaving = false;
   /** Whether another worker could replace this one; see HeartbeatAnswer. */
@@ -82,7 +77,6 @@ export class Worker {
     const { settings, clock, random, controller, logger } = parts;
     this.#parts = parts;
     this.#instance = randomId(random);
-    const { replicationTimeoutMs: timeoutMs } = settings;
     this.node = new Node({ ...parts, settings: { ...settings, role: "worker", followers: [] } });
     this.map = new WorkerMap(this.node.takeStored(MAP_GROUP), this.node.journal);
     if (this.map.cluster !== undefined) {
@@ -92,12 +86,6 @@ export class Worker {
         partitions: partitionsGiven ? partitions : undefined,
       });
     }
-    const outdated = () => this.heartbeats.sendSoon();
-    this.#router = new Router({
-      ...{ node: this.node, clock, timeoutMs, outdated },
-      route: (partition) => routeOf(partition, this.map.get(partition)),
-      refusals: PARTITION_REFUSALS,
-    });
     this.heartbeats = new Heartbeats({
       controller,
       clock,
@@ -108,21 +96,17 @@ export class Worker {
       orphaned: () => this.#hasOrphan(),
       onResponse: (answer) => this.#onResponse(answer),
     });
-    this.service = new WorkerService({
+    this.service = createWorkerService({
       node: this.node,
       map: this.map,
       controller: settings.controller,
       contact: () => this.heartbeats.contact,
-      router: this.#router,
-      pending: new PendingBudget(this.node, clock),
-      gate: new WriteGate(clock),
-      outdated,
+      outdated: () => this.heartbeats.sendSoon(),
       forward: parts.forward,
       clock,
-      timeoutMs,
     });
     this.node.groupChanged = (group) => {
-      this.#router.wake(group);
+      this.service.wake(group);
       this.heartbeats.sendNow();
     };
   }
@@ -238,7 +222,7 @@ export class Worker {
       if (!this.#assign(assignment, answer.cluster)) {
         this.node.discard(partition);
       }
-      this.#router.wake(partition);
+      this.service.wake(partition);
     }
     if (updates.length > 0) {
       // Report the result immediately, so that the controller need not wait for the next interval.

@@ -17,14 +17,6 @@ export class WriteGate {
     return this.#closed;
   }
 
-  /** Runs the write as soon as the gate is open. */
-  async pass<T>(write: () => Promise<T>): Promise<T> {
-    while (this.#closed !== undefined) {
-      await this.#closed;
-    }
-    return write();
-  }
-
   hold(id: string): void {
     this.#holders.get(id)?.();
     this.#holders.set(

@@ -1,6 +1,6 @@
 /** Preloaded into a node to inject a bug into `GET /digest`, since no request can trigger one. */
-import { NodeService } from "../../src/replication/service.ts";
+import { Digest } from "../../src/entries/digest.ts";
 
-NodeService.prototype.digest = () => {
+Digest.prototype.addAll = () => {
   throw new TypeError("a bug");
 };

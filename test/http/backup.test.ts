@@ -91,7 +91,7 @@ describe("a backup", () => {
       Array.from({ length: 8 }, (_, index) => `chain${chain}/${index}`),
     );
     const { service } = cluster.workers[0]!.worker;
-    expect(new Set(chains.flat().map((key) => service.partitionOf(key))).size).toBe(8);
+    expect(new Set(chains.flat().map((key) => service.partitioned.partitionOf(key))).size).toBe(8);
     const ends = chains.map((keys) =>
       writeOn((count) =>
         call("PUT", `${urls[count % 3]}/kv/${keys[count % keys.length]}`, { value: count }),

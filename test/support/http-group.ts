@@ -6,7 +6,7 @@
 import { systemRandom } from "../../src/base/random.ts";
 import { createApp } from "../../src/http/app.ts";
 import { Node } from "../../src/replication/node.ts";
-import { NodeService } from "../../src/replication/service.ts";
+import { createGroupService } from "../../src/routing/group/service.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { createWebSocketNetwork } from "../../src/transport/web-socket-network.ts";
 import { firstEpochClock } from "./first-epoch-clock.ts";
@@ -97,7 +97,7 @@ export function startHttpNode(options: {
     logger,
   });
   const app = createApp({
-    service: new NodeService(node),
+    service: createGroupService(node),
     logger,
     address: url,
     maxValueBytes: MAX_VALUE_BYTES,

@@ -171,7 +171,7 @@ function watchingLate(forward: ForwardPort, lateMs: number): ForwardPort {
 /** The key's primary, a worker with another replica of it, and a worker with none. */
 export function placesOf(cluster: HttpCluster, key: string) {
   const [first] = cluster.workers as [HttpWorker];
-  const partition = first.worker.service.partitionOf(key);
+  const partition = first.worker.service.partitioned.partitionOf(key);
   const primary = cluster.workers.find(
     ({ worker }) => worker.node.groups.get(partition)?.leader !== undefined,
   ) as HttpWorker;

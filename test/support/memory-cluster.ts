@@ -7,8 +7,8 @@ import type { WriteAnswer } from "../../src/api/service.ts";
 import type { Storage } from "../../src/api/storage.ts";
 import { type Logger, silentLogger } from "../../src/base/log.ts";
 import { Node, type NodeSettings } from "../../src/replication/node.ts";
-import { NodeService } from "../../src/replication/service.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
+import { type GroupService, groupServiceOf } from "./group-service.ts";
 import { lastOf } from "./last-of.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 
@@ -33,7 +33,7 @@ export interface MemoryClusterOptions {
 export class Member {
   readonly settings: NodeSettings;
   readonly #cluster: MemoryCluster;
-  #running: { node: Node; service: NodeService; stopListening(): void } | undefined;
+  #running: { node: Node; service: GroupService; stopListening(): void } | undefined;
 
   constructor(cluster: MemoryCluster, settings: NodeSettings) {
     this.#cluster = cluster;
@@ -44,7 +44,7 @@ export class Member {
     return this.#now().node;
   }
 
-  get service(): NodeService {
+  get service(): GroupService {
     return this.#now().service;
   }
 
@@ -65,7 +65,7 @@ export class Member {
       logger,
     });
     const stopListening = network.listen(settings.address, node.accept);
-    this.#running = { node, service: new NodeService(node), stopListening };
+    this.#running = { node, service: groupServiceOf(node), stopListening };
     node.start();
   }
 

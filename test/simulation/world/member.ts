@@ -4,8 +4,8 @@
  * simulation.
  */
 import { Node, type NodeSettings } from "../../../src/replication/node.ts";
-import { NodeService } from "../../../src/replication/service.ts";
 import { FrameEncoder } from "../../../src/transport/frames.ts";
+import { type GroupService, groupServiceOf } from "../../support/group-service.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
 import { createStream } from "../draw.ts";
 import type { Parameters } from "../parameters.ts";
@@ -25,7 +25,7 @@ export interface SimulatedProcess extends Host {
   readonly name: string;
   readonly clock: NodeClock;
   readonly node: Node;
-  readonly service: NodeService;
+  readonly service: GroupService;
   /** Callbacks for pending client requests. They are called if the process dies. */
   readonly unanswered: Set<() => void>;
 }
@@ -97,7 +97,7 @@ export class Member {
       storage: openStorage(this.#disk, gate, () => this.kill("process")),
       logger: createTraceLogger(world.trace, name),
     });
-    Object.assign(started, { node, service: new NodeService(node) });
+    Object.assign(started, { node, service: groupServiceOf(node) });
     this.#process = started;
     world.trace.log(`${name} starts`);
     world.network.listen(this.address, started, node.accept);

@@ -4,7 +4,7 @@
  */
 import { KvError } from "../../../src/base/errors.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
-import type { NodeService } from "../../../src/replication/service.ts";
+import type { GroupService } from "../../support/group-service.ts";
 import { createStream } from "../draw.ts";
 import { Acknowledgements } from "../invariants/acknowledgements.ts";
 import { Bounds } from "../invariants/bounds.ts";
@@ -22,12 +22,12 @@ export const PROBE_KEY = "probe";
 export interface Sabotage {
   readonly tamper?: Tamper;
   /** Wraps the service that clients call. */
-  readonly service?: (service: NodeService, slot: number) => ClientService;
+  readonly service?: (service: GroupService, slot: number) => ClientService;
 }
 
 /** The service methods that clients call. */
 export type ClientService = Pick<
-  NodeService,
+  GroupService,
   | "write"
   | "remove"
   | "readLinearizable"
@@ -135,7 +135,7 @@ export class World extends SimulatedWorld {
 }
 
 /** The entry that a node currently shows for a key, or "refused" if it refuses reads. */
-export function readShown(service: NodeService, key: string): Entry | "refused" | undefined {
+export function readShown(service: GroupService, key: string): Entry | "refused" | undefined {
   try {
     return service.readLocal(key);
   } catch (error) {

@@ -6,7 +6,7 @@ import { createSeededRandom } from "../../../src/base/random.ts";
 import type { Link } from "../../../src/replication/links/network.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import { Node } from "../../../src/replication/node.ts";
-import { NodeService } from "../../../src/replication/service.ts";
+import { createGroupService } from "../../../src/routing/group/service.ts";
 import { createMemoryNetwork } from "../../../src/transport/memory-network.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
@@ -183,7 +183,7 @@ describe("a follower", () => {
     firstEvents.message(entries(1, 1));
     firstEvents.closed("gone");
     await clock.advance(1);
-    expect(new NodeService(node).readiness()).toEqual({ ready: true });
+    expect(createGroupService(node).readiness()).toEqual({ ready: true });
     expect(node.group.follower.core.summary.watermark).toBe(0);
     secondEvents.message(entries(1, 1));
     await clock.advance(1);

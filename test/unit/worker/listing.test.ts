@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import type { KvService } from "../../../src/api/service.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
-import { mergeOrdered } from "../../../src/worker/ordered-merge.ts";
+import { mergeOrdered } from "../../../src/routing/ordered-merge.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
 
@@ -87,7 +87,7 @@ describe("the list", () => {
     const primary = group.primaryOf(key);
     const copy = group.workers.find(
       ({ service, worker }) =>
-        worker !== primary.worker && worker.node.groups.has(service.partitionOf(key)),
+        worker !== primary.worker && worker.node.groups.has(service.partitioned.partitionOf(key)),
     )!;
     await group.outcome(copy.service.replicateManually({ key, value: "1" }));
     primary.stop();
@@ -106,7 +106,9 @@ describe("the keys of a worker", () => {
     await group.clock.advance(1_000);
     let copies = 0;
     for (const { service, worker } of group.workers) {
-      const own = ORDERED.filter((key) => worker.node.groups.has(service.partitionOf(key)));
+      const own = ORDERED.filter((key) =>
+        worker.node.groups.has(service.partitioned.partitionOf(key)),
+      );
       expect([...service.partitioned.keys()]).toEqual(own);
       copies += own.length;
     }

@@ -1,7 +1,7 @@
 /** Any worker accepts any request, and routes it to the key's primary. */
 import { describe, expect, test } from "bun:test";
 import { type ErrorCode, KvError, type Outcome } from "../../../src/base/errors.ts";
-import { isRetryable } from "../../../src/worker/router.ts";
+import { isRetryable } from "../../../src/routing/router.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
 
@@ -51,7 +51,7 @@ describe("a request to any worker", () => {
       await group.clock.advance(1_000);
       for (const reader of group.workers) {
         const found = reader.service.readLocal(key);
-        const partition = reader.service.partitionOf(key);
+        const partition = reader.service.partitioned.partitionOf(key);
         const hasCopy = reader.worker.node.groups.has(partition);
         expect(found instanceof Promise).toBe(!hasCopy);
         expect(await group.outcome(Promise.resolve(found))).toMatchObject({ value: "1" });
@@ -117,7 +117,7 @@ describe("an outdated map", () => {
     const primary = group.primaryOf("key");
     // This worker has no replica, so the partition works without it.
     const stale = group.workers.find(
-      ({ service, worker }) => !worker.node.groups.has(service.partitionOf("key")),
+      ({ service, worker }) => !worker.node.groups.has(service.partitioned.partitionOf("key")),
     ) as WorkerPlace;
     stale.cutFromController = true;
     primary.stop();
@@ -128,7 +128,7 @@ describe("an outdated map", () => {
     );
     const answer = await write(group, stale, "key", "1");
     expect(answer.entry.epoch).toBeGreaterThanOrEqual(2);
-    expect(stale.worker.map.get(stale.service.partitionOf("key"))?.generation).toBe(1);
+    expect(stale.worker.map.get(stale.service.partitioned.partitionOf("key"))?.generation).toBe(1);
   });
 });
 

@@ -1,0 +1,67 @@
+/** The requests about a group member itself. */
+import type { KvService } from "../../api/service.ts";
+import { refusal } from "../../base/errors.ts";
+import { generationOf } from "../../entries/epoch.ts";
+import type { Node } from "../../replication/node.ts";
+import { changedDelays } from "../lab-config.ts";
+import { invalid, stopping } from "../refusals.ts";
+import { countersOf, digestOf } from "../replicas.ts";
+import type { Admin } from "../service.ts";
+import { readinessOf, statusOf } from "./status.ts";
+import type { GroupTopology } from "./topology.ts";
+
+/** Creates them. None is forwarded. */
+export function groupAdmin(
+  node: Node,
+  topology: GroupTopology,
+): Admin & Required<Pick<KvService, "traceWrite">> {
+  const { group, lab, settings, journal } = node;
+  // The quorum that a write needs right now may differ from the target during a change.
+  const config = () => ({ ...lab, writeQuorum: group.quorum?.writes ?? settings.writeQuorum });
+  return {
+    status: () => statusOf(node),
+    readiness: () => readinessOf(node),
+    counters: () => ({ ...countersOf(node), syncedEpoch: generationOf(group.record.synced) }),
+    digest: () => digestOf(node),
+    traceWrite: () => topology.leader().traceWrite(settings.nodeId),
+    config,
+
+    async configure(change, { force } = { force: false }) {
+      const leader = topology.leader();
+      const { writeQuorum } = { ...config(), ...change };
+      const followers = (group.record.identity?.members.length ?? 1) - 1;
+      if (!Number.isInteger(writeQuorum) || writeQuorum < 0 || writeQuorum > followers) {
+        throw invalid(
+          "writeQuorum",
+          `writeQuorum must be a whole number from 0 to ${followers}, the number of followers.`,
+        );
+      }
+      const delays = changedDelays(lab, change);
+      if (change.writeQuorum !== undefined) await leader.changeQuorum(writeQuorum, force);
+      Object.assign(lab, delays);
+      return config();
+    },
+
+    async promote(options) {
+      if (node.stopping) throw stopping();
+      if (journal.failure !== undefined) {
+        throw refusal(
+          "storage_failed",
+          `${journal.failure.message} A node cannot become leader without a working disk; ` +
+            "promote another one.",
+        );
+      }
+      await group.promote(options);
+    },
+
+    async replicateManually(item) {
+      if (group.role !== "follower") {
+        throw refusal(
+          "not_follower",
+          "This node is the leader; only followers accept manually inserted entries.",
+        );
+      }
+      await group.putManually(item);
+    },
+  };
+}

@@ -1,0 +1,89 @@
+/** Assembles the service of a group member. */
+import type { LeaderForward } from "../../api/forward-port.ts";
+import type { KvService, ListPage } from "../../api/service.ts";
+import type { WatchOptions } from "../../api/watch.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { ListOptions } from "../../entries/replica.ts";
+import type { Node } from "../../replication/node.ts";
+import { cutOffError } from "../../replication/watching/contact.ts";
+import { type PullMap, pull } from "../pull.ts";
+import { keysOf } from "../replicas.ts";
+import { type LeaderCall, Router } from "../router.ts";
+import { type Ranges, Service } from "../service.ts";
+import { groupAdmin } from "./admin.ts";
+import { GroupTopology, ONLY } from "./topology.ts";
+
+/** The service that never forwards. Unless this node leads, it refuses writes with `not_leader`. */
+export function createGroupService(node: Node) {
+  const topology = new GroupTopology(node);
+  const service = new Service(node, topology);
+  return Object.assign(service, groupRanges(node, topology), groupAdmin(node, topology));
+}
+
+/** The service that forwards to the leader, and waits while there is none. */
+export function createForwardingService(
+  node: Node,
+  { forward, clock }: { readonly forward: LeaderForward; readonly clock: Clock },
+): KvService & { readonly here: KvService } {
+  const topology = new GroupTopology(node);
+  const router = new Router({ node, topology, forward, clock });
+  node.groupChanged = () => router.wake(ONLY);
+  const here = createGroupService(node);
+  const timeoutMs = node.settings.replicationTimeoutMs;
+  const list: LeaderCall<ListOptions, ListPage> = {
+    writes: false,
+    here: async (_leader, page) => here.list(page),
+    there: (port, to, page) => port.list(to, page),
+  };
+  const forwarding = {
+    here,
+    list: (page) =>
+      here.readLevel === "linearizable" ? router.run(ONLY, list, page) : here.list(page),
+    configure(change, options = { force: false }) {
+      const local = () => here.configure(change, options);
+      // A leader fails immediately instead of retrying, because no other node could succeed.
+      if (node.group.leader !== undefined) return local();
+      const there = (_port: unknown, to: string) => forward.configure(to, change, options);
+      return router.run(ONLY, { writes: true, here: local, there }, undefined);
+    },
+    counters: () => ({ ...here.counters(), sentOn: router.sentOn }),
+    copies: {
+      keys: () => keysOf(node),
+      pull: (asked) => pull({ node, map: mapOf(node), forward, clock, timeoutMs }, asked),
+    },
+  } satisfies Partial<KvService>;
+  const shared = { ...groupRanges(node, topology), ...groupAdmin(node, topology) };
+  return Object.assign(new Service(node, topology, router), { ...shared, ...forwarding });
+}
+
+function groupRanges({ group }: Node, topology: GroupTopology): Ranges {
+  function watch(options: WatchOptions) {
+    topology.checkReadable();
+    if (options.requireLeader && group.cutOff) throw cutOffError();
+    return group.watch(options);
+  }
+  return {
+    watch,
+    list(options) {
+      topology.checkReadable();
+      const found = group.list({ ...options, limit: options.limit + 1 });
+      const page = found.slice(0, options.limit);
+      const next = found.length > page.length ? (page.at(-1)?.key ?? null) : null;
+      return { items: [...group.readAll(page)], next };
+    },
+    async moment() {
+      // A leader that was deposed without noticing would lack the writes acknowledged since.
+      await topology.leader().readLinearizable("");
+      return watch({ prefix: "", after: undefined });
+    },
+  };
+}
+
+/** Presents the other members as holders of one partition, with their URLs as IDs. */
+function mapOf({ group, settings }: Node): PullMap {
+  const addresses = group.record.identity?.members ?? [];
+  const others = addresses.filter((address) => address !== settings.address);
+  const members = others.map((address) => ({ worker: address, address }));
+  const assignments = new Map([[ONLY, { members, learners: [], retained: [] }]]);
+  return { cluster: { partitions: 1 }, assignments };
+}

@@ -1,0 +1,61 @@
+/** The status and readiness of a group member. */
+import type { Readiness } from "../../api/service.ts";
+import type { NodeStatus } from "../../api/status.ts";
+import { generationOf } from "../../entries/epoch.ts";
+import { whyLeaderless } from "../../replication/follower/leaderless.ts";
+import type { Node } from "../../replication/node.ts";
+
+/** See KvService.status. */
+export function statusOf({ settings, lab, durable, group, journal }: Node): NodeStatus {
+  const { leader, record, links } = group;
+  const { core } = group.follower;
+  const followers =
+    leader &&
+    links?.peers.map(({ peer, address }, index) => {
+      return { node: peer?.node ?? address, address, ...leader.followerView(index) };
+    });
+  return {
+    node: settings.nodeId,
+    role: group.role,
+    leader: group.leaderAddress,
+    epoch: generationOf(leader?.epoch ?? core.summary.synced),
+    synced: leader !== undefined || core.synced,
+    watermark: leader?.sequence ?? core.summary.watermark,
+    commitWatermark: leader?.commitWatermark ?? core.commitWatermark,
+    writeQuorum: group.quorum?.writes ?? null,
+    ...lab,
+    keys: group.replica.keys,
+    followers: followers ?? [],
+    blank: group.blank,
+    durable,
+    promised: generationOf(record.promised),
+    members: record.identity?.members ?? [],
+    possibleLoss: group.possibleLoss,
+    automaticFailover: settings.failoverMs !== undefined,
+    storageFailed: journal.failure !== undefined,
+  };
+}
+
+/** A leader is ready if it accepts writes, and a follower if it has caught up with its leader. */
+export function readinessOf(node: Node): Readiness {
+  const { journal, group } = node;
+  if (node.stopping) return { ready: false, reason: "This node is stopping.", error: "stopping" };
+  if (journal.failure !== undefined) {
+    return { ready: false, reason: journal.failure.message, error: "storage_failed" };
+  }
+  if (group.leader !== undefined) {
+    const { refusal } = group.leader;
+    return refusal === undefined
+      ? { ready: true }
+      : { ready: false, reason: refusal.message, error: refusal.code };
+  }
+  if (group.follower.leadership === undefined) {
+    const reason = node.notMember ?? group.waitsFor?.message ?? whyLeaderless(node.asFollower());
+    return { ready: false, reason, error: "recovering" };
+  }
+  if (group.follower.core.synced) return { ready: true };
+  const reason =
+    "This node is catching up with its leader; reads here may miss recent writes until it " +
+    "is done.";
+  return { ready: false, reason, error: "recovering" };
+}

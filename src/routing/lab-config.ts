@@ -1,0 +1,22 @@
+/** Validates the simulated delays of `PATCH /config`. */
+import type { LabConfig } from "../api/service.ts";
+import { invalid } from "./refusals.ts";
+
+/** The longest simulated delay. A larger value is probably a mistake in the unit. */
+const DELAY_MS_MAX = 60_000;
+
+type Delays = Pick<LabConfig, "minDelayMs" | "maxDelayMs">;
+
+/** Returns the delays after the change. Throws `invalid_request` if they can't be simulated. */
+export function changedDelays(current: Delays, change: Partial<Delays>): Delays {
+  const { minDelayMs, maxDelayMs } = { ...current, ...change };
+  for (const [name, ms] of Object.entries({ minDelay: minDelayMs, maxDelay: maxDelayMs })) {
+    if (!(ms >= 0 && ms <= DELAY_MS_MAX)) {
+      throw invalid(name, `${name} must be a delay from 0ms to ${DELAY_MS_MAX / 1000}s.`);
+    }
+  }
+  if (minDelayMs > maxDelayMs) {
+    throw invalid("minDelay", "minDelay must not be greater than maxDelay.");
+  }
+  return { minDelayMs, maxDelayMs };
+}

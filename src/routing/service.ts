@@ -1,0 +1,192 @@
+/**
+ * The service of every node that stores keys: it finds a request's partition, and serves the
+ * request here or forwards it to the partition's leader. A group is a cluster with one partition.
+ */
+import type { FoundEntry, KvService, RemoveAnswer, WriteAnswer } from "../api/service.ts";
+import type {
+  InDoubtRequest,
+  Settled,
+  Transaction,
+  TransactionAnswer,
+} from "../api/transaction.ts";
+import type { ExpiryStats } from "../entries/expiry-totals.ts";
+import type { ValueBytes } from "../entries/packed-entry.ts";
+import type { ReadEntry } from "../entries/sealed-value.ts";
+import type { Version } from "../entries/version.ts";
+import type { GroupLeader } from "../replication/leader/group-leader.ts";
+import type { Node } from "../replication/node.ts";
+import { behind, manyPartitions } from "./refusals.ts";
+import { entriesOf } from "./replicas.ts";
+import type { LeaderCall, Router } from "./router.ts";
+import type { Topology } from "./topology.ts";
+
+/** The requests for a range of keys, which may span partitions. */
+export type Ranges = Pick<KvService, "list" | "watch" | "moment">;
+
+/** The requests about the node itself. */
+export type Admin = Required<Omit<KvService, keyof Service | keyof Ranges | Optional>>;
+type Optional = "here" | "copies" | "partitioned" | "traceWrite";
+
+const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
+  writes: false,
+  here: readAt,
+  there: (port, to, key) => port.read(to, key, "linearizable"),
+};
+
+/** Serves the requests that belong to one partition. With Ranges and Admin, it is a KvService. */
+export class Service {
+  readonly nodeId: string;
+  readonly #node: Node;
+  readonly #topology: Topology;
+  readonly #router: Router | undefined;
+
+  /** Without a router, it never forwards or waits: it refuses requests for another leader. */
+  constructor(node: Node, topology: Topology, router?: Router) {
+    this.nodeId = node.settings.nodeId;
+    this.#node = node;
+    this.#topology = topology;
+    this.#router = router;
+  }
+
+  get readLevel(): KvService["readLevel"] {
+    return this.#node.settings.readLevel;
+  }
+
+  get warning(): string | undefined {
+    return this.#node.warning;
+  }
+
+  write(key: string, value: string): Promise<WriteAnswer> {
+    const partition = this.#topology.partitionToWrite(key);
+    const leader = this.#node.groups.get(partition)?.leader;
+    if (leader !== undefined) {
+      try {
+        return this.#write.here(leader, [key, value]);
+      } catch {
+        // The attempt below meets the same refusal, and waits if it can.
+      }
+    }
+    return this.#atLeader(partition, this.#write, [key, value]);
+  }
+
+  readonly #write: LeaderCall<readonly [string, string], WriteAnswer> = {
+    writes: true,
+    here: (leader, request) =>
+      this.#topology.admitWrite()?.then(() => this.write(request[0], request[1])) ??
+      leader.write(request[0], request[1]),
+    there: (port, to, [key, value]) => port.write(to, key, value),
+  };
+
+  remove(key: string): Promise<RemoveAnswer> {
+    return this.#atLeader(this.#topology.partitionToWrite(key), this.#remove, key);
+  }
+
+  readonly #remove: LeaderCall<string, RemoveAnswer> = {
+    writes: true,
+    here: (leader, key) =>
+      this.#topology.admitWrite()?.then(() => this.remove(key)) ?? this.#removeAt(leader, key),
+    there: (port, to, key) => port.remove(to, key),
+  };
+
+  async #removeAt(leader: GroupLeader, key: string): Promise<RemoveAnswer> {
+    const current = leader.replica.get(key);
+    if (current?.value !== undefined && !isHidden(leader, current)) return leader.remove(key);
+    const entry = await readAt(leader, key);
+    if (entry?.value !== undefined) return this.remove(key);
+    return { existed: false, entry, acks: 0, required: 0 };
+  }
+
+  transact(transaction: Transaction): Promise<TransactionAnswer> {
+    return this.#atLeader(this.#partitionOfAll(transaction), this.#transact, transaction);
+  }
+
+  readonly #transact: LeaderCall<Transaction, TransactionAnswer> = {
+    writes: true,
+    here: (leader, transaction) => {
+      const paused = this.#topology.admitWrite();
+      // The leader may change during the pause, so the request is routed again.
+      return paused?.then(() => this.transact(transaction)) ?? leader.transact(transaction);
+    },
+    there: (port, to, transaction) => port.transact(to, transaction),
+  };
+
+  settle(request: InDoubtRequest): Promise<Settled> {
+    return this.#atLeader(this.#topology.partitionToWrite(request.key), this.#settle, request);
+  }
+
+  readonly #settle: LeaderCall<InDoubtRequest, Settled> = {
+    writes: true,
+    here: (leader, request) =>
+      this.#topology.admitWrite()?.then(() => this.settle(request)) ?? leader.settle(request),
+    there: (port, to, request) => port.settle(to, request),
+  };
+
+  readLinearizable(key: string): Promise<FoundEntry | undefined> {
+    return this.#atLeader(this.#topology.partitionOf(key), READ_LINEARIZABLE, key);
+  }
+
+  readLocal(key: string): FoundEntry | undefined | Promise<FoundEntry | undefined> {
+    const partition = this.#topology.partitionOf(key);
+    const group = this.#topology.replicaOf(partition);
+    if (group === undefined) return this.#atLeader(partition, this.#readLocal, key);
+    this.#topology.checkReadable();
+    return group.read(key);
+  }
+
+  readonly #readLocal: LeaderCall<string, FoundEntry | undefined> = {
+    writes: false,
+    here: async (_leader, key) => this.#node.groups.get(this.#topology.partitionOf(key))?.read(key),
+    there: (port, to, key) => port.read(to, key, "local"),
+  };
+
+  peekLocal(key: string): ValueBytes | undefined {
+    this.#topology.checkReadable();
+    return this.#topology.replicaOf(this.#topology.partitionOf(key))?.peek(key);
+  }
+
+  async holds(key: string, version: Version): Promise<void> {
+    const { replicationTimeoutMs } = this.#node.settings;
+    const group = this.#topology.replicaOf(this.#topology.partitionOf(key));
+    // Without a local replica, the read goes to the leader, which has all its writes.
+    if (group !== undefined && !(await group.holds(version, replicationTimeoutMs))) {
+      throw behind(version, replicationTimeoutMs);
+    }
+  }
+
+  entries(): Iterable<ReadEntry> {
+    this.#topology.checkReadable();
+    return entriesOf(this.#node);
+  }
+
+  expiryStats(): readonly ExpiryStats[] {
+    return [...this.#node.groups.values()].map((group) => group.expiryStats);
+  }
+
+  #atLeader<R, A>(partition: number, call: LeaderCall<R, A>, request: R): Promise<A> {
+    if (this.#router !== undefined) return this.#router.run(partition, call, request);
+    const leader = this.#node.groups.get(partition)?.leader;
+    if (leader === undefined) throw this.#topology.notLeader(partition);
+    return call.here(leader, request);
+  }
+
+  /** Throws `many_partitions` unless all keys of the transaction are in one partition. */
+  #partitionOfAll({ conditions, operations }: Transaction): number {
+    const first = (conditions[0] ?? operations[0])?.key ?? "";
+    const partition = this.#topology.partitionToWrite(first);
+    if (conditions.length + operations.length === 1) return partition;
+    for (const { key } of [...conditions, ...operations]) {
+      if (this.#topology.partitionOf(key) !== partition) throw manyPartitions(first, key);
+    }
+    return partition;
+  }
+}
+
+async function readAt(leader: GroupLeader, key: string): Promise<ReadEntry | undefined> {
+  const entry = await leader.readLinearizable(key);
+  return entry !== undefined && isHidden(leader, entry) ? undefined : entry;
+}
+
+/** In a partition, an injected entry is not a cluster write, so only local reads show it. */
+function isHidden({ leadership }: GroupLeader, { epoch }: Version): boolean {
+  return epoch === 0 && leadership.copies.size > 0;
+}

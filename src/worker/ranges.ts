@@ -1,0 +1,136 @@
+/** A worker's listings, watches and backups, which span partitions. */
+import type { ForwardPort } from "../api/forward-port.ts";
+import type { Held, HoldCall } from "../api/hold.ts";
+import { partitionOfPrefix } from "../api/placement.ts";
+import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "../api/watch.ts";
+import { refusal } from "../base/errors.ts";
+import type { ListOptions } from "../entries/replica.ts";
+import type { Node } from "../replication/node.ts";
+import { cutOffError } from "../replication/watching/contact.ts";
+import type { Router } from "../routing/router.ts";
+import type { Ranges } from "../routing/service.ts";
+import { holdHere } from "./hold-here.ts";
+import { listEverywhere, listLed } from "./listing.ts";
+import { refuseOldPrimaries } from "./old-primaries.ts";
+import { notMember } from "./refusals.ts";
+import type { TopologyParts, WorkerTopology } from "./topology.ts";
+import { ClusterMoment } from "./watching/cluster-moment.ts";
+import { ClusterWatch } from "./watching/cluster-watch.ts";
+import { OwnReplicas } from "./watching/own-replicas.ts";
+
+/** For forwarded requests: lists the partitions that this worker leads, and watches one replica. */
+export function ownRanges(node: Node, topology: WorkerTopology): Ranges {
+  return {
+    list(page) {
+      topology.checkReadable();
+      return listLed(node, page);
+    },
+    watch(options) {
+      const partition = topology.partitionOf(options.prefix);
+      const group = topology.readable(partition);
+      if (group === undefined) throw notMember(partition);
+      return group.watch(options);
+    },
+    async moment() {
+      throw refusal(
+        "invalid_request",
+        "A backup request can't be forwarded; send it without the x-kvnode-forwarded header.",
+      );
+    },
+  };
+}
+
+export interface RangeParts extends TopologyParts {
+  readonly forward: ForwardPort;
+  readonly topology: WorkerTopology;
+  readonly router: Router;
+  readonly own: Ranges;
+}
+
+/** For clients: covers the whole cluster, by asking the other workers. */
+export function clusterRanges(parts: RangeParts) {
+  const { node, map, clock, forward, topology, router, own, outdated } = parts;
+  const { address, nodeId, replicationTimeoutMs: timeoutMs } = node.settings;
+  const watches = new Set<Watch>();
+  let moments = 0;
+  const allPartitions = () => Array.from({ length: map.cluster?.partitions ?? 0 }, (_, at) => at);
+  const primaryOf = (partition: number) => router.primaryOf(partition);
+  const workersWith = (partition: number) => topology.workersWith(partition);
+  const hold = (call: HoldCall) => holdHere({ node, clock, gate: topology.gate }, call);
+
+  /** Lists all partitions, each from its primary's current state. */
+  async function list(page: ListOptions) {
+    const here = () => own.list(page);
+    if (map.cluster === undefined) return here();
+    const { partitions } = map.cluster;
+    const options = { clock, timeoutMs, forward, address, partitions, primaryOf, here };
+    return listEverywhere(options, page);
+  }
+
+  /** Watches the whole cluster, or a single partition if it holds every key with the prefix. */
+  function watch(options: WatchOptions): Watch {
+    const only = topology.partitionOf(options.prefix);
+    const isOne = options.exact || (map.cluster && partitionOfPrefix(map.cluster, options.prefix));
+    const partitions = isOne ? [only] : allPartitions();
+    if (options.requireLeader && isCutOffFrom(parts, partitions)) throw cutOffError();
+    return watchAt(options, partitions, workersWith);
+  }
+
+  async function moment(): Promise<Watch> {
+    // Throws if this worker has not joined a cluster yet.
+    topology.partitionOf("");
+    const partitions = allPartitions();
+    const primaries = () => new Set(partitions.flatMap((each) => primaryOf(each) ?? []));
+    moments += 1;
+    const id = `${nodeId} ${moments} ${clock.nowMs()}`;
+    const others = [...primaries()].filter((each) => each !== address).sort();
+    await refuseOldPrimaries(others, forward, id);
+    const watch = watchAt({ prefix: "", after: undefined }, partitions, (partition) => {
+      const primary = primaryOf(partition);
+      return primary === undefined ? [] : [primary];
+    });
+    return new ClusterMoment({ clock, partitions: partitions.length, id, watch, primaries, ask });
+  }
+
+  async function ask(to: string, call: HoldCall): Promise<Held | undefined> {
+    if (to === address) return hold(call);
+    const sent = await forward.hold(to, call);
+    return sent.kind === "answer" ? sent.answer : undefined;
+  }
+
+  function watchAt(
+    options: WatchOptions,
+    partitions: readonly number[],
+    sources: (partition: number) => readonly string[],
+  ): ClusterWatch {
+    const opened: ClusterWatch = new ClusterWatch(
+      {
+        ...{ clock, address, outdated, partitions, workersWith: sources },
+        open: (to, asked) => (to === address ? watchReplicas(asked) : forward.watch(to, asked)),
+        closed: () => watches.delete(opened),
+      },
+      options,
+    );
+    watches.add(opened);
+    return opened;
+  }
+
+  function watchReplicas(asked: ReplicasWatchOptions): ReplicasWatch {
+    return new OwnReplicas({ ...asked, groupOf: (partition) => topology.readable(partition) });
+  }
+
+  /** Ends every watch. */
+  function stop(): void {
+    for (const each of watches) each.close();
+  }
+
+  return { list, watch, moment, watchReplicas, hold, stop };
+}
+
+/** Whether this worker has replicas of these partitions, and all have lost their primary. */
+function isCutOffFrom({ node, topology }: RangeParts, partitions: readonly number[]): boolean {
+  const groups = partitions
+    .filter((partition) => topology.workersWith(partition).includes(node.settings.address))
+    .flatMap((partition) => node.groups.get(partition) ?? []);
+  return groups.length > 0 && groups.every((group) => group.cutOff && !group.follower.leadership);
+}
