@@ -23,11 +23,17 @@ interface Put {
 const SLOTS_MIN = 64;
 /** A ring larger than this is released when it becomes empty. */
 const SLOTS_KEPT_MAX = 4_096;
+/**
+ * The ring does not grow across a longer gap. A partition that restarts empty skips trillions of
+ * sequence numbers (see `firstSequence`), and each would need a slot.
+ */
+const GAP_MAX = 65_536;
 
 export class Recent {
   #floor: number;
   #newest: number;
   #slots: (Put | undefined)[] = empty(SLOTS_MIN);
+  #incomplete = false;
 
   /** Starts recording writes. The replica's current state counts as the state at `floor`. */
   constructor(floor: number) {
@@ -40,10 +46,19 @@ export class Recent {
     return this.#floor;
   }
 
+  /** Whether a write was too far ahead to be recorded, so that no state can be reconstructed. */
+  get incomplete(): boolean {
+    return this.#incomplete;
+  }
+
   /** Records that an entry replaced another. Entries may arrive out of order. */
   put(entry: Entry, replaced: Entry | undefined): void {
     const { sequence } = entry;
     if (sequence <= this.#floor) {
+      return;
+    }
+    if (sequence - this.#newest > GAP_MAX) {
+      this.#incomplete = true;
       return;
     }
     this.#reach(sequence);

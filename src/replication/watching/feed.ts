@@ -198,7 +198,8 @@ export class Feed implements WatchedFeed {
 
   #isOutdated(): boolean {
     const { replica, epoch, compactedTo } = this.#source;
-    return replica !== this.#replica || epoch !== this.#epoch || compactedTo !== this.#compactedTo;
+    const isReplaced = replica !== this.#replica || epoch !== this.#epoch;
+    return isReplaced || compactedTo !== this.#compactedTo || this.#recent.incomplete;
   }
 
   #begin(): void {

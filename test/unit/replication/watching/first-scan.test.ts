@@ -1,6 +1,8 @@
 /** A new watcher receives a snapshot of several pages completely, and only once. */
 import { expect, test } from "bun:test";
 import type { WatchEvent } from "../../../../src/api/watch.ts";
+import type { Entry } from "../../../../src/entries/entry.ts";
+import { firstSequence } from "../../../../src/entries/epoch.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Feed } from "../../../../src/replication/watching/feed.ts";
 
@@ -44,5 +46,25 @@ test("a value that an uncommitted write replaces is sent, whichever page it was 
   const watch = feed.watch({ prefix: "", after: undefined });
   replica.apply({ key: "a", value: "1", epoch: 1, sequence: KEYS.length + 1 });
   expect(await received(watch)).toEqual([...KEYS, "caught-up"]);
+  watch.close();
+});
+
+test("a write after the numbers that an empty restart skips is sent once it commits", async () => {
+  const replica = new Replica();
+  // A follower that has just synced does not know the commit watermark yet.
+  const source = { replica, epoch: 1, committed: 0, compactedTo: 0, historyId: "life" };
+  const live = { ...source, read: (entries: Iterable<Entry>) => [...entries] };
+  const feed = new Feed(live);
+  const watch = feed.watch({ prefix: "", after: undefined });
+  expect(await received(watch)).toEqual(["caught-up"]);
+  const sequence = firstSequence(Date.UTC(2030, 0)) + 1;
+  replica.apply({ key: "a", value: "1", epoch: 1, sequence });
+  expect(feed.started).toBe(false);
+  live.committed = sequence - 1;
+  feed.turn();
+  expect(feed.started).toBe(false);
+  live.committed = sequence;
+  feed.turn();
+  expect(await received(watch)).toContain("a");
   watch.close();
 });
