@@ -74,8 +74,6 @@ export class Leader<Waiter> {
     this.epoch = options.epoch;
     this.#replica = options.replica;
     this.#sequence = options.sequence;
-    const committed = options.sequence - options.inherited;
-    this.#pending = new PendingWrites<Waiter>(committed);
     this.#pageBudget = options.pageBudget;
     this.#quorum = options.quorum;
     this.#quorumSequence = options.replica.get(QUORUM_KEY)?.sequence ?? 0;
@@ -83,7 +81,7 @@ export class Leader<Waiter> {
     this.assigned = options.assigned ?? false;
     const { followerCount: length } = options;
     this.#followers = Array.from({ length }, () => new Progress({ learner: false }));
-    this.#inherit(committed, options.sequence);
+    this.#pending = this.#inherit(options.sequence - options.inherited, options.sequence);
   }
 
   /** The other members in order, followed by the learners. Indexes never change. */
@@ -425,14 +423,25 @@ export class Leader<Waiter> {
     return entry;
   }
 
-  /** Inherited entries are committed like any other write, except that no client waits for them. */
-  #inherit(committed: number, newest: number): void {
-    for (let sequence = committed + 1; sequence <= newest; sequence++) {
+  /**
+   * Inherited entries are committed like any other write, except that no client waits for them.
+   *
+   * The numbers before the first one are not tracked individually, because there may be trillions:
+   * a partition that restarts empty skips ahead (see `firstSequence`), and a follower that has just
+   * synced does not know yet that those numbers are committed. A follower's acknowledgements count
+   * only once it is synced, and it then holds all of them.
+   */
+  #inherit(committed: number, newest: number): PendingWrites<Waiter> {
+    const [entry] = this.#replica.above(committed, newest, 1);
+    const first = entry?.sequence ?? Math.max(committed + 1, newest);
+    const pending = new PendingWrites<Waiter>(first - 1, committed);
+    for (let sequence = first; sequence <= newest; sequence++) {
       const acceptedAtMs = Number.NEGATIVE_INFINITY;
       const required = this.#quorum.writes;
-      this.#pending.add({ sequence, required, acceptedAtMs, bytes: 0, waiter: undefined });
+      pending.add({ sequence, required, acceptedAtMs, bytes: 0, waiter: undefined });
     }
-    this.#pending.persisted(newest);
+    pending.persisted(newest);
+    return pending;
   }
 
   /** Resets everything known about this follower. */

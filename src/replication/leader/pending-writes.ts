@@ -45,6 +45,8 @@ export interface ReleasedWrite<Waiter> {
 export class PendingWrites<Waiter> {
   /** In order of acceptance, which is also the order of sequence numbers and deadlines. */
   readonly #writes: SequenceWindow<PendingWrite<Waiter>>;
+  readonly #start: number;
+  readonly #committedAtStart: number;
   /** Writes up to this sequence number have no waiter, so stuck ones are not scanned again. */
   #releasedUpTo: number;
   #persistedUpTo: number;
@@ -52,8 +54,13 @@ export class PendingWrites<Waiter> {
   /** Writes committed by lowering the quorum, held until `persisted` returns them. */
   #lowered: PendingWrite<Waiter>[] = [];
 
-  /** Starts with everything up to `sequence` committed and stored by the leader. */
-  constructor(sequence: number) {
+  /**
+   * Starts with everything up to `sequence` stored by the leader, and everything up to `committed`
+   * committed. The numbers in between have no entry, and commit with the first write that is added.
+   */
+  constructor(sequence: number, committed = sequence) {
+    this.#start = sequence;
+    this.#committedAtStart = committed;
     this.#writes = new SequenceWindow(sequence);
     this.#persistedUpTo = sequence;
     this.#releasedUpTo = sequence;
@@ -66,7 +73,8 @@ export class PendingWrites<Waiter> {
 
   /** The sequence number up to which every write is committed. */
   get commitWatermark(): number {
-    return this.#writes.first - 1;
+    const upTo = this.#writes.first - 1;
+    return upTo > this.#start ? upTo : this.#committedAtStart;
   }
 
   isCommitted(sequence: number): boolean {

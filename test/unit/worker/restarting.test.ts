@@ -262,6 +262,23 @@ describe("workers without disks", () => {
     expect(await lossesReportedBy(group)).toEqual(["began_anew"]);
   });
 
+  test("that start empty can take over before they learn the commit watermark", async () => {
+    const { group, primary } = await written();
+    for (const place of group.workers) place.stop();
+    for (const place of group.workers) place.start();
+    const others = group.workers.filter((place) => place !== primary);
+    const replicas = () => others.map(({ worker }) => worker.node.groups.get(0));
+    await group.untilHolds(() => replicas().every((replica) => replica?.blank === false));
+    primary.stop();
+    const leader = () => replicas().find((replica) => replica?.leader !== undefined)?.leader;
+    await group.untilHolds(() => leader() !== undefined);
+    expect(leader()?.commitWatermark).toBe(0);
+    // With a real clock, one for each skipped sequence number would exhaust the memory.
+    expect(leader()?.pendingCount).toBe(1);
+    const { entry } = await group.outcome(others[0]!.service.write("key", "2"));
+    expect(leader()?.commitWatermark).toBe(entry.sequence);
+  });
+
   test("that start empty do not reuse earlier versions", async () => {
     const { group, primary } = await written();
     const before = (await group.outcome(primary.service.readLinearizable("key")))!;

@@ -243,3 +243,44 @@ describe("a leader", () => {
     expect(leader.nextPage(0)).toMatchObject({ reset: false, last: true });
   });
 });
+
+describe("a leader that inherits sequence numbers without entries", () => {
+  const SKIPPED = 1_000_000;
+
+  function inherit(keys: readonly string[]) {
+    const replica = new Replica();
+    const entries = keys.map((key, at) => ({
+      key,
+      value: "1",
+      epoch: 2,
+      sequence: SKIPPED + at + 1,
+    }));
+    for (const entry of entries) replica.apply(entry);
+    const sequence = SKIPPED + keys.length;
+    const leader = new Leader<string>({
+      ...{ epoch: 2, replica, sequence, inherited: sequence - 5 },
+      ...{ followerCount: 2, quorum: stableQuorum(2), pageBudget: 1_000 },
+    });
+    for (const follower of [0, 1]) leader.joined(follower, NOTHING);
+    return { leader, entries };
+  }
+
+  test("tracks them as one write, which needs a quorum", () => {
+    const { leader } = inherit([]);
+    expect(leader.pendingCount).toBe(1);
+    acknowledge(leader, 0, SKIPPED);
+    expect(leader.commitWatermark).toBe(5);
+    acknowledge(leader, 1, SKIPPED);
+    expect(leader.commitWatermark).toBe(SKIPPED);
+  });
+
+  test("commits them together with the inherited entries that follow", () => {
+    const { leader, entries } = inherit(["a", "b"]);
+    expect(leader.pendingCount).toBe(2);
+    acknowledge(leader, 0, leader.sequence);
+    expect(leader.commitWatermark).toBe(5);
+    expect(entries.map((entry) => leader.isCommitted(entry))).toEqual([false, false]);
+    expect(acknowledge(leader, 1, leader.sequence)).toEqual([SKIPPED + 1, SKIPPED + 2]);
+    expect(leader.commitWatermark).toBe(SKIPPED + 2);
+  });
+});
