@@ -7,7 +7,7 @@ const BENCHMARKS: Record<string, () => Promise<Runnable<unknown>>> = {
   durability: async () => (await import("./durability/durability.ts")).durability,
   growth: async () => (await import("./growth/growth.ts")).growth,
   guard: async () => (await import("./guard/guard.ts")).guard,
-  limit: async () => (await import("./limit/limit.ts")).limit,
+  limit: async () => (await import("./peers/peers.ts")).limit,
   partitioned: async () => (await import("./partitioned/partitioned.ts")).partitioned,
   peers: async () => (await import("./peers/peers.ts")).peers,
   quorum: async () => (await import("./quorum/quorum.ts")).quorum,

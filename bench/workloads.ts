@@ -31,7 +31,7 @@ export const WORKLOADS = {
   "pipelined-reads": { pipeline: 16, readShare: 1 },
   "follower-writes": { atFollower: true },
   "follower-reads": { atFollower: true, readShare: 1 },
-  "large-writes": { prefix: "large", valueBytes: 65_536, keys: 256 },
+  "large-writes": { prefix: "large", valueBytes: 65_536, keys: 1_000 },
   list: { readShare: 1, readPath: "/kv?limit=100&after={key}" },
   status: { readShare: 1, readPath: "/status" },
 } as const satisfies Record<string, WorkloadRow>;

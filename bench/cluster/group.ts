@@ -125,8 +125,11 @@ export class Group {
   }
 
   /** Sends SIGTERM and waits for the nodes to exit. */
-  end(slots: readonly number[]): Promise<void> {
-    return this.#processes.end(slots.map((slot) => this.#nameOf(slot)));
+  end(slots: readonly number[], msMax?: number): Promise<void> {
+    return this.#processes.end(
+      slots.map((slot) => this.#nameOf(slot)),
+      msMax,
+    );
   }
 
   /** Sends SIGSTOP: the node keeps its connections open but does nothing. */

@@ -1,6 +1,5 @@
 /** Reads the CPU time and memory of a process from /proc. Throws BenchError if it has exited. */
 import { readFileSync } from "node:fs";
-import { sum } from "simple-statistics";
 import { BenchError } from "../runner/bench-error.ts";
 
 /** The unit of the times in /proc. */
@@ -30,26 +29,4 @@ function read(processId: number, file: string): string {
       `Cannot read /proc/${processId}: the process has exited, or this system is not Linux.`,
     );
   }
-}
-
-const POLL_MS = 250;
-const WAIT_MS_MAX = 40_000;
-/** A smaller decrease is ignored. */
-const DECREASE_FACTOR = 0.995;
-
-/** Returns each process's memory once the total has not fallen for `stableMs`, or after 40 s. */
-export async function stableResidentBytes(
-  processIds: readonly number[],
-  { stableMs, signal }: { readonly stableMs: number; readonly signal: AbortSignal },
-): Promise<number[]> {
-  let least = processIds.map(residentBytes);
-  let fellAtMs = performance.now();
-  const deadlineMs = fellAtMs + WAIT_MS_MAX;
-  while (performance.now() < Math.min(fellAtMs + stableMs, deadlineMs) && !signal.aborted) {
-    await Bun.sleep(POLL_MS);
-    const now = processIds.map(residentBytes);
-    if (sum(now) < DECREASE_FACTOR * sum(least)) fellAtMs = performance.now();
-    if (sum(now) < sum(least)) least = now;
-  }
-  return least;
 }

@@ -72,12 +72,12 @@ export class Processes {
   }
 
   /** Sends SIGTERM and waits for them to exit; kills those that take too long. */
-  async end(names: readonly string[]): Promise<void> {
+  async end(names: readonly string[], msMax = STOP_MS_MAX): Promise<void> {
     const nodes = this.#forget(names);
     for (const node of nodes) node.process.kill("SIGTERM");
     const late = setTimeout(() => {
       for (const node of nodes) node.process.kill("SIGKILL");
-    }, STOP_MS_MAX);
+    }, msMax);
     await Promise.all(nodes.map((node) => node.process.exited));
     clearTimeout(late);
   }

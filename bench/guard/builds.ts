@@ -19,23 +19,27 @@ export interface Build {
   readonly executable: string;
 }
 
-export interface Builds {
-  readonly current: Build;
-  readonly other: Build;
-}
+type Wanted = Partial<Record<"against" | "executable" | "againstExecutable", string | undefined>>;
 
 /** Builds the executables that were not given. The caller removes `directory`. */
-export async function takeBuilds(
-  options: Partial<Record<"against" | "executable" | "againstExecutable", string | undefined>>,
-  directory: string,
-): Promise<Builds> {
-  const { executable, againstExecutable } = options;
+export async function takeBuilds(options: Wanted, directory: string) {
   // Check before building, so that a typo is reported immediately.
-  for (const file of [executable, againstExecutable]) if (file !== undefined) given(file);
-  const revision = againstExecutable === undefined ? await revisionOf(options.against) : undefined;
-  const current = await takeCurrent(executable, directory);
-  if (revision === undefined) return { current, other: given(againstExecutable ?? "") };
-  return { current, other: await buildRevision(revision, directory) };
+  if (options.executable !== undefined) given(options.executable);
+  const other = await takeOther(options, directory);
+  return { current: await takeCurrent(options.executable, directory), other };
+}
+
+/** Returns the executable to compare with, or builds the revision. */
+export async function takeOther(options: Wanted, directory: string): Promise<Build> {
+  if (options.againstExecutable !== undefined) return given(options.againstExecutable);
+  return await buildRevision(await revisionOf(options.against), directory);
+}
+
+/** Throws BenchError if both a revision and an executable are given. */
+export function checkAgainst({ against, againstExecutable }: Wanted): void {
+  if (against === undefined || againstExecutable === undefined) return;
+  const rule = "cannot be combined; use only one of them";
+  throw new BenchError(`--against and --against-executable ${rule}.`, EXIT_USAGE);
 }
 
 /** Returns the given executable, or builds the working tree. */

@@ -17,7 +17,7 @@ import type { Case, Session } from "../runner/session.ts";
 import { type KvnodeOptions, startKvnode } from "../systems/kvnode.ts";
 import { SYSTEMS } from "../systems/systems.ts";
 import { type Point, resolvePoint, WORKLOAD_NAMES } from "../workloads.ts";
-import { takeBuilds, takeCurrent } from "./builds.ts";
+import { checkAgainst, takeBuilds, takeCurrent } from "./builds.ts";
 import { analyze } from "./verdicts.ts";
 
 const CONNECTIONS_MAX = 1_000;
@@ -87,16 +87,14 @@ export const guard = defineSuite({
     "loads them alternately. Then compares writes with and without TLS, tokens and a peer " +
     "secret. Takes about twelve minutes.",
   options: OPTIONS,
-  check({ against, againstExecutable, only, points, resp }) {
+  check({ only, points, resp, ...builds }) {
     const reject = (message: string) => {
       throw new BenchError(message, EXIT_USAGE);
     };
     if (!only.includes("builds") && writesOf(points).length === 0) {
       reject("--only security compares writes; add a point such as writes-20 to --points.");
     }
-    if (against !== undefined && againstExecutable !== undefined) {
-      reject("--against and --against-executable cannot be combined; use only one of them.");
-    }
+    checkAgainst(builds);
     const httpOnly = points.find((each) => !SYSTEMS["kvnode-resp"].supports?.(resolvePoint(each)));
     if (resp && httpOnly) reject(`The workload ${httpOnly.workload} needs HTTP; remove --resp.`);
   },

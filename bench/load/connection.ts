@@ -36,22 +36,11 @@ const BACKOFF_MS_MAX = 200;
 const HOPS_MAX = 5;
 const NOT_LEADER_STATUS = 403;
 
+const onClosed = (socket: Socket<Connection>) => socket.data.closed(socket);
 const handlers = {
-  data(socket: Socket<Connection>, chunk: Buffer) {
-    socket.data.received(socket, chunk);
-  },
-  drain(socket: Socket<Connection>) {
-    socket.data.drained(socket);
-  },
-  end(socket: Socket<Connection>) {
-    socket.data.closed(socket);
-  },
-  close(socket: Socket<Connection>) {
-    socket.data.closed(socket);
-  },
-  error(socket: Socket<Connection>) {
-    socket.data.closed(socket);
-  },
+  data: (socket: Socket<Connection>, chunk: Buffer) => socket.data.received(socket, chunk),
+  drain: (socket: Socket<Connection>) => socket.data.drained(socket),
+  ...{ end: onClosed, close: onClosed, error: onClosed },
 };
 
 export class Connection {

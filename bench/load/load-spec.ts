@@ -1,5 +1,6 @@
 /** A load and its result as plain data, so that both can be passed between processes. */
 import type { Failure } from "./protocol.ts";
+import type { RedisOptions } from "./protocols/redis.ts";
 import type { LatencyStatistics } from "./statistics.ts";
 
 export interface Target {
@@ -15,8 +16,7 @@ export interface KvnodeOptions {
 
 export type ProtocolSpec =
   | ({ readonly name: "kvnode"; readonly conditional?: boolean } & KvnodeOptions)
-  /** `replicas` and `waitMs` are the arguments of WAIT. With 0 replicas, no WAIT is sent. */
-  | { readonly name: "redis"; readonly replicas: number; readonly waitMs?: number }
+  | ({ readonly name: "redis" } & Omit<RedisOptions, "pipeline">)
   /** A serializable read is served from the receiving member's own data. */
   | { readonly name: "etcd-grpc"; readonly serializable?: boolean; readonly conditional?: boolean };
 
@@ -26,6 +26,8 @@ export type Route = "direct" | "any" | "forwarded";
 export interface WorkloadSpec {
   /** The number of distinct keys. The requests for all of them are encoded in advance. */
   readonly keys: number;
+  /** The number of the first key that is written; default 0. */
+  readonly firstKey?: number;
   /** Default `key`. */
   readonly prefix?: string;
   readonly valueBytes: number;

@@ -20,7 +20,7 @@ export async function runLoad(spec: LoadSpec, watch: LoadWatch = {}): Promise<Lo
   const record = await runRoutedLoop({
     targets: spread ? targets : targets.slice(0, 1),
     clients: spec.clients,
-    requests: wanted.fill ? wanted.keys : all,
+    requests: wanted.fill ? Math.ceil(wanted.keys / (wanted.pipeline ?? 1)) : all,
     ...(wanted.fill ? {} : { seconds: spec.seconds }),
     ...(spec.timeoutMs === undefined ? {} : { timeoutMs: spec.timeoutMs }),
     ...watch,

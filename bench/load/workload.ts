@@ -51,8 +51,10 @@ export class Workload {
     this.#spec = spec;
     this.#targets = targets;
     this.#readsBelow = spec.fill ? 0 : readShare * HASH_RANGE;
+    const stride = spec.fill ? pipeline : 1;
     const encodeAll = (toOperation: (number: number) => Operation) =>
-      Array.from({ length: keys }, (_, first) => {
+      Array.from({ length: Math.ceil(keys / stride) }, (_, index) => {
+        const first = index * stride;
         const rest = Array.from({ length: pipeline - 1 }, (_, at) => (first + at + 1) % keys);
         return protocol.encode(toOperation(first), ...rest.map(toOperation));
       });
@@ -90,8 +92,8 @@ export class Workload {
 }
 
 function writeOf(spec: WorkloadSpec, number: number): Operation {
-  const { prefix, valueBytes, json, ttlSeconds } = spec;
-  const key = keyOf(number, prefix);
+  const { prefix, valueBytes, json, ttlSeconds, firstKey = 0 } = spec;
+  const key = keyOf(firstKey + number, prefix);
   if (spec.increment) return { kind: "increment", key };
   const value = (json ? documentFor : valueFor)(number, valueBytes);
   return { kind: "put", key, value, json, ttlSeconds };

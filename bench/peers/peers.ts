@@ -1,15 +1,18 @@
 /** `npm run bench:peers`: compares kvnode with Redis and etcd. */
-import { barChart } from "../plot/charts.ts";
+import { basename } from "node:path";
+import { checkAgainst, takeOther } from "../guard/builds.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
 import { inPart } from "../runner/figures.ts";
 import { MEMORY_KEYS_MIN, measureMemory } from "../runner/memory.ts";
-import { type Analysis, defineSuite, plotSeries, ratioFigure } from "../runner/report.ts";
-import { type Series, toRows } from "../runner/samples.ts";
+import { defineSuite } from "../runner/report.ts";
+import { toRows } from "../runner/samples.ts";
 import type { Case, Session } from "../runner/session.ts";
 import type { KvnodeOptions } from "../systems/kvnode.ts";
 import { installLines, isInstalled, SYSTEMS, type SystemName } from "../systems/systems.ts";
 import { resolvePoint } from "../workloads.ts";
-import { baseConnections, OPTIONS, type PeersOptions, partsOf, TARGETS } from "./plan.ts";
+import { analyze, PLAIN_SET } from "./analysis.ts";
+import { OPTIONS, type PeersOptions, pointsOf, runsPart, warmUpSecondsOf } from "./plan.ts";
+import { profile } from "./profile.ts";
 
 const IN_MEMORY: readonly SystemName[] = ["kvnode-resp", "kvnode-memory", "redis"];
 const COLD_SECONDS = 2;
@@ -17,11 +20,12 @@ const COLD_SECONDS = 2;
 export const peers = defineSuite({
   command: "bench:peers",
   about:
-    "Compares kvnode, in memory and on disk, with Redis (SET and WAIT) and etcd. Starts all " +
-    "systems and sends each the same workloads, in alternating rounds. Takes about an hour; use " +
-    "--quick, --systems, --loads or --only for less.",
+    "Compares three kvnode nodes with Redis, two replicas and WAIT 1: in memory, on disk and " +
+    "over HTTP, in alternating rounds. Takes about ten minutes; use --only, --systems or --loads " +
+    "for less, and --systems for etcd.",
   options: OPTIONS,
-  check({ memoryKeys }) {
+  check({ memoryKeys, ...builds }) {
+    checkAgainst(builds);
     if (memoryKeys === 0 || memoryKeys >= MEMORY_KEYS_MIN) return;
     const rule = `must be 0 or a whole number of at least ${MEMORY_KEYS_MIN}`;
     throw new BenchError(`--memory-keys "${memoryKeys}": ${rule}.`, EXIT_USAGE);
@@ -32,18 +36,28 @@ export const peers = defineSuite({
     return packages;
   },
   async measure(session, given) {
+    if (given.profile) return await profile(session, given);
     const options = { ...given, systems: given.systems.filter((name) => isUsable(session, name)) };
-    const { only, systems } = options;
-    if (only.includes("cold") && options.loads.includes("writes")) {
-      for (const name of systems) {
-        if (IN_MEMORY.includes(name)) await measureColdStarts(session, name, options);
-      }
+    if (runsPart(options, "in-memory")) await measureWarm(session, options, false);
+    if (runsPart(options, "per-key") && options.memoryKeys > 0)
+      await compareMemory(session, options);
+    if (runsPart(options, "on-disk")) await measureWarm(session, options, true);
+    for (const name of options.only.includes("cold") ? options.systems : []) {
+      if (IN_MEMORY.includes(name)) await measureColdStarts(session, name, options);
     }
-    if (only.includes("warm") && options.memoryKeys > 0) await compareMemory(session, options);
-    if (only.some((part) => part !== "cold")) await measureWarm(session, options);
   },
   analyze,
 });
+
+/** `npm run bench:limit`: the writes of `bench:peers` beside their upper bounds. */
+export const limit = {
+  ...peers,
+  run: (args: readonly string[]) =>
+    peers.run([
+      "--systems=kvnode-resp,kvnode-memory,kvnode-single,kvnode-disk,relay-resp,relay-http",
+      ...["--loads=writes", "--memory-keys=0", "--out=bench/out/limit", ...args],
+    ]),
+};
 
 function isUsable({ results }: Session, name: SystemName): boolean {
   const { program } = SYSTEMS[name];
@@ -70,23 +84,36 @@ async function deploy(
   }
 }
 
-async function measureWarm(session: Session, options: PeersOptions): Promise<void> {
-  const { only, followers, seconds } = options;
+/** Starts and warms up each system once. Disks run apart, because they stay busy after a load. */
+async function measureWarm(session: Session, options: PeersOptions, onDisk: boolean) {
+  const { followers, seconds } = options;
+  const systems = new Map<SystemName, KvnodeOptions>();
+  for (const name of options.systems) {
+    if ((SYSTEMS[name].onDisk ?? false) === onDisk) systems.set(name, {});
+  }
+  if (!onDisk && (options.against || options.againstExecutable || systems.has("kvnode-previous"))) {
+    const { name, executable } = await takeOther(options, await session.makeDirectory());
+    session.results.environment.set("Previous build", options.against ? name : basename(name));
+    systems.set("kvnode-previous", { executable });
+  }
   await using stack = new AsyncDisposableStack();
-  const running: (Omit<Case, "point"> & { system: SystemName })[] = [];
-  for (const system of options.systems) {
-    if (!only.includes("warm") && /etcd|disk/.test(system)) continue;
-    const deployment = stack.use(await deploy(session, system, { followers }));
-    if (deployment) running.push({ system, deployment, baseline: SYSTEMS[system].baseline });
+  const cases: Case[] = [];
+  for (const [system, own] of systems) {
+    const deployment = stack.use(await deploy(session, system, { followers, ...own }));
+    if (deployment === undefined) continue;
+    const { supports = () => true, baselines = [] } = SYSTEMS[system];
+    const baseline = baselines.find((name) => systems.has(name as SystemName));
+    const points = pointsOf(options).filter(({ point }) => supports(resolvePoint(point)));
+    cases.push(...points.map((each) => ({ ...each, system, deployment, baseline })));
   }
-  for (const { part, points, ...rounds } of partsOf(options)) {
-    const cases = points.flatMap((each) =>
-      running
-        .filter(({ system }) => SYSTEMS[system].supports?.(resolvePoint(each.point)) ?? true)
-        .map((system) => ({ ...system, ...each })),
-    );
-    await session.rounds(part, cases, { ...rounds, seconds });
+  const set = cases.find(({ system, label }) => system === "kvnode-resp" && label === "SET");
+  if (set && options.loads.includes("ttl-writes")) {
+    cases.push({ ...set, system: PLAIN_SET, label: "SET … EX", baseline: undefined });
   }
+  const byPoint = [...Map.groupBy(cases, ({ label }) => label).values()].flat();
+  const rounds = onDisk ? options.axisRounds : options.rounds;
+  const limits = { rounds, seconds, warmUpSeconds: warmUpSecondsOf(options) };
+  await session.rounds(onDisk ? "on disk" : "in memory", byPoint, limits);
 }
 
 /**
@@ -102,7 +129,7 @@ async function measureColdStarts(session: Session, name: SystemName, options: Pe
   if (nodeWarmUpSeconds > 0 && name !== "redis") {
     variants.set(`${name}, WARM_UP=${nodeWarmUpSeconds}s`, { WARM_UP: `${nodeWarmUpSeconds}s` });
   }
-  const all = baseConnections(options.connections);
+  const all = options.connections;
   for (const connections of all) {
     const point = { workload: "writes", connections } as const;
     const reference = { system: baseline, deployment: warm, point };
@@ -111,11 +138,8 @@ async function measureColdStarts(session: Session, name: SystemName, options: Pe
     for (let round = 1; round <= options.coldRounds; round++) {
       const limits = { part: "cold", round, seconds: COLD_SECONDS };
       for (const [system, settings] of variants) {
-        await using deployment = await deploy(session, name, {
-          followers,
-          label: system,
-          settings,
-        });
+        const own = { followers, label: system, settingsOf: () => settings };
+        await using deployment = await deploy(session, name, own);
         if (deployment) await session.measure({ system, baseline, deployment, point }, limits);
       }
       await session.measure(reference, limits);
@@ -125,57 +149,19 @@ async function measureColdStarts(session: Session, name: SystemName, options: Pe
 
 async function compareMemory(session: Session, options: PeersOptions): Promise<void> {
   const { followers, memoryKeys: keys } = options;
+  const point = { workload: "ttl-writes", connections: 10, pipeline: 50, keys } as const;
   const rows = [];
-  for (const system of ["kvnode-memory", "redis"] as const) {
+  for (const system of ["kvnode-resp", "redis"] as const) {
     if (!options.systems.includes(system)) continue;
     await using deployment = await deploy(session, system, { followers });
-    const point = { workload: "writes", connections: 20, keys } as const;
     if (deployment) rows.push(await measureMemory(session, { system, deployment, point }));
   }
-  const { figures, csv, plots } = session.results;
+  session.results.csv.memory = toRows(rows);
   const [ours, redis] = rows;
-  if (ours === undefined) return;
-  for (const role of redis ? (["leader", "follower"] as const) : []) {
-    const ratio = ours[`${role}Bytes`] / (redis?.[`${role}Bytes`] ?? Number.NaN);
-    figures.push(inPart("memory per key")(`${role} / Redis`, ratio, "×", { digits: 2, atMost: 2 }));
+  if (ours === undefined || redis === undefined) return;
+  const figure = inPart("memory per key with a TTL");
+  for (const role of ["leader", "follower"] as const) {
+    const ratio = ours[`${role}Bytes`] / redis[`${role}Bytes`];
+    session.results.figures.push(figure(`${role} / Redis`, ratio, "×", { digits: 2, atMost: 1 }));
   }
-  const points = rows.flatMap(({ system, leaderBytes, followerBytes }) => [
-    [system, "leader", leaderBytes] as const,
-    [system, "follower", followerBytes] as const,
-  ]);
-  const subtitle = `Growth of resident memory for ${keys} keys with 100-byte values.`;
-  const panels = [{ yName: "bytes per key", points }];
-  csv.memory = toRows(rows);
-  plots.push(barChart({ name: "memory", title: "Memory per key", subtitle, panels }));
-}
-
-export function analyze(series: readonly Series[]): Analysis {
-  const of = (part: string) => series.filter((each) => each.part === part);
-  const matching = (pattern: RegExp) => of("workloads").filter(({ point }) => pattern.test(point));
-  const writes = matching(/^writes,/);
-  const first = matching(new RegExp(`,${of("workloads")[0]?.point.split(",")[1]}$`));
-  const axis = (name: string, xName: string) =>
-    plotSeries(of(name), { name, title: `Write throughput by ${xName}`, xName });
-  const cold = of("cold").filter(({ system }) => system.startsWith("kvnode"));
-  const figures = TARGETS.flatMap(([system, point, measure, target]) =>
-    of("workloads")
-      .filter((each) => each.system === system && each.point === point)
-      .flatMap((each) => ratioFigure(each, measure, target)),
-  );
-  return {
-    figures: [
-      ...figures,
-      ...cold.flatMap((each) => ratioFigure(each, "perSecond", { atLeast: 0.8 })),
-    ],
-    csv: { cold: toRows(of("cold").flatMap(({ samples }) => samples)) },
-    plots: [
-      plotSeries(first, { name: "workloads", title: "Throughput by workload" }),
-      plotSeries(matching(/reads|mix/), { name: "reads", title: "Read throughput" }),
-      plotSeries(writes, { name: "latency", title: "Write latency" }, ["p50Ms", "p99Ms"]),
-      plotSeries(writes, { name: "processor", title: "CPU time per write" }, ["nodesMicros"]),
-      axis("throughput", "connections"),
-      axis("quorum", "write quorum"),
-      axis("values", "value size in bytes"),
-    ],
-  };
 }

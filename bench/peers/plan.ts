@@ -1,33 +1,86 @@
-/** The options of `bench:peers`, the points that they select, and the project's targets. */
-import type { Figure } from "../runner/figures.ts";
-import { type Chosen, common, flag, integer, integers, names } from "../runner/options.ts";
-import type { Measure } from "../runner/samples.ts";
-import type { Case, Rounds } from "../runner/session.ts";
-import { SYSTEM_NAMES, type SystemName } from "../systems/systems.ts";
-import { DEFAULTS, WORKLOAD_NAMES, WORKLOADS, writesOfSize } from "../workloads.ts";
+/** The rows of `bench:peers`, its options, and the points that they select. */
+import { NotAllowed } from "../../src/config/setting.ts";
+import {
+  asIs,
+  type Chosen,
+  common,
+  flag,
+  integer,
+  integers,
+  names,
+  numberList,
+  option,
+  optional,
+  parseOption,
+  wholeNumber,
+} from "../runner/options.ts";
+import type { Case } from "../runner/session.ts";
+import { plural } from "../runner/words.ts";
+import { SYSTEM_NAMES } from "../systems/systems.ts";
+import {
+  type Point,
+  WORKLOAD_NAMES,
+  WORKLOADS,
+  type WorkloadName,
+  writesOfSize,
+} from "../workloads.ts";
 
-const BASE_CONNECTIONS = [20, 100];
+/** The default workloads, with the wanted ratio to Redis in memory over the Redis protocol. */
+export const ROWS: Partial<Record<WorkloadName, { title: string; atLeast?: number }>> = {
+  writes: { title: "SET" },
+  "ttl-writes": { title: "SET … EX", atLeast: 1 },
+  "session-writes": { title: "session write", atLeast: 0.9 },
+  "session-reads": { title: "session read", atLeast: 0.9 },
+  incr: { title: "INCR", atLeast: 1 },
+  "hot-incr": { title: "INCR on one key", atLeast: 0.7 },
+  "pipelined-writes": { title: "pipelines of 16 SET", atLeast: 0.7 },
+  "pipelined-reads": { title: "pipelines of 16 GET", atLeast: 0.8 },
+  "follower-writes": { title: "SET at a follower", atLeast: 0.6 },
+  "follower-reads": { title: "fresh GET at a follower", atLeast: 0.6 },
+  "large-writes": { title: "SET, 64 KiB", atLeast: 0.6 },
+};
+
+const CONNECTIONS = 50;
+const VALUE_BYTES = 16;
+
+const parseSeconds = parseOption((text) => {
+  if (Number(text) >= 0.1 && Number(text) <= 600) return Number(text);
+  throw new NotAllowed("must be a number from 0.1 to 600");
+});
 
 export const OPTIONS = {
-  /** `cold`: new processes. `warm`: everything else. `redis`: only the workloads, in memory. */
-  only: common.only(["cold", "warm", "redis"] as const),
-  packages: flag("--packages", "print the commands that install missing packages, and exit"),
-  systems: names("--systems <list>", "systems to compare", SYSTEM_NAMES),
-  loads: names("--loads <list>", "workloads", WORKLOAD_NAMES, ["writes", "ttl-writes", "reads"]),
-  followers: integer("--followers <count>", "followers; half are the quorum", [1, 30], [5]),
-  keys: integer("--keys <count>", "keys per workload", [1, 1e6], [DEFAULTS.keys]),
-  quorums: integers("--quorums <list>", "write quorums", [1, 30], ["1,3,5", "3"]),
-  connections: integers(
-    "--connections <list>",
-    "connection counts; the workloads use 20 and 100 if listed, and otherwise the lowest",
-    [1, 2_000],
-    ["1,20,100,400", "20,100"],
+  only: names(
+    "--only <list>",
+    "parts to run (redis means in-memory, and warm means all but cold)",
+    ["in-memory", "on-disk", "per-key", "cold", "redis", "warm"] as const,
+    ["warm"],
   ),
-  values: integers("--values <list>", "value sizes in bytes", [1, 1e6], ["100,1024,65536", "100"]),
-  rounds: common.rounds("rounds of the workloads", 11, 2),
-  axisRounds: integer("--axis-rounds <count>", "rounds of everything else", [1, 100], [2, 1]),
-  seconds: common.seconds("duration of each load", 1),
-  warmUpSeconds: common.warmUpSeconds("load on each kvnode group before the first round", 45, 4),
+  packages: flag("--packages", "print the commands that install missing packages, and exit"),
+  systems: names("--systems <list>", "systems to compare", SYSTEM_NAMES, [
+    "kvnode-resp",
+    "kvnode-memory",
+    "kvnode-resp-disk",
+    "redis",
+    "redis-disk",
+    "relay-resp",
+  ]),
+  loads: names("--loads <list>", "workloads", WORKLOAD_NAMES, Object.keys(ROWS) as WorkloadName[]),
+  against: optional("--against <revision>", "also measure this revision, as kvnode-previous", asIs),
+  againstExecutable: optional("--against-executable <file>", "the same for an executable", asIs),
+  profile: flag("--profile", "only write a CPU profile of each node under the first of --loads"),
+  followers: integer("--followers <count>", "followers; half are the quorum", [1, 30], [2]),
+  keys: integer("--keys <count>", "keys per workload", [1, 1e6], [1_000]),
+  connections: integers("--connections <list>", "connections", [1, 2_000], [`${CONNECTIONS}`]),
+  quorums: optional("--quorums <list>", "also write with these quorums", numberList(1, 30)),
+  values: optional("--values <list>", "also write values of these sizes", numberList(1, 1e6)),
+  rounds: common.rounds("rounds in memory", 6, 2),
+  axisRounds: integer("--axis-rounds <count>", "rounds on disk", [1, 100], [4, 2]),
+  seconds: option("--seconds <count>", "duration of each load", parseSeconds, { usual: 0.5 }),
+  warmUpSeconds: optional(
+    "--warm-up-seconds <count>",
+    "load on each kvnode group before the first round (default: 2 per workload, at least 12)",
+    wholeNumber(0, 600),
+  ),
   coldRounds: integer("--cold-rounds <count>", "new groups per cold result", [1, 100], [3, 1]),
   coldWarmUpSeconds: integer(
     "--cold-warm-up-seconds <count>",
@@ -41,62 +94,38 @@ export const OPTIONS = {
     [0, 60],
     [45, 0],
   ),
-  memoryKeys: integer("--memory-keys <count>", "for memory per key; 0 skips", [0, 1e7], [1e6, 1e5]),
-  quick: flag("--quick", "use fewer workloads, rounds and keys (about five minutes)"),
+  memoryKeys: integer("--memory-keys <count>", "for memory per key; 0 skips", [0, 1e7], [2e6, 2e5]),
+  quick: flag("--quick", "use fewer rounds and keys"),
   disk: common.disk(),
   out: common.out("output directory", "bench/out/peers"),
 };
 
 export type PeersOptions = Chosen<typeof OPTIONS>;
 
-interface Part extends Omit<Rounds, "seconds"> {
-  readonly part: string;
-  readonly points: readonly Pick<Case, "point" | "label">[];
+export function runsPart({ only }: PeersOptions, part: "in-memory" | "on-disk" | "per-key") {
+  const aliases = part === "in-memory" ? ["warm", "redis"] : ["warm"];
+  return only.some((each) => each === part || aliases.includes(each));
 }
 
-export function baseConnections(connections: readonly number[]): readonly number[] {
-  const base = connections.filter((each) => BASE_CONNECTIONS.includes(each));
-  return base.length > 0 ? base : connections.slice(0, 1);
+export function warmUpSecondsOf({ warmUpSeconds, loads }: PeersOptions): number {
+  return warmUpSeconds ?? Math.max(12, 2 * loads.length);
 }
 
-/** The full matrix would take many hours, so the parts after the first vary one setting each. */
-export function partsOf(options: PeersOptions): Part[] {
-  const { loads, keys, rounds, warmUpSeconds } = options;
-  const base = baseConnections(options.connections);
-  const points = loads.flatMap((workload) => {
-    const own = "keys" in WORKLOADS[workload] ? {} : { keys };
-    return base.map((connections) => ({ point: { workload, connections, ...own } }));
+/** A point with other than the usual settings says so in its label, and then has no target. */
+export function pointsOf(options: PeersOptions): (Pick<Case, "point"> & { label: string })[] {
+  const { loads, keys, quorums = [], values = [], followers } = options;
+  return options.connections.flatMap((connections) => {
+    const suffix = connections === CONNECTIONS ? "" : `, ${plural(connections, "connection")}`;
+    const labeled = (title: string, point: Point) => ({ label: title + suffix, point });
+    const pointOf = (workload: WorkloadName): Point => {
+      return { workload, connections, keys, valueBytes: VALUE_BYTES, ...WORKLOADS[workload] };
+    };
+    return [
+      ...loads.map((workload) => labeled(ROWS[workload]?.title ?? workload, pointOf(workload))),
+      ...quorums
+        .filter((quorum) => quorum <= followers)
+        .map((quorum) => labeled(`SET, quorum ${quorum}`, { ...pointOf("writes"), quorum })),
+      ...values.map((bytes) => labeled(`SET, ${bytes} bytes`, writesOfSize(bytes, connections))),
+    ];
   });
-  const workloads = { part: "workloads", points, rounds, warmUpSeconds };
-  if (!options.only.includes("warm") || !loads.includes("writes")) return [workloads];
-  const writes = { workload: "writes", connections: base[0] ?? 1, keys } as const;
-  const axis = (part: string, all: readonly number[], toPoint: (at: number) => Case["point"]) => {
-    const along = all.map((at) => ({ label: String(at), point: toPoint(at) }));
-    return { part, points: along, rounds: options.axisRounds };
-  };
-  const quorums = options.quorums.filter((quorum) => quorum <= options.followers);
-  return [
-    workloads,
-    axis("throughput", options.connections, (connections) => ({ ...writes, connections })),
-    axis("quorum", quorums, (quorum) => ({ ...writes, quorum })),
-    axis("values", options.values, (bytes) => writesOfSize(bytes, writes.connections)),
-  ];
 }
-
-type Target = [SystemName, point: string, Measure, Pick<Figure, "atLeast" | "atMost">];
-
-/** Ratios to each system's baseline. A missed target is reported but does not fail the command. */
-export const TARGETS: readonly Target[] = [
-  ["kvnode-resp", "writes, 20 connections", "perSecond", { atLeast: 1.5 }],
-  ["kvnode-resp", "writes, 100 connections", "perSecond", { atLeast: 1.8 }],
-  ["kvnode-memory", "writes, 20 connections", "perSecond", { atLeast: 1 }],
-  ["kvnode-memory", "writes, 100 connections", "perSecond", { atLeast: 1.2 }],
-  ["kvnode-resp", "reads, 20 connections", "perSecond", { atLeast: 0.9 }],
-  ["kvnode-resp", "reads, 100 connections", "perSecond", { atLeast: 0.9 }],
-  ["kvnode-resp", "writes, 20 connections", "p99Ms", { atMost: 1 }],
-  ["kvnode-resp", "writes, 100 connections", "p99Ms", { atMost: 1 }],
-  ["kvnode-disk", "writes, 20 connections", "perSecond", { atLeast: 2.5 }],
-  ["kvnode-disk", "writes, 100 connections", "perSecond", { atLeast: 3 }],
-  ["kvnode-disk", "conditional, 20 connections", "perSecond", { atLeast: 1 }],
-  ["kvnode-disk", "conditional, 100 connections", "perSecond", { atLeast: 1 }],
-];

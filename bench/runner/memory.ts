@@ -1,6 +1,9 @@
-/** Measures memory per key: the growth of resident memory while a deployment is filled. */
-import { median } from "simple-statistics";
-import { stableResidentBytes } from "../cluster/process-use.ts";
+/**
+ * Measures memory per key: the slope of resident memory while a deployment is filled in steps. A
+ * single difference would include the growth of the runtime's heap and code, which varies by tens
+ * of megabytes between runs.
+ */
+import { linearRegression, median } from "simple-statistics";
 import { DEFAULTS } from "../workloads.ts";
 import { inPart } from "./figures.ts";
 import type { Case, Session } from "./session.ts";
@@ -8,14 +11,16 @@ import { count } from "./words.ts";
 
 /** With fewer keys, the normal variation of a process's memory hides their size. */
 export const MEMORY_KEYS_MIN = 100_000;
-/** Load on a single key first, so that compiled code and buffers are not counted. */
-const WARM_UP_SECONDS = 4;
+const STEPS = 16;
+/** The runtime's own memory still grows during the first steps. */
+const STEPS_IGNORED = 3;
 
-/** Bytes per key, from the resident bytes of each process, the leader first. */
-export function bytesPerKey(before: readonly number[], after: readonly number[], keys: number) {
-  const [leader = Number.NaN, ...rest] = after.map(
-    (bytes, at) => (bytes - (before[at] ?? 0)) / keys,
-  );
+/** Bytes per key, from the resident bytes of each process after each step, the leader first. */
+export function bytesPerKey(steps: readonly (readonly number[])[], keysPerStep: number) {
+  const [leader = Number.NaN, ...rest] = (steps[0] ?? []).map((_, process) => {
+    const points = steps.map((bytes, step) => [step * keysPerStep, bytes[process] ?? 0]);
+    return linearRegression(points.slice(STEPS_IGNORED)).m;
+  });
   return { leaderBytes: leader, followerBytes: rest.length > 0 ? median(rest) : Number.NaN };
 }
 
@@ -23,23 +28,20 @@ export function bytesPerKey(before: readonly number[], after: readonly number[],
 export async function measureMemory(session: Session, each: Case) {
   const { system, deployment, point } = each;
   const { keys = DEFAULTS.keys } = point;
-  const part = `memory per key, ${count(keys)} keys`;
+  const part = `memory, ${count(keys)} keys`;
   console.error(`${part}: ${system}`);
-  // A garbage collector releases memory several seconds after the last write.
-  const wait = { stableMs: deployment.onBun ? 10_000 : 1_000, signal: session.signal };
-  await session.load({ ...each, point: { ...point, keys: 1 } }, { seconds: WARM_UP_SECONDS });
-  const before = await stableResidentBytes(deployment.processIds(), wait);
-  await session.fill(each);
-  const perKey = bytesPerKey(
-    before,
-    await stableResidentBytes(deployment.processIds(), wait),
-    keys,
-  );
-  session.signal.throwIfAborted();
+  const keysPerStep = Math.ceil(keys / STEPS);
+  const steps: number[][] = [];
+  for (let firstKey = 0; firstKey < keys; firstKey += keysPerStep) {
+    await session.fill({ ...each, point: { ...point, keys: keysPerStep, firstKey } });
+    steps.push((await deployment.usage()).map(({ residentBytes }) => residentBytes));
+  }
+  const perKey = bytesPerKey(steps, keysPerStep);
   const figure = inPart(part);
   session.results.figures.push(
-    figure(`${system}, leader`, perKey.leaderBytes, "bytes"),
-    figure(`${system}, follower`, perKey.followerBytes, "bytes"),
+    figure(`${system}, leader, per key`, perKey.leaderBytes, "bytes"),
+    figure(`${system}, follower, per key`, perKey.followerBytes, "bytes"),
+    figure(`${system}, leader, in total`, (steps.at(-1)?.[0] ?? 0) / 2 ** 20, "MiB"),
   );
   return { system, keys, ...perKey };
 }

@@ -70,15 +70,15 @@ export function integers(flags: string, text: string, range: Range, defaults: De
   return option(flags, text, parse, { usual: parse(usual), quick: parse(quick) });
 }
 
-/** An option that selects some of these names; default: all. */
+/** An option that selects some of these names. */
 export function names<Name extends string>(
   flags: string,
   text: string,
   all: readonly Name[],
-  quick: readonly NoInfer<Name>[] = all,
+  usual: readonly NoInfer<Name>[] = all,
 ): Choice<readonly Name[]> {
   const help = `${text}: ${all.join(", ")}`;
-  return option(flags, help, nameList(all), { usual: all, quick, shown: "all" });
+  return option(flags, help, nameList(all), usual === all ? { usual, shown: "all" } : { usual });
 }
 
 /** A value that has no flag and depends only on `--quick`. */
@@ -174,7 +174,7 @@ export function wholeNumber(least: number, most: number): (text: string) => numb
 }
 
 /** Parses `0,1,5` into a sorted list without duplicates. */
-function numberList(least: number, most: number): (text: string) => readonly number[] {
+export function numberList(least: number, most: number): (text: string) => readonly number[] {
   const parse = wholeNumber(least, most);
   return (text) => {
     const numbers = text.split(",").map((part) => parse(part.trim()));

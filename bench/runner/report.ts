@@ -63,7 +63,7 @@ export function toReport(
 ) {
   const figures = [...results.figures, ...(analysis.figures ?? [])];
   const errors = [...results.errors, ...(analysis.errors ?? [])];
-  const parts = analysis.tables ?? [...Map.groupBy(series, ({ part }) => part)].map(tableOf);
+  const parts = analysis.tables ?? tablesOf(series);
   const tables = [...parts, figuresTable(figures)].filter(({ rows }) => rows.length > 0);
   return {
     csv: {
@@ -93,8 +93,12 @@ export function toReport(
 
 const HEAD = [
   ...["point", "system", "ops/s", "p50 ms", "p99 ms", "max ms"],
-  ...["nodes µs", "driver µs", "failed", "ops/s ratio (min–max)"],
+  ...["leader µs", "followers µs", "driver µs", "failed", "ops/s ratio (min–max)"],
 ];
+
+export function tablesOf(series: readonly Series[]): Table[] {
+  return [...Map.groupBy(series, ({ part }) => part)].map(tableOf);
+}
 
 function tableOf([part, all]: [string, Series[]]): Table {
   const rows = all.map((series) => {
@@ -103,7 +107,8 @@ function tableOf([part, all]: [string, Series[]]): Table {
     return [
       ...[series.point, series.system, count(series.median("perSecond"))],
       ...[fixed("p50Ms", 2), fixed("p99Ms", 2), fixed("maxMs", 1)],
-      ...[fixed("nodesMicros", 1), fixed("driverMicros", 1), count(failuresOf([series]))],
+      ...[fixed("leaderMicros", 1), fixed("followersMicros", 1), fixed("driverMicros", 1)],
+      count(failuresOf([series])),
       ratio === undefined ? "" : `${ratio} × ${series.baseline} (${low}–${high})`,
     ];
   });

@@ -38,8 +38,8 @@ export type Measure = Exclude<keyof Sample, "part" | "point" | "system" | "basel
 /** All rounds of one system at one point. */
 export interface Series extends Pick<Sample, "part" | "point" | "system" | "baseline"> {
   readonly samples: readonly Sample[];
-  /** Divides each round by the baseline's same round. Rounds without both are skipped. */
-  ratios(measure: Measure): number[];
+  /** Divides each round by the same round of a system, by default the baseline, if it has one. */
+  ratios(measure: Measure, system?: string): number[];
   median(measure: Measure): number;
 }
 
@@ -50,11 +50,10 @@ export function toSeries(all: readonly Sample[]): Series[] {
   return [...groups.values()].map((samples) => {
     const first = samples[0] as Sample;
     const { part, point, system, baseline } = first;
-    const others = groups.get(keyOf(first, baseline)) ?? [];
-    const ratios = (measure: Measure) =>
+    const ratios = (measure: Measure, to = baseline) =>
       samples
         .map((own) => {
-          const other = others.find(({ round }) => round === own.round);
+          const other = groups.get(keyOf(first, to))?.find(({ round }) => round === own.round);
           return own[measure] / (other?.[measure] ?? Number.NaN);
         })
         .filter(Number.isFinite);

@@ -51,7 +51,7 @@ const LEAD_IN_SECONDS_MAX = 0.25;
 const SHORT_WARM_UP_SECONDS = 3;
 /** Followers outside the quorum lag a little, and their work belongs to the same sample. */
 const FOLLOWER_LAG_MS = 50;
-const FILL_CONNECTIONS = 500;
+const FILL_WRITES_IN_FLIGHT = 500;
 const TASK_SECONDS_MAX = 3_600;
 const TIMEOUT_MS = 20_000;
 
@@ -183,12 +183,13 @@ export class Session implements AsyncDisposable {
 
   /** Writes every key of a point, unless that was done before. */
   async fill({ system, deployment, point }: Case): Promise<void> {
-    const { prefix = "key", keys, valueBytes } = resolvePoint(point);
+    const { prefix = "key", keys, valueBytes, pipeline = 1, firstKey } = resolvePoint(point);
     const filled = this.#filled.get(deployment) ?? new Set();
-    const id = `${prefix} ${keys} ${valueBytes}`;
+    const id = `${prefix} ${firstKey} ${keys} ${valueBytes}`;
     if (filled.has(id)) return;
-    const connections = Math.min(FILL_CONNECTIONS, Math.ceil(IN_FLIGHT_BYTES_MAX / valueBytes));
-    const fill = { ...point, connections, fill: true, pipeline: 1, atFollower: false };
+    const inFlight = Math.min(FILL_WRITES_IN_FLIGHT, IN_FLIGHT_BYTES_MAX / valueBytes);
+    const connections = Math.ceil(inFlight / pipeline);
+    const fill = { ...point, connections, fill: true, atFollower: false };
     const each: Case = { system, deployment, point: { ...fill, route: "direct" } };
     const load = await this.#drive(each, { seconds: TASK_SECONDS_MAX });
     if (load.served < keys) {

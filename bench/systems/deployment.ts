@@ -13,7 +13,7 @@ export interface Usage {
 export interface Deployment extends AsyncDisposable {
   /** The product, its version and its configuration. */
   readonly description: string;
-  /** Runs on Bun, so it needs a long warm-up and releases memory late. */
+  /** Runs on Bun, so it needs a long warm-up. */
   readonly onBun: boolean;
   /** Prepares the system for a point and returns how the driver reaches it. */
   connect(point: ResolvedPoint): Promise<Connection>;

@@ -9,14 +9,12 @@ import { PartitionedCluster } from "../partitioned/cluster.ts";
 import { type Deployment, type DeployOptions, localTarget } from "./deployment.ts";
 
 export interface KvnodeOptions
-  extends Pick<GroupOptions, "executable" | "security" | "leaderSettings"> {
+  extends Pick<GroupOptions, "executable" | "security" | "leaderSettings" | "settingsOf"> {
   /** Clients use the Redis protocol instead of HTTP. */
   readonly resp?: boolean;
   readonly onDisk?: boolean;
   /** Enables automatic failover. Without it, followers reject HTTP writes. */
   readonly failover?: boolean;
-  /** Additional settings for every node. */
-  readonly settings?: Readonly<Record<string, string>>;
 }
 
 /** Long enough that a busy machine does not cause an election. */
@@ -35,7 +33,7 @@ export async function startKvnode(
       writeQuorum: options.quorum,
       dataDirectory: onDisk ? options.directory : undefined,
       settingsOf: (slot) => ({
-        ...options.settings,
+        ...options.settingsOf?.(slot),
         ...(options.failover && FAILOVER),
         ...(redisPorts && { REDIS_PORT: String(redisPorts[slot]) }),
       }),
@@ -51,14 +49,17 @@ export async function startKvnode(
       `kvnode ${onDisk ? "on disk" : "in memory"} over ${resp ? "RESP" : "HTTP"}, ` +
       `followers: ${followers}, write quorum: ${writeQuorum}`,
     onBun: true,
-    async connect({ quorum = options.quorum, atFollower, conditional = false, readPath }) {
+    async connect({ quorum = options.quorum, atFollower, conditional = false, ...point }) {
+      // Unlike the Redis port, a follower's HTTP port reads locally by default.
+      const { valueBytes, readPath = atFollower ? "/kv/{key}?level=linearizable" : undefined } =
+        point;
       if (quorum !== writeQuorum) {
         writeQuorum = quorum;
         await new Lab(group.leader, []).configure({ writeQuorum, minDelayMs: 0, maxDelayMs: 0 });
       }
       const http = { name: "kvnode", conditional, readPath, token: security?.token } as const;
       return {
-        protocol: resp ? { name: "redis", replicas: quorum } : http,
+        protocol: resp ? { name: "redis", replicas: quorum, valueBytes } : http,
         targets: atFollower ? targets.slice(1) : targets,
         ca: security?.ca,
       };

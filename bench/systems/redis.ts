@@ -1,11 +1,11 @@
-/** Redis in memory: one primary and its replicas, without snapshots or an append-only file. */
+/** Redis: one primary and its replicas, without snapshots. */
 import { freePorts, HOST } from "../cluster/node-process.ts";
 import { Processes } from "../cluster/processes.ts";
 import { runLoad } from "../load/run-load.ts";
 import { type Deployment, type DeployOptions, fromProcesses, localTarget } from "./deployment.ts";
 
 /** Resolves when every replica acknowledges writes. */
-export async function startRedis(options: DeployOptions): Promise<Deployment> {
+export async function startRedis(options: DeployOptions, onDisk = false): Promise<Deployment> {
   const { directory, followers } = options;
   const ports = freePorts(followers + 1);
   const targets = ports.map(localTarget);
@@ -14,7 +14,10 @@ export async function startRedis(options: DeployOptions): Promise<Deployment> {
   for (const [index, port] of ports.entries()) {
     processes.start(`redis${index}`, [
       ...["redis-server", "--bind", HOST, "--port", String(port), "--dir", directory],
-      ...["--save", "", "--appendonly", "no", "--dbfilename", `${port}.rdb`],
+      ...["--save", "", "--dbfilename", `${port}.rdb`, "--appendfilename", `${port}.aof`],
+      ...["--appendonly", onDisk ? "yes" : "no", "--appendfsync", "always"],
+      // Large values would otherwise cause log rewrites and disconnect a lagging replica.
+      ...["--auto-aof-rewrite-percentage", "0", "--client-output-buffer-limit", "replica 0 0 0"],
       // By default, the first synchronization starts after five seconds.
       ...["--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"],
       ...(index === 0 ? [] : ["--replicaof", HOST, String(ports[0])]),
@@ -29,11 +32,13 @@ export async function startRedis(options: DeployOptions): Promise<Deployment> {
   onError.move();
   return {
     ...fromProcesses(processes),
-    description: `Redis ${version} in memory, replicas: ${followers}, WAIT ${options.quorum}`,
+    description:
+      `Redis ${version} ${onDisk ? "with appendfsync always" : "in memory"}, ` +
+      `replicas: ${followers}, WAIT ${options.quorum}`,
     onBun: false,
-    // Replicas reject writes, so the follower workloads go to the primary.
-    async connect({ quorum = options.quorum }) {
-      return { protocol: { name: "redis", replicas: quorum }, targets };
+    // Replicas reject writes and may be stale, so the follower workloads go to the primary.
+    async connect({ quorum = options.quorum, valueBytes }) {
+      return { protocol: { name: "redis", replicas: quorum, valueBytes }, targets };
     },
   };
 }

@@ -1,5 +1,5 @@
-/** The systems that `bench:peers` and `bench:limit` compare. */
-import { DEFAULTS, type ResolvedPoint } from "../workloads.ts";
+/** The systems that `bench:peers` compares. */
+import type { ResolvedPoint } from "../workloads.ts";
 import type { Deployment, DeployOptions } from "./deployment.ts";
 import { startEtcd } from "./etcd.ts";
 import { type KvnodeOptions, startKvnode } from "./kvnode.ts";
@@ -10,8 +10,9 @@ export interface System {
   readonly start: (options: DeployOptions & KvnodeOptions) => Promise<Deployment>;
   /** Whether it can run this point; default: it can run all. */
   readonly supports?: (point: ResolvedPoint) => boolean;
-  /** The system that its ratios refer to. */
-  readonly baseline?: string;
+  /** Its ratios refer to the first of these systems that is running. */
+  readonly baselines?: readonly string[];
+  readonly onDisk?: boolean;
   /** The program that it needs, which is also the name of its Debian service. */
   readonly program?: keyof typeof PACKAGES;
 }
@@ -20,32 +21,52 @@ export interface System {
 export const PACKAGES = { "redis-server": "redis-server", etcd: "etcd-server" } as const;
 
 const overResp = (point: ResolvedPoint) => !point.conditional && !point.readPath;
+const atLeader = (point: ResolvedPoint) => !point.atFollower && !point.quorum;
+const exceptFreshReads = (point: ResolvedPoint) =>
+  overResp(point) && point.workload !== "follower-reads";
 
 const etcd = (members: number): System => ({
   start: (options) => startEtcd(members, options),
   supports: ({ quorum, ttlSeconds, increment, pipeline, atFollower, readPath }) =>
     [quorum, ttlSeconds, increment, pipeline, atFollower, readPath].every((each) => !each),
   program: "etcd",
+  onDisk: true,
 });
 
 const relay = (protocol: "RESP" | "HTTP"): System => ({
   start: (options) => startRelay(protocol, options),
-  supports: ({ workload, quorum, valueBytes }) =>
-    workload === "writes" && quorum === undefined && valueBytes === DEFAULTS.valueBytes,
-  baseline: "redis",
+  supports: (point) =>
+    protocol === "HTTP"
+      ? point.workload === "writes" && !point.quorum
+      : overResp(point) && !point.quorum && !point.reads && (point.readShare ?? 1) === 1,
+  baselines: ["redis"],
 });
 
-const kvnode = (own: KvnodeOptions, baseline: string): System => ({
-  start: (options) => startKvnode({ ...options, ...own, failover: true }),
-  baseline,
+const kvnode = (own: KvnodeOptions & Partial<DeployOptions>, ...baselines: string[]): System => ({
+  start: (options) => startKvnode({ ...options, ...own, failover: own.followers !== 0 }),
+  supports: (point) => !own.resp || overResp(point),
+  onDisk: own.onDisk ?? false,
+  baselines,
+});
+
+const redis = (onDisk: boolean): System => ({
+  start: (options) => startRedis(options, onDisk),
+  supports: overResp,
+  program: "redis-server",
+  onDisk,
 });
 
 /** kvnode has one group per protocol, so that one protocol does not warm up the other's code. */
 const TABLE = {
-  "kvnode-resp": { ...kvnode({ resp: true }, "redis"), supports: overResp },
-  "kvnode-memory": kvnode({}, "redis"),
-  "kvnode-disk": kvnode({ onDisk: true }, "etcd-5"),
-  redis: { start: startRedis, supports: overResp, program: "redis-server" },
+  "kvnode-resp": kvnode({ resp: true }, "redis", "relay-resp"),
+  // Earlier builds have no fresh reads at a follower.
+  "kvnode-previous": { ...kvnode({ resp: true }, "redis"), supports: exceptFreshReads },
+  "kvnode-memory": kvnode({}, "redis", "relay-http"),
+  "kvnode-single": { ...kvnode({ followers: 0, quorum: 0 }, "relay-http"), supports: atLeader },
+  "kvnode-resp-disk": kvnode({ resp: true, onDisk: true }, "redis-disk"),
+  "kvnode-disk": kvnode({ onDisk: true }, "etcd-5", "etcd-3", "redis-disk"),
+  redis: redis(false),
+  "redis-disk": redis(true),
   "etcd-5": etcd(5),
   "etcd-3": etcd(3),
   "relay-resp": relay("RESP"),

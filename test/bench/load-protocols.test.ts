@@ -74,6 +74,17 @@ describe("Redis", () => {
     expectAnswer(started(GET), Buffer.from("$-1\r\n"), failed("wrong", "the key is absent"));
   });
 
+  test("fails a read whose value has another size than was written", () => {
+    const sized = redis({ replicas: 1, valueBytes: 3 });
+    const begin = () => {
+      const codec = sized.codec();
+      codec.prepare?.(sized.encode(GET));
+      return codec;
+    };
+    expectAnswer(begin, Buffer.from("$3\r\nabc\r\n"), SERVED);
+    expectAnswer(begin, Buffer.from("$2\r\nab\r\n"), failed("wrong", "the value has a wrong size"));
+  });
+
   test("throws on invalid or unexpected replies", () => {
     expect(() => started(GET)().feed(Buffer.from("HTTP/1.1 400\r\n"))).toThrow("not valid RESP");
     expect(() => started(GET)().feed(Buffer.from("+OK\r\n+OK\r\n"))).toThrow("without a request");

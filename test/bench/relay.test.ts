@@ -1,5 +1,8 @@
 import { expect, test } from "bun:test";
 import { LoadProcess } from "../../bench/load/load-process.ts";
+import { runLoad } from "../../bench/load/run-load.ts";
+import { peers } from "../../bench/peers/peers.ts";
+import { pointsOf } from "../../bench/peers/plan.ts";
 import { startRelay } from "../../bench/systems/relay/start.ts";
 import { resolvePoint } from "../../bench/workloads.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -17,8 +20,8 @@ test.each([
     const driver = stack.use(new LoadProcess());
     const options = { directory, logDirectory: directory, followers: 5, quorum: 3 };
     const relay = stack.use(await startRelay(way, options));
-    const { targets } = await relay.connect(resolvePoint({ workload: "writes", connections: 4 }));
-    const workload = { keys: 10, valueBytes: 100 };
+    const workload = resolvePoint({ workload: "writes", connections: 4, keys: 10 });
+    const { targets } = await relay.connect(workload);
     const spec = { protocol, targets, clients: 4, seconds: 20, workload };
     expect((await driver.run({ ...spec, requests: 200 })).served).toBe(200);
     process.kill(relay.processIds()[3] as number, "SIGKILL");
@@ -26,3 +29,15 @@ test.each([
   },
   30_000,
 );
+
+test("the relay serves every default workload of bench:peers", async () => {
+  const directory = makeDirectory();
+  const options = { directory, logDirectory: directory, followers: 2, quorum: 1 };
+  await using relay = await startRelay("RESP", options);
+  for (const { label, point } of pointsOf(peers.read([])!)) {
+    const workload = resolvePoint({ ...point, keys: 10 });
+    const load = { ...(await relay.connect(workload)), clients: 4, seconds: 20, requests: 40 };
+    const { served } = await runLoad({ ...load, workload });
+    expect([label, served]).toEqual([label, 40 * (workload.pipeline ?? 1)]);
+  }
+});

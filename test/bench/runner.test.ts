@@ -1,21 +1,23 @@
 import { describe, expect, test } from "bun:test";
 import { stringify } from "csv-stringify/sync";
 import { batchesOf, growth, plotsOf } from "../../bench/growth/growth.ts";
-import { analyze, peers } from "../../bench/peers/peers.ts";
-import { partsOf, TARGETS } from "../../bench/peers/plan.ts";
+import { analyze, PLAIN_SET } from "../../bench/peers/analysis.ts";
+import { peers } from "../../bench/peers/peers.ts";
+import { pointsOf, runsPart } from "../../bench/peers/plan.ts";
 import { isMet } from "../../bench/runner/figures.ts";
 import { bytesPerKey } from "../../bench/runner/memory.ts";
 import { emptyResults, toReport } from "../../bench/runner/report.ts";
 import { readSamples, spreadOf, toRows, toSeries } from "../../bench/runner/samples.ts";
 import { planRounds } from "../../bench/runner/session.ts";
 import { installLines } from "../../bench/systems/systems.ts";
-import { describePoint, writesOfSize } from "../../bench/workloads.ts";
+import { resolvePoint, writesOfSize } from "../../bench/workloads.ts";
 import { createSeededRandom } from "../../src/base/random.ts";
 import { sampleOf } from "./samples.ts";
 
 const ours = (round: number, perSecond: number) =>
-  sampleOf({ system: "kvnode-memory", baseline: "redis", round, perSecond });
-const redis = (round: number, perSecond: number) => sampleOf({ system: "redis", round, perSecond });
+  sampleOf({ point: "INCR", system: "kvnode-resp", baseline: "redis", round, perSecond });
+const redis = (round: number, perSecond: number) =>
+  sampleOf({ point: "INCR", system: "redis", round, perSecond });
 
 describe("the order of the rounds", () => {
   const cases = [1, 20, 100].flatMap((connections) =>
@@ -80,9 +82,12 @@ test("the summary names skipped systems, shows targets, and omits empty tables",
   expect(toReport("bench:peers", results, series, { errors: ["lost"] }).failed).toBe(true);
 });
 
-test("memory per key is the growth caused by the fill, with the median of the followers", () => {
-  const perKey = bytesPerKey([1e8, 8e7, 8e7, 8e7], [4e8, 2.8e8, 2.7e8, 9e8], 1_000_000);
-  expect(perKey).toEqual({ leaderBytes: 300, followerBytes: 200 });
+test("memory per key is the slope after the first steps, with the median of the followers", () => {
+  const steps = [0, 1, 2, 3, 4, 5].map((step) => {
+    const runtime = Math.min(step, 3) * 5e7;
+    return [300, 190, 200, 900].map((bytes) => runtime + step * 1_000 * bytes);
+  });
+  expect(bytesPerKey(steps, 1_000)).toEqual({ leaderBytes: 300, followerBytes: 200 });
 });
 
 test("large values use fewer connections and keys", () => {
@@ -93,31 +98,65 @@ test("large values use fewer connections and keys", () => {
 });
 
 describe("bench:peers", () => {
-  const parts = (...args: string[]) => partsOf(peers.read(args)!);
+  const points = (...args: string[]) => pointsOf(peers.read(args)!);
+  const at = (point: string, rates: Record<string, number>, more = {}) =>
+    Object.entries(rates).map(([system, perSecond]) =>
+      sampleOf({ point, system, perSecond, ...more }),
+    );
 
-  test("varies one setting at a time, and gives the workloads the most rounds", () => {
-    expect(parts().map(({ part, rounds }) => [part, rounds])).toEqual([
-      ["workloads", 11],
-      ["throughput", 2],
-      ["quorum", 2],
-      ["values", 2],
+  test("uses 50 connections, 1,000 keys and 16 bytes, unless a row has its own", () => {
+    const all = points().map(({ point }) => resolvePoint(point));
+    expect(all.map(({ connections }) => connections)).toEqual(Array(11).fill(50));
+    expect(all.filter(({ keys }) => keys !== 1_000)).toMatchObject([{ workload: "hot-incr" }]);
+    expect(all.map(({ valueBytes }) => valueBytes).filter((bytes) => bytes !== 16)).toEqual([
+      1024, 1024, 65_536,
     ]);
-    for (const { point } of parts().flatMap(({ points }) => points)) {
-      const changed = [
-        point.workload !== "writes",
-        (point.quorum ?? 3) !== 3,
-        (point.valueBytes ?? 100) !== 100,
-        ![20, 100].includes(point.connections),
-      ];
-      expect(changed.filter(Boolean).length).toBeLessThanOrEqual(1);
-    }
   });
 
-  test("measures the point of every target, also with --only redis", () => {
-    const selected = parts("--only", "redis");
-    expect(selected).toHaveLength(1);
-    const labels = selected[0]!.points.map(({ point }) => describePoint(point));
-    expect(labels).toEqual(expect.arrayContaining(TARGETS.map(([, point]) => point)));
+  test("labels the points that have other settings", () => {
+    const args = "--loads reads --connections 1 --quorums 2,3 --values 100".split(" ");
+    expect(points(...args).map(({ label }) => label)).toEqual([
+      "reads, 1 connection",
+      "SET, quorum 2, 1 connection",
+      "SET, 100 bytes, 1 connection",
+    ]);
+  });
+
+  test.each([
+    ["warm", [true, true, true]],
+    ["redis", [true, false, false]],
+    ["on-disk,per-key", [false, true, true]],
+  ])("selects the parts for --only %s", (only, expected) => {
+    const parts = ["in-memory", "on-disk", "per-key"] as const;
+    expect(parts.map((part) => runsPart(peers.read(["--only", only])!, part))).toEqual(expected);
+  });
+
+  test("judges each row against Redis, and SET against the previous build and SET … EX", () => {
+    const samples = [
+      ...at("SET", { "kvnode-resp": 150, "kvnode-previous": 200, redis: 100 }),
+      ...at("SET … EX", { "kvnode-resp": 120, [PLAIN_SET]: 125, redis: 100, "relay-resp": 240 }),
+    ];
+    const { figures = [], tables = [] } = analyze(toSeries(samples));
+    expect(figures.map((each) => [each.name, each.value, isMet(each)])).toEqual([
+      ["SET / previous build", 0.75, false],
+      ["SET … EX / SET", 0.96, true],
+      ["SET … EX / Redis", 1.2, true],
+    ]);
+    expect(tables[0]?.rows).toEqual([
+      ["SET", "", "1.50", "2.00", "", ""],
+      ["SET … EX", "1.0: met", "1.20", "", "2.40", "0.50"],
+    ]);
+  });
+
+  test("marks a ratio if the driver was near its limit or requests failed", () => {
+    const samples = [
+      ...at("session read", { "kvnode-resp": 45_000, redis: 90_000 }, { driverMicros: 10 }),
+      ...at("INCR", { "kvnode-resp": 100, redis: 100 }, { failures: 1 }),
+    ];
+    expect(analyze(toSeries(samples)).tables?.[0]?.rows).toEqual([
+      ["session read", "0.9: MISSED", "0.50 †"],
+      ["INCR", "1.0: met", "1.00 ‡"],
+    ]);
   });
 
   test("compares each kind of cold start with the warm group of its round", () => {

@@ -14,11 +14,15 @@ import {
 export interface RedisOptions {
   /** The arguments of WAIT. With 0 replicas, no WAIT is sent. */
   readonly replicas: number;
-  readonly waitMs: number;
+  readonly waitMs?: number;
+  /** The length that a value must have when it is read; default: any. */
+  readonly valueBytes?: number;
   /** Commands per request, not counting WAIT; default 1. */
   readonly pipeline?: number;
 }
 
+/** Shorter than the driver's own timeout, so that the reply to WAIT arrives. */
+const WAIT_MS_DEFAULT = 4_000;
 const CARRIAGE_RETURN = 13;
 const LINE_FEED = 10;
 const PLUS = 43;
@@ -30,8 +34,8 @@ const COMMAND_AT = 8;
 const LETTER_G = 71;
 
 export function redis(options: RedisOptions): Protocol {
-  const wait =
-    options.replicas === 0 ? "" : toCommand("WAIT", `${options.replicas}`, `${options.waitMs}`);
+  const { replicas, waitMs = WAIT_MS_DEFAULT } = options;
+  const wait = replicas === 0 ? "" : toCommand("WAIT", `${replicas}`, `${waitMs}`);
   return {
     encode(...operations) {
       const commands = operations.map((operation) => toCommand(...wordsOf(operation))).join("");
@@ -55,6 +59,7 @@ function toCommand(...words: string[]): string {
 class RedisCodec implements Codec {
   readonly #replicas: number;
   readonly #pipeline: number;
+  readonly #valueBytes: number | undefined;
   #rest: Buffer | undefined;
   /** The length of an incomplete reply, so that it is not parsed again too early. */
   #needBytes = 0;
@@ -62,7 +67,8 @@ class RedisCodec implements Codec {
   #missing = 0;
   #failed: Answer | undefined;
 
-  constructor({ replicas, pipeline = 1 }: RedisOptions) {
+  constructor({ replicas, pipeline = 1, valueBytes }: RedisOptions) {
+    this.#valueBytes = valueBytes;
     this.#pipeline = pipeline;
     this.#replicas = replicas;
   }
@@ -121,7 +127,9 @@ class RedisCodec implements Codec {
       this.#fail("wrong", "the key is absent");
       return lineEnd + 2;
     }
-    const end = lineEnd + 2 + toNumber(bytes, from + 1, lineEnd) + 2;
+    const length = toNumber(bytes, from + 1, lineEnd);
+    if (length !== (this.#valueBytes ?? length)) this.#fail("wrong", "the value has a wrong size");
+    const end = lineEnd + 2 + length + 2;
     if (end <= bytes.length) return end;
     this.#needBytes = end;
     return -1;

@@ -6,10 +6,9 @@
 import { GATHERING_PASSES_MAX } from "../../../src/replication/journal.ts";
 import { THRIFT_WINDOW_MS } from "../../../src/replication/leader/thrift.ts";
 
-/** The size in a frame of an entry with a 12-byte key and a 100-byte value. */
-const ENTRY_BYTES = 139;
+const RETRY_MS = 20;
 const COUNT_BYTES = 8;
-const FILLER = new Uint8Array(1024 * 1024);
+const FILLER = new Uint8Array(16 * 2 ** 20);
 
 interface Follower {
   socket: Bun.Socket | undefined;
@@ -23,10 +22,11 @@ export class Relay {
   /** The writes of the current turn; those of earlier turns are in `#turns`. */
   #waiters: (() => void)[] = [];
   readonly #turns: { readonly endBytes: number; readonly waiters: (() => void)[] }[] = [];
+  #turnBytes = 0;
   #bytes = 0;
   #windowEndsMs = 0;
 
-  /** The first followers are the quorum. */
+  /** Waits until the followers listen. The first of them are the quorum. */
   static async connect(hostname: string, ports: readonly number[], quorum: number): Promise<Relay> {
     const relay = new Relay();
     for (const port of ports) {
@@ -36,14 +36,18 @@ export class Relay {
         relay.#answer();
       };
       const drain = () => relay.#sendTo(follower);
-      follower.socket = await Bun.connect({ hostname, port, socket: { data, drain } });
+      while (follower.socket === undefined) {
+        const connecting = Bun.connect({ hostname, port, socket: { data, drain } });
+        follower.socket = await connecting.catch(() => Bun.sleep(RETRY_MS).then(() => undefined));
+      }
       follower.socket.setNoDelay(true);
       if (relay.#all.push(follower) <= quorum) relay.#quorum.push(follower);
     }
     return relay;
   }
 
-  write(confirmed: () => void): void {
+  write(bytes: number, confirmed: () => void): void {
+    this.#turnBytes += bytes;
     if (this.#waiters.push(confirmed) === 1) setImmediate(this.#endPass, 1, 0);
   }
 
@@ -54,7 +58,8 @@ export class Relay {
       return;
     }
     this.#waiters = [];
-    this.#bytes += ENTRY_BYTES * waiters.length;
+    this.#bytes += this.#turnBytes;
+    this.#turnBytes = 0;
     this.#turns.push({ endBytes: this.#bytes, waiters });
     const nowMs = performance.now();
     const toAll = nowMs >= this.#windowEndsMs;

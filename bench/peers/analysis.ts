@@ -1,0 +1,75 @@
+/** Turns the samples of `bench:peers` into its table of ratios, its targets and its plot. */
+import { EQUAL_WITHIN } from "../guard/ratio.ts";
+import { type Figure, inPart, isMet } from "../runner/figures.ts";
+import { type Analysis, failuresOf, ratioFigure, tablesOf } from "../runner/report.ts";
+import { type Series, spreadOf, toRows } from "../runner/samples.ts";
+import { ROWS } from "./plan.ts";
+import { ratioPlot } from "./plot.ts";
+
+/** The system that runs plain SET right beside SET … EX, on the same nodes. */
+export const PLAIN_SET = "kvnode-resp, plain SET";
+/** The share of a core from which the driver, not the system, may limit the rate. */
+const DRIVER_BUSY = 0.85;
+
+/** Each column divides the rate of one system by that of another. */
+const COLUMNS = [
+  ["in memory", "kvnode-resp", "redis"],
+  ["previous build", "kvnode-previous", "redis"],
+  ["relay", "relay-resp", "redis"],
+  ["in memory / relay", "kvnode-resp", "relay-resp"],
+  ["on disk", "kvnode-resp-disk", "redis-disk"],
+  ["over HTTP", "kvnode-memory", "redis"],
+] as const;
+const PLOTTED = ["in memory", "on disk", "over HTTP"];
+
+export function analyze(series: readonly Series[]): Analysis {
+  const cold = series.filter(({ part }) => part === "cold");
+  const warm = series.filter(({ part }) => part !== "cold");
+  const points = [...new Set(warm.map(({ point }) => point))];
+  const compare = (point: string, system: string, other: string) => {
+    const both = [system, other].flatMap((name) =>
+      warm.filter((each) => each.point === point && each.system === name),
+    );
+    const [value] = spreadOf(both[0]?.ratios("perSecond", other) ?? []) ?? [];
+    const marks = `${both.some(isDriverBusy) ? " †" : ""}${failuresOf(both) > 0 ? " ‡" : ""}`;
+    return value === undefined || both.length < 2 ? undefined : { value, marks };
+  };
+  const ownFigure = (point: string, other: string, name: string, atLeast: number): Figure[] => {
+    const { value } = compare(point, "kvnode-resp", other) ?? {};
+    return value ? [inPart("in memory")(name, value, "×", { digits: 2, atLeast })] : [];
+  };
+  const columns = COLUMNS.map(([name, system, other]) => {
+    return { name, cells: points.map((point) => compare(point, system, other)) };
+  }).filter(({ cells }) => cells.some(Boolean));
+  const targets = points.map((point) => {
+    const { atLeast } = Object.values(ROWS).find(({ title }) => title === point) ?? {};
+    return atLeast ? ownFigure(point, "redis", `${point} / Redis`, atLeast)[0] : undefined;
+  });
+  const rows = points.map((point, row) => {
+    const target = targets[row];
+    const cells = columns.map(({ cells }) => cells[row]);
+    return [
+      point,
+      target ? `${target.atLeast?.toFixed(1)}: ${isMet(target) ? "met" : "MISSED"}` : "",
+      ...cells.map((cell) => (cell ? cell.value.toFixed(2) + cell.marks : "")),
+    ];
+  });
+  const title = "Ratio to Redis († the driver is near its limit; ‡ some requests failed)";
+  const head = ["request", "target in memory", ...columns.map(({ name }) => name)];
+  const plotted = columns.filter(({ name }) => PLOTTED.includes(name));
+  return {
+    tables: [{ title, head, rows: columns.length > 0 ? rows : [] }, ...tablesOf(series)],
+    figures: [
+      ...ownFigure("SET", "kvnode-previous", "SET / previous build", 1 - EQUAL_WITHIN),
+      ...ownFigure("SET … EX", PLAIN_SET, "SET … EX / SET", 0.9),
+      ...targets.filter((each) => each !== undefined),
+      ...cold.flatMap((each) => ratioFigure(each, "perSecond", { atLeast: 0.8 })),
+    ],
+    csv: { cold: toRows(cold.flatMap(({ samples }) => samples)) },
+    plots: plotted.length > 0 ? [ratioPlot(points, plotted, targets)] : [],
+  };
+}
+
+function isDriverBusy({ median }: Series): boolean {
+  return (median("driverMicros") * median("perSecond")) / 1e6 >= DRIVER_BUSY;
+}

@@ -1,0 +1,55 @@
+/** Plots the ratio to Redis of each row, with one panel per configuration. */
+import type { EChartsOption } from "echarts";
+import type { Plot } from "../plot/render.ts";
+import { frame, INK } from "../plot/style.ts";
+import type { Figure } from "../runner/figures.ts";
+
+const [WIDTH, LEFT, TOP, GAP, ROW_PIXELS] = [1040, 190, 100, 28, 34];
+const BAR_COLOR = "#9ccdec";
+
+export function ratioPlot(
+  points: string[],
+  panels: readonly { name: string; cells: readonly ({ value: number } | undefined)[] }[],
+  targets: readonly (Figure | undefined)[],
+): Plot {
+  const subtitle = "Medians of the rounds. The dashed line is Redis; black marks are the targets.";
+  const base = frame({ title: "Throughput relative to Redis", subtitle, xName: "", yName: "" });
+  const values = panels.map(({ cells }) => cells.map((cell) => cell?.value ?? "-"));
+  const max = Math.ceil(2 * Math.max(1.1, ...values.flat().map((each) => Number(each) || 0))) / 2;
+  const [width, height] = [(WIDTH - LEFT) / panels.length - GAP, points.length * ROW_PIXELS];
+  const bars = values.map((data, at) => ({
+    ...{ type: "bar" as const, xAxisIndex: at, yAxisIndex: at, data, color: BAR_COLOR },
+    label: {
+      ...{ show: true, position: "insideLeft" as const, color: INK, fontSize: 14 },
+      formatter: ({ value }: { value: unknown }) => Number(value).toFixed(2),
+    },
+    markLine: {
+      symbol: "none",
+      label: { show: false },
+      lineStyle: { color: INK },
+      data: [{ xAxis: 1 }],
+    },
+  }));
+  const marks = { symbol: "rect", symbolSize: [4, ROW_PIXELS - 6], color: INK, z: 9 };
+  const option: EChartsOption = {
+    ...base,
+    grid: panels.map((_, at) => ({ left: LEFT + at * (width + GAP), top: TOP, width, height })),
+    xAxis: panels.map(({ name }, gridIndex) => ({
+      ...base.xAxis,
+      gridIndex,
+      name,
+      min: 0,
+      max,
+      interval: 0.5,
+    })),
+    yAxis: panels.map((_, gridIndex) => ({
+      ...{ ...base.xAxis, type: "category" as const, data: points },
+      ...{ gridIndex, inverse: true, show: gridIndex === 0 },
+    })),
+    series: [
+      ...bars,
+      { type: "scatter", ...marks, data: targets.map((each) => each?.atLeast ?? "-") },
+    ],
+  };
+  return { name: "ratios", width: WIDTH, height: TOP + height + 70, option };
+}

@@ -1,0 +1,27 @@
+/** Runs `bench:peers` as a user does, with the shortest loads. */
+import { expect, test } from "bun:test";
+import { join } from "node:path";
+import { readSamples } from "../../bench/runner/samples.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+
+const makeDirectory = temporaryDirectories();
+const ROOT = join(import.meta.dir, "../..");
+
+test.skipIf(Bun.which("redis-server") === null)(
+  "bench:peers compares kvnode with Redis in memory and on disk, and writes its report",
+  async () => {
+    const out = makeDirectory();
+    const systems = ["kvnode-resp", "kvnode-resp-disk", "redis", "redis-disk"];
+    const args = [
+      ...["--systems", systems.join(","), "--loads", "pipelined-reads", "--out", out],
+      ..."--memory-keys 0 --warm-up-seconds 0 --seconds 0.1 --rounds 1 --axis-rounds 1".split(" "),
+    ];
+    await Bun.$`${process.execPath} bench/main.ts peers ${args}`.cwd(ROOT).quiet();
+    const samples = readSamples(await Bun.file(join(out, "measurements.csv")).text());
+    expect(samples.map(({ system }) => system).sort()).toEqual(systems);
+    expect(samples.filter(({ failures }) => failures > 0)).toEqual([]);
+    const summary = await Bun.file(join(out, "summary.md")).text();
+    expect(summary).toMatch(/\| pipelines of 16 GET \| 0\.8: (met|MISSED) \| \d.* \| \d.* \|/);
+    expect(await Bun.file(join(out, "ratios.png")).exists()).toBe(true);
+  },
+);
