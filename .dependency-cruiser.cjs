@@ -34,7 +34,8 @@ function library(name, path) {
 }
 
 /** The files of src/base that pure code may import: they use no clock, randomness or I/O. */
-const PURE_BASE = "^src/base/(arrays|deadline-heap|invariant|errors|hash|utf8|value-bytes)\\.ts$";
+const PURE_BASE =
+  "^src/base/(arrays|codec|deadline-heap|invariant|errors|hash|utf8|value-bytes)\\.ts$";
 
 /** The core replication logic. It depends only on its inputs, so a seed reproduces a run. */
 const PURE_REPLICATION =
@@ -113,13 +114,27 @@ module.exports = {
       name: "entries-are-pure",
       comment: "src/entries holds a replica's in-memory data and may import only PURE_BASE",
       from: { path: inside("entries") },
-      to: [inside("entries"), PURE_BASE],
+      // Digests hash values in their old format.
+      to: [inside("entries"), PURE_BASE, "^src/compat/sealed-value\\.ts$"],
     }),
     ...only({
       name: "api-declares-interfaces",
       comment: "src/api declares interfaces and may import only entries and PURE_BASE",
       from: { path: inside("api") },
       to: [inside("api", "entries"), PURE_BASE],
+      // Each data type defines its own operations.
+      toTypes: ["^src/engine/types/operations\\.ts$", "^src/base/clock\\.ts$"],
+    }),
+    ...only({
+      name: "engine-knows-no-replication",
+      comment: "src/engine reaches its leader through api/engine.ts, and does no I/O",
+      from: { path: inside("engine") },
+      to: [
+        inside("engine", "api", "entries"),
+        PURE_BASE,
+        "^src/base/(json-text|long-double|same-json)\\.ts$",
+      ],
+      toTypes: ["^src/base/clock\\.ts$"],
     }),
     ...only({
       name: "rules-of-replication-are-pure",
@@ -137,13 +152,13 @@ module.exports = {
       name: "storage-implements-a-port",
       comment: "src/storage may import only api, entries and base",
       from: { path: inside("storage") },
-      to: [inside("storage", "api", "entries", "base"), ...OUTSIDE],
+      to: [inside("storage", "compat", "api", "entries", "base"), ...OUTSIDE],
     }),
     ...only({
       name: "transport-implements-ports",
       comment: "src/transport may import only api, entries, base and types from replication",
       from: { path: inside("transport") },
-      to: [inside("transport", "api", "entries", "base"), ...OUTSIDE],
+      to: [inside("transport", "compat", "api", "entries", "base"), ...OUTSIDE],
       toTypes: [inside("replication")],
     }),
     ...only({
@@ -162,7 +177,7 @@ module.exports = {
       name: "worker-knows-ports-not-parts",
       comment: "src/worker may import only routing, replication, api, entries and base",
       from: { path: inside("worker") },
-      to: [inside("worker", "routing", "replication", "api", "entries", "base")],
+      to: [inside("worker", "engine", "routing", "replication", "api", "entries", "base")],
     }),
     ...only({
       name: "security-is-protocol-independent",
@@ -174,14 +189,14 @@ module.exports = {
       name: "redis-knows-the-service",
       comment: "src/redis must use the services of src/api, not their implementations",
       from: { path: inside("redis") },
-      to: [inside("redis", "security", "api", "entries", "base"), ...OUTSIDE],
+      to: [inside("redis", "engine/types", "security", "api", "entries", "base"), ...OUTSIDE],
     }),
     ...only({
       name: "http-knows-the-service",
       comment: "src/http must use the services of src/api, not their implementations",
       from: { path: inside("http") },
       to: [
-        inside("http", "security", "api", "entries", "base"),
+        inside("http", "engine/types", "compat", "security", "api", "entries", "base"),
         // The console's styles are served as they are, and its script as a bundle.
         "^src/ui/.+\\.(css|svg)$",
         ...OUTSIDE,

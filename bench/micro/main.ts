@@ -1,9 +1,11 @@
 /** `npm run bench:micro`: the cost of each step of a write, for finding what to optimize. */
+
 import { bench, do_not_optimize, group, run, summary } from "mitata";
 import type { KvService } from "../../src/api/service.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { systemRandom } from "../../src/base/random.ts";
+import { createEngine } from "../../src/engine/engine.ts";
 import type { Entry } from "../../src/entries/entry.ts";
 import { stableQuorum } from "../../src/entries/quorum-entry.ts";
 import { Replica } from "../../src/entries/replica.ts";
@@ -11,7 +13,6 @@ import { createApp } from "../../src/http/app.ts";
 import { Follower } from "../../src/replication/follower/follower.ts";
 import { Watermark } from "../../src/replication/follower/watermark.ts";
 import { Leader } from "../../src/replication/leader/leader.ts";
-import { QuorumRace } from "../../src/replication/leader/quorum-race.ts";
 import type { EntriesMessage } from "../../src/replication/messages.ts";
 import { Node } from "../../src/replication/node.ts";
 import { createGroupService } from "../../src/routing/group/service.ts";
@@ -33,8 +34,8 @@ function nextEntry(): Entry {
   return { key, value: VALUE, epoch: 1, sequence };
 }
 
-function syncedLeader(followerCount: number, writeQuorum: number): Leader<QuorumRace> {
-  const leader = new Leader<QuorumRace>({
+function syncedLeader(followerCount: number, writeQuorum: number): Leader<(acks: number) => void> {
+  const leader = new Leader<(acks: number) => void>({
     epoch: 1,
     replica: new Replica(),
     sequence: 0,
@@ -80,17 +81,17 @@ function benchRace(): void {
   for (const writeQuorum of [1, 3, 5]) {
     const leader = syncedLeader(5, writeQuorum);
     bench(`quorum race, ${writeQuorum} of 5`, async () => {
-      const race = new QuorumRace();
-      race.entry = leader.accept({ key: "key", value: VALUE, nowMs: 0, waiter: race });
-      const { sequence: watermark } = race.entry;
+      const race = Promise.withResolvers<number>();
+      leader.accept([{ key: "key", value: VALUE }], 0, race.resolve);
+      const watermark = leader.sequence;
       leader.persisted(watermark);
       for (let follower = 0; follower < 5; follower++) {
         const said = { synced: true, watermark, pagedTo: 0, above: [], round: 0 };
         for (const write of leader.acknowledged(follower, said)) {
-          write.waiter?.acknowledged(write.acks, write.required);
+          write.waiter?.(write.acks);
         }
       }
-      await race.result;
+      await race.promise;
     });
   }
 }
@@ -140,6 +141,7 @@ function startLoneNode(): {
   stop(): void;
 } {
   const node = new Node({
+    createEngine,
     settings: {
       nodeId: "leader",
       address: "http://127.0.0.1:1",

@@ -4,11 +4,11 @@
  */
 
 import type { ErrorCode } from "../base/errors.ts";
+import type { BodyBytes } from "../entries/body.ts";
 import type { Entry } from "../entries/entry.ts";
 import type { ExpiryStats } from "../entries/expiry-totals.ts";
-import type { ValueBytes } from "../entries/packed-entry.ts";
+import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
-import type { ReadEntry } from "../entries/sealed-value.ts";
 import type { Version } from "../entries/version.ts";
 import type { Held, HoldCall } from "./hold.ts";
 import type { NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
@@ -130,7 +130,7 @@ export interface KvService {
    */
   readLocal(key: string): FoundEntry | undefined | Promise<FoundEntry | undefined>;
   /** Returns the stored bytes of the value. If undefined, call `readLocal` instead. */
-  peekLocal?(key: string): ValueBytes | undefined;
+  peekLocal?(key: string): BodyBytes | undefined;
   /** Leader only. Returns the committed entry, after confirming that this node is still leader. */
   readLinearizable(key: string): Promise<FoundEntry | undefined>;
   /**

@@ -1,12 +1,13 @@
 /**
- * Transactions: any request beyond a plain write. A transaction applies atomically, under one
- * version. HTTP, Redis, the CLI and the client library all use this model.
+ * Every write is a transaction, which applies atomically under one version. HTTP, Redis, the CLI
+ * and the client library all use this model. The operations are defined in src/engine/types.
  */
 
 import { type KvError, refusal } from "../base/errors.ts";
-import type { StoredValue } from "../base/value-bytes.ts";
+import type { Operation } from "../engine/types/operations.ts";
 import type { Version } from "../entries/version.ts";
 import type { RequestId } from "./idempotency-key.ts";
+import type { Result } from "./result.ts";
 
 /** Ten years. A longer TTL is almost certainly a mistake. */
 export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
@@ -15,8 +16,8 @@ export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
 export const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Limits the values that a lenient transaction reads and writes. It is above the largest value and
- * below the frame limit.
+ * Limits the values that a Redis command or MULTI reads and writes. It is above the largest value
+ * and below the frame limit.
  */
 export const TOUCHED_BYTES_MAX = 80 * 1024 * 1024;
 
@@ -29,66 +30,17 @@ export function touchesTooMuch(): KvError {
 export interface Condition {
   readonly key: string;
   /** The required version, in the client format: `1.42`. */
-  readonly version?: string;
+  readonly version?: string | undefined;
   /** The key exists and has one of these versions. */
-  readonly versionIn?: readonly string[];
+  readonly versionIn?: readonly string[] | undefined;
   /** The key is absent or has none of these versions. */
-  readonly versionNotIn?: readonly string[];
-  readonly exists?: boolean;
+  readonly versionNotIn?: readonly string[] | undefined;
+  readonly exists?: boolean | undefined;
   /** The required value as JSON text. It is compared as a JSON value. */
-  readonly value?: string;
-  /** The key was not written or deleted after this sequence number. Lenient transactions only. */
-  readonly unchangedSince?: number;
+  readonly value?: string | undefined;
+  /** The key was not written or deleted after this sequence number. */
+  readonly unchangedSince?: number | undefined;
 }
-
-/** A TTL in ms, or null for no expiry. */
-export type TimeToLive = number | null;
-
-/** `sooner` and `later` compare the expiry with `ttlMs` from now. No expiry counts as `later`. */
-export const KEY_STATES = ["absent", "present", "endless", "ending", "sooner", "later"] as const;
-
-/** A test of a key's state. An absent key passes only `absent`. */
-export interface KeyTest {
-  readonly key: string;
-  readonly is: (typeof KEY_STATES)[number];
-  readonly ttlMs?: number;
-}
-
-/** Why an operation in a lenient transaction had no effect. */
-export type Failure = "skipped" | "no number" | "overflow" | "too large";
-
-/** One step of a transaction. Steps apply in order, and a key may occur more than once. */
-export type Operation =
-  | {
-      readonly do: "put";
-      readonly key: string;
-      /** JSON text. Raw bytes are a base64 JSON string. */
-      readonly value: string;
-      readonly raw?: true;
-      readonly ttlMs?: TimeToLive;
-      /** Keeps the key's TTL. Lenient transactions only. */
-      readonly keepsTtl?: true;
-    }
-  | { readonly do: "delete" | "get"; readonly key: string }
-  /** Adds a whole number, treating an absent key as 0. Without `ttlMs`, the TTL is kept. */
-  | {
-      readonly do: "add";
-      readonly key: string;
-      readonly by: number;
-      readonly ttlMs?: TimeToLive;
-    }
-  /** Sets the TTL, and keeps the value and version. */
-  | { readonly do: "renew"; readonly key: string; readonly ttlMs: TimeToLive }
-  | LenientOperation;
-
-/** Operations that only lenient transactions allow. They keep the key's TTL. */
-type LenientOperation =
-  /** If the test fails, it and the next `guards` operations are skipped. */
-  | ({ readonly do: "test"; readonly guards: number } & KeyTest)
-  /** Adds a decimal number, and stores the result as a string. */
-  | { readonly do: "addDecimal"; readonly key: string; readonly by: string }
-  /** Appends bytes to the value, up to `bytesMax` of JSON text. */
-  | ({ readonly do: "append"; readonly key: string; readonly bytesMax: number } & StoredValue);
 
 /** Identifies a request that is applied only once, however often it is sent. */
 export interface Once extends RequestId {
@@ -99,28 +51,16 @@ export interface Once extends RequestId {
 export interface Transaction {
   readonly conditions: readonly Condition[];
   readonly operations: readonly Operation[];
-  readonly once?: Once;
-  /** A failed operation reports that in its result, and the other operations still apply. */
-  readonly lenient?: true;
-  /** Lenient only: makes `acks` count the followers that have all writes up to this sequence. */
-  readonly holdersOf?: number;
-}
-
-/** The state of a key after an operation. */
-export interface Result {
-  readonly key: string;
-  /** JSON text. Undefined if the key is absent, or after a put, since the client has the value. */
-  readonly value: string | undefined;
-  /** The client-visible version, or null if the key is absent. */
-  readonly version: Version | null;
-  readonly raw?: true;
-  /** The remaining TTL. Absent if the key does not expire. */
-  readonly ttlMs?: number;
-  /** For a `delete`: whether the key existed. */
-  readonly existed?: boolean;
-  /** For a `delete` or `get` of an absent key: the version of its tombstone, if it has one. */
-  readonly tombstone?: Version;
-  readonly failed?: Failure;
+  readonly once?: Once | undefined;
+  /**
+   * Set if the client is told no versions. Later writers of the same keys may then share the
+   * transaction's version, and with it one round of replication.
+   */
+  readonly unversioned?: boolean | undefined;
+  /** Limits the total size of the values that it reads and writes. */
+  readonly bytesMax?: number | undefined;
+  /** If it writes nothing, makes `acks` count the followers that have all writes up to here. */
+  readonly holdersOf?: number | undefined;
 }
 
 /** When a transaction was evaluated, as a range of the leader's sequence numbers. */
@@ -139,10 +79,10 @@ export interface TransactionAnswer {
   readonly results: readonly Result[];
   readonly acks: number;
   readonly required: number;
-  /** Lenient transactions only. Older leaders omit it. */
-  readonly span?: Span;
+  /** Set if it wrote nothing. Older leaders may omit it. */
+  readonly span?: Span | undefined;
   /** The node that handled the request, if it was forwarded. */
-  readonly node?: string;
+  readonly node?: string | undefined;
 }
 
 /** A request whose response was lost. */

@@ -10,6 +10,7 @@ import { isUtf8 } from "node:buffer";
 export interface TextBytes extends Buffer {
   /** Twice as fast as `write`, which has to look up the encoding first. */
   utf8Write(text: string, at: number, length: number): number;
+  latin1Write(text: string, at: number, length: number): number;
   latin1Slice(start: number, end: number): string;
   utf8Slice(start: number, end: number): string;
 }
@@ -21,6 +22,22 @@ export function createTextBytes(size: number): TextBytes {
 
 export function utf8Length(text: string): number {
   return Buffer.byteLength(text);
+}
+
+export function isAscii(text: string): boolean {
+  return Buffer.byteLength(text) === text.length;
+}
+
+/** Encodes text as UTF-8, in a *byte string*: one Latin-1 character per byte. */
+export function toByteString(text: string): string {
+  return isAscii(text) ? text : Buffer.from(text).toString("latin1");
+}
+
+/** Decodes a byte string. Returns undefined if it is not well-formed UTF-8. */
+export function fromByteString(byteString: string): string | undefined {
+  if (isAscii(byteString)) return byteString;
+  const bytes = Buffer.from(byteString, "latin1");
+  return isUtf8(bytes) ? bytes.toString() : undefined;
 }
 
 /** Up to this many bytes are checked inline, because the runtime's check needs a new view. */

@@ -1,14 +1,17 @@
-/** Converts values to and from bytes. A string loses its quotes; other JSON stays as it is. */
+/**
+ * Converts between bytes and values as the HTTP API shows them. A string loses its quotes; other
+ * JSON stays as it is.
+ */
 import { isUtf8Between } from "./utf8.ts";
 
-export interface StoredValue {
+export interface JsonValue {
   /** The value as JSON. Raw bytes are a base64 string. */
   readonly value: string;
   readonly raw?: true;
 }
 
 /** Stores well-formed UTF-8 as a string, and anything else as raw bytes. */
-export function fromBytes(bytes: Buffer): StoredValue {
+export function fromBytes(bytes: Buffer): JsonValue {
   if (isUtf8Between(bytes, 0, bytes.length)) return { value: JSON.stringify(bytes.toString()) };
   return { value: `"${bytes.toString("base64")}"`, raw: true };
 }
@@ -18,9 +21,4 @@ export function toBytes(value: string, raw: true | undefined): string | Buffer<A
   if (!value.startsWith('"')) return value;
   const text: string = value.includes("\\") ? JSON.parse(value) : value.slice(1, -1);
   return raw ? Buffer.from(text, "base64") : text;
-}
-
-/** Concatenates the bytes of the values. */
-export function concatenated(parts: readonly StoredValue[]): StoredValue {
-  return fromBytes(Buffer.concat(parts.map(({ value, raw }) => Buffer.from(toBytes(value, raw)))));
 }

@@ -1,13 +1,11 @@
 /** Encodes transactions as `POST /batch` requests to the leader, and decodes the responses. */
-import type {
-  Condition,
-  Operation,
-  Result,
-  Transaction,
-  TransactionAnswer,
-} from "../api/transaction.ts";
+
+import type { Result } from "../api/result.ts";
+import type { Condition, Transaction, TransactionAnswer } from "../api/transaction.ts";
 import { durationMs, formatDuration, readDuration } from "../base/duration.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
+import type { Operation } from "../engine/types/operations.ts";
+import { toJson, valueIn } from "../entries/value.ts";
 import { readVersion } from "../transport/read-entry.ts";
 
 /** Returns the request body for this transaction. */
@@ -24,7 +22,7 @@ function operationText(operation: Operation): string {
   const key = JSON.stringify(operation.key);
   switch (operation.do) {
     case "put": {
-      const { value, raw } = operation;
+      const { value, raw } = toJson(operation);
       return `{"put":${key},"${raw ? "base64" : "value"}":${value}${ttlText(operation)}}`;
     }
     case "add":
@@ -36,7 +34,7 @@ function operationText(operation: Operation): string {
   }
 }
 
-function ttlText({ ttlMs }: { readonly ttlMs?: number | null }): string {
+function ttlText({ ttlMs }: { readonly ttlMs?: number | null | undefined }): string {
   if (ttlMs === undefined) return "";
   return `,"ttl":${ttlMs === null ? "null" : JSON.stringify(formatDuration(ttlMs))}`;
 }
@@ -57,14 +55,12 @@ export function readBatchAnswer(body: string): TransactionAnswer {
 function readResult(text: string): Result {
   const members = memberTexts(text);
   const read = (name: string) => JSON.parse(members.get(name) ?? "null");
-  const base64 = members.get("base64");
   const ttl = readDuration(read("ttl") ?? "");
   const existed = members.get("existed");
   return {
     key: read("key"),
-    value: base64 ?? members.get("value"),
+    ...valueIn(members),
     version: readVersion(read("version")),
-    ...(base64 === undefined ? {} : { raw: true }),
     ...(ttl?.unit === undefined ? {} : { ttlMs: durationMs(ttl.amount, ttl.unit) }),
     ...(existed === undefined ? {} : { existed: existed === "true" }),
   };

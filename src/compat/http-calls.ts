@@ -3,12 +3,16 @@
 import type { KeyForward, Sent } from "../api/forward-port.ts";
 import { ALIAS_HEADER } from "../api/idempotency-key.ts";
 import type { FoundEntry } from "../api/service.ts";
-import type { Operation, Settled, Transaction, TransactionAnswer } from "../api/transaction.ts";
+import type { Settled, Transaction, TransactionAnswer } from "../api/transaction.ts";
 import { formatDuration } from "../base/duration.ts";
+import { refusal } from "../base/errors.ts";
 import { memberTexts } from "../base/json-text.ts";
+import type { Operation } from "../engine/types/operations.ts";
+import { isText, toJson } from "../entries/value.ts";
 import type { HttpSender } from "../transport/http-sender.ts";
 import { readEntry, readVersion } from "../transport/read-entry.ts";
 import { batchBody, readBatchAnswer } from "./batch-call.ts";
+import { fromOldAnswer, needsTransact, toOldTransaction } from "./transact.ts";
 
 export function createHttpCalls(http: HttpSender): KeyForward {
   return {
@@ -44,16 +48,17 @@ function sendPlain(
   if (operation?.do === "delete") {
     return http.send(to, { method: "DELETE", path: pathOf(operation.key) }, readDeleteAnswer);
   }
-  if (operation?.do === "put" && !operation.raw && operation.ttlMs === undefined) {
-    const body = `{"value":${operation.value}}`;
+  const isPut = operation?.do === "put" && operation.ttlMs === undefined && !operation.keepsTtl;
+  if (isPut && isText(operation)) {
+    const body = `{"value":${toJson(operation).value}}`;
     return http.send(to, { method: "PUT", path: pathOf(operation.key), body }, readPutAnswer);
   }
   return undefined;
 }
 
 function onlyOperationOf(transaction: Transaction): Operation | undefined {
-  const { conditions, operations, once, lenient } = transaction;
-  const isPlain = conditions.length === 0 && once === undefined && !lenient;
+  const { conditions, operations, once } = transaction;
+  const isPlain = conditions.length === 0 && once === undefined;
   return isPlain && operations.length === 1 ? operations[0] : undefined;
 }
 
@@ -62,10 +67,16 @@ function sendTransaction(
   to: string,
   transaction: Transaction,
 ): Promise<Sent<TransactionAnswer>> {
-  const { once, lenient } = transaction;
-  if (lenient) {
-    const request = { method: "POST", path: "/transact", body: JSON.stringify(transaction) };
-    return http.sendIfSupported(to, request, JSON.parse);
+  const { once } = transaction;
+  if (needsTransact(transaction)) {
+    const old = toOldTransaction(transaction);
+    if (old === undefined) {
+      const message = `The leader ${to} is too old for increments beyond 2^53; upgrade it.`;
+      const error = refusal("upgrade_first", message, { nodes: [to] });
+      return Promise.resolve({ kind: "error", error });
+    }
+    const request = { method: "POST", path: "/transact", body: JSON.stringify(old) };
+    return http.sendIfSupported(to, request, (body) => fromOldAnswer(JSON.parse(body)));
   }
   const headers = once
     ? [`idempotency-key: ${once.idempotencyKey}`, ...aliasHeader(once.alias)]

@@ -7,6 +7,7 @@
  *
  * The halves use multiply-and-shift mixing as in MurmurHash3 (Austin Appleby, public domain).
  */
+import { sealedValueOf } from "../compat/sealed-value.ts";
 import type { Entry } from "./entry.ts";
 import { FRACTION_STEPS } from "./epoch.ts";
 
@@ -58,7 +59,8 @@ export class Digest {
     // Scale the epoch to an integer, because two epochs may differ only in their fraction.
     takeNumber(entry.epoch * FRACTION_STEPS);
     takeNumber(entry.sequence);
-    const value = entry.value ?? "";
+    // Hash the old format, so that replicas agree during a rolling upgrade.
+    const value = sealedValueOf(entry) ?? "";
     for (let at = 0; at < entry.key.length; at++) {
       take(entry.key.charCodeAt(at));
     }

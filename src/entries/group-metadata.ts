@@ -1,6 +1,7 @@
 /**
  * A group's metadata other than its quorum, stored as an internal entry. The entry exists as soon
- * as the group holds anything that older builds can't store: batches, sealed values, internal keys.
+ * as the group holds anything that the first release can't store: batches, TTLs, raw bytes and
+ * internal keys.
  */
 import type { Entry } from "./entry.ts";
 import { INTERNAL_PREFIX } from "./internal-keys.ts";

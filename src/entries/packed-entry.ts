@@ -1,47 +1,50 @@
 /**
- * An entry whose key and value are still bytes in a received message. Most received entries are
- * copied into a replica's byte store and never read as strings, and decoding two strings each would
+ * An entry whose key and body are still bytes in a received message. Most received entries are
+ * copied into a replica's store and never read as strings, and decoding two strings each would
  * dominate their cost. The getters decode on every access.
  *
  * A packed entry keeps its whole message alive, so call `unpacked` before holding one for long.
  */
 import type { TextBytes } from "../base/utf8.ts";
+import {
+  type BodyBytes,
+  bodyLength,
+  bodyLengthMax,
+  clientVersionAt,
+  expiryAt,
+  readBody,
+  typeAt,
+  valueIn,
+  writeBody,
+} from "./body.ts";
 import type { Entry } from "./entry.ts";
+import type { ValueType } from "./value.ts";
+import type { Version } from "./version.ts";
 
-/** The value length of a tombstone. */
-export const NO_VALUE = -1;
-
-/** The location of a key and a value in a buffer. Both are well-formed UTF-8. */
-export interface PackedTexts {
-  readonly bytes: TextBytes;
+/** The location of a key in well-formed UTF-8, and of a valid body. */
+export interface PackedBytes extends BodyBytes {
   readonly keyStart: number;
   readonly keyLength: number;
-  readonly valueStart: number;
-  /** NO_VALUE for a tombstone. */
-  readonly valueLength: number;
 }
 
-/** A value's JSON bytes inside the store. They are valid only until the next write. */
-export type ValueBytes = Pick<PackedTexts, "bytes" | "valueStart" | "valueLength">;
-
-export class PackedEntry implements Entry, PackedTexts {
+export class PackedEntry implements Entry, PackedBytes {
   // `declare` avoids initializing each field to undefined before the constructor sets it.
   declare readonly epoch: number;
   declare readonly sequence: number;
   declare readonly bytes: TextBytes;
   declare readonly keyStart: number;
   declare readonly keyLength: number;
-  declare readonly valueStart: number;
-  declare readonly valueLength: number;
+  declare readonly bodyStart: number;
+  declare readonly bodyEnd: number;
 
-  constructor(texts: PackedTexts, epoch: number, sequence: number) {
+  constructor(packed: PackedBytes, epoch: number, sequence: number) {
     this.epoch = epoch;
     this.sequence = sequence;
-    this.bytes = texts.bytes;
-    this.keyStart = texts.keyStart;
-    this.keyLength = texts.keyLength;
-    this.valueStart = texts.valueStart;
-    this.valueLength = texts.valueLength;
+    this.bytes = packed.bytes;
+    this.keyStart = packed.keyStart;
+    this.keyLength = packed.keyLength;
+    this.bodyStart = packed.bodyStart;
+    this.bodyEnd = packed.bodyEnd;
   }
 
   get key(): string {
@@ -49,25 +52,47 @@ export class PackedEntry implements Entry, PackedTexts {
   }
 
   get value(): string | undefined {
-    const { valueStart, valueLength } = this;
-    return valueLength === NO_VALUE
-      ? undefined
-      : this.bytes.utf8Slice(valueStart, valueStart + valueLength);
+    return valueIn(this);
+  }
+
+  get type(): ValueType | undefined {
+    return typeAt(this.bytes, this.bodyStart);
+  }
+
+  get expiresAtMs(): number | undefined {
+    return expiryAt(this.bytes, this.bodyStart);
+  }
+
+  get clientVersion(): Version | undefined {
+    return clientVersionAt(this.bytes, this.bodyStart);
   }
 }
 
-/** Returns the entry with its key and value decoded to strings. */
+/** Returns the entry with its key and body decoded. */
 export function unpacked(entry: Entry): Entry {
-  if (!(entry instanceof PackedEntry)) {
-    return entry;
-  }
-  const { key, value, epoch, sequence } = entry;
-  return { key, value, epoch, sequence };
+  return entry instanceof PackedEntry ? readBody(entry, entry.key, entry) : entry;
 }
 
 /** The approximate size of the key and value in bytes, without decoding them. */
-export function textSizeOf(entry: Entry): number {
+export function sizeOf(entry: Entry): number {
   return entry instanceof PackedEntry
-    ? entry.keyLength + Math.max(0, entry.valueLength)
+    ? entry.keyLength + entry.bodyEnd - entry.bodyStart
     : entry.key.length + (entry.value?.length ?? 0);
+}
+
+/** Like `bodyLength`, without decoding a packed entry. */
+export function bodyLengthOf(entry: Entry): number {
+  return entry instanceof PackedEntry ? entry.bodyEnd - entry.bodyStart : bodyLength(entry);
+}
+
+/** Like `bodyLengthMax`, without decoding a packed entry. */
+export function bodyLengthMaxOf(entry: Entry): number {
+  return entry instanceof PackedEntry ? entry.bodyEnd - entry.bodyStart : bodyLengthMax(entry);
+}
+
+/** Like `writeBody`, without decoding a packed entry. */
+export function writeBodyOf(entry: Entry, to: TextBytes, start: number): number {
+  return entry instanceof PackedEntry
+    ? start + entry.bytes.copy(to, start, entry.bodyStart, entry.bodyEnd)
+    : writeBody(entry, to, start);
 }

@@ -9,6 +9,7 @@
  * resurrect the key. A tombstone can be dropped once every member of the group has it.
  */
 
+import type { BodyBytes } from "./body.ts";
 import type { Digest } from "./digest.ts";
 import { DigestWalk } from "./digest-walk.ts";
 import type { Entry } from "./entry.ts";
@@ -16,10 +17,9 @@ import { ExpiryIndex } from "./expiry-index.ts";
 import type { ExpiryStats } from "./expiry-totals.ts";
 import { isInternal } from "./internal-keys.ts";
 import { compareKeys } from "./key-order.ts";
-import { unpacked, type ValueBytes } from "./packed-entry.ts";
+import { sizeOf, unpacked } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
 import { Removals } from "./removals.ts";
-import { unseal } from "./sealed-value.ts";
 import { EntryStore } from "./store/entry-store.ts";
 import { NO_RECORD } from "./store/places.ts";
 import { VersionIndex } from "./version-index.ts";
@@ -123,7 +123,7 @@ export class Replica {
 
   #expiredIn(index: ExpiryIndex, nowMs: number, limit: number): string[] {
     this.flush();
-    return index.expired(nowMs, limit).map((number) => this.#store.entry(number).key);
+    return index.expired(nowMs, limit).map((number) => this.#store.key(number));
   }
 
   /** The key's entry, which may be a tombstone. */
@@ -133,12 +133,18 @@ export class Replica {
     return number === NO_RECORD ? undefined : this.#store.entry(number, key);
   }
 
-  /**
-   * A faster `get` for plain values. If it returns undefined, the caller must fall back to `get`.
-   */
-  peek(key: string): ValueBytes | undefined {
+  /** Like `get`, without decoding the entry. The bytes are valid only until the next write. */
+  peek(key: string): BodyBytes | undefined {
     this.flush();
-    return this.#store.peek(key);
+    const number = this.#store.find(key);
+    return number === NO_RECORD ? undefined : this.#store.body(number);
+  }
+
+  /** The sequence number of the key's entry, or 0 if it has none. */
+  sequenceOf(key: string): number {
+    this.flush();
+    const number = this.#store.find(key);
+    return number === NO_RECORD ? 0 : this.#store.sequence(number);
   }
 
   /**
@@ -260,7 +266,7 @@ export class Replica {
       last = at;
       const entry = this.#store.entry(number);
       page.push(entry);
-      spent += sizeOf(entry);
+      spent += sizeOf(entry) + ENTRY_OVERHEAD;
     }
     return page;
   }
@@ -322,7 +328,7 @@ export class Replica {
       for (const number of this.#store.numbers()) {
         const entry = this.#store.entry(number);
         walk.take(number, entry);
-        left -= sizeOf(entry);
+        left -= sizeOf(entry) + ENTRY_OVERHEAD;
         if (left <= 0) {
           yield;
           left = DIGEST_STEP;
@@ -348,9 +354,7 @@ export class Replica {
         walk.entryAdded(number, entry);
       }
     }
-    if (!this.#store.isPlain(number)) {
-      this.#note(number, "add");
-    }
+    this.#addToIndexes(number, entry);
     if (entry.epoch > 0) {
       this.#byVersion.add(entry.sequence, number);
       this.#newest = Math.max(this.#newest, entry.sequence);
@@ -360,26 +364,19 @@ export class Replica {
     }
   }
 
-  /** Updates the indexes for an uncommon entry: a tombstone, an internal key or a sealed value. */
-  #note(number: number, change: "add" | "remove"): void {
+  /** Indexes a record if it is a tombstone, has an internal key or expires. */
+  #addToIndexes(number: number, { sequence, expiresAtMs }: Entry): void {
     const store = this.#store;
     if (store.isTombstone(number)) {
-      this.#tombstones[change](store.sequence(number), number);
+      this.#tombstones.add(sequence, number);
       return;
     }
-    const entry = store.entry(number);
-    const internal = isInternal(entry.key);
+    const internal = store.isInternal(number);
     if (internal) {
-      this.#internal += change === "add" ? 1 : -1;
+      this.#internal += 1;
     }
-    const expiries = internal ? this.#internalExpiries : this.#expiries;
-    if (change === "remove") {
-      expiries.remove(number);
-      return;
-    }
-    const { expiresAtMs } = unseal(entry);
     if (expiresAtMs !== undefined) {
-      expiries.add(number, expiresAtMs);
+      (internal ? this.#internalExpiries : this.#expiries).add(number, expiresAtMs);
     }
   }
 
@@ -392,8 +389,13 @@ export class Replica {
         walk.entryRemoved(number, entry);
       }
     }
-    if (!store.isPlain(number)) {
-      this.#note(number, "remove");
+    if (store.isTombstone(number)) {
+      this.#tombstones.remove(store.sequence(number), number);
+    } else if (store.isInternal(number)) {
+      this.#internal -= 1;
+      this.#internalExpiries.remove(number);
+    } else if (store.expiresAtMs(number) !== undefined) {
+      this.#expiries.remove(number);
     }
     if (store.epoch(number) > 0) {
       this.#byVersion.remove(store.sequence(number), number);
@@ -407,10 +409,5 @@ const ENTRY_OVERHEAD = 24;
 const DROPPED_AT_ONCE = 16_384;
 /** A call may also drop this share of a large backlog, so that it always keeps up. */
 const DROPPED_SHARE = 1 / 16;
-/** How much is hashed in one step, as measured by `sizeOf`. */
+/** How much is hashed in one step, in bytes. */
 const DIGEST_STEP = 262_144;
-
-/** The approximate size in UTF-16 units. */
-function sizeOf({ key, value }: Entry): number {
-  return key.length + (value?.length ?? 0) + ENTRY_OVERHEAD;
-}

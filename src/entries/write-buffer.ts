@@ -6,7 +6,7 @@
  * keeps the store off the latency path, and loads its code and data into the cache only once.
  */
 import type { Entry } from "./entry.ts";
-import { textSizeOf } from "./packed-entry.ts";
+import { sizeOf } from "./packed-entry.ts";
 
 /** About 500 entries of 100 bytes. A turn with more flushes whenever the buffer fills. */
 const FULL_BYTES = 256 * 1024;
@@ -24,7 +24,7 @@ export class WriteBuffer {
   /** Returns true if the buffer is now full. */
   add(entry: Entry): boolean {
     this.#entries.push(entry);
-    this.#bytes += ENTRY_BYTES + textSizeOf(entry);
+    this.#bytes += ENTRY_BYTES + sizeOf(entry);
     return this.#bytes >= FULL_BYTES;
   }
 

@@ -2,14 +2,10 @@
 import { isUtf8 } from "node:buffer";
 import { checkKey } from "../api/keys.ts";
 import { TTL_MS_MAX } from "../api/transaction.ts";
-import { fromBytes, type StoredValue } from "../base/value-bytes.ts";
+import { fits } from "../entries/value.ts";
 import { ReplyError } from "./reply.ts";
 
 const NOT_ASCII = /[\x80-\xff]/;
-/** Characters that need escaping or encoding in a JSON string. */
-const NOT_PLAIN = /[^ !#-[\]-~]/;
-/** Above this length, the runtime's encoder is faster than a regular expression. */
-const MATCHED_MAX = 256;
 const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 
 export const NO_INTEGER = "ERR value is not an integer or out of range";
@@ -21,13 +17,9 @@ export function toKey(arg = ""): string {
   throw new ReplyError("ERR The key is not UTF-8; encode binary keys as hex or base64.");
 }
 
-export function toValue(arg: string | undefined = "", bytesMax: number): StoredValue {
-  if (arg.length <= MATCHED_MAX && arg.length + 2 <= bytesMax && !NOT_PLAIN.test(arg)) {
-    return { value: `"${arg}"` };
-  }
-  const isAscii = Buffer.byteLength(arg) === arg.length;
-  const stored = isAscii ? { value: JSON.stringify(arg) } : fromBytes(Buffer.from(arg, "latin1"));
-  if (Buffer.byteLength(stored.value) <= bytesMax) return stored;
+/** An argument is stored as it is. */
+export function toValue(value: string | undefined = "", bytesMax: number): string {
+  if (fits({ value, type: "string" }, bytesMax)) return value;
   throw valueTooLarge(bytesMax);
 }
 

@@ -1,6 +1,7 @@
 /** The state of a client connection, and the interface that commands implement. */
 
-import { BATCH_BYTES_MAX, type Condition, type Operation } from "../api/transaction.ts";
+import { BATCH_BYTES_MAX, type Condition } from "../api/transaction.ts";
+import type { Operation } from "../engine/types/operations.ts";
 import { scopeService } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
 import type { Cursors } from "./cursors.ts";

@@ -6,13 +6,13 @@
 import type { Socket } from "bun";
 import { InvariantError } from "../base/invariant.ts";
 import type { TextBytes } from "../base/utf8.ts";
-import { Client, type Server } from "./client.ts";
-import { dispatch, WRITING } from "./dispatch.ts";
+import { Client, type Plan, type Server } from "./client.ts";
+import { dispatch } from "./dispatch.ts";
 import { errorReply } from "./errors.ts";
 import type { Waiter } from "./keyspace.ts";
 import { Outbox } from "./outbox.ts";
 import { Parser } from "./parser.ts";
-import { OK, type Reply } from "./reply.ts";
+import type { Reply } from "./reply.ts";
 
 /** Replies are batched up to about this size. Then other connections get a turn. */
 const GATHERED_UNITS_MAX = 64 * 1024;
@@ -54,6 +54,8 @@ export class Connection {
   readonly #done: () => void;
   /** The latest chunk of input, until it is passed to the parser. */
   #chunk: TextBytes | undefined;
+  /** The command that `#waiter` is waiting for. */
+  #plan: Plan | undefined;
   #busy = false;
   #paused = false;
   #closed = false;
@@ -130,14 +132,17 @@ export class Connection {
       }
       const reply = this.#next();
       if (reply === undefined) break;
-      if (reply === WRITING) {
-        this.#busy = true;
-      } else if (reply instanceof Promise) {
-        this.#busy = true;
-        reply.then(this.#answered, this.#failed);
-      } else {
+      if (typeof reply === "string" || reply instanceof Uint8Array) {
         units += reply.length;
         this.#outbox.add(reply);
+        continue;
+      }
+      this.#busy = true;
+      if (reply instanceof Promise) {
+        reply.then(this.#answered, this.#failed);
+      } else {
+        this.#plan = reply;
+        client.keyspace.start(reply.operations, this.#waiter);
       }
     }
   }
@@ -153,7 +158,7 @@ export class Connection {
   #next(): ReturnType<typeof dispatch> | undefined {
     try {
       const args = this.#parser.take();
-      return args && dispatch(args, this.client, this.#parser, this.#waiter);
+      return args && dispatch(args, this.client, this.#parser);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -168,7 +173,19 @@ export class Connection {
   };
 
   readonly #waiter: Waiter = {
-    resolve: () => this.#answered(OK),
+    resolve: (results) => {
+      const plan = this.#plan as Plan;
+      // The plan holds the command's arguments, which may be large.
+      this.#plan = undefined;
+      let reply: Reply;
+      try {
+        reply = plan.reply(results, this.client);
+      } catch (error) {
+        this.#waiter.reject(error);
+        return;
+      }
+      this.#answered(reply);
+    },
     reject: (error) => void Promise.try(errorReply, error).then(this.#answered, this.#failed),
   };
 

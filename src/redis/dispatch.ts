@@ -12,10 +12,9 @@ import { type Client, type Command, notAdmitted, type Plan } from "./client.ts";
 import { enqueue } from "./commands/multi.ts";
 import { commandOf, keysOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
-import { plainWriteOf, type Waiter } from "./keyspace.ts";
 import { type Args, type Parser, ProtocolError } from "./parser.ts";
 import { bytesOf, repliesTo } from "./plans.ts";
-import { joined, OK, type Reply, ReplyError } from "./reply.ts";
+import { joined, type Reply, ReplyError } from "./reply.ts";
 
 /** The limits on commands merged into one transaction. */
 const MERGED_MAX = { commands: 1_000, bytes: 256 * 1024 };
@@ -23,16 +22,15 @@ const MERGED_MAX = { commands: 1_000, bytes: 256 * 1024 };
 /** Detects an HTTP request, whose body a web page could fill with commands. */
 const OF_HTTP = /^(post|host:)$/i;
 
-/** A plain write has started. Its result is delivered to `waiter`. */
-export const WRITING = Symbol("writing");
-
-/** Returns the reply to this command and to any commands merged with it from `following`. */
+/**
+ * Returns the reply to this command and to any commands merged with it from `following`, or the
+ * plan of a single command, which the caller must start.
+ */
 export function dispatch(
   args: Args | Error,
   client: Client,
   following: Parser,
-  waiter: Waiter,
-): Reply | Promise<Reply> | typeof WRITING {
+): Reply | Promise<Reply> | Plan {
   client.server.counts.commands += 1;
   let command: Command;
   try {
@@ -55,10 +53,7 @@ export function dispatch(
     const next = planOfNext(client, following);
     const plans = next && merge({ plan, args }, next, client, following);
     if (plans !== undefined) return runMany(plans, client);
-    const plain = plainWriteOf(plan.operations);
-    if (plain === undefined) return runOne(plan, client, command.divisible);
-    client.keyspace.put(plain, waiter);
-    return WRITING;
+    return command.divisible && plan.operations.length > 1 ? runOne(plan, client, true) : plan;
   } catch (error) {
     return errorReply(error);
   }
@@ -140,11 +135,6 @@ function planOfNext(client: Client, following: Parser) {
 async function runOne({ operations, reply }: Plan, client: Client, apart = false): Promise<Reply> {
   const { keyspace } = client;
   try {
-    const plain = plainWriteOf(operations);
-    if (plain !== undefined) {
-      await new Promise<void>((resolve, reject) => keyspace.put(plain, { resolve, reject }));
-      return OK;
-    }
     return reply(
       await (apart ? keyspace.runPerPartition(operations) : keyspace.run(operations)),
       client,

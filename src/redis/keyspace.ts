@@ -3,11 +3,10 @@
  * watched, and its writes are tracked for WAIT.
  */
 
-import type { KeyService, ListPage, WriteAnswer } from "../api/service.ts";
+import type { Result } from "../api/result.ts";
+import type { KeyService, ListPage } from "../api/service.ts";
 import {
   type Condition,
-  type Operation,
-  type Result,
   TOUCHED_BYTES_MAX,
   type Transaction,
   type TransactionAnswer,
@@ -15,8 +14,10 @@ import {
 } from "../api/transaction.ts";
 import { minOf } from "../base/arrays.ts";
 import { KvError, refusal, withOutcome } from "../base/errors.ts";
+import type { Operation } from "../engine/types/operations.ts";
+import { mayWrite } from "../engine/types/operations.ts";
+import type { BodyBytes } from "../entries/body.ts";
 import { generationOf } from "../entries/epoch.ts";
-import type { ValueBytes } from "../entries/packed-entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { formatVersion, type Version } from "../entries/version.ts";
 import type { RedisParts } from "./parts.ts";
@@ -30,20 +31,13 @@ interface Written extends Version {
   readonly key: string;
 }
 
-/** Receives the outcome of a write. It is never called synchronously. */
+/** Receives the outcome of `start`. */
 export interface Waiter {
-  resolve(): void;
-  reject(error: unknown): void;
+  readonly resolve: (results: readonly Found[]) => void;
+  readonly reject: (error: unknown) => void;
 }
 
-type PlainWrite = Operation & { readonly do: "put" };
-
-/** Returns the operation if it is a single put that needs no transaction. */
-export function plainWriteOf(operations: readonly Operation[]): PlainWrite | undefined {
-  const only = operations.length === 1 ? operations[0] : undefined;
-  const isPlain = only?.do === "put" && !only.raw && !only.keepsTtl && only.ttlMs === undefined;
-  return isPlain ? only : undefined;
-}
+const NO_CONDITIONS: readonly Condition[] = [];
 
 export class Keyspace {
   /** Restricted to the prefix of the connection's token, if it has one. */
@@ -59,9 +53,6 @@ export class Keyspace {
    */
   #awaited: Written | "unknown" | undefined;
   #awaiting = false;
-  /** The waiter of the plain write in progress. */
-  #waiter: Waiter | undefined;
-  #beganAtMs = 0;
 
   constructor(parts: RedisParts) {
     const { service } = parts;
@@ -82,7 +73,7 @@ export class Keyspace {
   }
 
   /** Like `readHere`, for one key. Undefined means that the caller must do a normal read. */
-  peek(key: string): ValueBytes | undefined {
+  peek(key: string): BodyBytes | undefined {
     const mayRead = this.#readsLocally && this.#awaited === undefined;
     return mayRead ? this.service.peekLocal?.(key) : undefined;
   }
@@ -111,10 +102,23 @@ export class Keyspace {
     operations: readonly Operation[],
     conditions?: readonly Condition[],
   ): Promise<readonly Found[]> {
-    const changes = operations.some(({ do: does }) => does !== "get" && does !== "test");
-    if (changes) return this.#change(operations, conditions);
-    return this.#readAtLeader({ operations, conditions: conditions ?? [] }).then(
-      ({ results }) => results,
+    const transaction = transactionOf(operations, conditions);
+    const answer = operations.some(mayWrite)
+      ? this.#change(transaction)
+      : this.#readAtLeader(transaction);
+    return answer.then(({ results }) => results);
+  }
+
+  /** Like `run`, with callbacks instead of further promises. They are never called at once. */
+  start(operations: readonly Operation[], waiter: Waiter): void {
+    if (!operations.some(mayWrite)) {
+      this.run(operations).then(waiter.resolve, waiter.reject);
+      return;
+    }
+    const beganAtMs = performance.now();
+    this.#execute(transactionOf(operations)).then(
+      (answer) => waiter.resolve(this.#changed(answer, beganAtMs).results),
+      (error) => waiter.reject(this.#failed(error, beganAtMs)),
     );
   }
 
@@ -146,7 +150,8 @@ export class Keyspace {
 
   async #watchTogether(keys: readonly string[]): Promise<Condition[]> {
     const operations = keys.map((key) => ({ do: "get", key }) as const);
-    const { results, span, node } = await this.#readAtLeader({ conditions: [], operations });
+    const watching = { ...transactionOf(operations), unversioned: false };
+    const { results, span, node } = await this.#readAtLeader(watching);
     if (span && node !== undefined) this.#awaited = { key: keys[0] ?? "", ...span.to };
     const absent = { exists: false, ...(span && { unchangedSince: span.from }) };
     return results.map(({ key, version }) =>
@@ -172,48 +177,37 @@ export class Keyspace {
     const counts = written.map(async ({ key, sequence: holdersOf }) => {
       const operations = [{ do: "test", key, is: "present", guards: 0 } as const];
       // Bypass the token's scope: the token may have changed, and the count reveals no data.
-      return (
-        await this.#readAtLeader({ conditions: [], operations, holdersOf }, this.#parts.service)
-      ).acks;
+      const counting = { ...transactionOf(operations), holdersOf };
+      return (await this.#readAtLeader(counting, this.#parts.service)).acks;
     });
     return minOf(await Promise.all(counts));
   }
 
-  /** Starts a plain write without allocating another promise. Only one may be in progress. */
-  put({ key, value }: PlainWrite, waiter: Waiter): void {
-    this.#waiter = waiter;
-    this.#beganAtMs = performance.now();
+  #change(transaction: Transaction): Promise<TransactionAnswer> {
+    const beganAtMs = performance.now();
+    return this.#execute(transaction).then(
+      (answer) => this.#changed(answer, beganAtMs),
+      (error) => Promise.reject(this.#failed(error, beganAtMs)),
+    );
+  }
+
+  #execute(transaction: Transaction): Promise<TransactionAnswer> {
     try {
-      this.service.write(key, value).then(this.#acknowledged, this.#rejected);
+      return this.service.transact(transaction);
     } catch (error) {
-      Promise.reject(error).catch(this.#rejected);
+      return Promise.reject(error);
     }
   }
 
-  readonly #acknowledged = ({ entry, acks, node }: WriteAnswer): void => {
-    this.#parts.meter.writeAcknowledged(performance.now() - this.#beganAtMs, acks);
-    this.#wrote({ key: entry.key, epoch: entry.epoch, sequence: entry.sequence }, acks, node);
-    this.#waiter?.resolve();
-  };
-
-  readonly #rejected = (error: unknown): void => {
-    this.#waiter?.reject(this.#failed(error, this.#beganAtMs));
-  };
-
-  async #change(operations: readonly Operation[], conditions: readonly Condition[] = []) {
-    const beganAtMs = performance.now();
-    try {
-      const answer = await this.service.transact({ conditions, operations, lenient: true });
-      const { version, acks, node, results, span } = answer;
-      const key = results[0]?.key ?? "";
-      this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, acks);
-      if (version !== null) this.#wrote({ key, ...version }, acks, node);
-      else if (node === undefined) this.#awaited = undefined;
-      else this.#awaited = span ? { key, ...span.to } : "unknown";
-      return results;
-    } catch (error) {
-      throw this.#failed(error, beganAtMs);
-    }
+  #changed(answer: TransactionAnswer, beganAtMs: number): TransactionAnswer {
+    const { version, acks, node, results, span } = answer;
+    const key = results[0]?.key ?? "";
+    this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, acks);
+    if (version !== null) {
+      this.#wrote({ key, epoch: version.epoch, sequence: version.sequence }, acks, node);
+    } else if (node === undefined) this.#awaited = undefined;
+    else this.#awaited = span ? { key, ...span.to } : "unknown";
+    return answer;
   }
 
   async #readAtLeader(
@@ -221,7 +215,7 @@ export class Keyspace {
     service = this.service,
   ): Promise<TransactionAnswer> {
     try {
-      const answer = await service.transact({ ...transaction, lenient: true });
+      const answer = await service.transact(transaction);
       if (answer.node === undefined) this.#awaited = undefined;
       return answer;
     } catch (error) {
@@ -262,6 +256,10 @@ export class Keyspace {
   #holds({ key, epoch, sequence }: Written): Promise<void> {
     return this.#parts.service.holds(key, { epoch: generationOf(epoch), sequence });
   }
+}
+
+function transactionOf(operations: readonly Operation[], conditions = NO_CONDITIONS): Transaction {
+  return { conditions, operations, unversioned: true, bytesMax: TOUCHED_BYTES_MAX };
 }
 
 /** Before the connection's first write, every synced follower counts. */

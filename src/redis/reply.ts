@@ -1,5 +1,7 @@
 /** Replies in RESP 2 and 3 (https://redis.io/docs/latest/develop/reference/protocol-spec). */
 
+import { isAscii } from "../base/utf8.ts";
+
 /** An encoded reply. A string is sent as UTF-8, so most replies need no buffer. */
 export type Reply = string | Buffer;
 
@@ -22,9 +24,10 @@ export function bulk(bytes: string | Buffer): Reply {
   return joined([`$${bytes.length}\r\n`, bytes, "\r\n"]);
 }
 
-/** Replies with a command argument, byte for byte. */
-export function echoed(arg: string): Reply {
-  return bulk(Buffer.from(arg, "latin1"));
+/** Replies with a command argument or a value, given as one character per byte. */
+export function echoed(bytes: string): Reply {
+  const reply = `$${bytes.length}\r\n${bytes}\r\n`;
+  return isAscii(bytes) ? reply : Buffer.from(reply, "latin1");
 }
 
 /** The null reply, in place of a bulk string or an array. */

@@ -3,7 +3,9 @@
  * these commands run afterward and undo the effect of later commands on their result. To make that
  * possible, the transaction tests the keys of each later command before and after it runs.
  */
-import type { Operation } from "../api/transaction.ts";
+
+import type { Operation } from "../engine/types/operations.ts";
+import { mayWrite } from "../engine/types/operations.ts";
 import type { Found } from "./keyspace.ts";
 
 /** A key that a command created (`made`) or deleted. */
@@ -14,7 +16,7 @@ export interface Change {
 
 /** Surrounds a command's operations with existence tests, and separates the results again. */
 export function tested(own: readonly Operation[]) {
-  const writes = own.filter(({ do: does }) => does !== "get" && does !== "test");
+  const writes = own.filter(mayWrite);
   const keys = [...new Set(writes.map(({ key }) => key))];
   const tests = keys.map((key): Operation => ({ do: "test", key, is: "present", guards: 0 }));
   const ownEnd = tests.length + own.length;

@@ -1,8 +1,8 @@
-/** Builds a typical GET reply directly from the store's bytes, without creating a string. */
-import type { ValueBytes } from "../entries/packed-entry.ts";
+/** Builds a GET reply directly from the store's bytes, without creating a string. */
+import { type BodyBytes, JSON_TYPE, TOMBSTONE_TYPE, valueStartAt } from "../entries/body.ts";
 
-/** Above this size, the runtime's decoder and encoder are faster than the loop below. */
-const COPIED_BYTES_MAX = 512;
+/** Above this size, a call into the runtime is faster than a loop. */
+const LOOPED_BYTES_MAX = 64;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const DOLLAR = 0x24;
@@ -10,15 +10,16 @@ const ZERO = 0x30;
 const RETURN = 0x0d;
 const LINE_FEED = 0x0a;
 
-/**
- * Equivalent to `bulk(toBytes(value))`. Returns undefined for long values or values with escapes.
- */
-export function storedBulk({ bytes, valueStart, valueLength }: ValueBytes): Buffer | undefined {
-  const quotes = bytes[valueStart] === QUOTE ? 1 : 0;
-  const length = valueLength - 2 * quotes;
-  if (length > COPIED_BYTES_MAX) return undefined;
-  const digits = length < 10 ? 1 : length < 100 ? 2 : 3;
+/** Returns undefined for a tombstone, and for a JSON string with escapes. */
+export function storedBulk({ bytes, bodyStart, bodyEnd }: BodyBytes): Buffer | undefined {
+  const type = bytes[bodyStart];
+  if (type === TOMBSTONE_TYPE) return undefined;
+  const valueStart = valueStartAt(bytes, bodyStart);
+  const quotes = type === JSON_TYPE && bytes[valueStart] === QUOTE ? 1 : 0;
   const from = valueStart + quotes;
+  const length = bodyEnd - quotes - from;
+  let digits = 1;
+  for (let limit = 10; limit <= length; limit *= 10) digits++;
   const to = digits + 3;
   const reply = Buffer.allocUnsafe(to + length + 2);
   reply[0] = DOLLAR;
@@ -26,13 +27,10 @@ export function storedBulk({ bytes, valueStart, valueLength }: ValueBytes): Buff
     reply[at] = ZERO + (left % 10);
   }
   endLine(reply, digits + 1);
-  for (let at = 0; at < length; at++) {
-    const byte = bytes[from + at] as number;
-    if (byte === BACKSLASH) return undefined;
-    reply[to + at] = byte;
-  }
+  if (length > LOOPED_BYTES_MAX) bytes.copy(reply, to, from, from + length);
+  else for (let at = 0; at < length; at++) reply[to + at] = bytes[from + at] as number;
   endLine(reply, to + length);
-  return reply;
+  return quotes === 1 && reply.includes(BACKSLASH) ? undefined : reply;
 }
 
 function endLine(reply: Buffer, at: number): void {

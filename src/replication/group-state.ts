@@ -5,6 +5,7 @@
  */
 
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
+import type { CreateEngine } from "../api/engine.ts";
 import { blankRecord, type GroupRecord, type IncarnationRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { GroupChange, StoredGroup } from "../api/storage.ts";
@@ -61,6 +62,7 @@ export interface GroupOptions {
   /** Called when this node becomes or stops being leader, and when a follower syncs or is lost. */
   changed(): void;
   readonly journal: Journal;
+  readonly createEngine: CreateEngine;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -10,14 +10,14 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { GroupChange, StorageError } from "../api/storage.ts";
 import type { WatchOptions } from "../api/watch.ts";
 import type { KvError } from "../base/errors.ts";
+import { type BodyBytes, expiryAt } from "../entries/body.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import { METADATA_KEY } from "../entries/group-metadata.ts";
-import type { ValueBytes } from "../entries/packed-entry.ts";
 import type { QuorumState } from "../entries/quorum-entry.ts";
+import { type ReadEntry, readAll, readAt, readEntry } from "../entries/reading.ts";
 import type { ListOptions, Replica } from "../entries/replica.ts";
-import { type ReadEntry, readAll, readAt, readEntry } from "../entries/sealed-value.ts";
 import type { Version } from "../entries/version.ts";
 import { Acceptor } from "./election/acceptor.ts";
 import { Roles } from "./election/roles.ts";
@@ -111,9 +111,11 @@ export class Group implements Participant {
     return this.replica.expiryStats(this.#clockMs);
   }
 
-  /** See Replica.peek. */
-  peek(key: string): ValueBytes | undefined {
-    return this.#state.shown.peek?.(key);
+  /** Like `read`, without decoding the entry. If it returns undefined, call `read` instead. */
+  peek(key: string): BodyBytes | undefined {
+    const body = this.#state.shown.peek?.(key);
+    const expiresAtMs = body && expiryAt(body.bytes, body.bodyStart);
+    return expiresAtMs !== undefined && expiresAtMs <= this.#clockMs() ? undefined : body;
   }
 
   /** Returns a page of this replica's live entries; see Replica.list. */

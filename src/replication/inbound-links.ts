@@ -7,7 +7,7 @@ import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import type { Group } from "./group.ts";
-import type { Builds } from "./links/builds.ts";
+import { type Builds, protocolOf } from "./links/builds.ts";
 import { answerToProbe, isProbe } from "./links/mtu-probe.ts";
 import type { Link, LinkEvents } from "./links/network.ts";
 import { type HelloMessage, isAnswer, type PeerMessage } from "./messages.ts";
@@ -100,6 +100,7 @@ export class InboundLinks {
     inbound.hello = hello;
     this.#options.builds.met(hello.address, hello);
     inbound.link.send(own);
+    inbound.link.protocol = protocolOf(hello);
     logger.info("peer.connected", { peer: hello.node, address: hello.address });
     const { instance, address } = own;
     if (hello.instance !== instance && isSamePlace(hello.address, address)) {

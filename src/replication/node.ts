@@ -3,6 +3,7 @@
  * worker. The clock, random source, network and storage are injected, so that tests can run the
  * same code on simulated ones.
  */
+import type { CreateEngine } from "../api/engine.ts";
 import { blankRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { ReadLevel } from "../api/service.ts";
@@ -70,6 +71,8 @@ export interface NodeParts {
   readonly random: Random;
   readonly network: Network;
   readonly storage: Storage;
+  /** Called for each leadership. */
+  readonly createEngine: CreateEngine;
   readonly logger: Logger;
 }
 

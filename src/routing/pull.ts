@@ -14,6 +14,7 @@ import { KvError, refusal } from "../base/errors.ts";
 import { withoutHttps } from "../base/loopback.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
+import { toJson } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
 
@@ -129,7 +130,11 @@ function answerOf<T>(sent: Sent<T>, to: string): T | undefined {
 async function put(options: PullOptions, entry: Entry): Promise<void> {
   const group = copyFor(options, entry.key);
   if (group !== undefined && group.leader === undefined && entry.value !== undefined) {
-    await group.putManually({ key: entry.key, value: entry.value, version: entry.sequence });
+    await group.putManually({
+      key: entry.key,
+      value: toJson(entry).value,
+      version: entry.sequence,
+    });
   }
 }
 

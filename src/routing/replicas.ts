@@ -1,7 +1,7 @@
 /** Totals and scans over all of a node's replicas. */
 import type { NodeCounters } from "../api/service.ts";
 import { Digest } from "../entries/digest.ts";
-import type { ReadEntry } from "../entries/sealed-value.ts";
+import type { ReadEntry } from "../entries/reading.ts";
 import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";
 import { mergeOrdered } from "./ordered-merge.ts";

@@ -9,9 +9,9 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../api/transaction.ts";
+import type { BodyBytes } from "../entries/body.ts";
 import type { ExpiryStats } from "../entries/expiry-totals.ts";
-import type { ValueBytes } from "../entries/packed-entry.ts";
-import type { ReadEntry } from "../entries/sealed-value.ts";
+import type { ReadEntry } from "../entries/reading.ts";
 import type { Version } from "../entries/version.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
@@ -139,7 +139,7 @@ export class Service {
     there: (port, to, key) => port.read(to, key, "local"),
   };
 
-  peekLocal(key: string): ValueBytes | undefined {
+  peekLocal(key: string): BodyBytes | undefined {
     this.#topology.checkReadable();
     return this.#topology.replicaOf(this.#topology.partitionOf(key))?.peek(key);
   }

@@ -1,7 +1,9 @@
 /** Runs a leader or follower process until it is asked to stop. */
+
 import { systemClock } from "../base/clock.ts";
 import { systemRandom } from "../base/random.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
+import { createEngine } from "../engine/engine.ts";
 import { MembershipCheck } from "../replication/follower/membership-check.ts";
 import { Node } from "../replication/node.ts";
 import { createForwardingService } from "../routing/group/service.ts";
@@ -25,7 +27,13 @@ export function serveGroupNode(
     // A forwarded request first waits for a leader, and then for its response.
     requestMsMax: autoFailover ? replicationTimeoutMs + timeoutMs : replicationTimeoutMs,
     create: (parts) => {
-      const node = new Node({ ...parts, clock: systemClock, random: systemRandom, logger });
+      const node = new Node({
+        ...parts,
+        createEngine,
+        clock: systemClock,
+        random: systemRandom,
+        logger,
+      });
       const forward = createForward(configured);
       const anyKey = createForwardingService(node, { forward, clock: systemClock });
       const membership = new MembershipCheck({ ...parts, node, clock: systemClock, logger });

@@ -4,9 +4,9 @@
  */
 import type { Database } from "bun:sqlite";
 import type { GroupChange } from "../api/storage.ts";
+import { isSealed } from "../compat/sealed-value.ts";
 import type { Entry } from "../entries/entry.ts";
 import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
-import { isSealed } from "../entries/sealed-value.ts";
 import { NODE_SCHEMA, raise, versionOf } from "./schema.ts";
 
 /** The first file version that may contain such data. */

@@ -4,8 +4,8 @@
  */
 
 import { type GroupChange, type Storage, StorageError, type StoredGroup } from "../api/storage.ts";
+import { fromSealed, toSealed } from "../compat/sealed-value.ts";
 import type { Entry } from "../entries/entry.ts";
-import { unpacked } from "../entries/packed-entry.ts";
 import { BatchFormat } from "./batch-format.ts";
 import { openDataDirectory } from "./data-directory.ts";
 import { type DatabaseOptions, openDatabase } from "./database.ts";
@@ -95,7 +95,7 @@ class SqliteStorage implements Storage {
   }
 
   commit(packed: readonly GroupChange[]): void {
-    const changes = packed.map(unpackedChange);
+    const changes = packed.map(sealedChange);
     try {
       const connected = this.#connected();
       const needsUpgrade = connected.batchFormat.needsUpgrade(changes);
@@ -159,7 +159,7 @@ class SqliteStorage implements Storage {
     const side = sides.knownCurrent(group);
     if (side === undefined) return;
     try {
-      yield* tables.entries(side);
+      for (const entry of tables.entries(side)) yield fromSealed(entry);
     } catch (error) {
       throw toStorageError(error, this.#opened.path);
     }
@@ -222,12 +222,12 @@ function apply(change: GroupChange, { sides, tables }: NodeTables): void {
   if (record) tables.putRecord(group, recordToJson(record));
 }
 
-/** Unpacks entries once, because the log and the backlog read each string repeatedly. */
-function unpackedChange(change: GroupChange): GroupChange {
+/** Converts the entries to the format of node files 2 and 3. */
+function sealedChange(change: GroupChange): GroupChange {
   const { incoming, entries } = change;
   return {
     ...change,
-    ...(incoming === undefined ? {} : { incoming: incoming.map(unpacked) }),
-    ...(entries === undefined ? {} : { entries: entries.map(unpacked) }),
+    ...(incoming === undefined ? {} : { incoming: incoming.map(toSealed) }),
+    ...(entries === undefined ? {} : { entries: entries.map(toSealed) }),
   };
 }

@@ -1,14 +1,7 @@
 /** Codecs shared by several kinds of frames. The frame layout is described in frames.ts. */
 
 import type { GroupIdentity, IncarnationRecord } from "../api/group-record.ts";
-import type { Entry } from "../entries/entry.ts";
-import { NO_VALUE, PackedEntry } from "../entries/packed-entry.ts";
-import { QUORUM_KEY } from "../entries/quorum-entry.ts";
-import type { VoteState } from "../replication/election/vote-count.ts";
-import type { Building } from "../replication/follower/holding.ts";
-import type { Acknowledgement, CatchUpPage } from "../replication/leader/progress.ts";
 import {
-  type ByteReader,
   COUNT,
   type Codec,
   EPOCH,
@@ -19,7 +12,15 @@ import {
   NAME,
   optional,
   UINT32,
-} from "./codec.ts";
+} from "../base/codec.ts";
+import { SEALED_ENTRY } from "../compat/protocol-3.ts";
+import { isValidBody } from "../entries/body.ts";
+import type { Entry } from "../entries/entry.ts";
+import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
+import { QUORUM_KEY } from "../entries/quorum-entry.ts";
+import type { VoteState } from "../replication/election/vote-count.ts";
+import type { Building } from "../replication/follower/holding.ts";
+import type { Acknowledgement, CatchUpPage } from "../replication/leader/progress.ts";
 
 const LONGEST_KEY_UNITS = 1_024;
 const KEY_TOO_LONG = "a key is too long";
@@ -31,38 +32,44 @@ const SMALLEST_INCARNATION_RECORD_BYTES = 24;
 const COUNT_BYTES = 8;
 
 const ENTRY: Codec<Entry> = {
-  write(to, { epoch, sequence, key, value }) {
-    to.epoch(epoch);
-    to.count(sequence);
-    to.text(key);
-    to.flag(value !== undefined);
-    if (value !== undefined) {
-      to.text(value);
-    }
+  write(to, entry) {
+    to.epoch(entry.epoch);
+    to.count(entry.sequence);
+    to.text(entry.key);
+    const start = to.open(bodyLengthMaxOf(entry));
+    to.close(writeBodyOf(entry, to.bytes, start));
   },
   read(from) {
     const epoch = from.epoch();
     const sequence = from.count();
-    const entry = readPacked(from, epoch, sequence);
-    const { keyLength } = entry;
-    if (keyLength > LONGEST_KEY_UNITS && entry.key.length > LONGEST_KEY_UNITS) {
-      throw new FrameError(KEY_TOO_LONG);
+    const keyLength = from.uint32();
+    const keyStart = from.skipText(keyLength);
+    const bodyLength = from.uint32();
+    const bodyStart = from.skip(bodyLength);
+    const bodyEnd = bodyStart + bodyLength;
+    const packed = { bytes: from.bytes, keyStart, keyLength, bodyStart, bodyEnd };
+    if (!isValidBody(packed)) {
+      throw new FrameError("an entry's body is invalid");
     }
-    if (keyLength === QUORUM_KEY.length && !isQuorum(entry.value)) {
-      throw new FrameError("the quorum entry is invalid");
-    }
-    return entry;
+    return new PackedEntry(packed, epoch, sequence);
   },
 };
 
-function readPacked(from: ByteReader, epoch: number, sequence: number): PackedEntry {
-  const keyLength = from.uint32();
-  const keyStart = from.skipText(keyLength);
-  const hasValue = from.flag();
-  const valueLength = hasValue ? from.uint32() : NO_VALUE;
-  const valueStart = hasValue ? from.skipText(valueLength) : 0;
-  const texts = { bytes: from.bytes, keyStart, keyLength, valueStart, valueLength };
-  return new PackedEntry(texts, epoch, sequence);
+function validated({ write, read }: Codec<Entry>): Codec<Entry> {
+  return {
+    write,
+    read(from) {
+      const entry = read(from);
+      const keyLength = entry instanceof PackedEntry ? entry.keyLength : entry.key.length;
+      if (keyLength > LONGEST_KEY_UNITS && entry.key.length > LONGEST_KEY_UNITS) {
+        throw new FrameError(KEY_TOO_LONG);
+      }
+      if (keyLength === QUORUM_KEY.length && !isQuorum(entry.value)) {
+        throw new FrameError("the quorum entry is invalid");
+      }
+      return entry;
+    },
+  };
 }
 
 /**
@@ -75,7 +82,9 @@ function isQuorum(value: string | undefined): boolean {
   return match !== null && Number(match[2]) <= Number(match[1]);
 }
 
-export const ENTRIES = list(ENTRY, SMALLEST_ENTRY_BYTES);
+/** A list of entries, in the current protocol or in the old one. */
+export const ENTRIES = list(validated(ENTRY), SMALLEST_ENTRY_BYTES);
+export const OLD_ENTRIES = list(validated(SEALED_ENTRY), SMALLEST_ENTRY_BYTES);
 
 /** The empty key is the quorum entry's; see entries/quorum-entry.ts. */
 const KEY: Codec<string> = {
@@ -128,14 +137,9 @@ export const BUILDING = optional(
   fields<Building>({ epoch: EPOCH, watermark: COUNT, pagedTo: COUNT }),
 );
 
-export const PAGE = fields<CatchUpPage>({
-  from: COUNT,
-  upTo: COUNT,
-  needs: COUNT,
-  reset: FLAG,
-  last: FLAG,
-  entries: ENTRIES,
-});
+export function pageOf(entries: Codec<readonly Entry[]>): Codec<CatchUpPage> {
+  return fields({ from: COUNT, upTo: COUNT, needs: COUNT, reset: FLAG, last: FLAG, entries });
+}
 
 const ABOVE = list(COUNT, COUNT_BYTES);
 

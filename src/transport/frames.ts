@@ -6,12 +6,8 @@
  * valid message or throws FrameError. The version comes first, so that a node with another version
  * is recognized regardless of what follows.
  */
-import type {
-  AcknowledgeMessage,
-  EntriesMessage,
-  HeartbeatMessage,
-  PeerMessage,
-} from "../replication/messages.ts";
+
+import { OLD_PROTOCOL, PROTOCOL, type Protocol } from "../api/protocol.ts";
 import {
   ByteReader,
   ByteWriter,
@@ -25,20 +21,26 @@ import {
   NAME,
   optional,
   UINT32,
-} from "./codec.ts";
+} from "../base/codec.ts";
+import { invariant } from "../base/invariant.ts";
+import type { Entry } from "../entries/entry.ts";
+import type {
+  AcknowledgeMessage,
+  EntriesMessage,
+  HeartbeatMessage,
+  PeerMessage,
+} from "../replication/messages.ts";
 import {
   ACK,
   BUILDING,
   ENTRIES,
   IDENTITY,
   INCARNATION_RECORDS,
-  PAGE,
+  OLD_ENTRIES,
+  pageOf,
   TEXTS,
   VOTE_STATE,
 } from "./frame-parts.ts";
-
-/** Nodes with different protocol versions cannot communicate. */
-export const PROTOCOL_VERSION = 3;
 
 type Kind = PeerMessage["type"];
 type MessageOf<K extends Kind> = Extract<PeerMessage, { readonly type: K }>;
@@ -65,21 +67,23 @@ function inEpoch<K extends Kind>(
  * The messages of every write have handwritten codecs, because iterating over fields takes twice as
  * long.
  */
-const ENTRIES_MESSAGE: Codec<EntriesMessage> = {
-  write(to, { group, epoch, commitWatermark, entries }) {
-    to.uint32(group);
-    to.epoch(epoch);
-    to.count(commitWatermark);
-    ENTRIES.write(to, entries);
-  },
-  read: (from) => ({
-    type: "entries",
-    group: from.uint32(),
-    epoch: from.epoch(),
-    commitWatermark: from.count(),
-    entries: ENTRIES.read(from),
-  }),
-};
+function entriesMessage(entries: Codec<readonly Entry[]>): Codec<EntriesMessage> {
+  return {
+    write(to, message) {
+      to.uint32(message.group);
+      to.epoch(message.epoch);
+      to.count(message.commitWatermark);
+      entries.write(to, message.entries);
+    },
+    read: (from) => ({
+      type: "entries",
+      group: from.uint32(),
+      epoch: from.epoch(),
+      commitWatermark: from.count(),
+      entries: entries.read(from),
+    }),
+  };
+}
 
 const ACKNOWLEDGE_MESSAGE: Codec<AcknowledgeMessage> = {
   write(to, { group, epoch, receivedBytes, ack }) {
@@ -117,6 +121,19 @@ const HEARTBEAT_MESSAGE: Codec<HeartbeatMessage> = {
   }),
 };
 
+/** The messages that contain entries, whose encoding depends on the protocol. */
+function withEntries(entries: Codec<readonly Entry[]>) {
+  const fetched = { incarnation: NAME, above: COUNT, upTo: COUNT, last: FLAG, entries };
+  return {
+    fetched: inEpoch("fetched", fetched),
+    entries: entriesMessage(entries),
+    page: inEpoch("page", { page: pageOf(entries), incarnationRecords: INCARNATION_RECORDS }),
+    compared: inEpoch("compared", { from: COUNT, upTo: COUNT, entries, absent: TEXTS }),
+  };
+}
+
+const WITH_ENTRIES = withEntries(ENTRIES);
+
 /** The fields of each kind, in order. A kind's position is its byte on the wire, so only append. */
 const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   hello: plain("hello", { cluster: NAME, instance: NAME, node: NAME, address: NAME }),
@@ -149,13 +166,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   vote: inEpoch("vote", { number: COUNT, voteState: VOTE_STATE }),
   fenced: inEpoch("fenced", { promised: EPOCH }),
   fetch: inEpoch("fetch", { above: COUNT }),
-  fetched: inEpoch("fetched", {
-    incarnation: NAME,
-    above: COUNT,
-    upTo: COUNT,
-    last: FLAG,
-    entries: ENTRIES,
-  }),
+  fetched: WITH_ENTRIES.fetched,
   recordIncarnation: inEpoch("recordIncarnation", {
     sequence: COUNT,
     slot: UINT32,
@@ -166,10 +177,10 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     incarnation: NAME,
     blank: FLAG,
   }),
-  entries: ENTRIES_MESSAGE,
-  page: inEpoch("page", { page: PAGE, incarnationRecords: INCARNATION_RECORDS }),
+  entries: WITH_ENTRIES.entries,
+  page: WITH_ENTRIES.page,
   compare: inEpoch("compare", { from: COUNT, keys: TEXTS }),
-  compared: inEpoch("compared", { from: COUNT, upTo: COUNT, entries: ENTRIES, absent: TEXTS }),
+  compared: WITH_ENTRIES.compared,
   heartbeat: HEARTBEAT_MESSAGE,
   acknowledge: ACKNOWLEDGE_MESSAGE,
   ping: plain("ping", {}),
@@ -178,9 +189,13 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
 };
 
 const KINDS = Object.keys(MESSAGES) as readonly Kind[];
-const CODECS = Object.values(MESSAGES);
-const ENTRIES_KIND = KINDS.indexOf("entries");
-const ACKNOWLEDGE_KIND = KINDS.indexOf("acknowledge");
+const KIND_BYTES = new Map(KINDS.map((kind, byte) => [kind, byte]));
+const CODECS: readonly Codec<PeerMessage>[] = Object.values(MESSAGES);
+/** Protocol 3 ends with `leave`. */
+const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
+  ...MESSAGES,
+  ...withEntries(OLD_ENTRIES),
+}).slice(0, KINDS.indexOf("leave") + 1);
 
 /**
  * Encodes messages. It caches the last frame, because a leader sends the same message on many
@@ -191,39 +206,30 @@ export class FrameEncoder {
   #lastMessage: PeerMessage | undefined;
   #lastFrame = new Uint8Array();
 
-  encode(message: PeerMessage): Uint8Array<ArrayBuffer> {
-    if (message !== this.#lastMessage) {
-      this.#write(message);
+  encode(message: PeerMessage, protocol: Protocol = PROTOCOL): Uint8Array<ArrayBuffer> {
+    if (message !== this.#lastMessage || protocol !== this.#lastFrame[0]) {
+      const kind = KIND_BYTES.get(message.type) as number;
+      const codec = (protocol === PROTOCOL ? CODECS : OLD_CODECS)[kind];
+      invariant(codec !== undefined, "a message is sent only in a protocol that has it");
+      this.#writer.byte(protocol);
+      this.#writer.byte(kind);
+      codec.write(this.#writer, message);
       this.#lastFrame = this.#writer.take();
       this.#lastMessage = message;
     }
     return this.#lastFrame;
   }
-
-  #write(message: PeerMessage): void {
-    const to = this.#writer;
-    to.byte(PROTOCOL_VERSION);
-    if (message.type === "acknowledge") {
-      to.byte(ACKNOWLEDGE_KIND);
-      ACKNOWLEDGE_MESSAGE.write(to, message);
-    } else if (message.type === "entries") {
-      to.byte(ENTRIES_KIND);
-      ENTRIES_MESSAGE.write(to, message);
-    } else {
-      to.byte(KINDS.indexOf(message.type));
-      (MESSAGES[message.type] as Codec<PeerMessage>).write(to, message);
-    }
-  }
 }
 
-/** Throws FrameError if the bytes are not a valid frame of this protocol version. */
+/** Throws FrameError if the bytes are not a valid frame of a protocol that this node speaks. */
 export function decodeFrame(bytes: Uint8Array): PeerMessage {
   const reader = new ByteReader(bytes);
-  const version = reader.byte();
-  if (version !== PROTOCOL_VERSION) {
-    throw new FrameError(`protocol version ${version}, this node speaks ${PROTOCOL_VERSION}`);
+  const protocol = reader.byte();
+  if (protocol !== PROTOCOL && protocol !== OLD_PROTOCOL) {
+    const spoken = `${OLD_PROTOCOL} and ${PROTOCOL}`;
+    throw new FrameError(`protocol version ${protocol}, this node speaks ${spoken}`);
   }
-  const codec = CODECS[reader.byte()];
+  const codec = (protocol === PROTOCOL ? CODECS : OLD_CODECS)[reader.byte()];
   if (codec === undefined) {
     throw new FrameError("unknown message kind");
   }

@@ -2,6 +2,8 @@
  * An in-memory version of the WebSocket network for nodes in one process. It encodes and decodes
  * the same frames. Messages arrive in order, each in its own turn.
  */
+
+import { OLD_PROTOCOL, type Protocol } from "../api/protocol.ts";
 import type { Clock } from "../base/clock.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "../replication/links/network.ts";
 import type { PeerMessage } from "../replication/messages.ts";
@@ -17,6 +19,7 @@ class MemoryLink implements Link {
   readonly #encoder = new FrameEncoder();
   events: LinkEvents | undefined;
   other: MemoryLink | undefined;
+  protocol: Protocol = OLD_PROTOCOL;
   receivedBytes = 0;
   #closed = false;
 
@@ -33,7 +36,7 @@ class MemoryLink implements Link {
     if (this.#closed || other === undefined) {
       return 0;
     }
-    const frame = this.#encoder.encode(message);
+    const frame = this.#encoder.encode(message, this.protocol);
     this.#clock.endOfTurn(() => other.#received(frame));
     return frame.length;
   }

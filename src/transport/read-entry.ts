@@ -1,17 +1,21 @@
 /** Parses an entry in the HTTP API's format, given the JSON text of each member. */
 import type { FoundEntry } from "../api/service.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
+import { valueIn } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 
 export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {
   const text = (name: string): string => JSON.parse(members.get(name) ?? "");
-  const base64 = members.get("base64");
-  const value = base64 ?? members.get("value");
-  const raw = base64 === undefined ? {} : ({ raw: true } as const);
   const ttl = members.has("ttl") ? readDuration(text("ttl")) : undefined;
   const expiry = ttl?.unit === undefined ? {} : { ttlMs: durationMs(ttl.amount, ttl.unit) };
   const node = members.has("node") ? { node: text("node") } : {};
-  return { key: text("key"), value, ...readVersion(text("version")), ...raw, ...expiry, ...node };
+  return {
+    key: text("key"),
+    ...valueIn(members),
+    ...readVersion(text("version")),
+    ...expiry,
+    ...node,
+  };
 }
 
 /** Parses a version: `"1.42"` is epoch 1, sequence number 42. */

@@ -4,11 +4,12 @@
  */
 
 import type { Server, ServerWebSocket } from "bun";
+import { OLD_PROTOCOL, type Protocol } from "../api/protocol.ts";
+import { FrameError } from "../base/codec.ts";
 import { DialError, dialDirectly, whyClosed } from "../base/dial.ts";
 import { seenFrom } from "../base/loopback.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "../replication/links/network.ts";
 import type { PeerMessage } from "../replication/messages.ts";
-import { FrameError } from "./codec.ts";
 import { bundleFrames, unbundleFrames } from "./frame-bundle.ts";
 import { decodeFrame, FrameEncoder } from "./frames.ts";
 import type { LinkFaults } from "./link-faults.ts";
@@ -58,6 +59,7 @@ class SocketLink implements Link {
   readonly #encoder: FrameEncoder;
   readonly #meter: LinkMeter;
   events: LinkEvents | undefined;
+  protocol: Protocol = OLD_PROTOCOL;
   receivedBytes = 0;
   #closed = false;
   #held: Uint8Array<ArrayBuffer>[] | undefined;
@@ -84,7 +86,7 @@ class SocketLink implements Link {
     if (this.#closed || this.#socket.readyState !== WebSocket.OPEN) {
       return 0;
     }
-    const frame = this.#encoder.encode(message);
+    const frame = this.#encoder.encode(message, this.protocol);
     if (holding === undefined || frame.length > HELD_BYTES_MAX) {
       this.flush();
       this.#put(frame);

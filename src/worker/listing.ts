@@ -11,8 +11,8 @@ import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { compareKeys } from "../entries/key-order.ts";
+import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
-import type { ReadEntry } from "../entries/sealed-value.ts";
 import type { Node } from "../replication/node.ts";
 import { mergeOrdered } from "../routing/ordered-merge.ts";
 

@@ -18,6 +18,7 @@ import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { type Random, randomId } from "../base/random.ts";
+import { createEngine } from "../engine/engine.ts";
 import type { AcceptLink, Network } from "../replication/links/network.ts";
 import { Node, type NodeSettings } from "../replication/node.ts";
 import { Heartbeats } from "./heartbeats.ts";
@@ -77,7 +78,11 @@ export class Worker {
     const { settings, clock, random, controller, logger } = parts;
     this.#parts = parts;
     this.#instance = randomId(random);
-    this.node = new Node({ ...parts, settings: { ...settings, role: "worker", followers: [] } });
+    this.node = new Node({
+      ...parts,
+      createEngine,
+      settings: { ...settings, role: "worker", followers: [] },
+    });
     this.map = new WorkerMap(this.node.takeStored(MAP_GROUP), this.node.journal);
     if (this.map.cluster !== undefined) {
       const { cluster, partitions, partitionsGiven } = settings;

@@ -74,7 +74,9 @@ test("values written through Redis or HTTP can be read through the other", async
   expect((await http("GET /kv/bytes")).base64).toBe("/wA=");
   expect(await http("PATCH /kv/count", { add: 1 })).toMatchObject({ value: 42 });
   expect(await wire.ask("INCR count")).toBe(":43\r\n");
-  expect(await wire.ask(`INCRBY count ${Number.MAX_SAFE_INTEGER}`)).toStartWith("-ERR ");
+  expect(await wire.ask(`INCRBY count ${Number.MAX_SAFE_INTEGER}`)).toBe(":9007199254741034\r\n");
+  expect((await http("GET /kv/count")).value).toBe("9007199254741034");
+  expect(await wire.ask(`DECRBY count ${Number.MAX_SAFE_INTEGER}`)).toBe(":43\r\n");
   const values = { '{"a":[1]}': { a: [1] }, null: null, "\xc3\xa9": "é", "\xef\xbf\xbd": "\ud800" };
   for (const [bytes, value] of Object.entries(values)) {
     await http("PUT /kv/json", { value });

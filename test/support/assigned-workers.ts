@@ -11,6 +11,7 @@ import {
 } from "../../src/api/assignment.ts";
 import type { Storage } from "../../src/api/storage.ts";
 import { silentLogger } from "../../src/base/log.ts";
+import { createEngine } from "../../src/engine/engine.ts";
 import type { Group } from "../../src/replication/group.ts";
 import type { GroupLeader } from "../../src/replication/leader/group-leader.ts";
 import { Node } from "../../src/replication/node.ts";
@@ -46,6 +47,7 @@ export class AppointedWorkers extends VirtualWorld {
     for (const nodeId of workers) {
       const address = addressOf(nodeId);
       const node = new Node({
+        createEngine,
         settings: {
           nodeId,
           address,

@@ -1,5 +1,5 @@
 /** The service of a group member in a test. */
-import type { ReadEntry } from "../../src/entries/sealed-value.ts";
+import type { ReadEntry } from "../../src/entries/reading.ts";
 import type { Node } from "../../src/replication/node.ts";
 import { createGroupService } from "../../src/routing/group/service.ts";
 

@@ -4,6 +4,7 @@
  */
 
 import { systemRandom } from "../../src/base/random.ts";
+import { createEngine } from "../../src/engine/engine.ts";
 import { createApp } from "../../src/http/app.ts";
 import { Node } from "../../src/replication/node.ts";
 import { createGroupService } from "../../src/routing/group/service.ts";
@@ -77,6 +78,7 @@ export function startHttpNode(options: {
   const server = new HttpServer(replicationTimeoutMs, (link) => node.accept(link));
   const { url, port, logger, errors } = server;
   node = new Node({
+    createEngine,
     settings: {
       nodeId: id,
       address: url,

@@ -6,6 +6,7 @@
 import type { WriteAnswer } from "../../src/api/service.ts";
 import type { Storage } from "../../src/api/storage.ts";
 import { type Logger, silentLogger } from "../../src/base/log.ts";
+import { createEngine } from "../../src/engine/engine.ts";
 import { Node, type NodeSettings } from "../../src/replication/node.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { type GroupService, groupServiceOf } from "./group-service.ts";
@@ -57,6 +58,7 @@ export class Member {
     const { clock, network, nextRandom, createStorage, logger } = this.#cluster;
     const settings = { ...this.settings, ...change };
     const node = new Node({
+      createEngine,
       settings,
       clock,
       network,

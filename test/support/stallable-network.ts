@@ -3,6 +3,7 @@
  * without losing it, like a frozen process. A narrow link stalls at its first large message. A cut
  * closes the links and notifies both ends.
  */
+import { OLD_PROTOCOL, type Protocol } from "../../src/api/protocol.ts";
 import type { Clock } from "../../src/base/clock.ts";
 import type { AcceptLink, Link, LinkEvents } from "../../src/replication/links/network.ts";
 import type { PeerMessage } from "../../src/replication/messages.ts";
@@ -24,6 +25,14 @@ interface Way {
 
 /** One end of a link; its own close is not held back by a stall. */
 class StallableEnd implements Link, LinkEvents {
+  get protocol(): Protocol {
+    return this.inner?.protocol ?? OLD_PROTOCOL;
+  }
+
+  set protocol(protocol: Protocol) {
+    if (this.inner !== undefined) this.inner.protocol = protocol;
+  }
+
   readonly #way: Way;
   readonly #events: LinkEvents;
   inner: Link | undefined;

@@ -7,9 +7,10 @@
  */
 
 import { invariant } from "../../base/invariant.ts";
+import type { BodyBytes } from "../body.ts";
 import type { Entry } from "../entry.ts";
+import { isInternal } from "../internal-keys.ts";
 import { compareKeys } from "../key-order.ts";
-import type { ValueBytes } from "../packed-entry.ts";
 import { KeyIndex } from "./key-index.ts";
 import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
 import { KeyTable } from "./key-table.ts";
@@ -86,9 +87,16 @@ export class EntryStore {
     return this.#records.isTombstone(number);
   }
 
-  /** See Records. */
-  isPlain(number: number): boolean {
-    return this.#records.isPlain(number);
+  expiresAtMs(number: number): number | undefined {
+    return this.#records.expiresAtMs(number);
+  }
+
+  isInternal(number: number): boolean {
+    return this.#records.mayBeInternal(number) && isInternal(this.#records.key(number));
+  }
+
+  key(number: number): string {
+    return this.#records.key(number);
   }
 
   /**
@@ -121,11 +129,9 @@ export class EntryStore {
     }
   }
 
-  /** The key's value, if it has a plain one. */
-  peek(key: string): ValueBytes | undefined {
-    const number = this.find(key);
-    const isPlain = number !== NO_RECORD && this.#records.isPlain(number);
-    return isPlain ? this.#records.valueBytes(number) : undefined;
+  /** The location of the record's body, which is valid until the next write. */
+  body(number: number): BodyBytes {
+    return this.#records.body(number);
   }
 
   /** Decodes a record. Pass `key` if it is known, to avoid decoding it. */

@@ -4,27 +4,24 @@
  * | bytes | content |
  * |---|---|
  * | 0–3 | the record's number (places.ts) |
- * | 4–7 | its total length, with TOMBSTONE set if it has no value |
+ * | 4–7 | its total length |
  * | 8–15 | sequence, a double |
  * | 16–23 | epoch, a double |
- * | 24– | the key, then the value, both as UTF-8 |
+ * | 24– | the key as UTF-8, then the body (body.ts) |
  *
  * Records are aligned to 8 bytes. A newer entry overwrites the old one in place if it has the same
  * padded size. Otherwise it is written elsewhere, and the old bytes become garbage.
  */
 
-import { type TextBytes, utf8Length } from "../../base/utf8.ts";
+import { type BodyBytes, expiryAt, readBody, TOMBSTONE_TYPE } from "../body.ts";
 import type { Entry } from "../entry.ts";
-import { NO_VALUE, PackedEntry, type ValueBytes } from "../packed-entry.ts";
-import { SEAL_UNIT } from "../sealed-value.ts";
+import { bodyLengthOf, writeBodyOf } from "../packed-entry.ts";
 import type { KeyProbe } from "./key-probe.ts";
 import { ALIGNMENT, NO_RECORD, type Places } from "./places.ts";
 import type { Segment, Segments } from "./segments.ts";
 
 const HEADER = 24;
 const CACHE_LINE = 64;
-const TOMBSTONE = 0x80000000 | 0;
-const LENGTH_MASK = 0x7fffffff;
 
 export class Records {
   readonly #places: Places;
@@ -49,20 +46,20 @@ export class Records {
   }
 
   isTombstone(number: number): boolean {
-    return (this.#locate(number).words[(this.#offset >> 2) + 1] as number) < 0;
+    return this.#locate(number).bytes[this.#bodyStart] === TOMBSTONE_TYPE;
   }
 
-  /** Whether the record has an unsealed value and a key that can't be internal. */
-  isPlain(number: number): boolean {
-    const { bytes, words } = this.#locate(number);
-    const keyStart = this.#offset + HEADER;
-    const keyLength = this.#keyLength;
-    return (
-      (words[(this.#offset >> 2) + 1] as number) > HEADER + keyLength &&
-      keyLength > 0 &&
-      bytes[keyStart] !== 0 &&
-      bytes[keyStart + keyLength] !== SEAL_UNIT
-    );
+  expiresAtMs(number: number): number | undefined {
+    return expiryAt(this.#locate(number).bytes, this.#bodyStart);
+  }
+
+  /** Whether the key is empty or starts with a zero byte, as all internal keys do. */
+  mayBeInternal(number: number): boolean {
+    return this.#locate(number).bytes[this.#offset + HEADER] === 0 || this.#keyLength === 0;
+  }
+
+  key(number: number): string {
+    return this.#locate(number).bytes.utf8Slice(this.#offset + HEADER, this.#bodyStart);
   }
 
   /** Loads the record's first cache lines. The result is meaningless. */
@@ -78,26 +75,16 @@ export class Records {
   }
 
   /** Decodes the record. Pass `key` if it is known, to avoid decoding it. */
-  entry(number: number, key?: string): Entry {
-    const { bytes, words, doubles } = this.#locate(number);
-    const offset = this.#offset;
-    const length = words[(offset >> 2) + 1] as number;
-    const keyStart = offset + HEADER;
-    const valueStart = keyStart + this.#keyLength;
-    return {
-      key: key ?? bytes.utf8Slice(keyStart, valueStart),
-      value: length < 0 ? undefined : bytes.utf8Slice(valueStart, offset + length),
-      epoch: doubles[(offset >> 3) + 2] as number,
-      sequence: doubles[(offset >> 3) + 1] as number,
-    };
+  entry(number: number, key = this.key(number)): Entry {
+    const version = { epoch: this.epoch(number), sequence: this.sequence(number) };
+    return readBody(this.body(number), key, version);
   }
 
-  /** The location of the value. The record must not be a tombstone. */
-  valueBytes(number: number): ValueBytes {
+  /** The location of the body, which is valid until the next write. */
+  body(number: number): BodyBytes {
     const { bytes, words } = this.#locate(number);
-    const before = HEADER + this.#keyLength;
-    const valueLength = (words[(this.#offset >> 2) + 1] as number) - before;
-    return { bytes, valueStart: this.#offset + before, valueLength };
+    const bodyEnd = this.#offset + (words[(this.#offset >> 2) + 1] as number);
+    return { bytes, bodyStart: this.#bodyStart, bodyEnd };
   }
 
   hasKey(number: number, probe: KeyProbe): boolean {
@@ -133,7 +120,7 @@ export class Records {
 
   /** Writes the first record for this number. The probe must hold its key. */
   create(number: number, probe: KeyProbe, entry: Entry): void {
-    const length = HEADER + probe.length + valueLength(entry);
+    const length = HEADER + probe.length + bodyLengthOf(entry);
     this.#allocate(number, length, probe);
     this.#write(entry, length);
   }
@@ -143,7 +130,7 @@ export class Records {
    * many bytes became garbage.
    */
   replace(number: number, probe: KeyProbe, entry: Entry): number {
-    const length = HEADER + probe.length + valueLength(entry);
+    const length = HEADER + probe.length + bodyLengthOf(entry);
     const old = sizeAt(this.#locate(number), this.#offset);
     if (old === padded(length)) {
       this.#write(entry, length);
@@ -189,6 +176,11 @@ export class Records {
     return true;
   }
 
+  /** Where the cached record's body starts. */
+  get #bodyStart(): number {
+    return this.#offset + HEADER + this.#keyLength;
+  }
+
   #locate(number: number): Segment {
     return number === this.#number ? (this.#segment as Segment) : this.#select(number);
   }
@@ -215,37 +207,15 @@ export class Records {
     }
   }
 
-  /** Writes the version and value into the cached record. */
+  /** Writes the version and body into the cached record. */
   #write(entry: Entry, length: number): void {
     const { bytes, words, doubles } = this.#segment as Segment;
     const offset = this.#offset;
     doubles[(offset >> 3) + 1] = entry.sequence;
     doubles[(offset >> 3) + 2] = entry.epoch;
-    const valueStart = offset + HEADER + this.#keyLength;
-    const hasValue = writeValue(entry, bytes, valueStart, offset + length - valueStart);
-    words[(offset >> 2) + 1] = hasValue ? length : length | TOMBSTONE;
+    words[(offset >> 2) + 1] = length;
+    writeBodyOf(entry, bytes, this.#bodyStart);
   }
-}
-
-function valueLength(entry: Entry): number {
-  if (entry instanceof PackedEntry) {
-    return Math.max(0, entry.valueLength);
-  }
-  const { value } = entry;
-  return value === undefined ? 0 : utf8Length(value);
-}
-
-/** Returns false for a tombstone. */
-function writeValue(entry: Entry, to: TextBytes, at: number, length: number): boolean {
-  if (entry instanceof PackedEntry) {
-    entry.bytes.copy(to, at, entry.valueStart, entry.valueStart + length);
-    return entry.valueLength !== NO_VALUE;
-  }
-  const { value } = entry;
-  if (value !== undefined) {
-    to.utf8Write(value, at, length);
-  }
-  return value !== undefined;
 }
 
 function padded(length: number): number {
@@ -253,5 +223,5 @@ function padded(length: number): number {
 }
 
 function sizeAt({ words }: Segment, offset: number): number {
-  return padded((words[(offset >> 2) + 1] as number) & LENGTH_MASK);
+  return padded(words[(offset >> 2) + 1] as number);
 }

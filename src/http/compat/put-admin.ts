@@ -5,6 +5,7 @@
 
 import { Elysia } from "elysia";
 import type { KvService } from "../../api/service.ts";
+import { toJson } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { noteAudited } from "../access/audit.ts";
 import { readQuorum } from "../admin/config.ts";
@@ -62,7 +63,7 @@ export function putAdmin(parts: HttpParts) {
 }
 
 function* storeMembers(service: KvService): Iterable<string> {
-  for (const { key, value } of service.entries()) yield `${quote(key)}:${value}`;
+  for (const entry of service.entries()) yield `${quote(entry.key)}:${toJson(entry).value}`;
 }
 
 const putError: ErrorForm = (error) => {

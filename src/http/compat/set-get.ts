@@ -3,8 +3,10 @@
  * response has `success`, and `error` is a message instead of a code. Clients of `/put/{key}` also
  * use `GET /get/{key}`, and read its `found` field.
  */
+
 import { Elysia } from "elysia";
 import type { KvService } from "../../api/service.ts";
+import { toJson } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import type { StatusExtra } from "../admin/status.ts";
 import { keyOfPath } from "../kv/keys.ts";
@@ -47,7 +49,7 @@ export function setGet(parts: HttpParts) {
       return jsonOf(noSuchKey(key), 404);
     }
     return jsonText(
-      `{"success":true,"found":true,"key":${quote(key)},"value":${entry.value},` +
+      `{"success":true,"found":true,"key":${quote(key)},"value":${toJson(entry).value},` +
         `"version":"${formatVersion(entry)}","node":${node}}`,
     );
   });
@@ -127,8 +129,8 @@ export function statusData(service: KvService): StatusExtra {
       if (!withData) return head;
       const data: string[] = [];
       let size = 0;
-      for (const { key, value } of readableItems(service)) {
-        const member = `${quote(key)}:${value}`;
+      for (const item of readableItems(service)) {
+        const member = `${quote(item.key)}:${toJson(item).value}`;
         size += member.length;
         if (size > STATUS_TEXT) break;
         data.push(member);

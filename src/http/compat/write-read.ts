@@ -2,8 +2,10 @@
  * Compatibility endpoints `POST /write`, which takes JSON or query parameters, and `GET
  * /read?key=`. Their `version` is an integer: the sequence number.
  */
+
 import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
+import { toJson } from "../../entries/value.ts";
 import { writeItem } from "../kv/transactions.ts";
 import { answerLike, describeRoute } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
@@ -41,7 +43,8 @@ export function writeRead(parts: HttpParts) {
       return jsonOf(noSuchKey(key), 404);
     }
     return jsonText(
-      `{"key":${quote(key)},"value":${entry.value},"node":${node},"version":${entry.sequence}}`,
+      `{"key":${quote(key)},"value":${toJson(entry).value},"node":${node},` +
+        `"version":${entry.sequence}}`,
     );
   });
 

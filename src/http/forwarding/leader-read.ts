@@ -4,6 +4,7 @@ import { KvError, refusal } from "../../base/errors.ts";
 import { requestTo } from "../../base/http-connection.ts";
 import { HttpPool } from "../../base/http-pool.ts";
 import { memberTexts } from "../../base/json-text.ts";
+import { valueIn } from "../../entries/value.ts";
 import { pathOfKey } from "../kv/keys.ts";
 import { isRaw, rawAnswer } from "../kv/raw.ts";
 import type { HttpParts } from "../parts.ts";
@@ -59,9 +60,7 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts): Lead
 /** The leader is always asked for JSON, because the connection to it carries only text. */
 function rawAnswerOf(body: string): Response {
   const fields = memberTexts(body);
-  const base64 = fields.get("base64");
-  const stored =
-    base64 === undefined ? { value: fields.get("value") } : { value: base64, raw: true as const };
+  const stored = valueIn(fields);
   // As JSON text, the version already has the quotes of an entity tag.
   return rawAnswer(stored, fields.get("version") ?? "");
 }

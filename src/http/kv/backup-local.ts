@@ -6,7 +6,8 @@ import type { KvService, PartitionedService } from "../../api/service.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { memberTexts } from "../../base/json-text.ts";
-import type { ReadEntry } from "../../entries/sealed-value.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
+import { valueIn } from "../../entries/value.ts";
 import type { ProxyRequest } from "../forwarding/proxy.ts";
 
 /** Approximate size of one page, in UTF-16 units. */
@@ -109,13 +110,12 @@ async function* remotePages(open: () => Promise<Response>): AsyncGenerator<reado
 
 function entryOf(line: string, elapsedMs: number): ReadEntry {
   const members = memberTexts(line);
-  const [base64, ends] = [members.get("base64"), members.get("ends")];
+  const ends = members.get("ends");
   return {
     key: JSON.parse(members.get("key") ?? "") as string,
-    value: base64 ?? members.get("value"),
+    ...valueIn(members),
     // Backups do not contain versions.
     ...{ epoch: 0, sequence: 0 },
-    ...(base64 !== undefined && { raw: true }),
     ...(ends !== undefined && { ttlMs: Number(ends) - elapsedMs }),
   };
 }

@@ -7,7 +7,7 @@ import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup
 import type { KvService } from "../../api/service.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { refusal } from "../../base/errors.ts";
-import type { ReadEntry } from "../../entries/sealed-value.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
 import { answerLike, describeRoute } from "../openapi/openapi.ts";

@@ -2,7 +2,7 @@
 import { Elysia } from "elysia";
 import { wholeNumberOf } from "../../base/json-text.ts";
 import { generationOf } from "../../entries/epoch.ts";
-import type { ReadEntry } from "../../entries/sealed-value.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
 import { STORED } from "../openapi/kv-docs.ts";
 import { answerLike, describeRoute } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";

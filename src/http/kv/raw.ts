@@ -1,7 +1,7 @@
 /** `?raw`: reads and writes a value as plain bytes, without a JSON envelope. */
 
-import type { FoundEntry } from "../../api/service.ts";
 import { toBytes } from "../../base/value-bytes.ts";
+import { toJson, type Value } from "../../entries/value.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest, readRawBody } from "../request/body.ts";
 import { queryOf, strictQuery } from "../request/query.ts";
@@ -26,16 +26,14 @@ export async function putRaw(request: Request, parts: HttpParts): Promise<Respon
   const query = strictQuery(request.url, ["key", "raw", "ttl"]);
   const key = keyOfPath(request.url, "/kv/");
   const ttl = query.get("ttl");
-  const value = `"${(await readRawBody(request, parts)).toString("base64")}"`;
+  const value = (await readRawBody(request, parts)).toString("latin1");
   const expiry = ttl === undefined ? {} : { ttlMs: ttlOf(ttl) };
-  return writeConditionally(request, parts, { do: "put", key, value, raw: true, ...expiry });
+  return writeConditionally(request, parts, { do: "put", key, value, type: "bytes", ...expiry });
 }
 
 /** Responds with a raw value's bytes, a string without its quotes, or any other value as JSON. */
-export function rawAnswer(
-  { value = "null", raw }: Pick<FoundEntry, "value" | "raw">,
-  etag: string,
-): Response {
+export function rawAnswer(stored: Value, etag: string): Response {
+  const { value, raw } = toJson(stored);
   const isText = value.startsWith('"');
   const body = toBytes(value, raw);
   const type = raw ? "application/octet-stream" : isText ? "text/plain" : "application/json";

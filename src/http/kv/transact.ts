@@ -1,12 +1,9 @@
-/** `POST /transact`: forwards lenient transactions, which `POST /batch` can't express. */
+/** `POST /transact`: how nodes of the second release forward Redis commands. */
 import { Elysia, getSchemaValidator, t } from "elysia";
 import { checkKey } from "../../api/keys.ts";
-import {
-  BATCH_BYTES_MAX,
-  KEY_STATES,
-  type Transaction,
-  TTL_MS_MAX,
-} from "../../api/transaction.ts";
+import { BATCH_BYTES_MAX, TTL_MS_MAX } from "../../api/transaction.ts";
+import { fromOldTransaction, type OldTransaction, toOldAnswer } from "../../compat/transact.ts";
+import { KEY_STATES } from "../../engine/types/keys.ts";
 import { ANY_OBJECT, answerLike, describeRoute } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { checkValue, invalidRequest, readBody } from "../request/body.ts";
@@ -29,9 +26,9 @@ export function transact(parts: HttpParts) {
       const body = parse(await readBody(request, limits));
       validator ??= createValidator();
       if (!validator.Check(body)) throw invalidTransaction();
-      const transaction = checked(body as Transaction, maxValueBytes);
+      const transaction = fromOldTransaction(checked(body as OldTransaction, maxValueBytes));
       const answer = await keysFor(request, parts).service.transact(transaction);
-      return jsonOf({ node: service.nodeId, ...answer });
+      return jsonOf({ ...toOldAnswer(answer), node: answer.node ?? service.nodeId });
     },
     { parse: "none", detail: DOC },
   );
@@ -77,7 +74,7 @@ function createValidator() {
 }
 
 /** Without PEER_SECRET any client can call this, so keys and values get the usual validation. */
-function checked(transaction: Transaction, maxValueBytes: number): Transaction {
+function checked(transaction: OldTransaction, maxValueBytes: number): OldTransaction {
   if (transaction.conditions.length + transaction.operations.length === 0)
     throw invalidTransaction();
   for (const { key } of transaction.conditions) checkKey(key);

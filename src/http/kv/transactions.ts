@@ -2,9 +2,10 @@
 
 import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
-import type { Operation, TransactionAnswer } from "../../api/transaction.ts";
+import type { TransactionAnswer } from "../../api/transaction.ts";
 import { BATCH_BYTES_MAX } from "../../api/transaction.ts";
 import { invariant } from "../../base/invariant.ts";
+import type { Operation } from "../../engine/types/operations.ts";
 import type { Version } from "../../entries/version.ts";
 import { BATCH_DOC, PATCH_DOC, SETTLE_DOC } from "../openapi/transaction-docs.ts";
 import { type HttpParts, keysFor } from "../parts.ts";

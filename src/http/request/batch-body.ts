@@ -1,8 +1,10 @@
 /** Parses the body of `POST /batch`, `{"if": […], "do": […]}`, into a transaction. */
 
 import { checkKey } from "../../api/keys.ts";
-import type { Condition, Operation, Transaction } from "../../api/transaction.ts";
+import type { Condition, Transaction } from "../../api/transaction.ts";
 import { elementTexts, memberTexts, wholeNumberOf } from "../../base/json-text.ts";
+import type { Operation } from "../../engine/types/operations.ts";
+import { fromJson } from "../../entries/value.ts";
 import { checkValue, invalidRequest, onlyFields, parseFields } from "./body.ts";
 import { VERSION_FORM } from "./preconditions.ts";
 import { ttlOfJson } from "./ttl.ts";
@@ -144,7 +146,7 @@ function readPut(fields: Fields, place: string, maxValueBytes: number) {
       },
     );
   }
-  return { value: checkValue(base64, maxValueBytes), raw: true } as const;
+  return fromJson({ value: checkValue(base64, maxValueBytes), raw: true });
 }
 
 /** Parses a safe integer from JSON text. */

@@ -3,6 +3,7 @@ import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import { ALIAS_HEADER, parseRequestId, type RequestId } from "../../api/idempotency-key.ts";
 import type { Condition, Transaction } from "../../api/transaction.ts";
 import { sha256Prefix } from "../../base/hash.ts";
+import { toOldOperation } from "../../compat/transact.ts";
 import { invalidRequest } from "./body.ts";
 import { type EntityTag, parseTags } from "./entity-tags.ts";
 
@@ -56,7 +57,9 @@ function versionsOf(tags: readonly EntityTag[]): string[] {
 export function onceOf(request: Request, transaction: Omit<Transaction, "once">): Transaction {
   const given = request.headers.get(IDEMPOTENCY_KEY);
   if (given === null) return transaction;
-  const fingerprint = sha256Prefix(JSON.stringify(transaction)).toString(36);
+  // A retry must have the same fingerprint across an upgrade.
+  const operations = transaction.operations.map(toOldOperation);
+  const fingerprint = sha256Prefix(JSON.stringify({ ...transaction, operations })).toString(36);
   return { ...transaction, once: { ...requestIdOf(request, given), fingerprint } };
 }
 

@@ -1,8 +1,8 @@
 /** Parses the TTLs in requests. */
 
-import type { TimeToLive } from "../../api/transaction.ts";
 import { TTL_MS_MAX } from "../../api/transaction.ts";
 import { durationMs, readDuration } from "../../base/duration.ts";
+import type { TimeToLive } from "../../engine/command.ts";
 import { invalidRequest } from "./body.ts";
 
 /** Parses a TTL from JSON text: `"30s"`, or null for none. */

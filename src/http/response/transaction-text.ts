@@ -1,13 +1,17 @@
 /** Formats transaction results as JSON text, keeping values exactly as they were sent. */
-import type { Result, TransactionAnswer } from "../../api/transaction.ts";
+
+import type { Result } from "../../api/result.ts";
+import type { TransactionAnswer } from "../../api/transaction.ts";
 import { formatDuration } from "../../base/duration.ts";
-import type { ReadEntry } from "../../entries/sealed-value.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
+import { toJson, type Value } from "../../entries/value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
 import { quote } from "./answers.ts";
 
-/** Returns `"value": …`, or `"base64": …` for raw bytes, which are stored as base64. */
-export function valueField({ value, raw }: { readonly value?: string | undefined; raw?: true }) {
-  return `"${raw ? "base64" : "value"}":${value ?? "null"}`;
+/** Returns `"value": …`, or `"base64": …` for bytes that are not text. */
+export function valueField(stored: Value): string {
+  const { value, raw } = toJson(stored);
+  return `"${raw ? "base64" : "value"}":${value}`;
 }
 
 /** Longer TTLs are reported in whole seconds. */

@@ -1,7 +1,7 @@
 /** `GET /watch`: committed changes as server-sent events, which an EventSource can resume. */
 import { Elysia } from "elysia";
 import type { WatchEvent } from "../../api/watch.ts";
-import type { ReadEntry } from "../../entries/sealed-value.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { describeRoute } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";

@@ -1,8 +1,10 @@
 /** Commands that increment or decrement a number. */
 import { looksDecimal } from "../../base/long-double.ts";
+import { bytesOf } from "../../entries/value.ts";
 import { NO_INTEGER, toInteger } from "../arguments.ts";
 import type { Commands, Plan } from "../client.ts";
-import { integer, ReplyError } from "../reply.ts";
+import type { Found } from "../keyspace.ts";
+import { type Reply, ReplyError } from "../reply.ts";
 import { valueOrNil, writing } from "./shapes.ts";
 
 const LOWEST = String(-(2n ** 63n));
@@ -11,25 +13,33 @@ const NO_FLOAT = "ERR value is not a valid float";
 const INFINITE = "ERR increment would produce NaN or Infinity";
 
 export const COUNTERS: Commands = {
-  incr: writing(2, (key) => add(key, 1)),
-  decr: writing(2, (key) => add(key, -1)),
-  incrby: writing(3, (key, [, , by]) => add(key, toInteger(by))),
+  incr: writing(2, (key) => increment(key, "1")),
+  decr: writing(2, (key) => increment(key, "-1")),
+  incrby: writing(3, (key, [, , by]) => increment(key, checked(by))),
   decrby: writing(3, (key, [, , by]) => {
     if (by === LOWEST) throw new ReplyError("ERR decrement would overflow");
-    return add(key, -toInteger(by));
+    return increment(key, negated(checked(by)));
   }),
   incrbyfloat: writing(3, (key, [, , by = ""]) => addDecimal(key, by)),
 };
 
-function add(key: string, by: number): Plan {
-  if (!Number.isSafeInteger(by)) throw new ReplyError(OVERFLOW);
-  return {
-    operations: [{ do: "add", key, by }],
-    reply([{ failed, value } = {}]) {
-      if (failed) throw new ReplyError(failed === "overflow" ? OVERFLOW : NO_INTEGER);
-      return integer(Number(value));
-    },
-  };
+/** Returns the digits of a 64-bit integer, which a number could not hold exactly. */
+function checked(arg = ""): string {
+  toInteger(arg);
+  return arg;
+}
+
+function negated(digits: string): string {
+  return digits.startsWith("-") ? digits.slice(1) : digits === "0" ? digits : `-${digits}`;
+}
+
+function increment(key: string, by: string): Plan {
+  return { operations: [{ do: "increment", key, by }], reply: total };
+}
+
+function total([found = {}]: readonly Found[]): Reply {
+  if (found.failed) throw new ReplyError(found.failed === "overflow" ? OVERFLOW : NO_INTEGER);
+  return `:${bytesOf(found)}\r\n`;
 }
 
 function addDecimal(key: string, by: string): Plan {

@@ -1,11 +1,12 @@
 /** Building blocks for key commands. */
-import type { KeyTest, Operation } from "../../api/transaction.ts";
-import { toBytes } from "../../base/value-bytes.ts";
+import type { KeyTest } from "../../engine/types/keys.ts";
+import type { Operation } from "../../engine/types/operations.ts";
+import { bytesOf } from "../../entries/value.ts";
 import { toKey } from "../arguments.ts";
 import type { Client, Command, Plan } from "../client.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
-import { bulk, integer, nil, type Reply } from "../reply.ts";
+import { echoed, integer, nil, type Reply } from "../reply.ts";
 
 const ONE_KEY = [1, 1, 1] as const;
 
@@ -65,8 +66,8 @@ export function whetherDone(results: readonly Found[]): Reply {
   return integer(results.at(-1)?.failed === undefined);
 }
 
-export function valueOrNil({ value, raw }: Found, { protocol }: Client): Reply {
-  return value === undefined ? nil(protocol) : bulk(toBytes(value, raw));
+export function valueOrNil(found: Found, { protocol }: Client): Reply {
+  return found.value === undefined ? nil(protocol) : echoed(bytesOf(found));
 }
 
 /** Replies with the value that the first operation read. */

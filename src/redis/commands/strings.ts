@@ -1,10 +1,10 @@
 /** Commands that read and write whole values. */
 
-import type { Operation } from "../../api/transaction.ts";
-import { toBytes } from "../../base/value-bytes.ts";
+import type { Operation } from "../../engine/types/operations.ts";
+import type { Put } from "../../engine/types/strings.ts";
+import { bytesOf } from "../../entries/value.ts";
 import {
   invalidExpiry,
-  TIME_UNITS,
   type TimeUnit,
   toInteger,
   toKey,
@@ -13,11 +13,12 @@ import {
   valueTooLarge,
 } from "../arguments.ts";
 import type { Client, Command, Commands, Plan } from "../client.ts";
-import { syntaxError, wrongArity } from "../errors.ts";
+import { wrongArity } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
 import { array, integer, nil, OK, type Reply } from "../reply.ts";
 import { storedBulk } from "../stored-reply.ts";
+import { readOptions } from "./set-options.ts";
 import {
   counted,
   firstValue,
@@ -64,28 +65,31 @@ function getStored(args: Args, client: Client): Reply | undefined {
   return reply;
 }
 
-function put(key: string, arg: string | undefined, client: Client): Operation & { do: "put" } {
-  const { value, raw } = toValue(arg, client.server.maxValueBytes);
-  return raw ? { do: "put", key, value, raw } : { do: "put", key, value };
+function put(key: string, arg: string | undefined, client: Client, ttlMs?: number): Put {
+  const value = toValue(arg, client.server.maxValueBytes);
+  return { do: "put", key, value, type: "string", ttlMs, keepsTtl: false };
 }
 
 function set(key: string, args: Args, client: Client): Plan {
-  const plain = put(key, args[2], client);
-  if (args.length === 3) return { operations: [plain], reply: done };
-  const { flags, time } = readOptions(args.slice(3), ["NX", "XX", "GET", "KEEPTTL"]);
-  const ttlMs = time && ttlMsOf(time.arg, time.unit, "set");
-  const expiry = flags.has("KEEPTTL") ? { keepsTtl: true as const } : ttlMs ? { ttlMs } : {};
-  const write: Operation = ttlMs === 0 ? { do: "delete", key } : { ...plain, ...expiry };
-  const is = flags.has("NX") ? "absent" : flags.has("XX") ? "present" : undefined;
-  const operations = guarded(is === undefined ? [] : [{ key, is }], [write]);
-  if (flags.has("GET")) return getAnd(key, operations);
-  return { operations, reply: (results) => (results[0]?.failed ? nil(client.protocol) : OK) };
+  if (args.length === 3) return { operations: [put(key, args[2], client)], reply: done };
+  const { only, gets, expiry, time } = readOptions(args, "set");
+  const hasTime = expiry !== undefined && expiry !== "KEEPTTL" && expiry !== "PERSIST";
+  const ttlMs = hasTime ? ttlMsOf(time, expiry, "set") : undefined;
+  let write: Operation = put(key, args[2], client, ttlMs);
+  if (ttlMs === 0) write = { do: "delete", key };
+  else if (expiry === "KEEPTTL") write = { ...write, keepsTtl: true };
+  const operations = only === undefined ? [write] : guarded([{ key, is: only }], [write]);
+  return gets ? getAnd(key, operations) : { operations, reply: okOrNil };
+}
+
+function okOrNil(results: readonly Found[], { protocol }: Client): Reply {
+  return results[0]?.failed ? nil(protocol) : OK;
 }
 
 function setFor(name: string, unit: TimeUnit): Command {
   return writing(4, (key, [, , time, value], client) => {
     const ttlMs = ttlMsOf(time, unit, name);
-    return { operations: [{ ...put(key, value, client), ttlMs }], reply: done };
+    return { operations: [put(key, value, client, ttlMs)], reply: done };
   });
 }
 
@@ -109,15 +113,13 @@ function getAnd(key: string, operations: readonly Operation[]): Plan {
 }
 
 function getAndRenew(key: string, args: Args): Plan {
-  const { flags, time } = readOptions(args.slice(2), ["PERSIST"]);
-  if (time === undefined) {
-    return getAnd(
-      key,
-      flags.size === 0 ? [] : guarded([{ key, is: "ending" }], [renewal(key, null)]),
-    );
+  const { expiry, time } = readOptions(args, "getex");
+  if (expiry === undefined) return getAnd(key, []);
+  if (expiry === "PERSIST" || expiry === "KEEPTTL") {
+    return getAnd(key, guarded([{ key, is: "ending" }], [renewal(key, null)]));
   }
   try {
-    const ttlMs = ttlMsOf(time.arg, time.unit, "getex");
+    const ttlMs = ttlMsOf(time, expiry, "getex");
     return getAnd(key, guarded([{ key, is: "present" }], [renewal(key, ttlMs)]));
   } catch (error) {
     // Redis validates the expiry only if the key exists.
@@ -131,8 +133,9 @@ function getAndRenew(key: string, args: Args): Plan {
 
 function append(key: string, args: Args, client: Client): Plan {
   const bytesMax = client.server.maxValueBytes;
+  const value = toValue(args[2], bytesMax);
   return {
-    operations: [{ do: "append", key, ...toValue(args[2], bytesMax), bytesMax }],
+    operations: [{ do: "append", key, value, type: "string", bytesMax }],
     reply([found = {}]) {
       if (found.failed) throw valueTooLarge(bytesMax);
       return integer(Number(found.value));
@@ -140,28 +143,8 @@ function append(key: string, args: Args, client: Client): Plan {
   };
 }
 
-function lengthOf({ value, raw }: Found): Reply {
-  return integer(value === undefined ? 0 : Buffer.byteLength(toBytes(value, raw)));
-}
-
-/** Parses the options of SET and GETEX: the `known` flags and an expiry. */
-function readOptions(args: Args, known: readonly string[]) {
-  const flags = new Set<string>();
-  let time: { readonly unit: TimeUnit; readonly arg: string | undefined } | undefined;
-  for (let at = 0; at < args.length; at++) {
-    const option = args[at]?.toUpperCase() ?? "";
-    const unit = TIME_UNITS.find((each) => each === option);
-    if (unit !== undefined && at + 1 < args.length) time = { unit, arg: args[++at] };
-    else if (!known.includes(option)) throw syntaxError();
-    flags.add(option);
-  }
-  for (const exclusive of [
-    ["NX", "XX"],
-    [...TIME_UNITS, "KEEPTTL", "PERSIST"],
-  ]) {
-    if (exclusive.filter((option) => flags.has(option)).length > 1) throw syntaxError();
-  }
-  return { flags, time };
+function lengthOf(found: Found): Reply {
+  return integer(bytesOf(found).length);
 }
 
 function ttlMsOf(arg: string | undefined, unit: TimeUnit, command: string): number {

@@ -11,12 +11,11 @@ import type { GroupRecord } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import { maxOf, pushAll } from "../../base/arrays.ts";
-import type { Entry } from "../../entries/entry.ts";
+import { type Entry, toEntry, versionOf } from "../../entries/entry.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import { Replica } from "../../entries/replica.ts";
-import { keepVersion } from "../../entries/sealed-value.ts";
 import type { Holding } from "../follower/holding.ts";
 import type { ElectionDecision, VoteState } from "./vote-count.ts";
 
@@ -181,9 +180,11 @@ export class StateMerge {
       }
       const { key } = entry;
       const isForgotten = INJECTED_BUG === "once-forgotten" && isRemembered(key);
-      const value = isForgotten ? undefined : entry.value;
-      const kept = keeps && !isInternalFact(key) ? keepVersion({ ...entry, value }) : value;
-      return { key, value: kept, epoch, sequence };
+      if (isForgotten || entry.value === undefined) {
+        return toEntry({ key, value: undefined }, epoch, sequence);
+      }
+      const clientVersion = keeps && !isInternalFact(key) ? versionOf(entry) : entry.clientVersion;
+      return toEntry({ ...entry, clientVersion }, epoch, sequence);
     });
   }
 

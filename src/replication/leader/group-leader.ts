@@ -6,8 +6,9 @@
  */
 
 import type { AssignedReplica } from "../../api/assignment.ts";
+import type { Engine, Waiter } from "../../api/engine.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { RemoveAnswer } from "../../api/service.ts";
+import type { RemoveAnswer, WriteAnswer } from "../../api/service.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import type {
   InDoubtRequest,
@@ -18,8 +19,8 @@ import type {
 import type { WriteTrace } from "../../api/write-trace.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { ReadEntry } from "../../entries/sealed-value.ts";
 import type { Holding } from "../follower/holding.ts";
 import type {
   AcknowledgeMessage,
@@ -32,7 +33,6 @@ import { Joining } from "./joining.ts";
 import { Leader } from "./leader.ts";
 import type { GroupLeaderOptions, Leadership } from "./leadership.ts";
 import { PageSender } from "./page-sender.ts";
-import type { Acknowledged, QuorumRace } from "./quorum-race.ts";
 import { Sender } from "./sender.ts";
 
 /** Approximate size of one catch-up page, in UTF-16 code units. */
@@ -51,7 +51,7 @@ export interface FollowerView {
 export class GroupLeader {
   readonly leadership: Leadership;
   readonly #options: GroupLeaderOptions;
-  readonly #leader: Leader<QuorumRace>;
+  readonly #leader: Leader<Waiter>;
   readonly #clients: Clients;
   readonly #sender: Sender;
   readonly #pages: PageSender;
@@ -61,7 +61,7 @@ export class GroupLeader {
   constructor(leadership: Leadership, options: GroupLeaderOptions) {
     this.leadership = leadership;
     this.#options = options;
-    const leader = new Leader<QuorumRace>({
+    const leader = new Leader<Waiter>({
       ...leadership,
       followerCount: options.links.peers.length,
       assigned: leadership.copies.size > 0,
@@ -152,40 +152,38 @@ export class GroupLeader {
 
   // Client requests.
 
-  /**
-   * Accepts a write and resolves when it is committed. Throws `not_enough_replicas`, `overloaded`,
-   * `storage_failed` or `recovering` without changing anything. A rejected promise means that the
-   * outcome is indeterminate.
-   */
-  write(key: string, value: string | undefined): Promise<Acknowledged> {
-    return this.#clients.write(key, value);
+  /** Runs the requests of clients. */
+  get engine(): Engine {
+    return this.#clients.engine;
   }
 
-  /**
-   * Writes a tombstone, like `write`, and reports whether the key existed. An expired key did not,
-   * but still gets the tombstone, because the next leader's clock may be behind and would revive
-   * it.
-   */
-  remove(key: string): Promise<RemoveAnswer> {
-    return this.#clients.remove(key);
+  write(key: string, value: string): Promise<WriteAnswer> {
+    const operations = [{ do: "put", key, value } as const];
+    return this.engine
+      .execute({ conditions: [], operations })
+      .then(({ version, acks, required }) => {
+        return { entry: { key, value, epoch: 0, sequence: 0, ...version }, acks, required };
+      });
   }
 
-  /**
-   * Evaluates a transaction once everything it reads is committed. Rejects with a refusal if
-   * nothing was applied, and otherwise like `write`.
-   */
-  transact(transaction: Transaction): Promise<TransactionAnswer> {
-    return this.#clients.transact(transaction);
+  async remove(key: string): Promise<RemoveAnswer> {
+    const answer = await this.transact({ conditions: [], operations: [{ do: "delete", key }] });
+    const { acks, required, results } = answer;
+    const version = answer.version ?? results[0]?.tombstone;
+    const entry = version && { key, value: undefined, ...version };
+    return { existed: results[0]?.existed === true, entry, acks, required };
   }
 
-  /** Determines the final outcome of a request with an idempotency key (`POST /settle`). */
-  settle(request: InDoubtRequest): Promise<Settled> {
-    return this.#clients.settle(request);
+  async transact(transaction: Transaction): Promise<TransactionAnswer> {
+    return this.engine.execute(transaction);
   }
 
-  /** Resolves to the key's committed value after confirming that this node is still the leader. */
+  async settle(request: InDoubtRequest): Promise<Settled> {
+    return this.engine.settle(request);
+  }
+
   readLinearizable(key: string): Promise<ReadEntry | undefined> {
-    return this.#clients.readLinearizable(key);
+    return this.engine.read(key);
   }
 
   /**
@@ -245,7 +243,7 @@ export class GroupLeader {
    * current.
    */
   tick(): void {
-    this.#clients.tick();
+    this.engine.tick();
     if (!this.#sender.quiet) {
       this.#sender.requestHeartbeat();
     }

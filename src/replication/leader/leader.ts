@@ -17,7 +17,7 @@
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { invariant } from "../../base/invariant.ts";
-import type { Entry } from "../../entries/entry.ts";
+import { type Entry, toEntry, type Write } from "../../entries/entry.ts";
 import {
   isStable,
   jointQuorum,
@@ -171,64 +171,29 @@ export class Leader<Waiter> {
     return this.#followers.filter((each) => isPresent(each) && each.watermark >= sequence).length;
   }
 
-  isCommitted(entry: Entry): boolean {
-    return this.#pending.isCommitted(entry.sequence);
+  isCommitted(sequence: number): boolean {
+    return this.#pending.isCommitted(sequence);
   }
 
   /**
-   * Accepts a write: assigns the next version, applies it, and tracks it until it commits. The
-   * caller has already checked that enough followers are available and that the key and value are
-   * valid.
+   * Accepts a batch: writes to different keys that get the next version, and are sent and stored
+   * together, so that a replica has either all of them or none. The caller has already checked that
+   * enough followers are available and that the keys and values are valid.
    */
-  accept(write: {
-    key: string;
-    value: string | undefined;
-    nowMs: number;
-    waiter: Waiter | undefined;
-  }): Entry {
+  accept(writes: readonly Write[], nowMs: number, waiter?: Waiter): readonly Entry[] {
+    invariant(writes.length > 0, "a batch has at least one entry");
     this.#sequence += 1;
-    const entry: Entry = {
-      key: write.key,
-      value: write.value,
-      epoch: this.epoch,
-      sequence: this.#sequence,
-    };
-    const applied = this.#replica.apply(entry);
-    invariant(applied, "a leader's new entry is newer than all it holds");
-    this.#pending.add({
-      sequence: entry.sequence,
-      required: this.#quorum.writes,
-      acceptedAtMs: write.nowMs,
-      bytes: write.key.length + (write.value?.length ?? 0),
-      waiter: write.waiter,
-    });
-    return entry;
-  }
-
-  /**
-   * Accepts a batch: entries for different keys that form one write with one version. They are sent
-   * and stored together, so a replica has either all of them or none.
-   */
-  acceptBatch(batch: {
-    writes: ReadonlyMap<string, string | undefined>;
-    nowMs: number;
-    waiter: Waiter | undefined;
-  }): readonly Entry[] {
-    this.#sequence += 1;
-    const { epoch } = this;
     const sequence = this.#sequence;
+    const entries: Entry[] = [];
     let bytes = 0;
-    const entries = [...batch.writes].map(([key, value]): Entry => {
-      bytes += key.length + (value?.length ?? 0);
-      return { key, value, epoch, sequence };
-    });
-    invariant(entries.length > 0, "a batch has at least one entry");
-    for (const entry of entries) {
+    for (const write of writes) {
+      const entry = toEntry(write, this.epoch, sequence);
       invariant(this.#replica.apply(entry), "a leader's new entry is newer than all it holds");
+      entries.push(entry);
+      bytes += write.key.length + (write.value?.length ?? 0);
     }
-    const { nowMs: acceptedAtMs, waiter } = batch;
     const required = this.#quorum.writes;
-    this.#pending.add({ sequence, required, acceptedAtMs, bytes, waiter });
+    this.#pending.add({ sequence, required, acceptedAtMs: nowMs, bytes, waiter });
     return entries;
   }
 
@@ -416,7 +381,7 @@ export class Leader<Waiter> {
   #acceptQuorum(quorum: QuorumState, nowMs: number): Entry {
     this.#quorum = quorum;
     const value = quorumToValue(quorum);
-    const entry = this.accept({ key: QUORUM_KEY, value, nowMs, waiter: undefined });
+    const entry = this.accept([{ key: QUORUM_KEY, value }], nowMs)[0] as Entry;
     // A quorum that is enough for a new write is also enough for the earlier pending ones.
     this.#pending.lower(quorum.writes);
     this.#quorumSequence = entry.sequence;

@@ -1,4 +1,5 @@
 /** A leader's inputs: its initial state, the group that hosts it, and its settings. */
+import type { CreateEngine, Waiter } from "../../api/engine.ts";
 import type { GroupIdentity, IncarnationRecord } from "../../api/group-record.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
@@ -8,7 +9,6 @@ import type { Replica } from "../../entries/replica.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import type { Pace } from "../pace.ts";
 import type { Leader } from "./leader.ts";
-import type { QuorumRace } from "./quorum-race.ts";
 
 /** The initial state of a leader, from an election or from bootstrapping the group. */
 export interface Leadership {
@@ -86,6 +86,7 @@ export interface GroupLeaderOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly host: LeaderHost;
+  readonly createEngine: CreateEngine;
   /** Called when a follower has voted in this higher epoch, which deposes the leader. */
   fenced(promised: number): void;
 }
@@ -93,5 +94,5 @@ export interface GroupLeaderOptions {
 /** The dependencies shared by all components of a leader. */
 export interface LeaderParts extends GroupLeaderOptions {
   readonly leadership: Leadership;
-  readonly leader: Leader<QuorumRace>;
+  readonly leader: Leader<Waiter>;
 }

@@ -54,7 +54,7 @@ export class QuorumChange {
     const entry = leader.changeQuorum({ target, force, nowMs });
     const { sequence } = entry;
     this.#asked = sequence;
-    sender.send(entry, nowMs);
+    sender.send([entry], nowMs);
     if (lower && !isStable(leader.quorum)) {
       const { promise, resolve, reject } = Promise.withResolvers<void>();
       this.#waits = [...this.#waits, { sequence, deadlineMs, resolve, reject }];
@@ -74,7 +74,7 @@ export class QuorumChange {
     const nowMs = clock.nowMs();
     const entry = leader.completeQuorumChange(nowMs);
     if (entry !== undefined) {
-      sender.send(entry, nowMs);
+      sender.send([entry], nowMs);
       this.#waits = this.#waits.map((wait) =>
         wait.sequence === this.#asked ? { ...wait, endedBy: entry.sequence } : wait,
       );

@@ -45,7 +45,7 @@ export class Reads {
     const { leader, leadership } = this.#parts;
     await this.confirmed(deadlineMs);
     const entry = leadership.replica.get(key);
-    if (entry !== undefined && !leader.isCommitted(entry)) {
+    if (entry !== undefined && !leader.isCommitted(entry.sequence)) {
       const waits = this.#commits.get(entry.sequence) ?? [];
       this.#commits.set(entry.sequence, waits);
       await enlist(waits, deadlineMs);

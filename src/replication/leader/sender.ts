@@ -119,16 +119,9 @@ export class Sender {
     }
   }
 
-  /** Queues a new entry to be sent and stored at the end of the turn. */
-  send(entry: Entry, nowMs: number): void {
-    this.#lag.record(entry.sequence, nowMs);
-    this.#entries.push(entry);
-    this.#endTurnLater();
-  }
-
-  /** Like `send`, for the entries of a batch, which are sent together. */
-  sendBatch(entries: readonly Entry[], nowMs: number): void {
-    this.#lag.record(entries[0]?.sequence ?? 0, nowMs);
+  /** Queues the entries of a new batch to be sent and stored at the end of the turn. */
+  send(entries: readonly Entry[], nowMs: number): void {
+    this.#lag.record((entries[0] as Entry).sequence, nowMs);
     pushAll(this.#entries, entries);
     this.#endTurnLater();
   }

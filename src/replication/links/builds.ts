@@ -1,36 +1,53 @@
 /**
- * Tracks which nodes support the features added since kvnode's first release: batches, sealed
- * values and internal keys. The first release accepts only a `hello` with exactly the fields that
- * it knows. Newer builds therefore append a marker to `instance`, which peers only compare.
+ * Tracks what the other nodes' builds support. Earlier releases accept only a `hello` with exactly
+ * the fields that they know, so later builds append marks to `instance`, which peers only compare.
  */
+import { OLD_PROTOCOL, PROTOCOL, type Protocol } from "../../api/protocol.ts";
 import type { HelloMessage } from "../messages.ts";
 
-const MARK = "~2";
+/** Marks builds with batches and TTLs. The second release looks for it at the end. */
+const BATCHES_MARK = "~2";
+const PROTOCOL_MARK = `~${PROTOCOL}${BATCHES_MARK}`;
 
 /** Returns this build's `instance` value for a random ID. */
 export function instanceOf(id: string): string {
-  return id + MARK;
+  return id + PROTOCOL_MARK;
+}
+
+/** The newest protocol that the sender of this `hello` speaks. */
+export function protocolOf({ instance }: HelloMessage): Protocol {
+  return instance.endsWith(PROTOCOL_MARK) ? PROTOCOL : OLD_PROTOCOL;
 }
 
 export class Builds {
-  /**
-   * By address, whether the node that last replied there or advertised it supports the new
-   * features.
-   */
-  readonly #known = new Map<string, boolean>();
+  /** By address, the `hello` of the node that last replied there or advertised it. */
+  readonly #known = new Map<string, HelloMessage>();
+  #metOld = false;
 
   /** Records the `hello` of the node at this address. */
-  met(address: string, { instance }: HelloMessage): void {
-    this.#known.set(address, instance.endsWith(MARK));
+  met(address: string, hello: HelloMessage): void {
+    this.#known.set(address, hello);
+    this.#metOld ||= this.isOld(address);
   }
 
-  /** Whether the node is known to support the new features. False if it has never connected. */
+  /** The newest protocol that the node speaks. Undefined if it has never connected. */
+  protocolOf(address: string): Protocol | undefined {
+    const hello = this.#known.get(address);
+    return hello && protocolOf(hello);
+  }
+
+  /** Whether the node is known to support batches and TTLs. False if it has never connected. */
   isNew(address: string): boolean {
-    return this.#known.get(address) === true;
+    return this.#known.get(address)?.instance.endsWith(BATCHES_MARK) === true;
   }
 
   /** Whether the node is known not to support them. */
   isOld(address: string): boolean {
-    return this.#known.get(address) === false;
+    return this.#known.has(address) && !this.isNew(address);
+  }
+
+  /** Whether any node has ever been known not to support them. */
+  get metOld(): boolean {
+    return this.#metOld;
   }
 }

@@ -2,10 +2,13 @@
  * The network interface: links that deliver whole messages in order, or close. src/transport
  * implements it over WebSockets and, for tests and the simulator, in memory.
  */
+import type { Protocol } from "../../api/protocol.ts";
 import type { PeerMessage } from "../messages.ts";
 
 /** One connection to another node. */
 export interface Link {
+  /** The protocol in which messages are sent. It starts as 3, and is raised after `hello`. */
+  protocol: Protocol;
   /** Sends a message in order. Returns its size in bytes, or 0 if the link is not open. */
   send(message: PeerMessage): number;
   /** How many bytes of messages have arrived on this link. */

@@ -9,7 +9,7 @@ import type { Cancel, Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import type { Random } from "../../base/random.ts";
 import type { GroupMessage, HelloMessage, PeerMessage, PongMessage } from "../messages.ts";
-import type { Builds } from "./builds.ts";
+import { type Builds, protocolOf } from "./builds.ts";
 import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";
 import type { Link, Network } from "./network.ts";
 
@@ -200,6 +200,9 @@ export class PeerConnection {
   #onHello(peer: HelloMessage): void {
     this.#peer = peer;
     this.#options.builds.met(this.address, peer);
+    if (this.#link !== undefined) {
+      this.#link.protocol = protocolOf(peer);
+    }
     this.#greeted = true;
     this.#ping();
   }

@@ -6,7 +6,7 @@ import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { pushAll } from "../../base/arrays.ts";
 import type { Entry } from "../../entries/entry.ts";
-import type { ReadEntry } from "../../entries/sealed-value.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
 import { BEGUN } from "./token.ts";
 
 /**

@@ -3,8 +3,9 @@
  * for it with SET NX, the lock is deleted, and the first client sends EXEC. At most one of the two
  * may get the lock. If one does, the EXEC must fail, regardless of leader changes.
  */
-import type { Condition, Operation, TransactionAnswer } from "../../../src/api/transaction.ts";
+import type { Condition, TransactionAnswer } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
+import type { Operation } from "../../../src/engine/types/operations.ts";
 import { createStream, logUniform } from "../draw.ts";
 import { callNode } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
@@ -72,8 +73,7 @@ export class Locks {
     return new Promise<TransactionAnswer | undefined>((resolve) => {
       callNode<TransactionAnswer>(world, {
         ...{ slot: world.leader?.slot ?? 0, latency: this.#random.next() },
-        perform: (process) =>
-          world.serviceOf(process).transact({ conditions, operations, lenient: true }),
+        perform: (process) => world.serviceOf(process).transact({ conditions, operations }),
         ended: (end) =>
           resolve(typeof end === "object" && "answer" in end ? end.answer : undefined),
       });

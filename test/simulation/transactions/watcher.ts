@@ -7,7 +7,7 @@
 import type { Watch, WatchEvent } from "../../../src/api/watch.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
-import type { ReadEntry } from "../../../src/entries/sealed-value.ts";
+import type { ReadEntry } from "../../../src/entries/reading.ts";
 import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
 import { createStream, pick, untilNextMs } from "../draw.ts";
 import type { SimulatedProcess } from "../world/member.ts";

@@ -3,6 +3,7 @@
  * direction. Messages go through the real encoder and decoder.
  */
 
+import { OLD_PROTOCOL, type Protocol } from "../../../src/api/protocol.ts";
 import type { Link, LinkEvents } from "../../../src/replication/links/network.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import { decodeFrame, type FrameEncoder } from "../../../src/transport/frames.ts";
@@ -44,6 +45,7 @@ export interface Carrier {
 }
 
 export class LinkEnd implements Link {
+  protocol: Protocol = OLD_PROTOCOL;
   readonly host: Host;
   readonly #carrier: Carrier;
   events: LinkEvents | undefined;

@@ -155,7 +155,7 @@ export class FaultyNetwork implements Carrier {
       return 0;
     }
     sent(said, host.slot, slot);
-    const bytes = host.encoder.encode(said);
+    const bytes = host.encoder.encode(said, end.protocol);
     const packet: Packet = { kind: "frame", bytes, sentAtMs: host.gate.nowMs };
     this.watcher?.sent(packet, said, { from: host.slot, to: slot });
     if (!this.noisy || !chance(random, parameters.loss)) {

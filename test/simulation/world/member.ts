@@ -3,6 +3,7 @@
  * process is the real node with simulated dependencies, so the node's code is unaware of the
  * simulation.
  */
+import { createEngine } from "../../../src/engine/engine.ts";
 import { Node, type NodeSettings } from "../../../src/replication/node.ts";
 import { FrameEncoder } from "../../../src/transport/frames.ts";
 import { type GroupService, groupServiceOf } from "../../support/group-service.ts";
@@ -91,6 +92,7 @@ export class Member {
     });
     const started = { ...host, name, clock, ...placeholder() } as SimulatedProcess;
     const node = new Node({
+      createEngine,
       settings: settingsOf(world, this.slot),
       ...{ clock, random },
       network: world.network.endpoint(started),

@@ -6,42 +6,40 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { TextBytes } from "../../../src/base/utf8.ts";
 import { isUtf8Between } from "../../../src/base/utf8.ts";
+import { bodyLength, writeBody } from "../../../src/entries/body.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
-import { NO_VALUE, PackedEntry, unpacked } from "../../../src/entries/packed-entry.ts";
+import { PackedEntry, unpacked } from "../../../src/entries/packed-entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
-import { isSealed, seal } from "../../../src/entries/sealed-value.ts";
+import { arbitraryBody } from "../../support/arbitrary-writes.ts";
 
 /** Packs the entry in the middle of a larger buffer, as in a received message. */
-function packed({ key, value, epoch, sequence }: Entry): PackedEntry {
-  const bytes = Buffer.from(`before${key}between${value ?? ""}after`) as TextBytes;
-  const keyLength = Buffer.byteLength(key);
-  const texts = {
-    bytes,
-    keyStart: "before".length,
-    keyLength,
-    valueStart: "before".length + keyLength + "between".length,
-    valueLength: value === undefined ? NO_VALUE : Buffer.byteLength(value),
-  };
-  return new PackedEntry(texts, epoch, sequence);
+function packed(entry: Entry): PackedEntry {
+  const before = `before${entry.key}between`;
+  const bytes = Buffer.from(`${before}${" ".repeat(bodyLength(entry))}after`) as TextBytes;
+  const bodyStart = Buffer.byteLength(before);
+  const bodyEnd = writeBody(entry, bytes, bodyStart);
+  const key = { keyStart: "before".length, keyLength: Buffer.byteLength(entry.key) };
+  return new PackedEntry({ bytes, ...key, bodyStart, bodyEnd }, entry.epoch, entry.sequence);
 }
 
-const arbitraryEntry: fc.Arbitrary<Entry> = fc.record({
+const keyAndVersion = fc.record({
   key: fc.oneof(
     fc.constantFrom("a", "b", "ä", "€", "𝄞", "\ufeff", "\u0000"),
     fc.string({ unit: "binary", minLength: 1, maxLength: 70 }),
-  ),
-  value: fc.oneof(
-    fc.constantFrom(undefined, "1", '""', '"\ufffd"', seal("1", { expiresAtMs: 5 })),
-    // A string that starts like a sealed value would be treated as one.
-    fc.string({ unit: "binary", maxLength: 200 }).filter((text) => !isSealed(text)),
   ),
   epoch: fc.nat(3),
   sequence: fc.integer({ min: 1, max: 40 }),
 });
 
+const arbitraryEntry: fc.Arbitrary<Entry> = fc
+  .tuple(keyAndVersion, arbitraryBody)
+  .map(([head, body]) => ({ ...head, ...body }));
+
 describe("a packed entry", () => {
   test("returns the fields that it was built from", () => {
     const property = fc.property(arbitraryEntry, (entry) => {
+      const { key, value, type, expiresAtMs, clientVersion, epoch, sequence } = packed(entry);
+      expect(entry).toEqual({ key, value, type, expiresAtMs, clientVersion, epoch, sequence });
       expect(unpacked(packed(entry))).toEqual(entry);
     });
     fc.assert(property, { numRuns: 1_000 });

@@ -5,7 +5,6 @@ import type { Entry } from "../../../src/entries/entry.ts";
 import { INTERNAL_PREFIX } from "../../../src/entries/internal-keys.ts";
 import { Recent } from "../../../src/entries/recent.ts";
 import { Replica } from "../../../src/entries/replica.ts";
-import { seal } from "../../../src/entries/sealed-value.ts";
 
 const ALL = 1e9;
 const RANGE = { prefix: "", after: null };
@@ -24,7 +23,8 @@ const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = 
   expiredKeys: (it) => it.expiredKeys(1_000, 9),
   expiredInternalKeys: (it) => it.expiredInternalKeys(1_000, 9),
   get: (it) => it.get("a"),
-  peek: (it) => it.peek("a")?.valueLength,
+  peek: (it) => it.peek("a")?.bodyEnd,
+  sequenceOf: (it) => it.sequenceOf("a"),
   apply: (it) => it.apply({ key: "a", value: "0", epoch: 1, sequence: 2 }),
   replace: (it) => it.replace({ key: "a", value: "0", epoch: 1, sequence: 1 }),
   forget: (it) => it.forget("a"),
@@ -48,7 +48,8 @@ const history = fc
   .array(
     fc.record({
       key: fc.constantFrom("a", "b", `${INTERNAL_PREFIX}c`),
-      value: fc.constantFrom(undefined, "1", '"a longer one"', seal("2", { expiresAtMs: 5 })),
+      value: fc.constantFrom(undefined, "1", '"a longer one"'),
+      expiresAtMs: fc.constantFrom(undefined, 5),
     }),
   )
   .map((all) => all.map((each, at): Entry => ({ ...each, epoch: 1, sequence: at + 1 })));

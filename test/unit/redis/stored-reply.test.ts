@@ -1,40 +1,36 @@
 /** Compares the fast path for GET replies with the general path. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { toBytes } from "../../../src/base/value-bytes.ts";
+import { toEntry, type Write } from "../../../src/entries/entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
-import { seal } from "../../../src/entries/sealed-value.ts";
-import { bulk } from "../../../src/redis/reply.ts";
+import { bytesOf } from "../../../src/entries/value.ts";
+import { echoed } from "../../../src/redis/reply.ts";
 import { storedBulk } from "../../../src/redis/stored-reply.ts";
+import { arbitraryBody } from "../../support/arbitrary-writes.ts";
 
 const replica = new Replica();
 
-function quickReply(value: string | undefined): string | undefined {
-  replica.apply({ key: "clé", value, epoch: 1, sequence: replica.newest + 1 });
+function quickReply(write: Omit<Write, "key">): string | undefined {
+  replica.apply(toEntry({ key: "clé", ...write }, 1, replica.newest + 1));
   const stored = replica.peek("clé");
-  return stored && storedBulk(stored)?.toString();
+  return stored && storedBulk(stored)?.toString("latin1");
 }
 
-test("a plain string of up to 512 bytes takes the fast path", () => {
-  for (let length = 0; length <= 512; length++) {
+test("a string of any length takes the fast path", () => {
+  for (const length of [...Array(1_100).keys(), 9_999, 10_000, 100_000]) {
     const text = "x".repeat(length);
-    expect(quickReply(`"${text}"`)).toBe(`$${length}\r\n${text}\r\n`);
+    const reply = `$${length}\r\n${text}\r\n`;
+    expect(quickReply({ value: `"${text}"` })).toBe(reply);
+    expect(quickReply({ value: text, type: "string", expiresAtMs: 5 })).toBe(reply);
   }
 });
 
-test("the fast path either declines a JSON value or gives the same reply", () => {
-  const texts = fc.string({ size: "large" }).map((text) => JSON.stringify(text));
-  const property = fc.property(fc.oneof(texts, fc.json({ stringUnit: "binary" })), (value) => {
-    expect([bulk(toBytes(value, undefined)), undefined]).toContain(quickReply(value));
+test("the fast path gives the same reply, and declines only tombstones and JSON escapes", () => {
+  const property = fc.property(arbitraryBody, (write) => {
+    const { value, type } = write;
+    const declines = value === undefined || (type === undefined && /^".*\\/s.test(value));
+    const reply = Buffer.from(echoed(bytesOf(write))).toString("latin1");
+    expect(quickReply(write)).toBe(declines ? undefined : reply);
   });
-  fc.assert(property, { numRuns: 500 });
-});
-
-test.each([
-  ["a deleted value", undefined],
-  ["a value with a TTL", seal("1", { expiresAtMs: 5 })],
-  ["raw bytes", seal('"/w=="', { raw: true })],
-  ["a long value", "1".repeat(1_000)],
-])("the general path handles %s", (_, value) => {
-  expect(quickReply(value)).toBeUndefined();
+  fc.assert(property, { numRuns: 1_000 });
 });

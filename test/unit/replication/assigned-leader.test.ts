@@ -264,7 +264,7 @@ describe("a replica that moves", () => {
     ]);
     await workers.untilHolds(() => Math.floor(workers.group("a").leader?.epoch ?? 0) === 2);
     await workers.untilOpen("a");
-    await workers.outcome(workers.leader("a").write("k", undefined as never));
+    await workers.outcome(workers.leader("a").remove("k"));
     await workers.clock.advance(10_000);
     expect(workers.group("a").replica.get("k")).toBeDefined();
     workers.network.resume("http://c");

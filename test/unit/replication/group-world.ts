@@ -94,7 +94,7 @@ export class GroupWorld {
   }
 
   write(key: string, value: string | undefined): void {
-    const entry = this.leader.accept({ key, value, nowMs: 0, waiter: key });
+    const entry = this.leader.accept([{ key, value }], 0, key)[0] as Entry;
     this.#history.push(entry);
     this.#turn.push(entry);
   }

@@ -1,20 +1,22 @@
-/** A transaction's writes depend on the group's metadata, so the metadata is committed first. */
+/** A transaction's writes depend on the group's metadata, so they never survive without it. */
 import { expect, test } from "bun:test";
+import { METADATA_KEY } from "../../../src/entries/group-metadata.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 
-test("a transaction waits for the metadata written with the previous one", async () => {
+test("a transaction carries the metadata while the previous one is uncommitted", async () => {
   const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
   await group.start();
   group.stall(0);
   group.stall(1);
   const { service } = group.leader;
   const put = (key: string) =>
-    service.transact({ conditions: [], operations: [{ do: "put", key, value: "1" }] });
+    service.transact({ conditions: [], operations: [{ do: "add", key, by: 1 }] });
   const [first, second] = [put("a"), put("b")];
   await group.clock.advance(10);
   expect(service.readLocal("a")).toMatchObject({ value: "1" });
   // A new leader with this entry but without the metadata would give it another version.
-  expect(service.readLocal("b")).toBeUndefined();
+  const { replica } = group.leader.node.group;
+  expect(replica.get(METADATA_KEY)?.sequence).toBe(replica.get("b")?.sequence as number);
   group.resume(0);
   await group.outcome(Promise.all([first, second]));
   expect(service.readLocal("b")).toMatchObject({ value: "1" });

@@ -1,8 +1,11 @@
 /** A turn persists first and acknowledges second. No node acknowledges what it has not stored. */
+
 import { describe, expect, test } from "bun:test";
+import { OLD_PROTOCOL, type Protocol } from "../../../src/api/protocol.ts";
 import { type GroupChange, type Storage, StorageError } from "../../../src/api/storage.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { createSeededRandom } from "../../../src/base/random.ts";
+import { createEngine } from "../../../src/engine/engine.ts";
 import type { Link } from "../../../src/replication/links/network.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import { Node } from "../../../src/replication/node.ts";
@@ -36,6 +39,7 @@ class RecordingStorage implements Storage {
 }
 
 class RecordingLink implements Link {
+  protocol: Protocol = OLD_PROTOCOL;
   readonly sent: PeerMessage[] = [];
   receivedBytes = 0;
   onSend: (message: PeerMessage) => void = () => {};
@@ -60,6 +64,7 @@ function openFollower() {
   const clock = new VirtualClock();
   const storage = new RecordingStorage();
   const node = new Node({
+    createEngine,
     settings: {
       nodeId: "follower",
       address: "http://follower",

@@ -8,7 +8,6 @@ import type { GroupChange } from "../../../src/api/storage.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { METADATA_KEY, metadataToValue } from "../../../src/entries/group-metadata.ts";
 import { QUORUM_KEY, quorumToValue, stableQuorum } from "../../../src/entries/quorum-entry.ts";
-import { seal } from "../../../src/entries/sealed-value.ts";
 import { versionOf } from "../../../src/storage/schema.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
@@ -41,7 +40,7 @@ const KNOWN: readonly (readonly [string, readonly Entry[]])[] = [
 
 const NEW_ENTRIES: readonly (readonly [string, readonly Entry[]])[] = [
   ["a batch", [entry("a", "1", 7), entry("b", "2", 7)]],
-  ["a value with a TTL", [entry("a", seal("1", { expiresAtMs: 5 }), 7)]],
+  ["a value with a TTL", [{ ...entry("a", "1", 7), expiresAtMs: 5 }]],
   ["an internal key", [entry(METADATA_KEY, metadataToValue({ clockMs: 1, forgottenMs: 0 }), 7)]],
 ];
 

@@ -1,8 +1,8 @@
 /** The stored field names are part of the file format, whatever the code calls the fields. */
 import { expect, test } from "bun:test";
 import { blankRecord, type GroupRecord } from "../../../src/api/group-record.ts";
+import { sealedValueOf } from "../../../src/compat/sealed-value.ts";
 import { jointQuorum, quorumToValue, stableQuorum } from "../../../src/entries/quorum-entry.ts";
-import { seal } from "../../../src/entries/sealed-value.ts";
 import { recordFromJson, recordToJson } from "../../../src/storage/record-json.ts";
 
 const COUNTERS = {
@@ -36,5 +36,6 @@ test("the record of an empty node survives a round trip", () => {
 test("the quorum entry and a value's header keep their stored field names", () => {
   const raised = jointQuorum(stableQuorum(1), 2);
   expect(quorumToValue(raised)).toBe('{"writes":2,"takeovers":1,"target":2}');
-  expect(seal("1", { expiresAtMs: 5, raw: true })).toBe('\u0001{"endsMs":5,"raw":true}\n1');
+  const bytes = { key: "a", value: "1", type: "bytes", epoch: 1, sequence: 1 } as const;
+  expect(sealedValueOf({ ...bytes, expiresAtMs: 5 })).toBe('\u0001{"endsMs":5,"raw":true}\n"MQ=="');
 });

@@ -1,7 +1,7 @@
 /** Frames survive a round trip through a bundle, and an invalid bundle causes a FrameError. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { FrameError } from "../../../src/transport/codec.ts";
+import { FrameError } from "../../../src/base/codec.ts";
 import { bundleFrames, unbundleFrames } from "../../../src/transport/frame-bundle.ts";
 import { decodeFrame, FrameEncoder } from "../../../src/transport/frames.ts";
 import { arbitraryMessage } from "../../support/arbitrary-messages.ts";

@@ -1,8 +1,8 @@
 /** Frames survive a round trip, and any other input causes only a FrameError. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { FrameError } from "../../../src/base/codec.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
-import { FrameError } from "../../../src/transport/codec.ts";
 import { decodeFrame, FrameEncoder } from "../../../src/transport/frames.ts";
 import { arbitraryMessage } from "../../support/arbitrary-messages.ts";
 import { unpackedMessage } from "../../support/unpacked-message.ts";
@@ -87,10 +87,10 @@ describe("invalid frames", () => {
   });
 
   test("are refused when they have another version, whatever follows", () => {
-    const versions = fc.nat(255).filter((version) => version !== 3);
+    const versions = fc.nat(255).filter((version) => version !== 3 && version !== 4);
     const property = fc.property(versions, fc.uint8Array(), (version, rest) => {
       expect(() => decodeFrame(Uint8Array.of(version, ...rest))).toThrow(
-        `unreadable frame: protocol version ${version}, this node speaks 3`,
+        `unreadable frame: protocol version ${version}, this node speaks 3 and 4`,
       );
     });
     fc.assert(property);

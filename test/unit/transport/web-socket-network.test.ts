@@ -191,7 +191,7 @@ describe("a peer that sends garbage", () => {
     [
       "a frame of another version",
       wrongVersion,
-      "unreadable frame: protocol version 9, this node speaks 3",
+      "unreadable frame: protocol version 9, this node speaks 3 and 4",
     ],
   ])("is told why the link closes: %s", async (_, garbage, reason) => {
     const before = visitors.length;

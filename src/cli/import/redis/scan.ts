@@ -1,7 +1,7 @@
 /** Reads the strings of one Redis server with their TTLs, a few megabytes at a time. */
 
 import { TTL_MS_MAX } from "../../../api/transaction.ts";
-import { fromBytes, type StoredValue } from "../../../base/value-bytes.ts";
+import { fromBytes, type JsonValue } from "../../../base/value-bytes.ts";
 import { keyBytesProblem } from "../check-entries.ts";
 import type { RedisCommand, RedisConnection } from "./connection.ts";
 
@@ -19,7 +19,7 @@ export const VALUE_TOO_LARGE = "the value is larger than MAX_VALUE_BYTES";
 export type ScannedKey = { readonly key: Buffer } & (
   | {
       readonly kind: "string";
-      readonly stored: StoredValue;
+      readonly stored: JsonValue;
       /** On the clock of `performance.now()`; undefined if the key has no TTL. */
       readonly expiresAtMs: number | undefined;
     }

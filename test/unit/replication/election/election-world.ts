@@ -106,7 +106,7 @@ export class ElectionWorld {
   write(slot: number, key: string, value: string | undefined): void {
     const leading = this.#member(slot).leading;
     if (leading !== undefined) {
-      const entry = leading.leader.accept({ key, value, nowMs: 0, waiter: key });
+      const entry = leading.leader.accept([{ key, value }], 0, key)[0] as Entry;
       this.#accepted(slot, entry);
     }
   }

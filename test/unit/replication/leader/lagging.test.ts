@@ -27,11 +27,10 @@ test("a follower that keeps falling behind still advances to newer states", () =
   };
   const write = () => {
     const sequence = leader.sequence + 1;
-    const options = { nowMs: 0, waiter: undefined };
-    const entry = leader.accept({ key: `k${sequence % KEYS}`, value: `${sequence}`, ...options });
+    const entries = leader.accept([{ key: `k${sequence % KEYS}`, value: `${sequence}` }], 0);
     leader.persisted(sequence);
     if (leader.followers[0]?.behind === false) {
-      follower.takeEntries(1, [entry]);
+      follower.takeEntries(1, entries);
       leader.fellBehind(0);
       for (let more = 0; more < WRITES_WHILE_DRAINING; more++) write();
       leader.resume(0);

@@ -47,7 +47,7 @@ class Changing {
   }
 
   write(): void {
-    this.#accepted(this.leader.accept({ key: "key", value: "1", nowMs: 0, waiter: "client" }));
+    this.#accepted(this.leader.accept([{ key: "key", value: "1" }], 0, "client")[0] as Entry);
   }
 
   change(target: number, force = false): void {

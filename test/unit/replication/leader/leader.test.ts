@@ -24,7 +24,7 @@ const NOTHING = { usable: false, synced: false, watermark: 0, pagedTo: 0 };
 const SYNCED = { usable: true, synced: true, watermark: 0, pagedTo: 0 };
 
 function accept(leader: Leader<string>, key: string, value: string | undefined = "1"): void {
-  leader.accept({ key, value, nowMs: 0, waiter: key });
+  leader.accept([{ key, value }], 0, key);
   leader.persisted(leader.sequence);
 }
 
@@ -279,7 +279,7 @@ describe("a leader that inherits sequence numbers without entries", () => {
     expect(leader.pendingCount).toBe(2);
     acknowledge(leader, 0, leader.sequence);
     expect(leader.commitWatermark).toBe(5);
-    expect(entries.map((entry) => leader.isCommitted(entry))).toEqual([false, false]);
+    expect(entries.map((entry) => leader.isCommitted(entry.sequence))).toEqual([false, false]);
     expect(acknowledge(leader, 1, leader.sequence)).toEqual([SKIPPED + 1, SKIPPED + 2]);
     expect(leader.commitWatermark).toBe(SKIPPED + 2);
   });

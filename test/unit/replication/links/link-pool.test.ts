@@ -1,15 +1,16 @@
 /** The links that all groups of a node share, and how each group sees them. */
 import { beforeEach, describe, expect, test } from "bun:test";
+import type { Waiter } from "../../../../src/api/engine.ts";
 import type { Logger } from "../../../../src/base/log.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
 import { createSeededRandom } from "../../../../src/base/random.ts";
+import { createEngine } from "../../../../src/engine/engine.ts";
 import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Joining } from "../../../../src/replication/leader/joining.ts";
 import { Leader } from "../../../../src/replication/leader/leader.ts";
 import type { LeaderParts } from "../../../../src/replication/leader/leadership.ts";
 import { PageSender } from "../../../../src/replication/leader/page-sender.ts";
-import type { QuorumRace } from "../../../../src/replication/leader/quorum-race.ts";
 import { Sender } from "../../../../src/replication/leader/sender.ts";
 import { Builds } from "../../../../src/replication/links/builds.ts";
 import { LinkPool } from "../../../../src/replication/links/link-pool.ts";
@@ -428,7 +429,7 @@ describe("a worker that answers at another worker's address", () => {
       },
       ...{ members: [], copies: new Map<number, number>(), forcedEpoch: 0, bootstrapped: false },
     };
-    const leader = new Leader<QuorumRace>({ ...leadership, followerCount: 0, pageBudget: 1_000 });
+    const leader = new Leader<Waiter>({ ...leadership, followerCount: 0, pageBudget: 1_000 });
     const links = new PeerLinks({
       ...{ group: 1, members: [], slot: 0, pool },
       events: { peerUp() {}, peerDown: (index) => leader.left(index), peerMessage() {} },
@@ -438,6 +439,7 @@ describe("a worker that answers at another worker's address", () => {
       ...{ group: 1, leadership, leader, links, lab: { minDelayMs: 0, maxDelayMs: 0 }, clock },
       ...{ linkQueueBytes: 1_000, pendingBytes: 1_000, replicationTimeoutMs: 1_000, fenced() {} },
       ...{ random: createSeededRandom(1), logger: silentLogger, pace: new Pace(clock, 1_000) },
+      createEngine,
       host: {
         ...{ incarnationRecords: [], storageFailure: undefined, stored: () => Promise.resolve() },
         ...{ schedule() {}, gather() {}, recordIncarnation() {}, possibleLoss() {}, changed() {} },

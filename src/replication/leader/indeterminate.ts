@@ -1,19 +1,6 @@
-/**
- * A client's wait for one write. The promise completes at the k-th acknowledgement, at the timeout,
- * or when the quorum becomes unreachable, whichever comes first.
- *
- * It has no timer of its own: one sweep over the writes in order of acceptance handles all
- * timeouts.
- */
+/** The error for a write that was accepted but not confirmed. It may or may not survive. */
 import { type ErrorCode, KvError } from "../../base/errors.ts";
-import type { Entry } from "../../entries/entry.ts";
-import { formatVersion } from "../../entries/version.ts";
-
-export interface Acknowledged {
-  readonly entry: Entry;
-  readonly acks: number;
-  readonly required: number;
-}
+import { formatVersion, type Version } from "../../entries/version.ts";
 
 /** Why the outcome of a write is unknown. */
 export type IndeterminateReason =
@@ -29,25 +16,15 @@ interface Counts {
   readonly required: number;
 }
 
-export class QuorumRace {
-  readonly #wait = Promise.withResolvers<Acknowledged>();
-  /** The write's entry, set as soon as the leader accepts it. */
-  entry: Entry | undefined;
-
-  get result(): Promise<Acknowledged> {
-    return this.#wait.promise;
-  }
-
-  acknowledged(acks: number, required: number): void {
-    this.#wait.resolve({ entry: this.entry as Entry, acks, required });
-  }
-
-  /** Rejects the promise with an error that gives the reason. The write may or may not survive. */
-  markIndeterminate(why: IndeterminateReason, { acks, required }: Counts, timeoutMs: number): void {
-    const [code, message] = explain(why, { acks, required }, timeoutMs);
-    const details = { acks, required, version: formatVersion(this.entry as Entry) };
-    this.#wait.reject(new KvError({ code, message, outcome: "indeterminate", details }));
-  }
+export function indeterminate(
+  why: IndeterminateReason,
+  write: Counts & Version,
+  timeoutMs: number,
+): KvError {
+  const { acks, required } = write;
+  const [code, message] = explain(why, write, timeoutMs);
+  const details = { acks, required, version: formatVersion(write) };
+  return new KvError({ code, message, outcome: "indeterminate", details });
 }
 
 const READ_FIRST = "the write may still be applied, so read the key before you retry.";

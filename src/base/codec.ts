@@ -1,5 +1,5 @@
 /** Encodes values in a frame. Each codec writes and reads one type of value. */
-import { isUtf8Between, type TextBytes } from "../base/utf8.ts";
+import { isUtf8Between, type TextBytes } from "./utf8.ts";
 
 export interface Codec<T> {
   write(to: ByteWriter, value: T): void;
@@ -35,6 +35,31 @@ export const NAME: Codec<string> = {
   write: (to, value) => to.text(value),
   read: (from) => from.name(),
 };
+
+/** Any finite number. */
+export const NUMBER: Codec<number> = {
+  write: (to, value) => to.count(value),
+  read: (from) => from.number(),
+};
+
+export const TEXT: Codec<string> = {
+  write: (to, value) => to.text(value),
+  read: (from) => from.text(),
+};
+
+/** One of up to 256 values. Its position in the list is its byte on the wire, so only append. */
+export function oneOf<const T>(values: readonly T[]): Codec<T> {
+  return {
+    write: (to, value) => to.byte(values.indexOf(value)),
+    read(from) {
+      const index = from.byte();
+      if (index >= values.length) {
+        throw new FrameError("a choice is unknown");
+      }
+      return values[index] as T;
+    },
+  };
+}
 
 /** An object whose fields are encoded in the order in which they are listed. */
 export function fields<T extends object>(
@@ -135,14 +160,35 @@ export class ByteWriter {
   /** Writes a string as UTF-8, prefixed with its length in bytes. */
   text(value: string): void {
     // A UTF-16 code unit takes at most three bytes.
-    this.#reserve(4 + value.length * 3);
-    const written = (this.#buffer as TextBytes).utf8Write(
-      value,
-      this.#length + 4,
-      value.length * 3,
-    );
-    this.#buffer.writeUInt32LE(written, this.#length);
-    this.#length += 4 + written;
+    const bytesMax = value.length * 3;
+    const start = this.open(bytesMax);
+    this.close(start + this.bytes.utf8Write(value, start, bytesMax));
+  }
+
+  /** Writes a string with one Latin-1 character per byte, prefixed with its length. */
+  byteString(value: string): void {
+    const start = this.open(value.length);
+    this.close(start + (value === "" ? 0 : this.bytes.latin1Write(value, start, value.length)));
+  }
+
+  /**
+   * Makes room for a length and up to this many bytes. Returns the offset in `bytes` at which the
+   * caller writes them before it calls `close`.
+   */
+  open(bytesMax: number): number {
+    this.#reserve(4 + bytesMax);
+    return this.#length + 4;
+  }
+
+  /** Completes the bytes that were started with `open` and end at this offset. */
+  close(end: number): void {
+    this.#buffer.writeUInt32LE(end - this.#length - 4, this.#length);
+    this.#length = end;
+  }
+
+  /** The buffer, which is valid until the next write. */
+  get bytes(): TextBytes {
+    return this.#buffer as TextBytes;
   }
 
   /** Returns a copy of the written bytes and empties the writer. */
@@ -213,16 +259,16 @@ export class ByteReader {
   }
 
   byte(): number {
-    return this.#buffer[this.#advance(1)] as number;
+    return this.#buffer[this.skip(1)] as number;
   }
 
   uint32(): number {
-    return this.#buffer.readUInt32LE(this.#advance(4));
+    return this.#buffer.readUInt32LE(this.skip(4));
   }
 
   /** Reads an integer from 0 to 2^53 − 1. */
   count(): number {
-    const value = this.#buffer.readDoubleLE(this.#advance(8));
+    const value = this.#buffer.readDoubleLE(this.skip(8));
     if (!Number.isSafeInteger(value) || value < 0) {
       throw new FrameError("a count is not a non-negative integer");
     }
@@ -231,7 +277,7 @@ export class ByteReader {
 
   /** Reads a non-negative number that may have a fraction (see entries/epoch.ts). */
   epoch(): number {
-    const value = this.#buffer.readDoubleLE(this.#advance(8));
+    const value = this.#buffer.readDoubleLE(this.skip(8));
     if (!(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) {
       throw new FrameError("an epoch is out of range");
     }
@@ -256,13 +302,29 @@ export class ByteReader {
     if (length > bytesMax) {
       throw new FrameError(`a string is longer than ${bytesMax} bytes`);
     }
-    const start = this.#advance(length);
+    const start = this.skip(length);
     const text = this.#buffer.toString("utf8", start, start + length);
     // Invalid bytes decode to U+FFFD, so only a string that contains it needs the strict check.
     if (text.includes("\ufffd")) {
       return strict(this.#buffer.subarray(start, start + length));
     }
     return text;
+  }
+
+  /** Reads a string with one Latin-1 character per byte. */
+  byteString(): string {
+    const length = this.uint32();
+    const start = this.skip(length);
+    return this.bytes.latin1Slice(start, start + length);
+  }
+
+  /** Reads a finite number. */
+  number(): number {
+    const value = this.#buffer.readDoubleLE(this.skip(8));
+    if (!Number.isFinite(value)) {
+      throw new FrameError("a number is not finite");
+    }
+    return value;
   }
 
   /** All bytes, including those already read. */
@@ -272,7 +334,7 @@ export class ByteReader {
 
   /** Validates and skips a string of this many bytes, and returns its offset. */
   skipText(length: number): number {
-    const start = this.#advance(length);
+    const start = this.skip(length);
     if (!isUtf8Between(this.#buffer, start, start + length)) {
       throw new FrameError(NOT_UTF8);
     }
@@ -286,7 +348,8 @@ export class ByteReader {
     }
   }
 
-  #advance(bytes: number): number {
+  /** Skips this many bytes and returns their offset. */
+  skip(bytes: number): number {
     if (bytes > this.left) {
       throw new FrameError("truncated");
     }

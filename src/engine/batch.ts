@@ -1,0 +1,142 @@
+/**
+ * Requests that are evaluated in order and commit together, under one version.
+ *
+ * Sequence numbers commit, and survive elections, independently of each other. So a request may see
+ * an uncommitted write only if both are in the same batch, and it is answered only when that batch
+ * is committed, even if it failed or wrote nothing.
+ */
+import type { Proposer, Waiter } from "../api/engine.ts";
+import { KvError, refusal } from "../base/errors.ts";
+import type { Write } from "../entries/entry.ts";
+import type { ByKey } from "./by-key.ts";
+import type { KeyTest, Outcome, Request } from "./request.ts";
+import type { StoredClock } from "./stored-clock.ts";
+import { View } from "./view.ts";
+
+/** A batch takes no further request after this much work, so that its frame stays small. */
+const BYTES_MAX = 1024 * 1024;
+/** The work counted for a request on top of its values. */
+const REQUEST_BYTES = 1024;
+
+const UNWRITTEN: Outcome = { version: null, acks: 0, required: 0 };
+
+interface Member {
+  readonly request: Request;
+  readonly wrote: boolean;
+  /** The error that its evaluation ended with, if any. */
+  readonly error: KvError | undefined;
+}
+
+export class Batch implements Waiter, KeyTest {
+  readonly #leader: Proposer;
+  readonly #clock: StoredClock;
+  readonly #members: Member[] = [];
+  /** Undefined until a request has written something. */
+  #writes: ByKey<Write> | undefined;
+  #needsClock = false;
+  /** The work done so far. It is infinite once a request has learned the batch's version. */
+  #bytes = 0;
+  #sequence = 0;
+
+  constructor(leader: Proposer, clock: StoredClock) {
+    this.#leader = leader;
+    this.#clock = clock;
+  }
+
+  /**
+   * Whether the request may be added. One that learns versions joins only if it would otherwise
+   * have to wait, and is the last to do so: a version never names two values of a key.
+   */
+  accepts(request: Request): boolean {
+    if (this.#writes === undefined) return true;
+    if (this.#bytes > BYTES_MAX || !request.mayJoin) return false;
+    const writes = this.#writes;
+    return !request.versioned || !request.readsOnly({ passes: (key) => !writes.get(key) });
+  }
+
+  /** Whether a request in this batch may read the key. */
+  passes(key: string): boolean {
+    if (this.#writes?.get(key) !== undefined) return true;
+    return this.#leader.isCommitted(this.#leader.replica.sequenceOf(key));
+  }
+
+  /** Evaluates a request whose reads all pass. Throws if writes are being refused. */
+  add(request: Request): void {
+    const view = new View(this.#leader, this.#writes);
+    let error: KvError | undefined;
+    try {
+      request.evaluate(view, this.#leader);
+    } catch (thrown) {
+      if (!(thrown instanceof KvError) || thrown.status >= 500) throw thrown;
+      error = thrown;
+    }
+    const wrote = error === undefined && view.writes.items.length > 0;
+    if (wrote) {
+      this.#take(request, view);
+    } else if (this.#writes === undefined) {
+      void this.#answerUnwritten(request, error);
+      return;
+    }
+    this.#members.push({ request, wrote, error });
+    this.#bytes += request.versioned ? Number.POSITIVE_INFINITY : view.touchedBytes + REQUEST_BYTES;
+  }
+
+  /** Replicates the writes, if there are any. Nothing may be added afterwards. */
+  propose(): void {
+    const writes = this.#writes;
+    if (writes === undefined) return;
+    if (this.#needsClock) writes.set(this.#clock.store());
+    this.#sequence = this.#leader.propose(writes.items, this);
+    // A batch lives until it commits, but its values are in the replica now.
+    this.#writes = undefined;
+  }
+
+  committed(acks: number, required: number): void {
+    const version = { epoch: this.#leader.epoch, sequence: this.#sequence };
+    const outcome = { version, acks, required };
+    for (const { request, error } of this.#members) {
+      if (error === undefined) request.resolve(outcome);
+      else request.reject(error);
+    }
+  }
+
+  indeterminate(error: KvError): void {
+    for (const { request, wrote } of this.#members) {
+      request.reject(wrote ? error : asRefusal(error));
+    }
+  }
+
+  #take(request: Request, view: View): void {
+    const leader = this.#leader;
+    const refused = leader.refusal;
+    if (refused !== undefined) throw refused;
+    if (!request.isPlain()) {
+      leader.checkUpgraded(this.#clock.exists);
+      this.#needsClock ||= !this.#clock.isCommitted(view.clockMs);
+    }
+    if (this.#writes === undefined) {
+      this.#writes = view.writes;
+    } else {
+      for (const write of view.writes.items) this.#writes.set(write);
+    }
+  }
+
+  /** Even an error reveals the current state, so it needs proof that this node is the leader. */
+  async #answerUnwritten(request: Request, error: KvError | undefined): Promise<void> {
+    try {
+      await this.#leader.confirmLeadership();
+    } catch (unconfirmed) {
+      request.reject(unconfirmed instanceof KvError ? asRefusal(unconfirmed) : unconfirmed);
+      return;
+    }
+    if (error === undefined) request.resolve(UNWRITTEN);
+    else request.reject(error);
+  }
+}
+
+/** The error for a request that changed nothing, whatever happens to its batch. */
+function asRefusal({ code, message, details, outcome }: KvError): KvError {
+  return outcome === "indeterminate"
+    ? refusal(code, "An earlier write to these keys was not confirmed in time; try again.")
+    : refusal(code, message, details);
+}

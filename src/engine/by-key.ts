@@ -1,0 +1,36 @@
+/** Up to this many items are searched in order, which is faster than creating a `Map`. */
+const SEARCHED_MAX = 8;
+
+/** Items with distinct keys, in order of first insertion. Most requests have just one. */
+export class ByKey<Item extends { readonly key: string }> {
+  readonly items: Item[] = [];
+  #positions: Map<string, number> | undefined;
+
+  get(key: string): Item | undefined {
+    const position = this.#positionOf(key);
+    return position < 0 ? undefined : this.items[position];
+  }
+
+  /** Adds the item, or replaces the one with its key. */
+  set(item: Item): void {
+    const { items } = this;
+    const position = this.#positionOf(item.key);
+    if (position >= 0) {
+      items[position] = item;
+      return;
+    }
+    this.#positions?.set(item.key, items.length);
+    if (items.push(item) === SEARCHED_MAX + 1) {
+      this.#positions = new Map(items.map(({ key }, at) => [key, at]));
+    }
+  }
+
+  #positionOf(key: string): number {
+    if (this.#positions !== undefined) return this.#positions.get(key) ?? -1;
+    const { items } = this;
+    for (let at = 0; at < items.length; at++) {
+      if ((items[at] as Item).key === key) return at;
+    }
+    return -1;
+  }
+}

@@ -1,0 +1,81 @@
+/** Checks a transaction's preconditions. A key that has expired counts as absent. */
+import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { Condition } from "../api/transaction.ts";
+import { type KvError, refusal } from "../base/errors.ts";
+import { isSameJson } from "../base/same-json.ts";
+import type { Replica } from "../entries/replica.ts";
+import { toJson } from "../entries/value.ts";
+import { formatVersion } from "../entries/version.ts";
+import type { Item, View } from "./view.ts";
+
+/** Throws `condition_failed` unless all hold. The view must contain no uncommitted writes. */
+export function checkConditions(
+  conditions: readonly Condition[],
+  view: View,
+  replica: Replica,
+): void {
+  checkUnchanged(conditions, replica);
+  for (const condition of conditions) {
+    const item = view.get(condition.key);
+    if (!holds(condition, item)) throw conditionFailed(condition.key, item);
+  }
+}
+
+/** A key counts as changed if a relevant tombstone may have been dropped. */
+function checkUnchanged(conditions: readonly Condition[], replica: Replica): void {
+  let removed: ReadonlyMap<string, number> | undefined;
+  for (const { key, unchangedSince } of conditions) {
+    if (unchangedSince === undefined) {
+      continue;
+    }
+    if (removed === undefined) {
+      const { newest } = replica;
+      const after = conditions.reduce(
+        (least, each) => Math.min(least, each.unchangedSince ?? least),
+        newest,
+      );
+      removed = new Map(replica.removed(after, newest).map((each) => [each.key, each.sequence]));
+    }
+    const removedAt =
+      INJECTED_BUG === "removal-unseen" ? 0 : (removed.get(key) ?? replica.forgotten);
+    if ((replica.sequenceOf(key) || removedAt) > unchangedSince) {
+      throw refusal("condition_failed", "The key may have changed; read it and try again.", {
+        key,
+      });
+    }
+  }
+}
+
+function holds(condition: Condition, item: Item | undefined): boolean {
+  const { version, versionIn, versionNotIn, exists, value } = condition;
+  const current = versionText(item);
+  const isAmong = (versions: readonly string[]) => current !== null && versions.includes(current);
+  return (
+    (exists === undefined || exists === (item !== undefined)) &&
+    (version === undefined || version === current) &&
+    (versionIn === undefined || isAmong(versionIn)) &&
+    (versionNotIn === undefined || !isAmong(versionNotIn)) &&
+    (value === undefined || (item !== undefined && hasValue(item, value)))
+  );
+}
+
+function hasValue(item: Item, wanted: string): boolean {
+  const { value, raw } = toJson(item);
+  return !raw && isSameJson(value, wanted);
+}
+
+function conditionFailed(key: string, item: Item | undefined): KvError {
+  const json = item && toJson(item);
+  const version = versionText(item);
+  const what = json === undefined ? "there is no such key" : `its current version is ${version}`;
+  return refusal(
+    "condition_failed",
+    `The condition on the key failed: ${what}. Nothing was changed; read the key and try again.`,
+    { key, version, ...(json && { [json.raw ? "base64" : "value"]: JSON.parse(json.value) }) },
+  );
+}
+
+/** Null if the key is absent. */
+function versionText(item: Item | undefined): string | null {
+  return item?.clientVersion === undefined ? null : formatVersion(item.clientVersion);
+}

@@ -1,0 +1,148 @@
+/**
+ * The one write path. A request is evaluated as soon as every key that it reads is committed and no
+ * earlier request is waiting for one of its keys. A write that reads nothing is therefore appended
+ * at once. The requests that had to wait for the same key share one batch.
+ */
+import type { Engine, Proposer } from "../api/engine.ts";
+import type {
+  InDoubtRequest,
+  Settled,
+  Transaction,
+  TransactionAnswer,
+} from "../api/transaction.ts";
+import { type KvError, refusal } from "../base/errors.ts";
+import { InvariantError } from "../base/invariant.ts";
+import { type ReadEntry, readAt } from "../entries/reading.ts";
+import { Batch } from "./batch.ts";
+import { Expiry } from "./expiry.ts";
+import { KeyQueues, type Ticket } from "./key-queues.ts";
+import type { Request } from "./request.ts";
+import { SettleRequest } from "./settle-request.ts";
+import { StoredClock } from "./stored-clock.ts";
+import { TransactionRequest } from "./transaction-request.ts";
+import { isHidden } from "./view.ts";
+
+export function createEngine(leader: Proposer): Engine {
+  return new LeaderEngine(leader);
+}
+
+class LeaderEngine implements Engine {
+  readonly #leader: Proposer;
+  readonly #clock: StoredClock;
+  readonly #expiry: Expiry;
+  readonly #queues = new KeyQueues();
+  /** The tickets that are first in all their queues, and wait for a write to commit. */
+  #blocked: Ticket[] = [];
+  /** Deadlines up to this time have passed. */
+  #expiredMs = Number.NEGATIVE_INFINITY;
+
+  constructor(leader: Proposer) {
+    this.#leader = leader;
+    this.#clock = new StoredClock(leader);
+    this.#expiry = new Expiry({ leader, clock: this.#clock, queues: this.#queues });
+  }
+
+  get busy(): boolean {
+    return !this.#queues.empty;
+  }
+
+  execute(transaction: Transaction): Promise<TransactionAnswer> {
+    const request = new TransactionRequest(transaction, this.#leader);
+    this.#submit(request);
+    return request.answer;
+  }
+
+  settle(inDoubt: InDoubtRequest): Promise<Settled> {
+    const request = new SettleRequest(inDoubt);
+    this.#submit(request);
+    return request.answer;
+  }
+
+  async read(key: string): Promise<ReadEntry | undefined> {
+    const leader = this.#leader;
+    const entry = await leader.readCommitted(key);
+    return entry && isHidden(entry, leader) ? undefined : readAt(entry, () => leader.clockMs());
+  }
+
+  committed(): void {
+    if (this.#blocked.length > 0) this.#advance();
+  }
+
+  tick(): void {
+    this.#expiry.sweep();
+  }
+
+  expire(nowMs: number): void {
+    this.#expiredMs = nowMs;
+    if (this.#blocked.some(({ deadlineMs }) => deadlineMs <= nowMs)) this.#advance();
+  }
+
+  end(error: () => KvError): void {
+    this.#expiry.stop();
+    this.#blocked = [];
+    for (const { request } of this.#queues.clear()) request.reject(error());
+  }
+
+  #submit(request: Request): void {
+    const queues = this.#queues;
+    const batch = new Batch(this.#leader, this.#clock);
+    const isFirst = queues.empty || !request.keys().some((key) => queues.has(key));
+    if (isFirst && request.readsOnly(batch)) {
+      batch.add(request);
+      batch.propose();
+      return;
+    }
+    // Without a quorum, the wait would only delay the reason why the write cannot succeed.
+    const refused = this.#leader.refusal;
+    if (refused !== undefined && request.isPlain()) throw refused;
+    const ticket = queues.add(request, this.#leader.deadlineMs());
+    if (isFirst) this.#blocked.push(ticket);
+  }
+
+  #advance(): void {
+    const blocked = this.#blocked;
+    this.#blocked = [];
+    for (const ticket of blocked) this.#run(ticket);
+  }
+
+  /** Runs a ticket if it is ready, and then those that were waiting behind it. */
+  #run(head: Ticket): void {
+    let batch = new Batch(this.#leader, this.#clock);
+    // The list grows during the loop.
+    const first = [head];
+    for (const ticket of first) {
+      const { request, deadlineMs } = ticket;
+      if (!batch.accepts(request)) {
+        batch.propose();
+        batch = new Batch(this.#leader, this.#clock);
+      }
+      if (request.readsOnly(batch)) {
+        addOrReject(batch, request);
+      } else if (deadlineMs <= this.#expiredMs) {
+        request.reject(undecided());
+      } else {
+        this.#blocked.push(ticket);
+        continue;
+      }
+      this.#queues.remove(ticket, first);
+    }
+    batch.propose();
+  }
+}
+
+function addOrReject(batch: Batch, request: Request): void {
+  try {
+    batch.add(request);
+  } catch (error) {
+    if (error instanceof InvariantError) throw error;
+    request.reject(error);
+  }
+}
+
+function undecided(): KvError {
+  return refusal(
+    "quorum_timeout",
+    "Too few followers confirmed the current values of these keys in time, so the " +
+      "conditions could not be checked. Nothing was changed; try again.",
+  );
+}

@@ -1,0 +1,94 @@
+/**
+ * Deletes keys that have expired by the group clock, and replicates that clock while any key has a
+ * TTL. Only the leader does this, using ordinary writes. A key whose newest value is uncommitted is
+ * skipped, because its deletion must not depend on a write that may be lost.
+ */
+import type { Proposer } from "../api/engine.ts";
+import type { Cancel } from "../base/clock.ts";
+import type { Write } from "../entries/entry.ts";
+import type { KeyQueues } from "./key-queues.ts";
+import {
+  isRecordKey,
+  REMEMBERED_MAX,
+  REMEMBERED_MS,
+  REMEMBERED_MS_MIN,
+  recordedMs,
+} from "./request-record.ts";
+import type { StoredClock } from "./stored-clock.ts";
+
+/** How many keys one sweep deletes, which takes about 20 ms. */
+const REMOVED_AT_ONCE = 2_000;
+/** Delay before the next sweep if more keys have expired. */
+const NEXT_AFTER_MS = 20;
+/** Above this fraction of REMEMBERED_MAX, request records are evicted early. */
+const FULL = 0.75;
+
+export interface ExpiryParts {
+  readonly leader: Proposer;
+  readonly clock: StoredClock;
+  readonly queues: KeyQueues;
+}
+
+export class Expiry {
+  readonly #parts: ExpiryParts;
+  #cancelNext: Cancel | undefined;
+
+  constructor(parts: ExpiryParts) {
+    this.#parts = parts;
+  }
+
+  /** Called periodically. */
+  sweep(): void {
+    const { leader, clock } = this.#parts;
+    const { replica } = leader;
+    if (!replica.hasExpiringKeys || leader.refusal !== undefined) {
+      return;
+    }
+    const clockMs = leader.clockMs();
+    const forgetUpTo = this.#forgetUpTo(clockMs);
+    const records = this.#tombstonesFor(replica.expiredInternalKeys(forgetUpTo, REMOVED_AT_ONCE));
+    const keys = this.#tombstonesFor(replica.expiredKeys(clockMs, REMOVED_AT_ONCE));
+    if (records.length > 0 || clock.isDue(clockMs)) {
+      // One batch: without its cutoff, a missing record would be read as "never applied".
+      leader.propose([clock.store(this.#forgottenMs(records)), ...records], undefined);
+    }
+    for (const tombstone of keys) {
+      leader.propose([tombstone], undefined);
+    }
+    if (records.length + keys.length >= REMOVED_AT_ONCE) {
+      this.#cancelNext ??= leader.after(NEXT_AFTER_MS, () => {
+        this.#cancelNext = undefined;
+        this.sweep();
+      });
+    }
+  }
+
+  stop(): void {
+    this.#cancelNext?.();
+  }
+
+  /**
+   * Returns the expiry time up to which request records are deleted. It is in the future if there
+   * are too many.
+   */
+  #forgetUpTo(clockMs: number): number {
+    const isFull = this.#parts.leader.replica.internalKeys > FULL * REMEMBERED_MAX;
+    return isFull ? clockMs + REMEMBERED_MS - REMEMBERED_MS_MIN : clockMs;
+  }
+
+  /** Returns when the newest of these requests was applied, or 0 if there is none. */
+  #forgottenMs(records: readonly Write[]): number {
+    const { replica } = this.#parts.leader;
+    return records.reduce((newest, { key }) => {
+      const entry = isRecordKey(key) ? replica.get(key) : undefined;
+      return entry === undefined ? newest : Math.max(newest, recordedMs(entry));
+    }, 0);
+  }
+
+  #tombstonesFor(keys: readonly string[]): Write[] {
+    const { leader, queues } = this.#parts;
+    return keys
+      .filter((key) => leader.isCommitted(leader.replica.sequenceOf(key)) && !queues.has(key))
+      .map((key) => ({ key, value: undefined }));
+  }
+}

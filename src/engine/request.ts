@@ -1,0 +1,33 @@
+/** A request on its way through the engine: queued, evaluated in a batch, and answered. */
+import type { Proposer } from "../api/engine.ts";
+import type { Version } from "../entries/version.ts";
+import type { View } from "./view.ts";
+
+/** How a request that was evaluated has ended. */
+export interface Outcome {
+  /** The version of its batch, or null if the batch wrote nothing. */
+  readonly version: Version | null;
+  readonly acks: number;
+  readonly required: number;
+}
+
+export interface Request {
+  /** The keys that it reads or writes. They may repeat. */
+  keys(): readonly string[];
+  /** Whether every key that it reads passes the test. */
+  readsOnly(test: KeyTest): boolean;
+  /** Whether it may be evaluated against the uncommitted writes of its own batch. */
+  readonly mayJoin: boolean;
+  /** Whether its client learns versions, so that no later request may share its batch. */
+  readonly versioned: boolean;
+  /** Whether the first release could store what it writes. */
+  isPlain(): boolean;
+  /** Runs it against the view. Throws a refusal if it must not be applied. */
+  evaluate(view: View, leader: Proposer): void;
+  resolve(outcome: Outcome): void;
+  reject(error: unknown): void;
+}
+
+export interface KeyTest {
+  passes(key: string): boolean;
+}

@@ -1,0 +1,78 @@
+/**
+ * `POST /settle`, which determines a request's final outcome. If there is no record of the request,
+ * it is recorded as void, so that it can never be applied.
+ */
+import type { Proposer } from "../api/engine.ts";
+import type { InDoubtRequest, Settled } from "../api/transaction.ts";
+import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
+import { findRecord, putRecord, recordKeysOf } from "./idempotency.ts";
+import type { KeyTest, Request } from "./request.ts";
+import { REMEMBERED_MS } from "./request-record.ts";
+import type { View } from "./view.ts";
+
+export class SettleRequest implements Request {
+  readonly mayJoin = false;
+  readonly versioned = true;
+  readonly #request: InDoubtRequest;
+  readonly #answer = Promise.withResolvers<Settled>();
+  #settled: Settled = { outcome: "unknown" };
+
+  constructor(request: InDoubtRequest) {
+    this.#request = request;
+  }
+
+  get answer(): Promise<Settled> {
+    return this.#answer.promise;
+  }
+
+  keys(): readonly string[] {
+    return recordKeysOf(this.#request);
+  }
+
+  readsOnly(test: KeyTest): boolean {
+    return this.keys().every((key) => test.passes(key));
+  }
+
+  isPlain(): boolean {
+    return false;
+  }
+
+  evaluate(view: View, { replica }: Proposer): void {
+    const request = this.#request;
+    const found = findRecord(request, replica);
+    if (found !== undefined) {
+      const { record, version } = found;
+      this.#settled = "void" in record ? { outcome: "void" } : { outcome: "applied", version };
+      return;
+    }
+    // The cutoff need not be committed: it only rises, and a higher one only makes this `unknown`.
+    const { forgottenMs } = metadataOf(replica.get(METADATA_KEY));
+    if (!mayBeForgotten(request, forgottenMs, view.clockMs)) {
+      putRecord({ id: request, record: { void: true } }, view, replica);
+      this.#settled = { outcome: "void" };
+    }
+  }
+
+  resolve(): void {
+    this.#answer.resolve(this.#settled);
+  }
+
+  reject(error: unknown): void {
+    this.#answer.reject(error);
+  }
+}
+
+/**
+ * A request's record may have been evicted if it was sent before the newest evicted request was
+ * applied. If no record was ever evicted, its age is irrelevant. The group clock stops while no
+ * node runs, so the request may even appear older than the clock.
+ */
+function mayBeForgotten({ ageMs }: InDoubtRequest, forgottenMs: number, clockMs: number): boolean {
+  if (forgottenMs === 0) {
+    return false;
+  }
+  if (ageMs === undefined) {
+    return true;
+  }
+  return ageMs >= REMEMBERED_MS || clockMs - ageMs <= forgottenMs;
+}

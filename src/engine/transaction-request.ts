@@ -1,0 +1,131 @@
+/** Evaluates a transaction: its idempotency key, its preconditions, and then its operations. */
+import type { Proposer } from "../api/engine.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
+import { type Transaction, type TransactionAnswer, touchesTooMuch } from "../api/transaction.ts";
+import { isText } from "../entries/value.ts";
+import { checkConditions } from "./conditions.ts";
+import { type Earlier, findEarlier, recordKeysOf, remember } from "./idempotency.ts";
+import type { KeyTest, Outcome, Request } from "./request.ts";
+import { assignVersion, type DraftResult, failed } from "./results.ts";
+import { commandOf, readsKey } from "./types/operations.ts";
+import type { View } from "./view.ts";
+
+const NO_RESULTS: readonly DraftResult[] = [];
+
+export class TransactionRequest implements Request {
+  readonly #transaction: Transaction;
+  readonly #leader: Proposer;
+  readonly #answer = Promise.withResolvers<TransactionAnswer>();
+  /** The commit watermark on arrival. The request sees every write up to it. */
+  readonly #from: number;
+  #results = NO_RESULTS;
+  /** Whether it wrote a key that clients can see. */
+  #wrote = false;
+  /** Set if it was already applied. */
+  #earlier: Earlier | undefined;
+
+  constructor(transaction: Transaction, leader: Proposer) {
+    this.#transaction = transaction;
+    this.#leader = leader;
+    this.#from = leader.commitWatermark;
+  }
+
+  get answer(): Promise<TransactionAnswer> {
+    return this.#answer.promise;
+  }
+
+  keys(): readonly string[] {
+    const { conditions, operations, once } = this.#transaction;
+    const keys = [...conditions, ...operations].map(({ key }) => key);
+    return once === undefined ? keys : [...keys, ...recordKeysOf(once)];
+  }
+
+  readsOnly(test: KeyTest): boolean {
+    const { conditions, operations, once } = this.#transaction;
+    if (once !== undefined && !recordKeysOf(once).every((key) => test.passes(key))) return false;
+    if (INJECTED_BUG === "decided-on-uncommitted") return true;
+    for (const { key } of conditions) {
+      if (!test.passes(key)) return false;
+    }
+    if (INJECTED_BUG === "read-in-batch") return true;
+    for (const operation of operations) {
+      if (readsKey(operation) && !test.passes(operation.key)) return false;
+    }
+    return true;
+  }
+
+  /** A failed precondition reports the key's version, and a record stores the versions it saw. */
+  get mayJoin(): boolean {
+    return this.#transaction.conditions.length === 0 && this.#transaction.once === undefined;
+  }
+
+  get versioned(): boolean {
+    return this.#transaction.unversioned !== true;
+  }
+
+  isPlain(): boolean {
+    const { operations } = this.#transaction;
+    const only = operations.length === 1 && this.mayJoin ? operations[0] : undefined;
+    if (only?.do !== "put") return only?.do === "delete";
+    return typeof only.ttlMs !== "number" && !only.keepsTtl && isText(only);
+  }
+
+  evaluate(view: View, leader: Proposer): void {
+    const { conditions, once } = this.#transaction;
+    this.#earlier = once && findEarlier(once, leader.replica);
+    if (this.#earlier !== undefined) {
+      this.#results = this.#earlier.results;
+      return;
+    }
+    if (conditions.length > 0) checkConditions(conditions, view, leader.replica);
+    const results = runOperations(this.#transaction, view);
+    this.#results = results;
+    this.#wrote = view.writes.items.length > 0;
+    if (once !== undefined) remember({ once, results, wrote: this.#wrote }, view, leader);
+  }
+
+  resolve(outcome: Outcome): void {
+    const results = this.#results;
+    const earlier = this.#earlier;
+    assignVersion(results, earlier === undefined ? outcome.version : earlier.version);
+    if (earlier !== undefined) {
+      const { version, required } = earlier;
+      this.#answer.resolve({ version, results, acks: required, required });
+    } else if (this.#wrote) {
+      const { version, acks, required } = outcome;
+      this.#answer.resolve({ version, results, acks, required });
+    } else {
+      this.#answer.resolve(this.#unwritten(outcome));
+    }
+  }
+
+  reject(error: unknown): void {
+    this.#answer.reject(error);
+  }
+
+  #unwritten({ acks, required }: Outcome): TransactionAnswer {
+    const leader = this.#leader;
+    const { holdersOf } = this.#transaction;
+    return {
+      version: null,
+      results: this.#results,
+      acks: holdersOf === undefined ? acks : leader.holdersOf(holdersOf),
+      required,
+      span: { from: this.#from, to: { epoch: leader.epoch, sequence: leader.sequence } },
+    };
+  }
+}
+
+function runOperations({ operations, bytesMax }: Transaction, view: View): DraftResult[] {
+  const results: DraftResult[] = [];
+  for (const operation of operations) {
+    if (view.skipped > 0) {
+      view.skipped -= 1;
+      results.push(failed(operation.key, "skipped"));
+      continue;
+    }
+    results.push(commandOf(operation.do).run(operation, view));
+    if (bytesMax !== undefined && view.touchedBytes > bytesMax) throw touchesTooMuch();
+  }
+  return results;
+}

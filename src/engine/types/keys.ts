@@ -1,0 +1,92 @@
+/** Operations on a key of any type. */
+import { COUNT, constant, fields, NUMBER, oneOf, optional } from "../../base/codec.ts";
+import { refusal } from "../../base/errors.ts";
+import { type Commands, KEY, type TimeToLive, TTL } from "../command.ts";
+import { absent, described, failed, shown } from "../results.ts";
+import type { Item } from "../view.ts";
+
+/** `sooner` and `later` compare the expiry with `ttlMs` from now. No expiry counts as `later`. */
+export const KEY_STATES = ["absent", "present", "endless", "ending", "sooner", "later"] as const;
+
+/** A test of a key's state. An absent key passes only `absent`. */
+export interface KeyTest {
+  readonly key: string;
+  readonly is: (typeof KEY_STATES)[number];
+  readonly ttlMs?: number | undefined;
+}
+
+export type KeyOperation =
+  | { readonly do: "delete"; readonly key: string }
+  /** Sets the TTL, and keeps the value and version. Aborts the transaction if the key is absent. */
+  | { readonly do: "renew"; readonly key: string; readonly ttlMs: TimeToLive }
+  /** If the test fails, it and the next `guards` operations are skipped. */
+  | ({ readonly do: "test"; readonly guards: number } & KeyTest);
+
+export const KEY_COMMANDS: Commands<KeyOperation> = {
+  delete: {
+    run({ key }, view) {
+      const stored = view.stored(key);
+      const result = absent(key);
+      result.existed = view.get(key) !== undefined;
+      // An expired key gets a tombstone too: the next leader's clock may be behind and revive it.
+      if (stored?.value !== undefined) view.delete(key);
+      else result.tombstone = stored?.clientVersion;
+      return result;
+    },
+    codec: fields({ do: constant("delete"), key: KEY }),
+  },
+  renew: {
+    run({ key, ttlMs }, view) {
+      const item = view.get(key);
+      if (item === undefined) {
+        throw refusal("not_found", "There is no such key, so its TTL cannot be renewed.", { key });
+      }
+      return shown(view.put(key, item, view.expiryOf(ttlMs), item.clientVersion), view);
+    },
+    codec: {
+      write(to, { key, ttlMs }) {
+        KEY.write(to, key);
+        TTL.write(to, ttlMs);
+      },
+      read: (from) => ({ do: "renew", key: KEY.read(from), ttlMs: TTL.read(from) ?? null }),
+    },
+  },
+  test: {
+    readOnly: true,
+    run(test, view) {
+      const item = view.get(test.key);
+      if (item === undefined ? test.is === "absent" : passes(test, item, view.clockMs)) {
+        return item === undefined ? absent(test.key) : described(item, view);
+      }
+      view.skipped = test.guards;
+      return failed(test.key, "skipped");
+    },
+    codec: fields({
+      do: constant("test"),
+      key: KEY,
+      is: oneOf(KEY_STATES),
+      ttlMs: optional(NUMBER),
+      guards: COUNT,
+    }),
+  },
+};
+
+function passes({ is, ttlMs = 0 }: KeyTest, { expiresAtMs }: Item, clockMs: number): boolean {
+  // Expiry times are rounded up. Without the same rounding here, equal TTLs would compare as
+  // different.
+  const leftMs = (expiresAtMs ?? Number.POSITIVE_INFINITY) - Math.ceil(clockMs);
+  switch (is) {
+    case "absent":
+      return false;
+    case "present":
+      return true;
+    case "endless":
+      return expiresAtMs === undefined;
+    case "ending":
+      return expiresAtMs !== undefined;
+    case "sooner":
+      return leftMs < ttlMs;
+    case "later":
+      return leftMs > ttlMs;
+  }
+}

@@ -1,0 +1,86 @@
+/** Operations on whole values: what Redis calls strings, and any JSON over HTTP. */
+import { bytesOf, fits, type PresentValue } from "../../entries/value.ts";
+import { type Commands, KEY, type TimeToLive, TTL, VALUE } from "../command.ts";
+import { absent, described, failed, shown } from "../results.ts";
+
+export interface Put extends PresentValue {
+  readonly do: "put";
+  readonly key: string;
+  readonly ttlMs?: TimeToLive | undefined;
+  /** Keeps the key's TTL instead. */
+  readonly keepsTtl?: boolean | undefined;
+}
+
+/** Appends bytes and keeps the TTL. Its result's value is the new length in bytes. */
+interface Append extends PresentValue {
+  readonly do: "append";
+  readonly key: string;
+  /** The MAX_VALUE_BYTES that applies. */
+  readonly bytesMax: number;
+}
+
+export type StringOperation = { readonly do: "get"; readonly key: string } | Put | Append;
+
+export const STRING_COMMANDS: Commands<StringOperation> = {
+  get: {
+    readOnly: true,
+    run({ key }, view) {
+      const item = view.get(key);
+      if (item === undefined) return absent(key);
+      view.touchedBytes += item.value.length;
+      return shown(item, view);
+    },
+    codec: {
+      write: (to, { key }) => KEY.write(to, key),
+      read: (from) => ({ do: "get", key: KEY.read(from) }),
+    },
+  },
+  put: {
+    isBlind: ({ keepsTtl }) => !keepsTtl,
+    run(put, view) {
+      const { key, ttlMs, keepsTtl } = put;
+      const expiresAtMs = keepsTtl ? view.get(key)?.expiresAtMs : view.expiryOf(ttlMs);
+      return described(view.put(key, put, expiresAtMs), view);
+    },
+    codec: {
+      write(to, put) {
+        KEY.write(to, put.key);
+        VALUE.write(to, put);
+        TTL.write(to, put.ttlMs);
+        to.flag(put.keepsTtl === true);
+      },
+      read(from) {
+        const key = KEY.read(from);
+        const { value, type } = VALUE.read(from);
+        return { do: "put", key, value, type, ttlMs: TTL.read(from), keepsTtl: from.flag() };
+      },
+    },
+  },
+  append: {
+    run(append, view) {
+      const { key, bytesMax } = append;
+      const item = view.get(key);
+      const joined = { value: bytesOf(item ?? {}) + bytesOf(append), type: "string" } as const;
+      if (!fits(joined, bytesMax)) {
+        view.touchedBytes += joined.value.length;
+        return failed(key, "too large");
+      }
+      const result = described(view.put(key, joined, item?.expiresAtMs), view);
+      result.value = String(joined.value.length);
+      return result;
+    },
+    codec: {
+      write(to, append) {
+        KEY.write(to, append.key);
+        VALUE.write(to, append);
+        to.count(append.bytesMax);
+      },
+      read: (from) => ({
+        do: "append",
+        key: KEY.read(from),
+        ...VALUE.read(from),
+        bytesMax: from.count(),
+      }),
+    },
+  },
+};

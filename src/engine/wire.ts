@@ -1,0 +1,155 @@
+/** Encodes transactions and their answers for forwarding. Decoding validates everything. */
+import { FAILURES, type Result } from "../api/result.ts";
+import type { Condition, Once, Span, Transaction, TransactionAnswer } from "../api/transaction.ts";
+import {
+  COUNT,
+  type Codec,
+  EPOCH,
+  FLAG,
+  FrameError,
+  fields,
+  list,
+  NAME,
+  NUMBER,
+  oneOf,
+  optional,
+  TEXT,
+} from "../base/codec.ts";
+import type { Version } from "../entries/version.ts";
+import { KEY, VALUE } from "./command.ts";
+import { absent } from "./results.ts";
+import { commandOf, OPERATION_NAMES, type Operation } from "./types/operations.ts";
+
+const OPERATION_NAME = oneOf(OPERATION_NAMES);
+
+const OPERATIONS = list<Operation>(
+  {
+    write(to, operation) {
+      OPERATION_NAME.write(to, operation.do);
+      commandOf(operation.do).codec.write(to, operation);
+    },
+    read: (from) => commandOf(OPERATION_NAME.read(from)).codec.read(from),
+  },
+  6,
+);
+
+const JSON_TEXT: Codec<string> = {
+  write: TEXT.write,
+  read(from) {
+    const text = from.text();
+    try {
+      JSON.parse(text);
+    } catch {
+      throw new FrameError("a value is not JSON");
+    }
+    return text;
+  },
+};
+
+const VERSION_TEXTS = optional(list(TEXT, 4));
+
+const CONDITIONS = list(
+  fields<Condition>({
+    key: KEY,
+    version: optional(TEXT),
+    versionIn: VERSION_TEXTS,
+    versionNotIn: VERSION_TEXTS,
+    exists: optional(FLAG),
+    value: optional(JSON_TEXT),
+    unchangedSince: optional(COUNT),
+  }),
+  11,
+);
+
+const ONCE = optional(
+  fields<Once>({ idempotencyKey: NAME, alias: optional(NAME), fingerprint: NAME }),
+);
+const OPTIONAL_COUNT = optional(COUNT);
+
+export const TRANSACTION: Codec<Transaction> = {
+  write(to, { conditions, operations, once, unversioned, bytesMax, holdersOf }) {
+    CONDITIONS.write(to, conditions);
+    OPERATIONS.write(to, operations);
+    ONCE.write(to, once);
+    to.flag(unversioned === true);
+    OPTIONAL_COUNT.write(to, bytesMax);
+    OPTIONAL_COUNT.write(to, holdersOf);
+  },
+  read: (from) => ({
+    conditions: CONDITIONS.read(from),
+    operations: OPERATIONS.read(from),
+    once: ONCE.read(from),
+    unversioned: from.flag(),
+    bytesMax: OPTIONAL_COUNT.read(from),
+    holdersOf: OPTIONAL_COUNT.read(from),
+  }),
+};
+
+const VERSION: Codec<Version> = {
+  write(to, { epoch, sequence }) {
+    EPOCH.write(to, epoch);
+    COUNT.write(to, sequence);
+  },
+  read: (from) => ({ epoch: from.epoch(), sequence: from.count() }),
+};
+
+const OPTIONAL_VERSION = optional(VERSION);
+const FAILURE = oneOf(FAILURES);
+
+/** The bits that say which fields a result has. */
+const HAS = { value: 1, version: 2, ttlMs: 4, existed: 8, tombstone: 16, failed: 32 } as const;
+
+const RESULTS = list<Result>(
+  {
+    write(to, { key, value, type, version, ttlMs, existed, tombstone, failed }) {
+      to.text(key);
+      to.byte(
+        (value === undefined ? 0 : HAS.value) |
+          (version === null ? 0 : HAS.version) |
+          (ttlMs === undefined ? 0 : HAS.ttlMs) |
+          (existed === undefined ? 0 : HAS.existed) |
+          (tombstone === undefined ? 0 : HAS.tombstone) |
+          (failed === undefined ? 0 : HAS.failed),
+      );
+      if (value !== undefined) VALUE.write(to, { value, type });
+      if (version !== null) VERSION.write(to, version);
+      if (ttlMs !== undefined) NUMBER.write(to, ttlMs);
+      if (existed !== undefined) to.flag(existed);
+      if (tombstone !== undefined) VERSION.write(to, tombstone);
+      if (failed !== undefined) FAILURE.write(to, failed);
+    },
+    read(from) {
+      const result = absent(from.text());
+      const has = from.byte();
+      if (has & HAS.value) ({ value: result.value, type: result.type } = VALUE.read(from));
+      if (has & HAS.version) result.version = VERSION.read(from);
+      if (has & HAS.ttlMs) result.ttlMs = from.number();
+      if (has & HAS.existed) result.existed = from.flag();
+      if (has & HAS.tombstone) result.tombstone = VERSION.read(from);
+      if (has & HAS.failed) result.failed = FAILURE.read(from);
+      return result;
+    },
+  },
+  5,
+);
+
+const SPAN = optional(fields<Span>({ from: COUNT, to: VERSION }));
+
+/** `node` is not encoded, because the caller knows whom it asked. */
+export const ANSWER: Codec<TransactionAnswer> = {
+  write(to, { version, results, acks, required, span }) {
+    OPTIONAL_VERSION.write(to, version ?? undefined);
+    RESULTS.write(to, results);
+    to.byte(acks);
+    to.byte(required);
+    SPAN.write(to, span);
+  },
+  read: (from) => ({
+    version: OPTIONAL_VERSION.read(from) ?? null,
+    results: RESULTS.read(from),
+    acks: from.byte(),
+    required: from.byte(),
+    span: SPAN.read(from),
+    node: undefined,
+  }),
+};

@@ -1,0 +1,42 @@
+/** Entries as clients read them: with the version that they know, and a TTL for the expiry time. */
+import { type Entry, versionOf } from "./entry.ts";
+import type { Value } from "./value.ts";
+import type { Version } from "./version.ts";
+
+export interface ReadEntry extends Value, Version {
+  readonly key: string;
+  /** The remaining TTL in milliseconds. Absent if the key does not expire. */
+  readonly ttlMs?: number | undefined;
+}
+
+/** Reads an entry at the current group time. Returns undefined if it has expired. */
+export function readAt(entry: Entry | undefined, clockMs: () => number): ReadEntry | undefined {
+  const read = entry && readEntry(entry, clockMs);
+  return read?.ttlMs === 0 ? undefined : read;
+}
+
+/** Like `readAt`, for watch events: an expired entry stays visible until it is deleted. */
+export function readEntry(entry: Entry, clockMs: () => number): ReadEntry {
+  const { expiresAtMs } = entry;
+  if (expiresAtMs === undefined && entry.clientVersion === undefined) {
+    return entry;
+  }
+  const { key, value, type } = entry;
+  const { epoch, sequence } = versionOf(entry);
+  const ttlMs =
+    expiresAtMs === undefined ? undefined : Math.max(0, Math.ceil(expiresAtMs - clockMs()));
+  return { key, value, type, epoch, sequence, ttlMs };
+}
+
+/** Applies `readAt` to each entry, and skips tombstones and expired entries. */
+export function* readAll(
+  entries: Iterable<Entry>,
+  clockMs: () => number,
+): Generator<ReadEntry & { readonly value: string }> {
+  for (const entry of entries) {
+    const read = readAt(entry, clockMs);
+    if (read?.value !== undefined) {
+      yield read as ReadEntry & { readonly value: string };
+    }
+  }
+}

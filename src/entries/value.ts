@@ -1,0 +1,72 @@
+/**
+ * Typed values. A value is stored in the form in which it was written, and converted only when it
+ * is read through the other protocol.
+ *
+ * | type | written by | `value` holds | HTTP shows | Redis shows |
+ * |---|---|---|---|---|
+ * | none | HTTP, counters | JSON text | the JSON | a string's contents, or else the JSON |
+ * | `string` | Redis | bytes | a string if it is UTF-8, or else base64 | the bytes |
+ * | `bytes` | HTTP with `?raw` | bytes | base64 | the bytes |
+ *
+ * Bytes are held as a *byte string*, with one Latin-1 character per byte. The runtime stores such a
+ * string as those bytes, and creates one much faster than a buffer.
+ */
+import { fromByteString, isAscii, toByteString, utf8Length } from "../base/utf8.ts";
+import { type JsonValue, toBytes } from "../base/value-bytes.ts";
+
+export type ValueType = "string" | "bytes";
+
+export interface Value {
+  /** Undefined if there is no value. */
+  readonly value: string | undefined;
+  /** Undefined for JSON text. */
+  readonly type?: ValueType | undefined;
+}
+
+export interface PresentValue extends Value {
+  readonly value: string;
+}
+
+/** The value as HTTP shows it. A missing value is `null`. */
+export function toJson({ value = "null", type }: Partial<Value>): JsonValue {
+  if (type === undefined) return { value };
+  const text = type === "string" ? fromByteString(value) : undefined;
+  return text === undefined
+    ? { value: `"${btoa(value)}"`, raw: true }
+    : { value: JSON.stringify(text) };
+}
+
+/** The opposite of `toJson`. */
+export function fromJson({ value, raw }: JsonValue): PresentValue {
+  if (!raw) return { value };
+  return { value: atob(toBytes(value, undefined) as string), type: "bytes" };
+}
+
+/** Reads the value of an object of the HTTP API, given the JSON text of each of its members. */
+export function valueIn(members: ReadonlyMap<string, string>): Value {
+  const base64 = members.get("base64");
+  return base64 ? fromJson({ value: base64, raw: true }) : { value: members.get("value") };
+}
+
+/** The value as Redis shows it, as a byte string. */
+export function bytesOf({ value = "", type }: Partial<Value>): string {
+  return type === undefined ? toByteString(toBytes(value, undefined) as string) : value;
+}
+
+/** Whether HTTP shows the value as JSON rather than as base64. */
+export function isText({ value = "", type }: Value): boolean {
+  if (type !== "string") return type === undefined;
+  return isAscii(value) || fromByteString(value) !== undefined;
+}
+
+/** A control character takes six bytes in JSON, as `\u0000`. */
+const GROWTH_MAX = 6;
+
+/**
+ * Whether the value is within MAX_VALUE_BYTES. The limit applies to the JSON form, so that whatever
+ * is stored can be exported and restored over HTTP.
+ */
+export function fits(value: PresentValue, bytesMax: number): boolean {
+  const surelyFits = GROWTH_MAX * value.value.length + '""'.length <= bytesMax;
+  return surelyFits || utf8Length(toJson(value).value) <= bytesMax;
+}

@@ -1,0 +1,30 @@
+/** Writes of every type, with and without the optional fields of the header. */
+import fc from "fast-check";
+import type { Write } from "../../src/entries/entry.ts";
+import type { PresentValue } from "../../src/entries/value.ts";
+
+const byteString = fc
+  .oneof(
+    fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes)),
+    fc.string({ unit: "binary", maxLength: 60 }).map((text) => Buffer.from(text)),
+  )
+  .map((bytes) => bytes.toString("latin1"));
+
+export const arbitraryValue: fc.Arbitrary<PresentValue> = fc.oneof(
+  fc.record({ value: fc.json({ stringUnit: "binary" }) }),
+  fc.record({ value: byteString, type: fc.constantFrom("string", "bytes") }),
+);
+
+const header = fc.record({
+  expiresAtMs: fc.option(fc.maxSafeNat(), { nil: undefined }),
+  clientVersion: fc.option(
+    fc.tuple(fc.nat(3), fc.nat()).map(([epoch, sequence]) => ({ epoch: epoch / 2, sequence })),
+    { nil: undefined },
+  ),
+});
+
+/** A write without its key. */
+export const arbitraryBody: fc.Arbitrary<Omit<Write, "key">> = fc.oneof(
+  { weight: 1, arbitrary: fc.constant({ value: undefined }) },
+  { weight: 5, arbitrary: fc.tuple(arbitraryValue, header).map(([a, b]) => ({ ...a, ...b })) },
+);

@@ -1,0 +1,115 @@
+/** The real engine and leader, with a follower whose acknowledgements the test sends. */
+import type { Engine, Proposer, Waiter } from "../../../src/api/engine.ts";
+import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
+import { KvError } from "../../../src/base/errors.ts";
+import { createEngine } from "../../../src/engine/engine.ts";
+import type { Operation } from "../../../src/engine/types/operations.ts";
+import type { Entry, Write } from "../../../src/entries/entry.ts";
+import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
+import { Replica } from "../../../src/entries/replica.ts";
+import { Leader } from "../../../src/replication/leader/leader.ts";
+
+export const DEADLINE_MS = 5_000;
+
+export class ManualLeader implements Proposer {
+  readonly replica: Replica;
+  readonly epoch = 2;
+  readonly writeQuorum = 1;
+  readonly partitioned = false;
+  readonly engine: Engine;
+  /** The entries of each proposal, in order. */
+  readonly batches: (readonly Entry[])[] = [];
+  refusal: KvError | undefined;
+  nowMs = 1;
+  readonly #leader: Leader<Waiter>;
+
+  /** Everything in the replica counts as committed by an earlier leader. */
+  constructor(replica = new Replica()) {
+    this.replica = replica;
+    const start = { epoch: this.epoch, replica, sequence: replica.newest, inherited: 0 };
+    const quorum = stableQuorum(1);
+    this.#leader = new Leader({ ...start, quorum, followerCount: 1, pageBudget: 1_000 });
+    this.#leader.joined(0, { usable: true, synced: true, watermark: replica.newest, pagedTo: 0 });
+    this.engine = createEngine(this);
+  }
+
+  get sequence(): number {
+    return this.#leader.sequence;
+  }
+
+  get commitWatermark(): number {
+    return this.#leader.commitWatermark;
+  }
+
+  /** Sends operations as the Redis port does. */
+  redis(...operations: Operation[]): Promise<TransactionAnswer> {
+    return this.engine.execute({ conditions: [], operations, unversioned: true });
+  }
+
+  /** Sends operations as the HTTP API does. */
+  http(operation: Operation, more?: Partial<Transaction>): Promise<TransactionAnswer> {
+    return this.engine.execute({ conditions: [], operations: [operation], ...more });
+  }
+
+  /** Commits the proposals with these sequence numbers, by default all so far. */
+  commit(...only: number[]): void {
+    const leader = this.#leader;
+    leader.persisted(leader.sequence);
+    const watermark = only.length === 0 ? leader.sequence : 0;
+    const ack = { synced: true, watermark, pagedTo: 0, above: only, round: 0 };
+    for (const { waiter, acks, required } of leader.acknowledged(0, ack)) {
+      waiter?.committed(acks, required);
+    }
+    this.engine.committed();
+  }
+
+  /** Commits until no request is waiting, and resolves to the given outcome. */
+  finish<T>(outcome: Promise<T>): Promise<T> {
+    while (this.#leader.pendingCount > 0) this.commit();
+    return outcome;
+  }
+
+  /** Lets all proposals and waiting requests time out. */
+  timeOut(): void {
+    for (const { waiter } of this.#leader.expired(this.nowMs)) {
+      const message = "No follower confirmed.";
+      waiter.indeterminate(
+        new KvError({ code: "quorum_timeout", message, outcome: "indeterminate" }),
+      );
+    }
+    this.engine.expire(this.nowMs + DEADLINE_MS);
+  }
+
+  propose(writes: readonly Write[], waiter: Waiter | undefined): number {
+    this.batches.push(this.#leader.accept(writes, this.nowMs, waiter));
+    return this.sequence;
+  }
+
+  isCommitted(sequence: number): boolean {
+    return this.#leader.isCommitted(sequence);
+  }
+
+  async confirmLeadership(): Promise<void> {}
+
+  async readCommitted(key: string): Promise<Entry | undefined> {
+    return this.replica.get(key);
+  }
+
+  holdersOf(sequence: number): number {
+    return this.#leader.holdersOf(sequence);
+  }
+
+  checkUpgraded(): void {}
+
+  clockMs(): number {
+    return this.nowMs;
+  }
+
+  deadlineMs(): number {
+    return this.nowMs + DEADLINE_MS;
+  }
+
+  after(): () => void {
+    return () => {};
+  }
+}
