@@ -54,13 +54,23 @@ export interface Proposer {
   after(delayMs: number, run: () => void): Cancel;
 }
 
+/** Decides what becomes of a request that has failed, such as a retry at the next leader. */
+export interface Recovery<Answer> {
+  /** Must not call the engine before it returns. */
+  recover(error: unknown): Promise<Answer>;
+}
+
 /** Runs the requests of clients for one leadership. */
 export interface Engine {
   /**
    * Applies a transaction atomically, and resolves when its outcome is committed. Throws or rejects
-   * with a refusal if nothing was applied. Any other rejection is indeterminate.
+   * with a refusal if nothing was applied. Any other rejection is indeterminate. With `recovery`,
+   * the promise follows its result instead of rejecting.
    */
-  execute(transaction: Transaction): Promise<TransactionAnswer>;
+  execute(
+    transaction: Transaction,
+    recovery?: Recovery<TransactionAnswer>,
+  ): Promise<TransactionAnswer>;
   /** Determines the final outcome of a request with an idempotency key (`POST /settle`). */
   settle(request: InDoubtRequest): Promise<Settled>;
   /** A linearizable read. A tombstone's value is undefined. */

@@ -7,14 +7,7 @@ import type { KvError } from "../base/errors.ts";
 import type { Entry } from "../entries/entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Held, HoldCall } from "./hold.ts";
-import type {
-  FoundEntry,
-  LabConfig,
-  ListPage,
-  ReadLevel,
-  RemoveAnswer,
-  WriteAnswer,
-} from "./service.ts";
+import type { FoundEntry, LabConfig, ListPage, ReadLevel } from "./service.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";
 
@@ -48,9 +41,6 @@ export interface KeyForward {
 
 /** Forwards every kind of request. */
 export interface ForwardPort extends KeyForward {
-  write(to: string, key: string, value: string): Promise<Sent<WriteAnswer>>;
-  transact(to: string, transaction: Transaction): Promise<Sent<TransactionAnswer>>;
-  remove(to: string, key: string): Promise<Sent<RemoveAnswer>>;
   /** Returns a page of keys from the partitions that the worker leads, in key order. */
   list(to: string, options: ListOptions): Promise<Sent<ListPage>>;
   /** Returns the live entries in the worker's replica of the partition, in no particular order. */

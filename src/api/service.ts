@@ -5,7 +5,6 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { BodyBytes } from "../entries/body.ts";
-import type { Entry } from "../entries/entry.ts";
 import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
@@ -22,28 +21,6 @@ export type ReadLevel = "local" | "linearizable";
 export interface FoundEntry extends ReadEntry {
   /** The node that handled the request, if it was forwarded. */
   readonly node?: string;
-}
-
-/** An acknowledged write. */
-export interface WriteAnswer {
-  readonly entry: Entry;
-  /** As in FoundEntry. */
-  readonly node?: string;
-  /** The number of followers that have the entry so far. At least `required`. */
-  readonly acks: number;
-  /** The write quorum that applied to this write. */
-  readonly required: number;
-}
-
-/** An acknowledged delete. Deleting a key that has no entry writes nothing. */
-export interface RemoveAnswer {
-  readonly existed: boolean;
-  /** As in FoundEntry. */
-  readonly node?: string;
-  /** The key's tombstone, or undefined if the key has no entry. */
-  readonly entry: Entry | undefined;
-  readonly acks: number;
-  readonly required: number;
 }
 
 /** Values for `/metrics` that only the node knows. Omitted values are not exported. */
@@ -97,8 +74,6 @@ export interface KvService {
   readonly warning?: string | undefined;
   /** The default read level. If undefined, it is local, or linearizable on a worker. */
   readonly readLevel?: ReadLevel | undefined;
-  /** Leader only (else `not_leader`). Resolves at the write quorum. `value` is JSON text. */
-  write(key: string, value: string): Promise<WriteAnswer>;
   /**
    * Resolves when this node has every write up to this version, so that a local read reflects it.
    * Rejects with `recovering` on timeout. `key` is the key that was written.
@@ -112,18 +87,15 @@ export interface KvService {
    */
   moment(): Promise<Watch>;
   /**
-   * Leader only (else `not_leader`). Applies the transaction atomically. Rejects with
-   * `condition_failed`, `invalid_request`, `key_reused`, `settled_void`, `upgrade_first` or any
-   * error of a write.
+   * Leader only (else `not_leader`). Applies the transaction atomically, and resolves at the write
+   * quorum. The error's outcome tells whether a failed transaction may have been applied.
    */
-  transact(transaction: Transaction): Promise<TransactionAnswer>;
+  execute(transaction: Transaction): Promise<TransactionAnswer>;
   /**
    * Leader only (else `not_leader`). Determines the final outcome of a request. `key` is any key
    * that the request used.
    */
   settle(request: InDoubtRequest): Promise<Settled>;
-  /** Leader only (else `not_leader`). */
-  remove(key: string): Promise<RemoveAnswer>;
   /**
    * Returns this node's current entry. A tombstone's value is undefined. Throws `recovering` if the
    * node is empty. Returns a promise if the node has no replica for the key and must forward.
@@ -182,8 +154,8 @@ export interface KvService {
   readonly partitioned?: PartitionedService;
 }
 
-/** The methods that change keys. */
-export type Writes = Pick<KvService, "write" | "remove" | "transact">;
+/** The method that changes keys. */
+export type Writes = Pick<KvService, "execute">;
 
 /** Records the outcome of writes from every listener. */
 export interface WriteMeter {

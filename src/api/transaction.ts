@@ -63,6 +63,13 @@ export interface Transaction {
   readonly holdersOf?: number | undefined;
 }
 
+const NO_CONDITIONS: readonly Condition[] = [];
+
+/** Returns the transaction of one unconditional operation. */
+export function transactionOf(operation: Operation): Transaction {
+  return { conditions: NO_CONDITIONS, operations: [operation] };
+}
+
 /** When a transaction was evaluated, as a range of the leader's sequence numbers. */
 export interface Span {
   /** It saw every write up to this committed sequence number. */

@@ -3,7 +3,7 @@
  * earlier request is waiting for one of its keys. A write that reads nothing is therefore appended
  * at once. The requests that had to wait for the same key share one batch.
  */
-import type { Engine, Proposer } from "../api/engine.ts";
+import type { Engine, Proposer, Recovery } from "../api/engine.ts";
 import type {
   InDoubtRequest,
   Settled,
@@ -46,8 +46,11 @@ class LeaderEngine implements Engine {
     return !this.#queues.empty;
   }
 
-  execute(transaction: Transaction): Promise<TransactionAnswer> {
-    const request = new TransactionRequest(transaction, this.#leader);
+  execute(
+    transaction: Transaction,
+    recovery?: Recovery<TransactionAnswer>,
+  ): Promise<TransactionAnswer> {
+    const request = new TransactionRequest(transaction, this.#leader, recovery);
     this.#submit(request);
     return request.answer;
   }

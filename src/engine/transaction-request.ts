@@ -1,5 +1,5 @@
 /** Evaluates a transaction: its idempotency key, its preconditions, and then its operations. */
-import type { Proposer } from "../api/engine.ts";
+import type { Proposer, Recovery } from "../api/engine.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import { type Transaction, type TransactionAnswer, touchesTooMuch } from "../api/transaction.ts";
 import { isText } from "../entries/value.ts";
@@ -15,6 +15,7 @@ const NO_RESULTS: readonly DraftResult[] = [];
 export class TransactionRequest implements Request {
   readonly #transaction: Transaction;
   readonly #leader: Proposer;
+  readonly #recovery: Recovery<TransactionAnswer> | undefined;
   readonly #answer = Promise.withResolvers<TransactionAnswer>();
   /** The commit watermark on arrival. The request sees every write up to it. */
   readonly #from: number;
@@ -24,9 +25,10 @@ export class TransactionRequest implements Request {
   /** Set if it was already applied. */
   #earlier: Earlier | undefined;
 
-  constructor(transaction: Transaction, leader: Proposer) {
+  constructor(transaction: Transaction, leader: Proposer, recovery?: Recovery<TransactionAnswer>) {
     this.#transaction = transaction;
     this.#leader = leader;
+    this.#recovery = recovery;
     this.#from = leader.commitWatermark;
   }
 
@@ -100,7 +102,8 @@ export class TransactionRequest implements Request {
   }
 
   reject(error: unknown): void {
-    this.#answer.reject(error);
+    if (this.#recovery === undefined) this.#answer.reject(error);
+    else this.#answer.resolve(this.#recovery.recover(error));
   }
 
   #unwritten({ acks, required }: Outcome): TransactionAnswer {

@@ -193,7 +193,7 @@ export class Keyspace {
 
   #execute(transaction: Transaction): Promise<TransactionAnswer> {
     try {
-      return this.service.transact(transaction);
+      return this.service.execute(transaction);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -215,7 +215,7 @@ export class Keyspace {
     service = this.service,
   ): Promise<TransactionAnswer> {
     try {
-      const answer = await service.transact(transaction);
+      const answer = await service.execute(transaction);
       if (answer.node === undefined) this.#awaited = undefined;
       return answer;
     } catch (error) {

@@ -2,7 +2,7 @@
  * The service of every node that stores keys: it finds a request's partition, and serves the
  * request here or forwards it to the partition's leader. A group is a cluster with one partition.
  */
-import type { FoundEntry, KvService, RemoveAnswer, WriteAnswer } from "../api/service.ts";
+import type { FoundEntry, KvService } from "../api/service.ts";
 import type {
   InDoubtRequest,
   Settled,
@@ -13,11 +13,11 @@ import type { BodyBytes } from "../entries/body.ts";
 import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { Version } from "../entries/version.ts";
-import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
 import { behind, manyPartitions } from "./refusals.ts";
 import { entriesOf } from "./replicas.ts";
-import type { LeaderCall, Router } from "./router.ts";
+import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
+import type { Router } from "./router.ts";
 import type { Topology } from "./topology.ts";
 
 /** The requests for a range of keys, which may span partitions. */
@@ -29,7 +29,7 @@ type Optional = "here" | "copies" | "partitioned" | "traceWrite";
 
 const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
   writes: false,
-  here: readAt,
+  here: (leader, key) => leader.engine.read(key),
   there: (port, to, key) => port.read(to, key, "linearizable"),
 };
 
@@ -56,58 +56,20 @@ export class Service {
     return this.#node.warning;
   }
 
-  write(key: string, value: string): Promise<WriteAnswer> {
-    const partition = this.#topology.partitionToWrite(key);
-    const leader = this.#node.groups.get(partition)?.leader;
-    if (leader !== undefined) {
-      try {
-        return this.#write.here(leader, [key, value]);
-      } catch {
-        // The attempt below meets the same refusal, and waits if it can.
-      }
-    }
-    return this.#atLeader(partition, this.#write, [key, value]);
+  execute(transaction: Transaction): Promise<TransactionAnswer> {
+    return this.#atLeader(this.#partitionOfAll(transaction), this.#execute, transaction);
   }
 
-  readonly #write: LeaderCall<readonly [string, string], WriteAnswer> = {
+  readonly #execute: LeaderCall<Transaction, TransactionAnswer> = {
     writes: true,
-    here: (leader, request) =>
-      this.#topology.admitWrite()?.then(() => this.write(request[0], request[1])) ??
-      leader.write(request[0], request[1]),
-    there: (port, to, [key, value]) => port.write(to, key, value),
-  };
-
-  remove(key: string): Promise<RemoveAnswer> {
-    return this.#atLeader(this.#topology.partitionToWrite(key), this.#remove, key);
-  }
-
-  readonly #remove: LeaderCall<string, RemoveAnswer> = {
-    writes: true,
-    here: (leader, key) =>
-      this.#topology.admitWrite()?.then(() => this.remove(key)) ?? this.#removeAt(leader, key),
-    there: (port, to, key) => port.remove(to, key),
-  };
-
-  async #removeAt(leader: GroupLeader, key: string): Promise<RemoveAnswer> {
-    const current = leader.replica.get(key);
-    if (current?.value !== undefined && !isHidden(leader, current)) return leader.remove(key);
-    const entry = await readAt(leader, key);
-    if (entry?.value !== undefined) return this.remove(key);
-    return { existed: false, entry, acks: 0, required: 0 };
-  }
-
-  transact(transaction: Transaction): Promise<TransactionAnswer> {
-    return this.#atLeader(this.#partitionOfAll(transaction), this.#transact, transaction);
-  }
-
-  readonly #transact: LeaderCall<Transaction, TransactionAnswer> = {
-    writes: true,
-    here: (leader, transaction) => {
+    recovers: true,
+    here: (leader, transaction, recovery) => {
       const paused = this.#topology.admitWrite();
+      if (paused === undefined) return leader.engine.execute(transaction, recovery);
       // The leader may change during the pause, so the request is routed again.
-      return paused?.then(() => this.transact(transaction)) ?? leader.transact(transaction);
+      return paused.then(this.execute.bind(this, transaction));
     },
-    there: (port, to, transaction) => port.transact(to, transaction),
+    there: (port, to, transaction) => port.execute(to, transaction),
   };
 
   settle(request: InDoubtRequest): Promise<Settled> {
@@ -117,7 +79,8 @@ export class Service {
   readonly #settle: LeaderCall<InDoubtRequest, Settled> = {
     writes: true,
     here: (leader, request) =>
-      this.#topology.admitWrite()?.then(() => this.settle(request)) ?? leader.settle(request),
+      this.#topology.admitWrite()?.then(() => this.settle(request)) ??
+      leader.engine.settle(request),
     there: (port, to, request) => port.settle(to, request),
   };
 
@@ -163,7 +126,7 @@ export class Service {
   }
 
   #atLeader<R, A>(partition: number, call: LeaderCall<R, A>, request: R): Promise<A> {
-    if (this.#router !== undefined) return this.#router.run(partition, call, request);
+    if (this.#router) return new RoutedRequest(this.#router, partition, call, request).attempt();
     const leader = this.#node.groups.get(partition)?.leader;
     if (leader === undefined) throw this.#topology.notLeader(partition);
     return call.here(leader, request);
@@ -179,14 +142,4 @@ export class Service {
     }
     return partition;
   }
-}
-
-async function readAt(leader: GroupLeader, key: string): Promise<ReadEntry | undefined> {
-  const entry = await leader.readLinearizable(key);
-  return entry !== undefined && isHidden(leader, entry) ? undefined : entry;
-}
-
-/** In a partition, an injected entry is not a cluster write, so only local reads show it. */
-function isHidden({ leadership }: GroupLeader, { epoch }: Version): boolean {
-  return epoch === 0 && leadership.copies.size > 0;
 }

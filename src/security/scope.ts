@@ -40,12 +40,10 @@ export function beyondPrefix({ name, prefix }: Token): KvError {
 /** Restricts writes to the token's keys. The caller must check the role. */
 export function scopeWrites(writes: Writes, token: Token): Writes {
   return {
-    write: (key, value) => writes.write(checkScope(token, key), value),
-    remove: (key) => writes.remove(checkScope(token, key)),
-    transact(transaction) {
+    execute(transaction) {
       const { conditions, operations, once } = transaction;
       for (const { key } of [...conditions, ...operations]) checkScope(token, key);
-      return writes.transact(once ? { ...transaction, once: ownedBy(token, once) } : transaction);
+      return writes.execute(once ? { ...transaction, once: ownedBy(token, once) } : transaction);
     },
   };
 }

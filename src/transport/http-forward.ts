@@ -1,7 +1,7 @@
 /** Forwards the requests that are not on single keys over the regular HTTP API. */
 
 import type { KeyForward, LeaderForward } from "../api/forward-port.ts";
-import type { LabConfig, ListPage, RemoveAnswer, WriteAnswer } from "../api/service.ts";
+import type { LabConfig, ListPage } from "../api/service.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { invariant } from "../base/invariant.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
@@ -9,7 +9,7 @@ import type { Entry } from "../entries/entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { HttpSender } from "./http-sender.ts";
 import { watchOverHttp } from "./http-watch.ts";
-import { readEntry, readVersion } from "./read-entry.ts";
+import { readEntry } from "./read-entry.ts";
 
 /** Completes `keys` to a whole port. Its `close` closes `http`. */
 export function createHttpForward(http: HttpSender, keys: KeyForward): LeaderForward {
@@ -17,13 +17,6 @@ export function createHttpForward(http: HttpSender, keys: KeyForward): LeaderFor
     execute: (to, transaction) => keys.execute(to, transaction),
     settle: (to, request) => keys.settle(to, request),
     read: (to, key, level) => keys.read(to, key, level),
-    transact: (to, transaction) => keys.execute(to, transaction),
-    write: (to, key, value) =>
-      http.send(to, { method: "PUT", path: pathOf(key), body: `{"value":${value}}` }, (body) =>
-        readWriteAnswer(key, value, body),
-      ),
-    remove: (to, key) =>
-      http.send(to, { method: "DELETE", path: pathOf(key) }, (body) => readRemoveAnswer(key, body)),
     configure: (to, { writeQuorum, minDelayMs: minDelay, maxDelayMs: maxDelay }, { force }) => {
       const body = JSON.stringify({ writeQuorum, minDelay, maxDelay, ...(force && { force }) });
       return http.send(to, { method: "PATCH", path: "/config", body }, readConfig);
@@ -51,24 +44,9 @@ function readMs(text: string): number {
   return durationMs(read.amount, read.unit ?? "ms");
 }
 
-function pathOf(key: string): string {
-  return `/kv/?key=${encodeURIComponent(key)}`;
-}
-
 function listPath({ prefix, after, limit }: ListOptions): string {
   const afterParameter = after === null ? "" : `&after=${encodeURIComponent(after)}`;
   return `/kv?prefix=${encodeURIComponent(prefix)}${afterParameter}&limit=${limit}`;
-}
-
-function readWriteAnswer(key: string, value: string, body: string): WriteAnswer {
-  const { version, acks, required, node } = JSON.parse(body);
-  return { entry: { key, value, ...readVersion(version) }, acks, required, node };
-}
-
-function readRemoveAnswer(key: string, body: string): RemoveAnswer {
-  const { version, acks, required, node, existed } = JSON.parse(body);
-  const entry = version === null ? undefined : { key, value: undefined, ...readVersion(version) };
-  return { existed, entry, acks, required, node };
 }
 
 function readListPage(body: string): ListPage {

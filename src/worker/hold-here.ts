@@ -51,7 +51,7 @@ function generationFor([partition, leader]: Led): PartitionGeneration {
 
 async function isConfirmed([, leader]: Led): Promise<boolean> {
   try {
-    await leader.readLinearizable("");
+    await leader.engine.read("");
     return true;
   } catch (error) {
     if (error instanceof KvError) {

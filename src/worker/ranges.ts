@@ -54,7 +54,7 @@ export function clusterRanges(parts: RangeParts) {
   const watches = new Set<Watch>();
   let moments = 0;
   const allPartitions = () => Array.from({ length: map.cluster?.partitions ?? 0 }, (_, at) => at);
-  const primaryOf = (partition: number) => router.primaryOf(partition);
+  const primaryOf = (partition: number) => router.route(partition).primary;
   const workersWith = (partition: number) => topology.workersWith(partition);
   const hold = (call: HoldCall) => holdHere({ node, clock, gate: topology.gate }, call);
 

@@ -47,6 +47,16 @@ describe("a single key", () => {
     expect(gone.body).toMatchObject({ error: "not_found", version: removed.body.version });
   });
 
+  test("that is deleted twice reports its tombstone, unless there is a precondition", async () => {
+    const url = `${leader.url}/kv/twice`;
+    await call("PUT", url, { value: 1 });
+    const { version } = (await call("DELETE", url)).body;
+    const absent = { key: "twice", existed: false, acks: 0, required: 0, node: "leader" };
+    expect((await call("DELETE", url)).body).toEqual({ ...absent, version });
+    const conditional = await call("DELETE", url, undefined, { "if-none-match": "*" });
+    expect(conditional.body).toEqual({ ...absent, version: null });
+  });
+
   test("that is absent is deleted without a write, and reads as 404 with no version", async () => {
     const before = (await call("GET", `${leader.url}/status`)).body.watermark;
     const removed = await call("DELETE", `${leader.url}/kv/never-there`);

@@ -5,10 +5,10 @@
  * never retries a request.
  */
 
-import type { WriteAnswer } from "../../src/api/service.ts";
 import { KvError } from "../../src/base/errors.ts";
 import type { Random } from "../../src/base/random.ts";
 import type { OperationOutcome } from "../../src/linearizability/history.ts";
+import { deleteAt, putAt, type WriteAnswer } from "../support/writes.ts";
 import { between, chance, createStream, pick, untilNextMs } from "./draw.ts";
 import { type LoggedOperation, nameOf } from "./invariants/operation-log.ts";
 import { isSame } from "./invariants/state-watch.ts";
@@ -160,12 +160,12 @@ export class Clients {
       return { value: (await service.readLinearizable(key))?.value };
     }
     if (kind === "write") {
-      const answer = await service.write(key, value as string);
+      const answer = await putAt(service, key, value as string);
       this.#acknowledged(process, operation, answer);
       return {};
     }
     const before = process.service.readLocal(key);
-    const removal = service.remove(key);
+    const removal = deleteAt(service, key);
     const after = process.service.readLocal(key);
     if (after !== undefined && !isSame(after, before) && after.value === undefined) {
       this.#world.watch.removed(operation, after);

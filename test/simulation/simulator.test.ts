@@ -3,7 +3,9 @@
  * sabotage violates one invariant in an otherwise correct group.
  */
 import { describe, expect, test } from "bun:test";
+import { type TransactionAnswer, transactionOf } from "../../src/api/transaction.ts";
 import { KvError } from "../../src/base/errors.ts";
+import type { Operation } from "../../src/engine/types/operations.ts";
 import type { Entry } from "../../src/entries/entry.ts";
 import type { PeerMessage } from "../../src/replication/messages.ts";
 import { FAULTS } from "./faults/names.ts";
@@ -40,17 +42,28 @@ function firstBroken(
 function withService(change: (service: ClientService) => Partial<ClientService>): Sabotage {
   return {
     service: (service) => ({
-      write: (key, value) => service.write(key, value),
-      remove: (key) => service.remove(key),
       readLocal: (key) => service.readLocal(key),
       readLinearizable: (key) => service.readLinearizable(key),
-      transact: (transaction) => service.transact(transaction),
+      execute: (transaction) => service.execute(transaction),
       settle: (doubtful) => service.settle(doubtful),
       promote: (options) => service.promote(options),
       configure: (wanted) => service.configure(wanted),
       ...change(service),
     }),
   };
+}
+
+/** Replaces the handling of plain puts, on every node. */
+function withPuts(
+  handle: (service: ClientService, put: Operation & { do: "put" }) => Promise<TransactionAnswer>,
+): Sabotage {
+  return withService((service) => ({
+    execute(transaction) {
+      const { conditions, operations, once } = transaction;
+      const only = conditions.length === 0 && operations.length === 1 && !once && operations[0];
+      return only && only.do === "put" ? handle(service, only) : service.execute(transaction);
+    },
+  }));
 }
 
 /** Changes the entries that are sent to node 1. */
@@ -114,7 +127,7 @@ describe("the simulator detects", () => {
     // The leader's own value is already known, so the version conflict is detected first.
     expect(firstBroken(() => withEntries(forge))).toBe("version");
     const sabotage = () =>
-      withService((service) => ({ write: (key) => service.write(key, '"forged"') }));
+      withPuts((service, put) => service.execute(transactionOf({ ...put, value: '"forged"' })));
     expect(firstBroken(sabotage)).toBe("invented");
   });
 
@@ -127,22 +140,19 @@ describe("the simulator detects", () => {
 
   test("a refused write that was applied", () => {
     const sabotage = () =>
-      withService((service) => ({
-        async write(key, value) {
-          await service.write(key, value);
-          const message = "not really";
-          throw new KvError({ code: "not_enough_replicas", message, outcome: "refused" });
-        },
-      }));
+      withPuts(async (service, put) => {
+        await service.execute(transactionOf(put));
+        const message = "not really";
+        throw new KvError({ code: "not_enough_replicas", message, outcome: "refused" });
+      });
     expect(firstBroken(sabotage)).toBe("refused");
   });
 
   test("an acknowledged write that was not applied", () => {
     const sabotage = () =>
-      withService(() => ({
-        write: (key, value) =>
-          Promise.resolve({ entry: { key, value, epoch: 1, sequence: 1e6 }, acks: 6, required: 0 }),
-      }));
+      withPuts(async () => {
+        return { version: { epoch: 1, sequence: 1e6 }, results: [], acks: 6, required: 0 };
+      });
     expect(firstBroken(sabotage)).toBe("held");
   });
 
@@ -170,15 +180,12 @@ describe("the simulator detects", () => {
 
   test("a leader that no longer accepts writes", () => {
     const sabotage = () =>
-      withService(() => ({
-        write: () => Promise.reject(new KvError({ code: "overloaded", message: "never" })),
-      }));
+      withPuts(() => Promise.reject(new KvError({ code: "overloaded", message: "never" })));
     expect(firstBroken(sabotage)).toBe("progress");
   });
 
   test("an unexpected exception in a node", () => {
-    const sabotage = () =>
-      withService(() => ({ write: () => Promise.reject(new TypeError("of undefined")) }));
+    const sabotage = () => withPuts(() => Promise.reject(new TypeError("of undefined")));
     expect(firstBroken(sabotage)).toBe("crash");
   });
 });

@@ -3,7 +3,6 @@
  * seeded randomness. Minutes pass in a moment, and every run is the same.
  */
 
-import type { WriteAnswer } from "../../src/api/service.ts";
 import type { Storage } from "../../src/api/storage.ts";
 import { type Logger, silentLogger } from "../../src/base/log.ts";
 import { createEngine } from "../../src/engine/engine.ts";
@@ -12,6 +11,7 @@ import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { type GroupService, groupServiceOf } from "./group-service.ts";
 import { lastOf } from "./last-of.ts";
 import { VirtualWorld } from "./virtual-world.ts";
+import { putAt, type WriteAnswer } from "./writes.ts";
 
 export interface MemoryClusterOptions {
   readonly followers: number;
@@ -161,7 +161,7 @@ export class MemoryCluster extends VirtualWorld {
   }
 
   write(key: string, value: string): Promise<WriteAnswer> {
-    return this.leader.service.write(key, value);
+    return putAt(this.leader.service, key, value);
   }
 
   /** The digest of every running node, the leader's first. */

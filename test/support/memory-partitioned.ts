@@ -250,11 +250,8 @@ export class MemoryPartitioned extends VirtualWorld {
       return asked;
     };
     return {
-      write: (to, key, value) => send(to, (service) => service.write(key, value)),
-      execute: (to, asked) => send(to, (service) => service.transact(asked)),
-      transact: (to, asked) => send(to, (service) => service.transact(asked)),
+      execute: (to, asked) => send(to, (service) => service.execute(asked)),
       settle: (to, doubtful) => send(to, (service) => service.settle(doubtful)),
-      remove: (to, key) => send(to, (service) => service.remove(key)),
       read: (to, key, level) =>
         send(to, (service) =>
           level === "local" ? service.readLocal(key) : service.readLinearizable(key),

@@ -1,17 +1,17 @@
-/**
- * `PUT` and `DELETE /kv/{key}`. Plain writes are the hot path. A write with a precondition, a TTL
- * or an idempotency key runs as a transaction with one operation.
- */
-import { formatVersion } from "../../entries/version.ts";
-import { type HttpParts, keysFor } from "../parts.ts";
+/** `PUT` and `DELETE /kv/{key}`, each a transaction with one operation. This is the hot path. */
+
+import type { TransactionAnswer } from "../../api/transaction.ts";
+import type { Operation } from "../../engine/types/operations.ts";
+import type { HttpParts } from "../parts.ts";
 import { readBody, valueOfBody } from "../request/body.ts";
 import { hasPreconditions } from "../request/preconditions.ts";
 import { strictQuery } from "../request/query.ts";
 import { ttlOfJson } from "../request/ttl.ts";
 import { quote, writtenText } from "../response/answers.ts";
+import { confirmedFields, versionText } from "../response/transaction-text.ts";
 import { keyOfPath } from "./keys.ts";
-import { isRaw, putRaw } from "./raw.ts";
-import { writeConditionally } from "./transactions.ts";
+import { isRaw, rawPutOf } from "./raw.ts";
+import { executeOne } from "./transactions.ts";
 
 const PREFIX = "/kv/";
 const PARAMETERS = ["key"];
@@ -20,45 +20,45 @@ const PARAMETERS = ["key"];
 export function createKeyWrites(parts: HttpParts) {
   const { service, maxValueBytes } = parts;
   const ownNode = quote(service.nodeId);
-  const nameOf = (node: string | undefined) => (node === undefined ? ownNode : quote(node));
+  const confirmed = (answer: TransactionAnswer) =>
+    confirmedFields(answer, answer.node === undefined ? ownNode : quote(answer.node));
 
   async function put(request: Request): Promise<Response> {
     const { url } = request;
-    if (url.includes("?")) {
-      if (isRaw(url)) return putRaw(request, parts);
-      strictQuery(url, PARAMETERS);
-    }
-    const key = keyOfPath(url, PREFIX);
-    const text = await readBody(request, parts);
+    const operation =
+      url.includes("?") && isRaw(url)
+        ? await rawPutOf(request, parts)
+        : putOf(keyOf(url), await readBody(request, parts));
+    const answer = await executeOne(request, parts, operation);
+    const version = versionText(answer.version);
+    return writtenText(`{"key":${quote(operation.key)},"version":${version},${confirmed(answer)}}`);
+  }
+
+  function putOf(key: string, body: string): Operation {
     let ttl: string | undefined;
-    const value = valueOfBody(text, maxValueBytes, (found) => {
+    const value = valueOfBody(body, maxValueBytes, (found) => {
       ttl = found;
     });
-    if (ttl !== undefined || hasPreconditions(request)) {
-      const expiry = ttl === undefined ? {} : { ttlMs: ttlOfJson(ttl) };
-      return writeConditionally(request, parts, { do: "put", key, value, ...expiry });
-    }
-    const { writes } = keysFor(request, parts);
-    const { entry, acks, required, node } = await writes.write(key, value);
-    return writtenText(
-      `{"key":${quote(key)},"version":"${formatVersion(entry)}","acks":${acks},` +
-        `"required":${required},"node":${nameOf(node)}}`,
-    );
+    if (ttl === undefined) return { do: "put", key, value };
+    return { do: "put", key, value, ttlMs: ttlOfJson(ttl) };
   }
 
   async function remove(request: Request): Promise<Response> {
-    const { url } = request;
-    if (url.includes("?")) strictQuery(url, PARAMETERS);
-    const key = keyOfPath(url, PREFIX);
-    if (hasPreconditions(request)) return writeConditionally(request, parts, { do: "delete", key });
-    const { writes } = keysFor(request, parts);
-    const { entry, existed, acks, required, node } = await writes.remove(key);
-    const version = entry === undefined ? "null" : `"${formatVersion(entry)}"`;
+    const key = keyOf(request.url);
+    const answer = await executeOne(request, parts, { do: "delete", key });
+    const { existed, tombstone } = answer.results[0] ?? {};
+    // With a precondition or an idempotency key, a null version means that nothing was written.
+    const earlier = tombstone === undefined || hasPreconditions(request) ? null : tombstone;
+    const version = versionText(answer.version ?? earlier);
     return writtenText(
-      `{"key":${quote(key)},"version":${version},"existed":${existed},"acks":${acks},` +
-        `"required":${required},"node":${nameOf(node)}}`,
+      `{"key":${quote(key)},"version":${version},"existed":${existed},${confirmed(answer)}}`,
     );
   }
 
   return { put, remove };
+}
+
+function keyOf(url: string): string {
+  if (url.includes("?")) strictQuery(url, PARAMETERS);
+  return keyOfPath(url, PREFIX);
 }

@@ -1,6 +1,7 @@
 /** `?raw`: reads and writes a value as plain bytes, without a JSON envelope. */
 
 import { toBytes } from "../../base/value-bytes.ts";
+import type { Operation } from "../../engine/types/operations.ts";
 import { toJson, type Value } from "../../entries/value.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest, readRawBody } from "../request/body.ts";
@@ -8,7 +9,6 @@ import { queryOf, strictQuery } from "../request/query.ts";
 import { ttlOf } from "../request/ttl.ts";
 import { REVALIDATE } from "../response/answers.ts";
 import { keyOfPath } from "./keys.ts";
-import { writeConditionally } from "./transactions.ts";
 
 /** Whether the query has the `raw` parameter. */
 export function isRaw(url: string): boolean {
@@ -21,14 +21,14 @@ export function isRaw(url: string): boolean {
   return raw !== undefined;
 }
 
-/** Stores the body as the value, byte for byte. */
-export async function putRaw(request: Request, parts: HttpParts): Promise<Response> {
+/** Returns the operation that stores the body as the value, byte for byte. */
+export async function rawPutOf(request: Request, parts: HttpParts): Promise<Operation> {
   const query = strictQuery(request.url, ["key", "raw", "ttl"]);
   const key = keyOfPath(request.url, "/kv/");
   const ttl = query.get("ttl");
   const value = (await readRawBody(request, parts)).toString("latin1");
   const expiry = ttl === undefined ? {} : { ttlMs: ttlOf(ttl) };
-  return writeConditionally(request, parts, { do: "put", key, value, type: "bytes", ...expiry });
+  return { do: "put", key, value, type: "bytes", ...expiry };
 }
 
 /** Responds with a raw value's bytes, a string without its quotes, or any other value as JSON. */

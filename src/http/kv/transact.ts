@@ -27,7 +27,7 @@ export function transact(parts: HttpParts) {
       validator ??= createValidator();
       if (!validator.Check(body)) throw invalidTransaction();
       const transaction = fromOldTransaction(checked(body as OldTransaction, maxValueBytes));
-      const answer = await keysFor(request, parts).service.transact(transaction);
+      const answer = await keysFor(request, parts).service.execute(transaction);
       return jsonOf({ ...toOldAnswer(answer), node: answer.node ?? service.nodeId });
     },
     { parse: "none", detail: DOC },

@@ -1,4 +1,4 @@
-/** `PATCH /kv/{key}`, `POST /batch` and `POST /settle`, and conditional writes to one key. */
+/** `PATCH /kv/{key}`, `POST /batch` and `POST /settle`, and writes to one key. */
 
 import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
@@ -11,7 +11,7 @@ import { BATCH_DOC, PATCH_DOC, SETTLE_DOC } from "../openapi/transaction-docs.ts
 import { type HttpParts, keysFor } from "../parts.ts";
 import { readBatch, wholeNumber } from "../request/batch-body.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
-import { conditionsOf, hasPreconditions, onceOf, requestIdOf } from "../request/preconditions.ts";
+import { conditionsOf, onceOf, requestIdOf } from "../request/preconditions.ts";
 import { strictQuery } from "../request/query.ts";
 import { ttlOf, ttlOfJson } from "../request/ttl.ts";
 import { quote, writtenText } from "../response/answers.ts";
@@ -25,14 +25,14 @@ import {
 import { keyOfPath } from "./keys.ts";
 
 /** Runs one operation with the preconditions and idempotency key in the request's headers. */
-async function transactOne(
+export function executeOne(
   request: Request,
   parts: HttpParts,
   operation: Operation,
 ): Promise<TransactionAnswer> {
   const conditions = conditionsOf(request, operation.key);
   const transaction = onceOf(request, { conditions, operations: [operation] });
-  return await keysFor(request, parts).writes.transact(transaction);
+  return keysFor(request, parts).writes.execute(transaction);
 }
 
 /** Writes one value, honoring any preconditions and idempotency key in the request's headers. */
@@ -41,28 +41,9 @@ export async function writeItem(
   parts: HttpParts,
   { key, value }: { readonly key: string; readonly value: string },
 ): Promise<{ readonly version: Version; readonly acks: number }> {
-  if (!hasPreconditions(request)) {
-    const { entry, acks } = await keysFor(request, parts).writes.write(key, value);
-    return { version: entry, acks };
-  }
-  const { version, acks } = await transactOne(request, parts, { do: "put", key, value });
+  const { version, acks } = await executeOne(request, parts, { do: "put", key, value });
   invariant(version !== null, "a put returns a version");
   return { version, acks };
-}
-
-/** Runs a `PUT` or `DELETE` as a transaction, and responds in the format of a plain write. */
-export async function writeConditionally(
-  request: Request,
-  parts: HttpParts,
-  operation: Operation,
-): Promise<Response> {
-  const answer = await transactOne(request, parts, operation);
-  const [result] = answer.results;
-  const existed = result?.existed === undefined ? "" : `"existed":${result.existed},`;
-  return writtenText(
-    `{"key":${quote(operation.key)},"version":${versionText(answer.version)},${existed}` +
-      `${confirmedFields(answer, quote(answer.node ?? parts.service.nodeId))}}`,
-  );
 }
 
 /** The routes for atomic updates and for `POST /settle`. */
@@ -75,7 +56,7 @@ export function transactions(parts: HttpParts) {
     if (url.includes("?")) strictQuery(url, ["key"]);
     const key = keyOfPath(url, "/kv/");
     const fields = parseFields(await readBody(request, parts));
-    const answer = await transactOne(request, parts, patchOf(key, fields));
+    const answer = await executeOne(request, parts, patchOf(key, fields));
     const [result] = answer.results;
     if (result === undefined) throw new Error("one operation has one result");
     return writtenText(
@@ -89,7 +70,7 @@ export function transactions(parts: HttpParts) {
     const limits = { ...parts, maxValueBytes: BATCH_BYTES_MAX };
     const asked = readBatch(await readBody(request, limits), parts.maxValueBytes);
     const { writes } = keysFor(request, parts);
-    const answer = await writes.transact(onceOf(request, asked));
+    const answer = await writes.execute(onceOf(request, asked));
     return writtenText(
       `{"version":${versionText(answer.version)},` +
         `"results":[${answer.results.map(resultText).join(",")}],` +

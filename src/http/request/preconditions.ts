@@ -27,6 +27,7 @@ export function hasPreconditions({ headers }: Request): boolean {
 export function conditionsOf({ headers }: Request, key: string): Condition[] {
   const match = headers.get(IF_MATCH);
   const noneMatch = headers.get(IF_NONE_MATCH);
+  if (match === null && noneMatch === null) return [];
   return [
     ...(match === null ? [] : [ifMatch(key, parseTags("If-Match", match))]),
     ...(noneMatch === null ? [] : [ifNoneMatch(key, parseTags("If-None-Match", noneMatch))]),

@@ -8,18 +8,10 @@
 import type { AssignedReplica } from "../../api/assignment.ts";
 import type { Engine, Waiter } from "../../api/engine.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { RemoveAnswer, WriteAnswer } from "../../api/service.ts";
 import type { GroupChange } from "../../api/storage.ts";
-import type {
-  InDoubtRequest,
-  Settled,
-  Transaction,
-  TransactionAnswer,
-} from "../../api/transaction.ts";
 import type { WriteTrace } from "../../api/write-trace.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
-import type { ReadEntry } from "../../entries/reading.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../follower/holding.ts";
 import type {
@@ -155,35 +147,6 @@ export class GroupLeader {
   /** Runs the requests of clients. */
   get engine(): Engine {
     return this.#clients.engine;
-  }
-
-  write(key: string, value: string): Promise<WriteAnswer> {
-    const operations = [{ do: "put", key, value } as const];
-    return this.engine
-      .execute({ conditions: [], operations })
-      .then(({ version, acks, required }) => {
-        return { entry: { key, value, epoch: 0, sequence: 0, ...version }, acks, required };
-      });
-  }
-
-  async remove(key: string): Promise<RemoveAnswer> {
-    const answer = await this.transact({ conditions: [], operations: [{ do: "delete", key }] });
-    const { acks, required, results } = answer;
-    const version = answer.version ?? results[0]?.tombstone;
-    const entry = version && { key, value: undefined, ...version };
-    return { existed: results[0]?.existed === true, entry, acks, required };
-  }
-
-  async transact(transaction: Transaction): Promise<TransactionAnswer> {
-    return this.engine.execute(transaction);
-  }
-
-  async settle(request: InDoubtRequest): Promise<Settled> {
-    return this.engine.settle(request);
-  }
-
-  readLinearizable(key: string): Promise<ReadEntry | undefined> {
-    return this.engine.read(key);
   }
 
   /**

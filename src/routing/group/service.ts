@@ -8,7 +8,8 @@ import type { Node } from "../../replication/node.ts";
 import { cutOffError } from "../../replication/watching/contact.ts";
 import { type PullMap, pull } from "../pull.ts";
 import { keysOf } from "../replicas.ts";
-import { type LeaderCall, Router } from "../router.ts";
+import { type LeaderCall, RoutedRequest } from "../routed-request.ts";
+import { Router } from "../router.ts";
 import { type Ranges, Service } from "../service.ts";
 import { groupAdmin } from "./admin.ts";
 import { GroupTopology, ONLY } from "./topology.ts";
@@ -30,6 +31,8 @@ export function createForwardingService(
   node.groupChanged = () => router.wake(ONLY);
   const here = createGroupService(node);
   const timeoutMs = node.settings.replicationTimeoutMs;
+  const routed = <R, A>(call: LeaderCall<R, A>, request: R) =>
+    new RoutedRequest(router, ONLY, call, request).attempt();
   const list: LeaderCall<ListOptions, ListPage> = {
     writes: false,
     here: async (_leader, page) => here.list(page),
@@ -37,14 +40,13 @@ export function createForwardingService(
   };
   const forwarding = {
     here,
-    list: (page) =>
-      here.readLevel === "linearizable" ? router.run(ONLY, list, page) : here.list(page),
+    list: (page) => (here.readLevel === "linearizable" ? routed(list, page) : here.list(page)),
     configure(change, options = { force: false }) {
       const local = () => here.configure(change, options);
       // A leader fails immediately instead of retrying, because no other node could succeed.
       if (node.group.leader !== undefined) return local();
       const there = (_port: unknown, to: string) => forward.configure(to, change, options);
-      return router.run(ONLY, { writes: true, here: local, there }, undefined);
+      return routed({ writes: true, here: local, there }, undefined);
     },
     counters: () => ({ ...here.counters(), sentOn: router.sentOn }),
     copies: {
@@ -73,7 +75,7 @@ function groupRanges({ group }: Node, topology: GroupTopology): Ranges {
     },
     async moment() {
       // A leader that was deposed without noticing would lack the writes acknowledged since.
-      await topology.leader().readLinearizable("");
+      await topology.leader().engine.read("");
       return watch({ prefix: "", after: undefined });
     },
   };

@@ -2,6 +2,7 @@
 
 import type { Socket } from "bun";
 import type { Writes } from "../../api/service.ts";
+import { transactionOf } from "../../api/transaction.ts";
 import { KvError } from "../../base/errors.ts";
 import { requestTo } from "../../base/http-connection.ts";
 
@@ -59,7 +60,8 @@ export async function writeDirectly(
     while (!signal.aborted) {
       const number = Math.floor(Math.random() * KEYS);
       try {
-        await service.write(`key-${number}`, `"${"x".repeat(number % 200)}"`);
+        const value = `"${"x".repeat(number % 200)}"`;
+        await service.execute(transactionOf({ do: "put", key: `key-${number}`, value }));
       } catch (error) {
         // The group is not ready yet, or the machine is too busy.
         if (!(error instanceof KvError)) throw error;

@@ -3,10 +3,12 @@
  * unique value, a delete, a linearizable read, a local read or a list. It times out when no
  * response arrives, and never retries a request.
  */
+import type { Writes } from "../../../src/api/service.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import type { OperationOutcome } from "../../../src/linearizability/history.ts";
+import { deleteAt, putAt } from "../../support/writes.ts";
 import { between, chance, createStream, pick, untilNextMs } from "../draw.ts";
 import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
 import type { ClusterWorld } from "./world/cluster-world.ts";
@@ -168,14 +170,12 @@ export class Clients {
     if (kind === "read") {
       return { value: (await service.readLinearizable(key))?.value };
     }
+    const watched: Writes = { execute: (asked) => world.execute(process, service, asked) };
     if (kind === "write") {
-      const answer = await service.write(key, value as string);
-      if (answer.node === undefined || answer.node === process.machine.id) {
-        world.acknowledged(process, answer);
-      }
+      await putAt(watched, key, value as string);
       return {};
     }
-    const { existed, entry } = await world.watchRemoval(process, key, () => service.remove(key));
+    const { existed, entry } = await deleteAt(watched, key);
     if (existed && entry !== undefined) {
       world.removed(operation, entry);
     }

@@ -9,6 +9,7 @@
 import type { Condition, Settled } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
+import { deleteAt, putAt } from "../../support/writes.ts";
 import { between, chance, createStream, untilNextMs } from "../draw.ts";
 import { addressOf, type SimulatedProcess } from "../world/member.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";
@@ -158,18 +159,18 @@ export class TransactionClients {
     const { operations } = request;
     const [first] = operations;
     if (isPlain && first?.do === "put") {
-      const { entry } = await service.write(first.key, first.value);
+      const { entry } = await putAt(service, first.key, first.value);
       return { results: [first.value], version: formatVersion(entry) };
     }
     if (isPlain && first?.do === "delete") {
-      await service.remove(first.key);
+      await deleteAt(service, first.key);
       return { results: [undefined], version: null };
     }
     if (isPlain && first !== undefined) {
       return { results: [(await service.readLinearizable(first.key))?.value], version: null };
     }
     const once = idempotencyKey && { idempotencyKey, fingerprint: String(request.id) };
-    const answer = await service.transact({ conditions, operations, ...(once && { once }) });
+    const answer = await service.execute({ conditions, operations, ...(once && { once }) });
     // The result of a put has only the version, so take the value from the request.
     const values = answer.results.map(({ value }, index) => {
       const operation = operations[index];

@@ -70,7 +70,7 @@ export class ExpiringKeys {
     this.#ask(
       (process) => {
         const operations = [{ do: "put", key, value: "1", ttlMs }] as const;
-        return this.#world.serviceOf(process).transact({ conditions: [], operations });
+        return this.#world.serviceOf(process).execute({ conditions: [], operations });
       },
       (answer) => (answer === undefined ? this.start() : this.#follow(written)),
     );
@@ -86,7 +86,7 @@ export class ExpiringKeys {
       }
       const operations = [{ do: "get", key }] as const;
       this.#ask(
-        (process) => this.#world.serviceOf(process).transact({ conditions: [], operations }),
+        (process) => this.#world.serviceOf(process).execute({ conditions: [], operations }),
         (answer) => {
           const result = answer?.results[0];
           const ageMs = clock.nowMs() - writtenAtMs;

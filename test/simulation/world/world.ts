@@ -28,14 +28,7 @@ export interface Sabotage {
 /** The service methods that clients call. */
 export type ClientService = Pick<
   GroupService,
-  | "write"
-  | "remove"
-  | "readLinearizable"
-  | "readLocal"
-  | "transact"
-  | "settle"
-  | "promote"
-  | "configure"
+  "readLinearizable" | "readLocal" | "execute" | "settle" | "promote" | "configure"
 >;
 
 export interface WorldOptions {

@@ -4,6 +4,7 @@ import { AppointedWorkers, copies } from "../../support/assigned-workers.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { deleteAt, putAt } from "../../support/writes.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const ABC = copies("abc");
@@ -17,7 +18,7 @@ async function bootstrapped(options: { writeQuorum?: number } = {}): Promise<App
 }
 
 async function write(workers: AppointedWorkers, at: string, key: string): Promise<void> {
-  await workers.outcome(workers.leader(at).write(key, `"${key}"`));
+  await workers.outcome(putAt(workers.leader(at).engine, key, `"${key}"`));
 }
 
 const earlier = (...generations: readonly number[]) =>
@@ -114,7 +115,7 @@ describe("a new primary", () => {
     await write(workers, "a", "k");
     // b lacks the data that a and c have, and large messages from a do not reach b.
     network.narrow("http://b", 15_000);
-    await workers.outcome(workers.leader("a").write("l", large));
+    await workers.outcome(putAt(workers.leader("a").engine, "l", large));
     network.narrow("http://a", 15_000);
     network.stall("http://c");
     workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) });
@@ -128,7 +129,7 @@ describe("a new primary", () => {
     const workers = await bootstrapped();
     const { network, clock } = workers;
     network.narrow("http://b", 15_000);
-    await workers.outcome(workers.leader("a").write("l", large));
+    await workers.outcome(putAt(workers.leader("a").engine, "l", large));
     workers.stop("c");
     network.narrow("http://a", 15_000);
     workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) });
@@ -172,7 +173,7 @@ describe("a planned handover", () => {
   test("fails no write: the old primary commits pending writes, then refuses more", async () => {
     const workers = await bootstrapped();
     const accepted = Array.from({ length: 50 }, (_, at) =>
-      workers.leader("a").write(`k${at}`, "1"),
+      putAt(workers.leader("a").engine, `k${at}`, "1"),
     );
     workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) });
     await workers.untilOpen("b", 500);
@@ -186,7 +187,7 @@ describe("a planned handover", () => {
   test("a draining primary refuses writes as safe to retry", async () => {
     const workers = await bootstrapped();
     workers.leader("a").handOver(() => {});
-    const error = await kvErrorOf(() => workers.leader("a").write("k", "1"));
+    const error = await kvErrorOf(() => putAt(workers.leader("a").engine, "k", "1"));
     expect(error).toMatchObject({ code: "recovering", outcome: "refused" });
     await workers.clock.advance(2_100);
     await write(workers, "a", "k");
@@ -217,7 +218,7 @@ describe("a replica that moves", () => {
     workers.stop("b");
     workers.stop("c");
     await workers.untilHolds(() => workers.group("a").leader?.refusal !== undefined);
-    const error = await kvErrorOf(() => workers.leader("a").write("l", "1"));
+    const error = await kvErrorOf(() => putAt(workers.leader("a").engine, "l", "1"));
     expect(error).toMatchObject({ code: "not_enough_replicas" });
   });
 
@@ -264,7 +265,7 @@ describe("a replica that moves", () => {
     ]);
     await workers.untilHolds(() => Math.floor(workers.group("a").leader?.epoch ?? 0) === 2);
     await workers.untilOpen("a");
-    await workers.outcome(workers.leader("a").remove("k"));
+    await workers.outcome(deleteAt(workers.leader("a").engine, "k"));
     await workers.clock.advance(10_000);
     expect(workers.group("a").replica.get("k")).toBeDefined();
     workers.network.resume("http://c");
@@ -282,7 +283,7 @@ describe("linearizable reads", () => {
     workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) }, ["b", "c"]);
     await workers.untilOpen("b");
     await write(workers, "b", "l");
-    const read = kvErrorOf(() => workers.leader("a").readLinearizable("l"));
+    const read = kvErrorOf(() => workers.leader("a").engine.read("l"));
     expect((await workers.outcome(read)).code).toMatch(
       /timeout|not_enough_replicas|leader_changed/,
     );
@@ -291,10 +292,10 @@ describe("linearizable reads", () => {
   test("are confirmed by a write quorum, even if an election needs fewer votes", async () => {
     const workers = await bootstrapped({ writeQuorum: 3 });
     await write(workers, "a", "k");
-    const read = workers.leader("a").readLinearizable("k");
+    const read = workers.leader("a").engine.read("k");
     expect((await workers.outcome(read))?.value).toBe('"k"');
     workers.network.stall("http://c");
-    const alone = kvErrorOf(() => workers.leader("a").readLinearizable("k"));
+    const alone = kvErrorOf(() => workers.leader("a").engine.read("k"));
     expect((await workers.outcome(alone)).code).toMatch(/timeout|not_enough_replicas/);
   });
 });

@@ -1,8 +1,8 @@
 /** Checks the guarantee that all nodes have the same keys, values and versions once writes stop. */
 import { describe, expect, test } from "bun:test";
-import type { RemoveAnswer, WriteAnswer } from "../../../src/api/service.ts";
 import { createSeededRandom, randomBelow } from "../../../src/base/random.ts";
 import { MemoryCluster, type MemoryClusterOptions } from "../../support/memory-cluster.ts";
+import { deleteAt, type RemoveAnswer, type WriteAnswer } from "../../support/writes.ts";
 
 async function cluster(options: Partial<MemoryClusterOptions> = {}): Promise<MemoryCluster> {
   const started = new MemoryCluster({
@@ -58,7 +58,7 @@ describe("all nodes converge after writes stop", () => {
     const writes: Promise<unknown>[] = [group.write("key", "1"), group.write("other", "1")];
     await group.clock.advance(1);
     await group.outcome(group.leader.service.configure({ minDelayMs: 0, maxDelayMs: 0 }));
-    writes.push(group.write("key", "2"), group.leader.service.remove("other"));
+    writes.push(group.write("key", "2"), deleteAt(group.leader.service, "other"));
     await group.outcome(Promise.all(writes));
     await group.clock.advance(1_000);
     expect(new Set(group.digests()).size).toBe(1);
@@ -89,7 +89,7 @@ describe("a tombstone", () => {
   test("is purged everywhere once every follower has it", async () => {
     const group = await cluster();
     await group.outcome(group.write("key", "1"));
-    await group.outcome(group.leader.service.remove("key"));
+    await group.outcome(deleteAt(group.leader.service, "key"));
     await group.clock.advance(1_500);
     expect(tombstones(group)).toEqual([0, 0, 0, 0, 0, 0]);
     expect(group.leader.service.readLocal("key")).toBeUndefined();
@@ -101,7 +101,7 @@ describe("a tombstone", () => {
     await group.untilEqual();
     group.stall(4);
     group.cut(4);
-    await group.outcome(group.leader.service.remove("key"));
+    await group.outcome(deleteAt(group.leader.service, "key"));
     await group.clock.advance(10_000);
     expect(tombstones(group)).toEqual([1, 1, 1, 1, 1, 0]);
     expect(group.follower(4).service.readLocal("key")?.value).toBe("1");
@@ -119,7 +119,7 @@ describe("a tombstone", () => {
     await group.outcome(group.write("key", "1"));
     await group.clock.advance(10);
     await group.outcome(group.leader.service.configure({ minDelayMs: 0, maxDelayMs: 0 }));
-    await group.outcome(group.leader.service.remove("key"));
+    await group.outcome(deleteAt(group.leader.service, "key"));
     for (let second = 0; second < 40; second++) {
       await group.clock.advance(1_000);
       const held = group.followers.map(({ service }) => service.readLocal("key")?.value);
@@ -135,7 +135,7 @@ describe("a tombstone", () => {
     });
     await group.outcome(group.write("late", "1"));
     await group.outcome(group.leader.service.configure({ minDelayMs: 0, maxDelayMs: 0 }));
-    await group.outcome(group.leader.service.remove("late"));
+    await group.outcome(deleteAt(group.leader.service, "late"));
     group.cut(0);
     await group.clock.advance(2_000);
     expect(tombstones(group)).toEqual([0, 0]);
@@ -172,7 +172,7 @@ async function runRandomFaults(seed: number): Promise<MemoryCluster> {
     const key = `key${below(5)}`;
     const change = async (): Promise<WriteAnswer | RemoveAnswer> =>
       below(4) === 0
-        ? group.leader.service.remove(key)
+        ? deleteAt(group.leader.service, key)
         : group.write(key, JSON.stringify("x".repeat(below(400))));
     const caught = change().then(
       ({ entry, acks, required }) => {

@@ -8,6 +8,7 @@ import { heldAfter } from "../../support/held-after.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { lastOf } from "../../support/last-of.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { putAt } from "../../support/writes.ts";
 
 describe("a forced election (N=4, W=2)", () => {
   test("removes the lost writes from nodes that held them, even one election later", async () => {
@@ -34,11 +35,11 @@ describe("a forced election (N=4, W=2)", () => {
     group.resume(0);
     group.resume(1);
     await group.untilHolds(() => third.service.readiness().ready, 30_000);
-    await group.outcome(third.service.write("new", "3"));
+    await group.outcome(putAt(third.service, "new", "3"));
     await group.untilHolds(() => first.service.status().synced && second.service.status().synced);
     await group.outcome(first.service.promote({ force: false }));
     await group.untilHolds(() => first.service.readiness().ready);
-    await group.outcome(first.service.write("newer", "4"));
+    await group.outcome(putAt(first.service, "newer", "4"));
     await group.clock.advance(2_000);
     for (const { service } of [first, second, third]) {
       expect(service.readLocal("lost")).toBeUndefined();
@@ -78,7 +79,7 @@ describe("a forced election (N=4, W=2)", () => {
     group.resume(0);
     group.resume(1);
     await group.untilHolds(() => third.service.readiness().ready, 30_000);
-    await group.outcome(third.service.write("new", "3"));
+    await group.outcome(putAt(third.service, "new", "3"));
     await group.untilHolds(() => heldAfter(received).has("new"));
     expect(heldAfter(received)).toEqual(
       new Map([

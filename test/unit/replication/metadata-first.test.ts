@@ -10,7 +10,7 @@ test("a transaction carries the metadata while the previous one is uncommitted",
   group.stall(1);
   const { service } = group.leader;
   const put = (key: string) =>
-    service.transact({ conditions: [], operations: [{ do: "add", key, by: 1 }] });
+    service.execute({ conditions: [], operations: [{ do: "add", key, by: 1 }] });
   const [first, second] = [put("a"), put("b")];
   await group.clock.advance(10);
   expect(service.readLocal("a")).toMatchObject({ value: "1" });
@@ -26,12 +26,12 @@ test("with metadata, a member unknown to the next leader blocks no transaction",
   const group = new MemoryCluster({ followers: 4, writeQuorum: 2 });
   await group.start();
   const add = { conditions: [], operations: [{ do: "add", key: "n", by: 1 }] } as const;
-  await group.outcome(group.leader.service.transact(add));
+  await group.outcome(group.leader.service.execute(add));
   group.follower(3).stop();
   group.leader.stop();
   const { service } = group.follower(0);
   await group.outcome(service.promote({ force: false }));
   await group.untilHolds(() => service.readiness().ready);
-  await group.outcome(service.transact(add));
+  await group.outcome(service.execute(add));
   expect(service.readLocal("n")).toMatchObject({ value: "2" });
 });

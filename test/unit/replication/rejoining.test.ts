@@ -5,6 +5,7 @@
 import { describe, expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { deleteAt } from "../../support/writes.ts";
 
 async function cluster(options: Partial<ConstructorParameters<typeof MemoryCluster>[0]> = {}) {
   const started = new MemoryCluster({ followers: 3, writeQuorum: 1, ...options });
@@ -27,7 +28,7 @@ describe("a follower that was disconnected", () => {
     group.stall(2);
     group.cut(2);
     await writeMany(group, 30, "2");
-    await group.outcome(group.leader.service.remove("key0"));
+    await group.outcome(deleteAt(group.leader.service, "key0"));
     expect(group.follower(2).service.readLocal("key1")?.value).toBe("1");
     group.resume(2);
     await group.untilEqual();

@@ -9,6 +9,7 @@ import { KeptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { deleteAt } from "../../support/writes.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const opened: KeptStorages[] = [];
@@ -44,7 +45,7 @@ describe("a group whose nodes have disks", () => {
     for (let index = 0; index < 20; index++) {
       await group.outcome(group.write(`key${index}`, String(index)));
     }
-    await group.outcome(group.leader.service.remove("key0"));
+    await group.outcome(deleteAt(group.leader.service, "key0"));
     stopAll(group);
     for (const member of membersOf(group)) member.start();
     await group.untilHolds(() => group.leader.service.readiness().ready);

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import type { Watch, WatchEvent } from "../../../src/api/watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { deleteAt } from "../../support/writes.ts";
 
 const KEYS = ["a", "b", "c", "d"];
 
@@ -47,7 +48,7 @@ test("a watcher of an empty group receives the first batch as one event", async 
   const empty = await untilCaughtUp(group, service.watch({ prefix: "", after: undefined }));
   expect(empty).toMatchObject([{ type: "caught-up" }]);
   const operations = ["a", "b"].map((key) => ({ do: "put", key, value: "1" }) as const);
-  await group.outcome(service.transact({ conditions: [], operations }));
+  await group.outcome(service.execute({ conditions: [], operations }));
   const after = empty[0]?.token;
   expect(await untilCaughtUp(group, service.watch({ prefix: "", after }))).toMatchObject([
     { type: "catching-up" },
@@ -67,7 +68,7 @@ describe("a watcher whose connection breaks during the initial snapshot", () => 
     const { service } = group.leader;
     const first = await untilCaughtUp(group, service.watch({ prefix: "", after: undefined }));
     const events = first.slice(0, read);
-    if (removed !== "") await group.outcome(service.remove(removed));
+    if (removed !== "") await group.outcome(deleteAt(service, removed));
     await group.outcome(group.write("b", "2"));
     const after = events.at(-1)?.token;
     events.push(...(await untilCaughtUp(group, service.watch({ prefix: "", after }))));

@@ -4,6 +4,7 @@ import type { ReplicaTrace, WriteTrace } from "../../../src/api/write-trace.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { WriteTracer } from "../../../src/replication/leader/write-tracer.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { deleteAt } from "../../support/writes.ts";
 
 async function cluster(options: { writeQuorum: number; minDelayMs?: number; maxDelayMs?: number }) {
   const group = new MemoryCluster({ followers: 5, ...options });
@@ -51,7 +52,7 @@ test("only the first write after each request for a trace is traced", async () =
   await group.outcome(group.write("first", "1"));
   await group.outcome(group.write("second", "1"));
   expect(look(group).entry.key).toBe("first");
-  await group.outcome(group.leader.service.remove("second"));
+  await group.outcome(deleteAt(group.leader.service, "second"));
   expect(look(group).entry).toMatchObject({ key: "second", value: undefined });
 });
 

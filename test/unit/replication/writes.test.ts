@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { list } from "../../../src/base/words.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { deleteAt, putAt } from "../../support/writes.ts";
 
 async function cluster(options: Partial<ConstructorParameters<typeof MemoryCluster>[0]> = {}) {
   const started = new MemoryCluster({ followers: 5, writeQuorum: 3, ...options });
@@ -155,7 +156,7 @@ describe("a refused write", () => {
 
   test("is the result of writing to a follower", async () => {
     const group = await cluster();
-    const error = await kvErrorOf(() => group.follower(0).service.write("key", "1"));
+    const error = await kvErrorOf(() => putAt(group.follower(0).service, "key", "1"));
     expect(error).toMatchObject({ code: "not_leader", outcome: "refused" });
     expect(error.details).toEqual({ leader: "http://leader" });
   });
@@ -165,7 +166,7 @@ describe("a removal", () => {
   test("of an existing key leaves a tombstone on every node", async () => {
     const group = await cluster();
     await group.outcome(group.write("key", "1"));
-    const answer = await group.outcome(group.leader.service.remove("key"));
+    const answer = await group.outcome(deleteAt(group.leader.service, "key"));
     expect(answer).toMatchObject({ existed: true, acks: 3, required: 3 });
     await group.untilEqual();
     expect(group.follower(0).service.readLocal("key")).toMatchObject({ value: undefined });
@@ -173,7 +174,7 @@ describe("a removal", () => {
 
   test("of an absent key creates no entry", async () => {
     const group = await cluster();
-    const answer = await group.outcome(group.leader.service.remove("key"));
+    const answer = await group.outcome(deleteAt(group.leader.service, "key"));
     expect(answer).toEqual({ existed: false, entry: undefined, acks: 0, required: 0 });
     expect(group.leader.service.status().watermark).toBe(0);
   });
@@ -182,9 +183,9 @@ describe("a removal", () => {
     const group = await cluster({ writeQuorum: 5 });
     await group.outcome(group.write("key", "1"));
     group.stall(4);
-    const first = group.leader.service.remove("key");
+    const first = deleteAt(group.leader.service, "key");
     let answered = false;
-    const second = group.leader.service.remove("key").finally(() => {
+    const second = deleteAt(group.leader.service, "key").finally(() => {
       answered = true;
     });
     await group.clock.advance(500);

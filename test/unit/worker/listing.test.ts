@@ -5,6 +5,7 @@ import { compareKeys } from "../../../src/entries/key-order.ts";
 import { mergeOrdered } from "../../../src/routing/ordered-merge.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
+import { putAt } from "../../support/writes.ts";
 
 const LETTERS = ["a", "b", "ö", "z", "𝄞"];
 const KEYS = Array.from({ length: 60 }, (_, index) => `${LETTERS[index % 5]}-${index}`);
@@ -14,7 +15,7 @@ async function filled() {
   const group = new MemoryPartitioned({ workers: 4, partitions: 8 });
   await group.start();
   const [first] = group.workers;
-  await group.outcome(Promise.all(KEYS.map((key) => first!.service.write(key, `"${key}"`))));
+  await group.outcome(Promise.all(KEYS.map((key) => putAt(first!.service, key, `"${key}"`))));
   return group;
 }
 

@@ -1,6 +1,7 @@
 /** `POST /pull` between replicas that hold the cluster's own writes. */
 import { describe, expect, test } from "bun:test";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
+import { putAt } from "../../support/writes.ts";
 
 const KEY = "key";
 
@@ -14,7 +15,7 @@ async function oneBehind() {
     WorkerPlace,
   ];
   group.network.stall(behind.settings.address);
-  await group.outcome(primary.service.write(KEY, "1"));
+  await group.outcome(putAt(primary.service, KEY, "1"));
   await group.untilHolds(() => valueAt(source) === "1");
   return { group, source, behind };
 }

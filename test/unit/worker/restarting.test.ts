@@ -8,6 +8,7 @@ import { MAP_GROUP, WorkerMap } from "../../../src/worker/worker-map.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { putAt } from "../../support/writes.ts";
 
 const CLUSTER: ClusterIdentity = {
   id: "c",
@@ -82,7 +83,7 @@ describe("workers with disks", () => {
     const group = await onDisks();
     const keys = Array.from({ length: 20 }, (_, index) => `key${index}`);
     const [first] = group.workers;
-    await group.outcome(Promise.all(keys.map((key) => first!.service.write(key, "1"))));
+    await group.outcome(Promise.all(keys.map((key) => putAt(first!.service, key, "1"))));
     group.stopController();
     for (const place of group.workers) {
       place.stop();
@@ -94,7 +95,7 @@ describe("workers with disks", () => {
     for (const key of keys) {
       const read = await group.outcome(first!.service.readLinearizable(key));
       expect(read).toMatchObject({ value: "1" });
-      await group.outcome(first!.service.write(key, "2"));
+      await group.outcome(putAt(first!.service, key, "2"));
     }
   });
 
@@ -115,7 +116,7 @@ describe("workers with disks", () => {
     const group = await onDisks();
     const keys = Array.from({ length: 20 }, (_, index) => `key${index}`);
     const [first] = group.workers;
-    await group.outcome(Promise.all(keys.map((key) => first!.service.write(key, "1"))));
+    await group.outcome(Promise.all(keys.map((key) => putAt(first!.service, key, "1"))));
     const movers = group.workers.slice(0, moved);
     for (const place of movers) place.stop();
     if (moved === 3) {
@@ -136,7 +137,7 @@ describe("workers with disks", () => {
       const read = await group.outcome(place.service.readLinearizable("key7"));
       expect(read).toMatchObject({ value: "1" });
     }
-    await group.outcome(Promise.all(keys.map((key) => first!.service.write(key, "2"))));
+    await group.outcome(Promise.all(keys.map((key) => putAt(first!.service, key, "2"))));
     expect(group.controller.events.map(({ type }) => type)).not.toContain("possible_loss");
   });
 
@@ -163,7 +164,7 @@ describe("a worker that is shutting down", () => {
     let written = 0;
     const writeOn = async (key: string) => {
       while (!stopped) {
-        await other!.service.write(key, "1").catch(() => {
+        await putAt(other!.service, key, "1").catch(() => {
           failed += 1;
         });
         written += 1;
@@ -211,7 +212,7 @@ describe("workers without disks", () => {
   async function written() {
     const group = new MemoryPartitioned({ workers: 3, partitions: 1 });
     await group.start();
-    await group.outcome(group.workers[0]!.service.write("key", "1"));
+    await group.outcome(putAt(group.workers[0]!.service, "key", "1"));
     await group.clock.advance(1_000);
     const primary = group.primaryOf("key");
     return { group, primary, last: group.workers.findLast((place) => place !== primary)! };
@@ -275,7 +276,7 @@ describe("workers without disks", () => {
     expect(leader()?.commitWatermark).toBe(0);
     // With a real clock, one for each skipped sequence number would exhaust the memory.
     expect(leader()?.pendingCount).toBe(1);
-    const { entry } = await group.outcome(others[0]!.service.write("key", "2"));
+    const { entry } = await group.outcome(putAt(others[0]!.service, "key", "2"));
     expect(leader()?.commitWatermark).toBe(entry.sequence);
   });
 
@@ -283,10 +284,10 @@ describe("workers without disks", () => {
     const { group, primary } = await written();
     const before = (await group.outcome(primary.service.readLinearizable("key")))!;
     await restartAllBut(group, []);
-    const { entry } = await group.outcome(group.workers[0]!.service.write("key", "2"));
+    const { entry } = await group.outcome(putAt(group.workers[0]!.service, "key", "2"));
     await group.clock.advance(10);
     await restartAllBut(group, []);
-    const { entry: last } = await group.outcome(group.workers[0]!.service.write("key", "3"));
+    const { entry: last } = await group.outcome(putAt(group.workers[0]!.service, "key", "3"));
     const [first, ...later] = [before, entry, last].map(({ epoch, sequence }) => {
       return { generation: generationOf(epoch), sequence };
     });

@@ -1,9 +1,10 @@
 /** Any worker accepts any request, and routes it to the key's primary. */
 import { describe, expect, test } from "bun:test";
 import { type ErrorCode, KvError, type Outcome } from "../../../src/base/errors.ts";
-import { isRetryable } from "../../../src/routing/router.ts";
+import { isRetryable } from "../../../src/routing/routed-request.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
+import { deleteAt, putAt } from "../../support/writes.ts";
 
 async function cluster(options: Partial<ConstructorParameters<typeof MemoryPartitioned>[0]> = {}) {
   const started = new MemoryPartitioned({ workers: 4, partitions: 8, ...options });
@@ -13,7 +14,7 @@ async function cluster(options: Partial<ConstructorParameters<typeof MemoryParti
 
 /** Writes through one worker, and lets the clock run until it is answered. */
 function write(group: MemoryPartitioned, place: WorkerPlace, key: string, value: string) {
-  return group.outcome(place.service.write(key, value));
+  return group.outcome(putAt(place.service, key, value));
 }
 
 describe("a request to any worker", () => {
@@ -37,8 +38,8 @@ describe("a request to any worker", () => {
     const primary = group.primaryOf("gone");
     const other = group.otherThan(primary);
     await write(group, other, "gone", "1");
-    expect(await group.outcome(other.service.remove("gone"))).toMatchObject({ existed: true });
-    expect(await group.outcome(other.service.remove("gone"))).toMatchObject({ existed: false });
+    expect(await group.outcome(deleteAt(other.service, "gone"))).toMatchObject({ existed: true });
+    expect(await group.outcome(deleteAt(other.service, "gone"))).toMatchObject({ existed: false });
     const read = await group.outcome(other.service.readLinearizable("gone"));
     expect(read?.value).toBeUndefined();
   });
@@ -63,7 +64,7 @@ describe("a request to any worker", () => {
     const group = await cluster();
     const primary = group.primaryOf("key");
     const { here } = group.otherThan(primary).service.partitioned;
-    const error = await kvErrorOf(() => here.write("key", "1"));
+    const error = await kvErrorOf(() => putAt(here, "key", "1"));
     expect(error).toMatchObject({ code: "recovering", outcome: "refused" });
     expect(error.details).toMatchObject({ primary: primary.settings.address, generation: 1 });
   });
@@ -150,7 +151,7 @@ describe("pending writes", () => {
         const refused = (error: { code?: string }) => {
           overloaded += error.code === "overloaded" ? 1 : 0;
         };
-        ends.push((async () => first.service.write(key, value))().catch(refused));
+        ends.push((async () => putAt(first.service, key, value))().catch(refused));
         await group.clock.advance(5);
       }
       if (overloaded > 0) {
@@ -173,7 +174,7 @@ test("a worker with too much replication in flight refuses writes, but stays rea
   }
   const key = ["a", "b", "c", "d", "e", "f", "g"].find((each) => group.primaryOf(each) === first);
   const value = JSON.stringify("x".repeat(5_000));
-  const writeNow = async () => first.service.write(key ?? "", value);
+  const writeNow = async () => putAt(first.service, key ?? "", value);
   const waiting: Promise<unknown>[] = [];
   for (let count = 0; count < 2; count++) {
     waiting.push(writeNow());
@@ -206,7 +207,7 @@ describe("without a controller", () => {
     const [alone] = group.workers as [WorkerPlace];
     alone.start();
     await group.clock.advance(100);
-    const error = await kvErrorOf(() => alone.service.write("key", "1"));
+    const error = await kvErrorOf(() => putAt(alone.service, "key", "1"));
     expect(error).toMatchObject({ code: "recovering", outcome: "refused" });
     expect(error.message).toContain("controller");
     expect(alone.service.readiness()).toMatchObject({ ready: false, error: "recovering" });
@@ -223,6 +224,7 @@ test("a request is retried if it certainly changed nothing and a retry may succe
     ["leader_changed", "indeterminate", false, true],
     // Deleting an absent key only reads.
     ["leader_changed", undefined, true, true],
+    ["leader_changed", "refused", true, true],
     ["quorum_timeout", "indeterminate", false, false],
   ] as const;
   for (const [code, outcome, write, read] of table) {

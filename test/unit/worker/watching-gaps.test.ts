@@ -4,6 +4,7 @@ import type { ReplicaEvent } from "../../../src/api/watch.ts";
 import { followWatch } from "../../support/follow-watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
+import { putAt } from "../../support/writes.ts";
 
 const OPTIONS = { prefix: "", after: undefined, requireLeader: true };
 
@@ -19,7 +20,7 @@ describe("a cluster watch", () => {
     await cluster.untilHolds(() => watcher.caughtUp);
     lost.stop();
     await cluster.clock.advance(40_000);
-    await cluster.outcome(first.service.write(key, "1"));
+    await cluster.outcome(putAt(first.service, key, "1"));
     await cluster.untilHolds(() => heldAfter(watcher.events).has(key));
     expect(watcher).toMatchObject({ ended: false, caughtUp: true });
     expect(watcher.events.map(({ type }) => type).join()).toMatch(
@@ -34,7 +35,7 @@ describe("a cluster watch", () => {
     const place = cluster.otherThan(primary);
     const watcher = watchAt(place);
     cluster.network.stall(place.address);
-    await cluster.outcome(primary.service.write("key", "1"));
+    await cluster.outcome(putAt(primary.service, "key", "1"));
     await cluster.untilHolds(
       () => heldAfter(watcher.events).has("key") && watcher.caughtUp,
       10_000,
@@ -64,7 +65,7 @@ describe("a cluster watch", () => {
     const { service } = cluster.primaryOf("key");
     const relay = service.partitioned.watchReplicas({ prefix: "", after: new Map([[0, 0]]) });
     const events: ReplicaEvent[] = [...(await cluster.outcome(relay.next()))];
-    const writes = Array.from({ length: 1_100 }, () => service.write("key", "1"));
+    const writes = Array.from({ length: 1_100 }, () => putAt(service, "key", "1"));
     await cluster.outcome(Promise.all(writes));
     events.push(...(await cluster.outcome(relay.next())));
     expect(events.map(({ type }) => type).join()).toMatch(

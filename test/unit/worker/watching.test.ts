@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import type { WatchEvent, WatchOptions } from "../../../src/api/watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
+import { putAt } from "../../support/writes.ts";
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `key${index}`);
 
@@ -22,7 +23,7 @@ function follow(place: WorkerPlace, after?: string): WatchEvent[] {
 
 async function writeAll(cluster: MemoryPartitioned, at: WorkerPlace, value: string) {
   for (const key of KEYS) {
-    await cluster.outcome(at.service.write(key, value));
+    await cluster.outcome(putAt(at.service, key, value));
   }
 }
 
@@ -71,7 +72,7 @@ describe("a watcher", () => {
     lost.stop();
     lost.start();
     await cluster.untilReady();
-    await cluster.outcome(first.service.write(key, "2"));
+    await cluster.outcome(putAt(first.service, key, "2"));
     const resumed = follow(first, before);
     for (const each of [received, resumed]) {
       await cluster.untilHolds(() => heldAfter(each).get(key) === "2");

@@ -3,8 +3,8 @@
  * enough replicas for each acknowledged write.
  */
 
-import type { WriteAnswer } from "../../../../src/api/service.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
+import type { WriteAnswer } from "../../../support/writes.ts";
 import { Acknowledgements, type HeldAt } from "../../invariants/acknowledgements.ts";
 import type { Rule } from "../../invariants/violation.ts";
 

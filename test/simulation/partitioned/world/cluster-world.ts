@@ -5,8 +5,10 @@
 
 import type { HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
 import { partitionOf } from "../../../../src/api/placement.ts";
-import type { RemoveAnswer, WriteAnswer } from "../../../../src/api/service.ts";
+import type { Writes } from "../../../../src/api/service.ts";
+import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
+import { removeAnswerOf, type WriteAnswer, writeAnswerOf } from "../../../support/writes.ts";
 import { createStream } from "../../draw.ts";
 import type { LoggedOperation } from "../../invariants/operation-log.ts";
 import { isSame, StateWatch } from "../../invariants/state-watch.ts";
@@ -161,7 +163,7 @@ export class ClusterWorld extends SimulatedWorld {
   }
 
   /** Called in the primary's process for a write, or for a delete that created a tombstone. */
-  acknowledged({ name, machine, gate }: WorkerProcess, answer: WriteAnswer): void {
+  #onAcknowledged({ name, machine, gate }: WorkerProcess, answer: WriteAnswer): void {
     // A dead process cannot respond, even if its pending code still runs.
     if (!gate.alive) {
       return;
@@ -183,12 +185,27 @@ export class ClusterWorld extends SimulatedWorld {
     }
   }
 
+  async execute(
+    process: WorkerProcess,
+    service: Writes,
+    transaction: Transaction,
+  ): Promise<TransactionAnswer> {
+    const [operation] = transaction.operations;
+    const run = () => service.execute(transaction);
+    if (operation?.do === "delete") return this.#watchRemoval(process, operation.key, run);
+    const answer = await run();
+    if (operation?.do === "put" && (answer.node ?? process.machine.id) === process.machine.id) {
+      this.#onAcknowledged(process, writeAnswerOf(operation.key, operation.value, answer));
+    }
+    return answer;
+  }
+
   /** Deletes a key at a worker that may be its primary, and records the resulting tombstone. */
-  async watchRemoval(
+  async #watchRemoval(
     process: WorkerProcess,
     key: string,
-    remove: () => Promise<RemoveAnswer>,
-  ): Promise<RemoveAnswer> {
+    remove: () => Promise<TransactionAnswer>,
+  ): Promise<TransactionAnswer> {
     const partition = partitionOf(key, this.parameters.partitions);
     const current = () => process.worker.node.groups.get(partition)?.replica.get(key);
     const before = current();
@@ -200,9 +217,9 @@ export class ClusterWorld extends SimulatedWorld {
       this.watchOf(key).removed(operation, after);
     }
     const answer = await removal;
-    const { existed, entry, acks, required, node } = answer;
+    const { existed, entry, acks, required, node } = removeAnswerOf(key, answer);
     if (existed && entry !== undefined && (node === undefined || node === process.machine.id)) {
-      this.acknowledged(process, { entry, acks, required });
+      this.#onAcknowledged(process, { entry, acks, required });
     }
     return answer;
   }

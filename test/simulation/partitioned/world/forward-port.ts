@@ -3,7 +3,7 @@
 import type { ForwardPort, Sent } from "../../../../src/api/forward-port.ts";
 import type { KvService } from "../../../../src/api/service.ts";
 import { KvError } from "../../../../src/base/errors.ts";
-import type { Entry } from "../../../../src/entries/entry.ts";
+import type { Version } from "../../../../src/entries/version.ts";
 import type { Returned } from "./calls.ts";
 import type { Surroundings, WorkerProcess } from "./surroundings.ts";
 
@@ -34,21 +34,13 @@ export function createForwardPort(world: Surroundings, from: WorkerProcess): For
       });
     });
   return {
-    write: (to, key, value) =>
+    execute: (to, transaction) =>
       send(to, async (service, target) => {
-        const answer = await service.write(key, value);
-        world.acknowledged(target, answer);
-        return { ...answer, entry: asOverHttp(answer.entry), node: target.machine.id };
+        const answer = await world.execute(target, service, transaction);
+        const version = answer.version && asOverHttp(answer.version);
+        return { ...answer, version, node: target.machine.id };
       }),
-    execute: (to, asked) => send(to, async (service) => service.transact(asked)),
-    transact: (to, asked) => send(to, async (service) => service.transact(asked)),
     settle: (to, doubtful) => send(to, async (service) => service.settle(doubtful)),
-    remove: (to, key) =>
-      send(to, async (service, target) => {
-        const answer = await world.watchRemoval(target, key, () => service.remove(key));
-        const entry = answer.entry && asOverHttp(answer.entry);
-        return { ...answer, entry, node: target.machine.id };
-      }),
     read: (to, key, level) =>
       send(to, async (service, target) => {
         const entry = await (level === "local"
@@ -88,6 +80,6 @@ function sentOf<T>(world: Surroundings, to: string, returned: Returned<T>): Sent
 }
 
 /** HTTP responses omit the fractional part of an epoch. */
-function asOverHttp(entry: Entry): Entry {
+function asOverHttp<T extends Version>(entry: T): T {
   return { ...entry, epoch: Math.floor(entry.epoch) };
 }

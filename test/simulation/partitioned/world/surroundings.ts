@@ -1,7 +1,8 @@
 /** The interfaces through which the parts of a cluster simulation use each other. */
 
 import type { HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
-import type { RemoveAnswer, WriteAnswer } from "../../../../src/api/service.ts";
+import type { Writes } from "../../../../src/api/service.ts";
+import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
 import type { Controller } from "../../../../src/controller/controller.ts";
 import type { Worker } from "../../../../src/worker/worker.ts";
 import type { VirtualClock } from "../../../support/virtual-clock.ts";
@@ -73,12 +74,6 @@ export interface Surroundings {
   /** Called when the controller sends a response, and when the worker receives it. */
   told(answer: HeartbeatAnswer, to: number): void;
   heard(answer: HeartbeatAnswer, by: number): void;
-  /** Called in the primary's process for a write, or for a delete that created a tombstone. */
-  acknowledged(process: WorkerProcess, answer: WriteAnswer): void;
-  /** Deletes a key at a worker that may be its primary, and records the resulting tombstone. */
-  watchRemoval(
-    process: WorkerProcess,
-    key: string,
-    remove: () => Promise<RemoveAnswer>,
-  ): Promise<RemoveAnswer>;
+  /** Runs a put or delete at a worker that may be its primary, and records what it writes. */
+  execute(process: WorkerProcess, service: Writes, asked: Transaction): Promise<TransactionAnswer>;
 }

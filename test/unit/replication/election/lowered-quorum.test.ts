@@ -1,6 +1,7 @@
 /** What the next leader waits for when a leader fails right after its write quorum was lowered. */
 import { describe, expect, test } from "bun:test";
 import { MemoryCluster } from "../../../support/memory-cluster.ts";
+import { putAt } from "../../../support/writes.ts";
 
 /** Starts a group of six in which every follower must acknowledge a write. */
 async function startGroup() {
@@ -31,7 +32,7 @@ describe("a quorum lowered from 5 to 1 just before the leader fails", () => {
     expect((await cluster.outcome(lower())).writeQuorum).toBe(1);
     await replaceLeader();
     expect(successor.readiness()).toEqual({ ready: true });
-    expect((await cluster.outcome(successor.write("key", "1"))).required).toBe(1);
+    expect((await cluster.outcome(putAt(successor, "key", "1"))).required).toBe(1);
   });
 
   test("otherwise makes the next leader wait for the old one, and report it", async () => {

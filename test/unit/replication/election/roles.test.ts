@@ -5,6 +5,7 @@ import { describe, expect, test } from "bun:test";
 import { type LogFields, silentLogger } from "../../../../src/base/log.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import { MemoryCluster } from "../../../support/memory-cluster.ts";
+import { putAt } from "../../../support/writes.ts";
 
 async function cluster(followers: number, writeQuorum: number): Promise<MemoryCluster> {
   const group = new MemoryCluster({ followers, writeQuorum });
@@ -22,7 +23,7 @@ describe("followers whose leader is gone", () => {
     for (const { service } of group.followers) {
       expect(service.status().role).toBe("follower");
       expect(service.readLocal("key")?.value).toBe("1");
-      const error = await kvErrorOf(() => service.write("key", "2"));
+      const error = await kvErrorOf(() => putAt(service, "key", "2"));
       expect(error).toMatchObject({ code: "not_leader", outcome: "refused" });
       expect(service.readiness()).toMatchObject({ ready: false, error: "recovering" });
     }
@@ -68,7 +69,7 @@ describe("followers whose leader is gone", () => {
 describe("--force-unclean", () => {
   const FORCE = "--force-unclean";
   const refusalOf = async ({ service }: MemoryCluster["leader"]) => {
-    return (await kvErrorOf(() => service.write("key", "2"))).message;
+    return (await kvErrorOf(() => putAt(service, "key", "2"))).message;
   };
 
   test("is suggested only in answer to a promotion, and only if it would help", async () => {

@@ -1,6 +1,7 @@
 /** What a removal reports about a key that has expired, or that a queued request changes. */
 import { expect, test } from "bun:test";
 import { MemoryCluster } from "../../../support/memory-cluster.ts";
+import { deleteAt, putAt } from "../../../support/writes.ts";
 
 async function startedGroup() {
   const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
@@ -15,24 +16,24 @@ test.each([
   const group = await startedGroup();
   const { service, node } = group.leader;
   const operations = [{ do: "put", key: "session", value: "1", ttlMs }] as const;
-  await group.outcome(service.transact({ conditions: [], operations }));
+  await group.outcome(service.execute({ conditions: [], operations }));
   await group.clock.advance(3);
   expect(node.group.replica.get("session")?.value).toBeDefined();
   expect(service.readLocal("session") !== undefined).toBe(existed);
 
-  expect(await group.outcome(service.remove("session"))).toMatchObject({ existed, acks: 1 });
+  expect(await group.outcome(deleteAt(service, "session"))).toMatchObject({ existed, acks: 1 });
   expect(node.group.replica.get("session")?.value).toBeUndefined();
 });
 
 test("of two removals queued behind a transaction, only the first finds the key", async () => {
   const group = await startedGroup();
   const { service } = group.leader;
-  const written = service.write("counter", "1");
-  const added = service.transact({
+  const written = putAt(service, "counter", "1");
+  const added = service.execute({
     conditions: [],
     operations: [{ do: "add", key: "counter", by: 1 }],
   });
-  const removals = Promise.all([service.remove("counter"), service.remove("counter")]);
+  const removals = Promise.all([deleteAt(service, "counter"), deleteAt(service, "counter")]);
   const [answers] = await group.outcome(Promise.all([removals, written, added]));
   expect(answers.map(({ existed }) => existed)).toEqual([true, false]);
 });

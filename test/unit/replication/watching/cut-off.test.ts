@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { followWatch } from "../../../support/follow-watch.ts";
 import { heldAfter } from "../../../support/held-after.ts";
 import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
+import { putAt } from "../../../support/writes.ts";
 
 const watchAt = ({ service }: Member, requireLeader = true) =>
   followWatch(service.watch({ prefix: "", after: undefined, requireLeader }));
@@ -52,7 +53,7 @@ describe("a watch stays open", () => {
     group.leader.stop();
     await group.clock.advance(5 * failoverMs + 10_000);
     const next = group.followers.find(({ service }) => service.status().role === "leader");
-    await group.outcome(next!.service.write("key", "new"));
+    await group.outcome(putAt(next!.service, "key", "new"));
     await group.untilHolds(() =>
       watchers.every(({ events }) => heldAfter(events).get("key") === "new"),
     );

@@ -13,12 +13,12 @@ async function startBank(maxDelayMs = 0) {
   await group.start();
   const { service } = group.leader;
   const operations = ACCOUNTS.map((key) => ({ do: "add", key, by: BALANCE }) as const);
-  await group.outcome(service.transact({ conditions: [], operations }));
+  await group.outcome(service.execute({ conditions: [], operations }));
   await group.clock.advance(1_000);
   const move = async (count: number) => {
     for (let n = 0; n < count; n++) {
       const operations = transfer(n).map((each) => ({ do: "add", ...each }) as const);
-      await group.outcome(service.transact({ conditions: [], operations }));
+      await group.outcome(service.execute({ conditions: [], operations }));
     }
   };
   return { group, move };
