@@ -30,7 +30,7 @@ const GROUP_BUGS = {
 } as const;
 
 /** Bugs in preconditions, batches, TTLs, idempotency keys and watches. */
-export const TRANSACTION_BUGS = {
+const TRANSACTION_BUGS = {
   "decided-on-uncommitted": "preconditions and batches are evaluated against uncommitted writes",
   "read-in-batch": "a batch is answered before the values it read are committed",
   "batch-split": "a catch-up or election page ends in the middle of a batch",
@@ -41,6 +41,14 @@ export const TRANSACTION_BUGS = {
   "watch-uncommitted": "a watcher is sent uncommitted writes",
   "watch-overtaken": "a watcher is sent a batch without the entries that later writes replaced",
   "gap-unannounced": "a watcher is sent merged writes or a reset without a catching-up event",
+} as const;
+
+/** Bugs in the read barrier, which make a fresh read at a follower stale. */
+const BARRIER_BUGS = {
+  "barrier-at-commit": "a read barrier is the commit watermark instead of the newest write",
+  "barrier-reused": "a read shares a barrier that was sent before the read arrived",
+  "barrier-unawaited": "a follower serves a read before it has the writes up to its barrier",
+  "barrier-own-clock": "a fresh read judges expiry by the follower's clock",
 } as const;
 
 /** Bugs that need a cluster with a controller. */
@@ -54,7 +62,7 @@ export const CLUSTER_BUGS = {
   "generation-reissued": "the controller responds before it has stored its decision",
 } as const;
 
-export const INJECTED_BUGS = { ...GROUP_BUGS, ...TRANSACTION_BUGS, ...CLUSTER_BUGS } as const;
+export const INJECTED_BUGS = { ...GROUP_BUGS, ...TRANSACTION_BUGS, ...BARRIER_BUGS, ...CLUSTER_BUGS } as const;
 
 export type InjectedBug = keyof typeof INJECTED_BUGS;
 

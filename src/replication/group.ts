@@ -22,6 +22,7 @@ import type { Version } from "../entries/version.ts";
 import { Acceptor } from "./election/acceptor.ts";
 import { Roles } from "./election/roles.ts";
 import type { GroupFollower } from "./follower/group-follower.ts";
+import { ReadBarriers } from "./follower/read-barriers.ts";
 import { type GroupOptions, GroupState } from "./group-state.ts";
 import type { Participant } from "./journal.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
@@ -35,6 +36,7 @@ import { historyIdOf } from "./watching/token.ts";
 import { Waiters } from "./watching/waiters.ts";
 
 export class Group implements Participant {
+  readonly barriers: ReadBarriers;
   readonly #state: GroupState;
   readonly #roles: Roles;
   readonly #acceptor: Acceptor;
@@ -49,6 +51,7 @@ export class Group implements Participant {
     this.#state.committed = () => this.#notifyWaiters();
     this.#waiters = new Waiters(options.clock);
     this.#contact = new Contact(this.#state);
+    this.barriers = new ReadBarriers(this.#state);
     this.#roles = new Roles(this.#state);
     this.#acceptor = new Acceptor(this.#state, this.#roles);
   }
@@ -178,7 +181,7 @@ export class Group implements Participant {
     this.#feed?.turn();
   }
 
-  readonly #clockMs = (): number => this.#state.clockMs();
+  readonly #clockMs = (): number => this.barriers.clockMs();
 
   /** The warnings about possible data loss. */
   get possibleLoss(): readonly string[] {
@@ -313,7 +316,11 @@ export class Group implements Participant {
     if ("copy" in message && message.copy !== this.#state.options.copy) {
       return;
     }
-    this.#acceptor.message(link, address, message);
+    if (message.type === "barrier") {
+      this.barriers.answered(link, message);
+    } else {
+      this.#acceptor.message(link, address, message);
+    }
   }
 
   /** `lastHeardMs` is the time of the peer's last message; see ElectionTimer.lost. */
@@ -346,6 +353,7 @@ export class Group implements Participant {
 
   turnEnded(): void {
     this.#state.replica.flush();
+    this.barriers.turnEnded();
   }
 
   storageFailed(_error: StorageError): void {

@@ -202,6 +202,25 @@ export interface AcknowledgeMessage extends OfEpoch {
   readonly ack: Acknowledgement;
 }
 
+/** Requests a read barrier. Answered by `barrier`. Protocol 4 only. */
+export interface RequestBarrierMessage extends OfEpoch {
+  readonly type: "requestBarrier";
+  /** Numbers the request. The answer repeats it. */
+  readonly number: number;
+  /** See AcknowledgeMessage. */
+  readonly receivedBytes: number;
+}
+
+/** The leader's position at a moment after it received the request with this number. */
+export interface BarrierMessage extends OfEpoch {
+  readonly type: "barrier";
+  readonly number: number;
+  /** The sequence number of the newest write, committed or not. */
+  readonly sequence: number;
+  /** The group clock in whole milliseconds. */
+  readonly clockMs: number;
+}
+
 /** A message from a leader or candidate. */
 export type DialerMessage =
   | PreVoteMessage
@@ -212,7 +231,8 @@ export type DialerMessage =
   | EntriesMessage
   | PageMessage
   | ComparedMessage
-  | HeartbeatMessage;
+  | HeartbeatMessage
+  | BarrierMessage;
 
 /** A message to a leader or candidate. */
 export type AnswerMessage =
@@ -222,7 +242,8 @@ export type AnswerMessage =
   | FetchedMessage
   | IncarnationRecordedMessage
   | CompareMessage
-  | AcknowledgeMessage;
+  | AcknowledgeMessage
+  | RequestBarrierMessage;
 
 /** A message for one group. */
 export type GroupMessage = DialerMessage | AnswerMessage;
@@ -242,6 +263,7 @@ export function isAnswer(message: GroupMessage): message is AnswerMessage {
     case "incarnationRecorded":
     case "compare":
     case "acknowledge":
+    case "requestBarrier":
       return true;
     default:
       return false;

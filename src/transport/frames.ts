@@ -186,6 +186,8 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   ping: plain("ping", {}),
   pong: plain("pong", { receivedBytes: COUNT }),
   leave: plain("leave", { group: UINT32 }),
+  requestBarrier: inEpoch("requestBarrier", { number: COUNT, receivedBytes: COUNT }),
+  barrier: inEpoch("barrier", { number: COUNT, sequence: COUNT, clockMs: COUNT }),
 };
 
 const KINDS = Object.keys(MESSAGES) as readonly Kind[];

@@ -9,6 +9,7 @@
 import { Clients } from "./clients.ts";
 import { drawParameters } from "./draw-parameters.ts";
 import { Faults } from "./faults/faults.ts";
+import { FreshReads } from "./fresh-reads.ts";
 import { formatParameters, type Parameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { judge, resultOf, type SimulatedRun } from "./result.ts";
@@ -59,6 +60,7 @@ function simulate(parts: { world: World; clients: Clients; faults: Faults }): nu
   const { parameters, clock } = world;
   const recovery = new Recovery(world, clients);
   const transactions = new TransactionClients(world);
+  const freshReads = new FreshReads(world);
   for (const member of world.members) {
     member.start();
   }
@@ -74,10 +76,12 @@ function simulate(parts: { world: World; clients: Clients; faults: Faults }): nu
   }
   clients.start();
   transactions.start();
+  freshReads.start();
   faults.start();
   world.runUntil(() => false, parameters.faultsMs);
   clients.stop();
   transactions.stop();
+  freshReads.stop();
   faults.heal();
   world.runUntil(() => clients.inFlight + transactions.inFlight === 0, ANSWERS_MS);
   recovery.untilWritable();

@@ -171,6 +171,16 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
       above: fc.array(count, { maxLength: 20 }),
     }),
   }),
+  requestBarrier: fc.record({
+    type: fc.constant("requestBarrier"),
+    ...scope,
+    ...{ number: count, receivedBytes: count },
+  }),
+  barrier: fc.record({
+    type: fc.constant("barrier"),
+    ...scope,
+    ...{ number: count, sequence: count, clockMs: count },
+  }),
 };
 
 /** Any message of one kind. */

@@ -36,6 +36,8 @@ class StallableEnd implements Link, LinkEvents {
   readonly #way: Way;
   readonly #events: LinkEvents;
   inner: Link | undefined;
+  /** Excludes the messages that a stall holds back. */
+  receivedBytes = 0;
   #over = false;
 
   constructor(way: Way, events: LinkEvents) {
@@ -45,10 +47,6 @@ class StallableEnd implements Link, LinkEvents {
 
   get over(): boolean {
     return this.#over;
-  }
-
-  get receivedBytes(): number {
-    return this.inner?.receivedBytes ?? 0;
   }
 
   send(message: PeerMessage): number {
@@ -67,7 +65,11 @@ class StallableEnd implements Link, LinkEvents {
     if (way.bytesMax < Number.POSITIVE_INFINITY && encoder.encode(message).length > way.bytesMax) {
       way.stuck.add(this);
     }
-    this.#pass(() => this.#events.message(message));
+    const receivedBytes = this.inner?.receivedBytes ?? 0;
+    this.#pass(() => {
+      this.receivedBytes = receivedBytes;
+      this.#events.message(message);
+    });
   }
 
   closed(reason: string): void {

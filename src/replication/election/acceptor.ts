@@ -12,6 +12,7 @@ import type { GroupState } from "../group-state.ts";
 import type { Link } from "../links/network.ts";
 import { ownSlot } from "../members.ts";
 import type {
+  BarrierMessage,
   DialerMessage,
   FetchMessage,
   LeadMessage,
@@ -47,7 +48,7 @@ export class Acceptor {
     return this.#leaderAddress;
   }
 
-  message(link: Link, address: string, message: DialerMessage): void {
+  message(link: Link, address: string, message: Exclude<DialerMessage, BarrierMessage>): void {
     switch (message.type) {
       case "preVote":
         this.#onPreVote(link, message);

@@ -20,6 +20,7 @@ import type {
   CompareMessage,
   FencedMessage,
 } from "../messages.ts";
+import { BarrierAnswers } from "./barrier-answers.ts";
 import { Clients } from "./clients.ts";
 import { Joining } from "./joining.ts";
 import { Leader } from "./leader.ts";
@@ -48,6 +49,7 @@ export class GroupLeader {
   readonly #sender: Sender;
   readonly #pages: PageSender;
   readonly #joining: Joining;
+  readonly #barriers: BarrierAnswers;
   #open = false;
 
   constructor(leadership: Leadership, options: GroupLeaderOptions) {
@@ -67,6 +69,7 @@ export class GroupLeader {
     this.#pages = pages;
     this.#clients = new Clients({ ...parts, sender });
     this.#joining = new Joining({ ...parts, sender, pages });
+    this.#barriers = new BarrierAnswers({ ...parts, sender });
   }
 
   /**
@@ -255,6 +258,9 @@ export class GroupLeader {
       case "acknowledge":
         this.#onAcknowledge(index, message);
         break;
+      case "requestBarrier":
+        this.#barriers.requested(index, message);
+        break;
       case "state":
         this.#joining.onState(index, message);
         break;
@@ -316,7 +322,9 @@ export class GroupLeader {
       this.#sender.sendHeartbeat();
       this.#clients.reads.confirm();
     }
-    return this.#sender.endTurn();
+    const change = this.#sender.endTurn();
+    this.#barriers.entriesSent();
+    return change;
   }
 
   /** Called when the changes returned by `takeChange` are on disk. */

@@ -256,6 +256,13 @@ export class Sender {
     );
   }
 
+  /** Sends the entries that are held back from this follower, because reads wait for them. */
+  stopSparing(follower: number): void {
+    if (this.thrift.spares(follower)) {
+      this.#sendHeld();
+    }
+  }
+
   /** Sends the entries that were held back from the spared followers. */
   #sendHeld(): void {
     const held = this.thrift.release();

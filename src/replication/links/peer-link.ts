@@ -134,7 +134,7 @@ export class PeerLink implements Subscriber {
     }
     const { connection } = this.#pooled;
     connection.send(message);
-    if (message.type !== "heartbeat" || message.round > 0) {
+    if (expectsAnswer(message)) {
       this.#unanswered ??= { sentBytes: connection.sentBytes, receivedMs: undefined };
     }
   }
@@ -215,4 +215,8 @@ export class PeerLink implements Subscriber {
       this.#pooled.connection.send({ type: "leave", group });
     }
   }
+}
+
+function expectsAnswer(message: DialerMessage): boolean {
+  return message.type === "heartbeat" ? message.round > 0 : message.type !== "barrier";
 }

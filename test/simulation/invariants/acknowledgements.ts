@@ -15,7 +15,13 @@ export interface AcknowledgementsOptions {
   readonly broken: (rule: Rule, message: string, key: string) => void;
 }
 
+export interface AcknowledgedWrite extends Pick<LoggedOperation, "invokedAtMs"> {
+  readonly entry: Entry;
+}
+
 export class Acknowledgements {
+  /** Called when a client receives an acknowledgement. */
+  readonly listeners: ((write: AcknowledgedWrite) => void)[] = [];
   readonly #options: AcknowledgementsOptions;
   /** The process that acknowledged writes in each epoch. */
   readonly #leaders = new Map<number, string>();
@@ -45,6 +51,9 @@ export class Acknowledgements {
       const what = `${nameOf(value)} of ${epoch}.${sequence}`;
       const claim = `acknowledged with ${acks} of ${required}`;
       broken("held", `${what}, ${claim}, is held only by nodes ${holders.join(", ")}`, key);
+    }
+    for (const listener of this.listeners) {
+      listener({ entry, invokedAtMs: operation.invokedAtMs });
     }
   }
 

@@ -15,6 +15,7 @@ export const RULES = {
   loss: "no node warns of possible loss while the guarantees cover all faults",
   lost: "no acknowledged write is lost",
   linearizable: "writes, deletes and linearizable reads are linearizable",
+  fresh: "a fresh read sees every acknowledged write, and expiry as its leader does",
   batch: "a batch is never partially visible",
   sum: "a counter includes every acknowledged increment once, and no refused one",
   once: "a request with an idempotency key is applied at most once, and never after it is voided",

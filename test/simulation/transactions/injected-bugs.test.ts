@@ -1,6 +1,6 @@
 /**
- * The clients in this folder detect the injected transaction bugs with random seeds. Each seed is
- * deterministic, but the number needed changes whenever the nodes' messages change.
+ * The clients detect the injected bugs in transactions and read barriers with random seeds. Each
+ * seed is deterministic, but the number needed changes whenever the nodes' messages change.
  */
 import { expect, test } from "bun:test";
 import { QUICKLY_FOUND } from "./quickly-found.ts";

@@ -1,8 +1,8 @@
-/** Injected bugs that need no schedule, because this folder's clients find them quickly. */
-import type { TRANSACTION_BUGS } from "../../../src/api/injected-bug.ts";
+/** Injected bugs that need no schedule, because the random clients find them quickly. */
+import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 
 /** Each is found within about 30 seeds. */
-export const QUICKLY_FOUND: readonly (keyof typeof TRANSACTION_BUGS)[] = [
+export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "batch-split",
   "lives-anew",
   "once-forgotten",
@@ -10,4 +10,8 @@ export const QUICKLY_FOUND: readonly (keyof typeof TRANSACTION_BUGS)[] = [
   "watch-uncommitted",
   "watch-overtaken",
   "gap-unannounced",
+  "barrier-at-commit",
+  "barrier-reused",
+  "barrier-unawaited",
+  "barrier-own-clock",
 ];

@@ -1,0 +1,160 @@
+/**
+ * A client that reads at random nodes behind a read barrier, as the Redis port does. It reads
+ * around the moments at which writes are acknowledged, when a stale read is most likely.
+ *
+ * A fresh read is compared with the leader that its node followed. A later leader's writes are
+ * exempt, because a replaced leader that is cut off cannot know them.
+ */
+import type { Freshness } from "../../src/api/freshness.ts";
+import type { Random } from "../../src/base/random.ts";
+import type { Entry } from "../../src/entries/entry.ts";
+import { compareVersions, formatVersion } from "../../src/entries/version.ts";
+import { between, chance, createStream, pick } from "./draw.ts";
+import type { AcknowledgedWrite } from "./invariants/acknowledgements.ts";
+import type { SimulatedProcess } from "./world/member.ts";
+import { callNode } from "./world/node-call.ts";
+import { readShown, type World } from "./world/world.ts";
+
+/** The fraction of runs that have this client. */
+const RUNS_SHARE = 0.5;
+/** The fraction of writes that are accompanied by reads. */
+const WRITES_SHARE = 0.3;
+/** The interval between reads of keys with a TTL. */
+const EXPIRING_EVERY_MS = 100;
+
+/** What a fresh read returned, and the epoch of the leader that vouched for it. */
+interface FreshRead {
+  readonly name: string;
+  readonly epoch: number;
+  readonly entry: Entry | undefined;
+}
+
+export class FreshReads {
+  readonly #world: World;
+  readonly #random: Random;
+  /** For each key, the newest acknowledged write of each epoch. */
+  readonly #newest = new Map<string, Map<number, AcknowledgedWrite>>();
+  /** The node that was last sent a barrier. A read there now must not share that barrier. */
+  #lastAnswered = 0;
+  #working = false;
+
+  constructor(world: World) {
+    this.#world = world;
+    this.#random = createStream(world.parameters.seed, "fresh reads");
+  }
+
+  start(): void {
+    const { acknowledgements, listeners, parameters } = this.#world;
+    this.#working = chance(this.#random, RUNS_SHARE);
+    if (!this.#working) {
+      return;
+    }
+    acknowledgements.listeners.push((write) => this.#acknowledged(write));
+    listeners.push((message, _from, to) => {
+      if (message.type === "barrier") {
+        this.#lastAnswered = to;
+      }
+    });
+    if (parameters.transactions.clients > 0) {
+      this.#readExpiring();
+    }
+  }
+
+  stop(): void {
+    this.#working = false;
+  }
+
+  #acknowledged(write: AcknowledgedWrite): void {
+    const { key, epoch } = write.entry;
+    const byEpoch = this.#newest.get(key) ?? new Map<number, AcknowledgedWrite>();
+    const known = byEpoch.get(epoch);
+    if (known === undefined || compareVersions(known.entry, write.entry) < 0) {
+      this.#newest.set(key, byEpoch.set(epoch, write));
+    }
+    if (this.#working && chance(this.#random, WRITES_SHARE)) {
+      const writes = [...byEpoch.values()];
+      const slot = chance(this.#random, 0.5) ? this.#lastAnswered : this.#anySlot();
+      this.#read(slot, key, (read) => this.#checkSees(read, writes));
+    }
+  }
+
+  #checkSees({ name, epoch, entry }: FreshRead, writes: readonly AcknowledgedWrite[]): void {
+    for (const write of writes.filter((each) => each.entry.epoch <= epoch)) {
+      const isSeen = entry ? compareVersions(entry, write.entry) >= 0 : this.#mayBeDeleted(write);
+      if (!isSeen) {
+        const found = entry ? formatVersion(entry) : "nothing";
+        const missed = formatVersion(write.entry);
+        const message = `a fresh read at ${name} found ${found} after ${missed} was acknowledged`;
+        this.#world.broken("fresh", message, write.entry.key);
+      }
+    }
+  }
+
+  /** Whether this write is a delete, or may be followed by one. Its tombstone may be purged. */
+  #mayBeDeleted({ entry, invokedAtMs }: AcknowledgedWrite): boolean {
+    return this.#world.log.operations.some(({ kind, key, outcome, returnedAtMs = Infinity }) => {
+      const isEarlier = outcome === "ok" && returnedAtMs < invokedAtMs;
+      return kind === "delete" && key === entry.key && outcome !== "refused" && !isEarlier;
+    });
+  }
+
+  /** Reads a key that ExpiringKeys wrote. It is written once, so it can only expire. */
+  #readExpiring(): void {
+    const { clock, processes } = this.#world;
+    if (!this.#working) {
+      return;
+    }
+    clock.after(EXPIRING_EVERY_MS, () => this.#readExpiring());
+    const leader = processes.findLast(({ node }) => node.group.leader !== undefined);
+    const group = leader?.node.group;
+    const stored = [...(group?.replica.ordered({ prefix: "life", after: null }) ?? [])];
+    if (leader === undefined || group === undefined || stored.length === 0) {
+      return;
+    }
+    const { key } = pick(this.#random, stored);
+    const epoch = group.leader?.epoch;
+    const lives = () => group.read(key)?.value !== undefined;
+    const livedBefore = lives();
+    this.#read(this.#anySlot(), key, (read) => {
+      const isFound = read.entry?.value !== undefined;
+      const stillLeads = leader.gate.alive && group.leader?.epoch === epoch;
+      const isWrong = isFound ? !livedBefore : stillLeads && lives();
+      if (read.epoch === epoch && isWrong) {
+        const what = isFound ? "found a key that has" : "missed a key that has not";
+        this.#world.broken("fresh", `a fresh read at ${read.name} ${what} expired`, key);
+      }
+    });
+  }
+
+  /** Calls `check` if the node serves the read as fresh. */
+  #read(slot: number, key: string, check: (read: FreshRead) => void): void {
+    callNode<FreshRead | undefined>(this.#world, {
+      ...{ slot, latency: this.#random.next() ** 4 },
+      perform: (process) => readFresh(process, key),
+      ended: (end) => {
+        if (typeof end === "object" && "answer" in end && end.answer !== undefined) {
+          check(end.answer);
+        }
+      },
+    });
+  }
+
+  #anySlot(): number {
+    return between(this.#random, 0, this.#world.members.length - 1);
+  }
+}
+
+function readFresh({ node, service, name }: SimulatedProcess, key: string) {
+  const { group } = node;
+  return new Promise<FreshRead | undefined>((resolve) => {
+    const reader = (freshness: Freshness) => {
+      const entry = freshness === "fresh" ? readShown(service, key) : "refused";
+      const epoch = group.leader?.epoch ?? group.follower.leadership?.epoch ?? 0;
+      resolve(entry === "refused" ? undefined : { name, epoch, entry });
+    };
+    const known = group.barriers.request(reader);
+    if (known !== undefined) {
+      reader(known);
+    }
+  });
+}
