@@ -62,7 +62,12 @@ export const CLUSTER_BUGS = {
   "generation-reissued": "the controller responds before it has stored its decision",
 } as const;
 
-export const INJECTED_BUGS = { ...GROUP_BUGS, ...TRANSACTION_BUGS, ...BARRIER_BUGS, ...CLUSTER_BUGS } as const;
+export const INJECTED_BUGS = {
+  ...GROUP_BUGS,
+  ...TRANSACTION_BUGS,
+  ...BARRIER_BUGS,
+  ...CLUSTER_BUGS,
+} as const;
 
 export type InjectedBug = keyof typeof INJECTED_BUGS;
 

@@ -9,6 +9,7 @@ import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
+import type { BarrierReader, Freshness } from "./freshness.ts";
 import type { Held, HoldCall } from "./hold.ts";
 import type { NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
@@ -103,13 +104,18 @@ export interface KvService {
   readLocal(key: string): FoundEntry | undefined | Promise<FoundEntry | undefined>;
   /** Returns the stored bytes of the value. If undefined, call `readLocal` instead. */
   peekLocal?(key: string): BodyBytes | undefined;
+  /**
+   * Finds out whether local reads are as fresh as reads at the leader. If that takes a round
+   * trip, it returns undefined and calls `reader` later. Workers do not implement it.
+   */
+  readBarrier?(reader: BarrierReader): Freshness | undefined;
   /** Leader only. Returns the committed entry, after confirming that this node is still leader. */
   readLinearizable(key: string): Promise<FoundEntry | undefined>;
   /**
    * Lists the live keys that start with `prefix` and follow `after`, in code point order. Returns a
-   * promise if other nodes must be asked.
+   * promise if other nodes must be asked. `atLeader` asks the leader, if this node forwards.
    */
-  list(options: ListOptions): ListPage | Promise<ListPage>;
+  list(options: ListOptions, atLeader?: boolean): ListPage | Promise<ListPage>;
   /** Yields every live key in no particular order. Safe to consume slowly during writes. */
   entries(): Iterable<ReadEntry>;
   status(): NodeStatus;

@@ -275,11 +275,11 @@ export const SETTINGS = {
   }),
   READ_LEVEL: setting({
     placeholder: "level",
-    defaultText: "local",
+    defaultText: "local; fresh on the Redis port",
     meaning:
       "The default level of GET /kv/{key} in a group: local (this node's replica) or " +
       "linearizable (always the latest value). ?level= overrides it. With FAILOVER_TIMEOUT " +
-      "it also applies to listings.",
+      "it also applies to listings. If set, it also replaces fresh reads on the Redis port.",
     roles: GROUP_ROLES,
     parse: parseChoice(["local", "linearizable"]),
   }),

@@ -5,6 +5,7 @@ import type { Operation } from "../engine/types/operations.ts";
 import { scopeService } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
 import type { Cursors } from "./cursors.ts";
+import { FreshReads, type Input } from "./fresh-reads.ts";
 import { type Found, Keyspace } from "./keyspace.ts";
 import type { Args } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
@@ -79,6 +80,7 @@ export class Client {
   readonly id: number;
   readonly ip: string;
   readonly port: number;
+  readonly reads: FreshReads;
   readonly keyspace: Keyspace;
   readonly connectedAtMs = performance.now();
   protocol: Protocol = 2;
@@ -94,12 +96,13 @@ export class Client {
   /** The client has stopped sending, and may have disconnected. */
   ended = false;
 
-  constructor(server: Server, ip: string, port: number) {
+  constructor(server: Server, ip: string, port: number, input: Input) {
     this.server = server;
     this.id = ++server.counts.connections;
     this.ip = ip;
     this.port = port;
-    this.keyspace = new Keyspace(server);
+    this.reads = new FreshReads(server.service, input);
+    this.keyspace = new Keyspace(server, this.reads);
   }
 
   /** Whether the client has a valid token or needs none. */

@@ -68,8 +68,8 @@ export class Connection {
     this.#socket = socket;
     this.#outbox = new Outbox(socket);
     this.#done = done;
-    this.client = new Client(server, socket.remoteAddress, socket.remotePort);
     this.#parser = new Parser((bytes) => this.client.refuseSize(bytes));
+    this.client = new Client(server, socket.remoteAddress, socket.remotePort, this.#parser);
   }
 
   /** Whether a command is in progress. */
@@ -155,18 +155,28 @@ export class Connection {
     else this.#throttle(isIdle);
   }
 
-  #next(): ReturnType<typeof dispatch> | undefined {
+  #next(): ReturnType<typeof dispatch> {
     try {
       const args = this.#parser.take();
-      return args && dispatch(args, this.client, this.#parser);
+      if (args === undefined) return undefined;
+      const reply = dispatch(args, this.client, this.#parser, this.#proceed);
+      if (reply === undefined) {
+        this.#parser.putBack(args);
+        this.#busy = true;
+      }
+      return reply;
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
   readonly #answered = (reply: Reply): void => {
-    this.#busy = false;
     this.#outbox.add(reply);
+    this.#proceed();
+  };
+
+  readonly #proceed = (): void => {
+    this.#busy = false;
     this.#execute();
     // Flush after the other writes that the same acknowledgement completed.
     if (Connection.#writers.push(this) === 1) queueMicrotask(Connection.#writeAll);

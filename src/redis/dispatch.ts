@@ -24,13 +24,15 @@ const OF_HTTP = /^(post|host:)$/i;
 
 /**
  * Returns the reply to this command and to any commands merged with it from `following`, or the
- * plan of a single command, which the caller must start.
+ * plan of a single command, which the caller must start. Undefined means that the command must be
+ * dispatched again when `resume` is called.
  */
 export function dispatch(
   args: Args | Error,
   client: Client,
   following: Parser,
-): Reply | Promise<Reply> | Plan {
+  resume: () => void,
+): Reply | Promise<Reply> | Plan | undefined {
   client.server.counts.commands += 1;
   let command: Command;
   try {
@@ -44,6 +46,11 @@ export function dispatch(
     if (command.plan === undefined) {
       const reply = command.run?.(args, client) ?? "";
       return reply instanceof Promise ? reply.catch(errorReply) : reply;
+    }
+    if (command.local && client.reads.waits(resume)) {
+      // It is counted when it is dispatched again.
+      client.server.counts.commands -= 1;
+      return undefined;
     }
     const quick = command.fastPath?.(args, client);
     if (quick !== undefined) return quick;

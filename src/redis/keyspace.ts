@@ -1,6 +1,6 @@
 /**
- * One connection's view of the store. Reads reflect at least what the connection has written or
- * watched, and its writes are tracked for WAIT.
+ * One connection's view of the store. It reports what the connection has written or watched to
+ * FreshReads, and tracks its writes for WAIT.
  */
 
 import type { Result } from "../api/result.ts";
@@ -17,19 +17,15 @@ import { KvError, refusal, withOutcome } from "../base/errors.ts";
 import type { Operation } from "../engine/types/operations.ts";
 import { mayWrite } from "../engine/types/operations.ts";
 import type { BodyBytes } from "../entries/body.ts";
-import { generationOf } from "../entries/epoch.ts";
 import type { ListOptions } from "../entries/replica.ts";
-import { formatVersion, type Version } from "../entries/version.ts";
+import { formatVersion } from "../entries/version.ts";
+import type { FreshReads, Position } from "./fresh-reads.ts";
 import type { RedisParts } from "./parts.ts";
 
 /** The result of an operation, from which a reply is built. */
 export type Found = Partial<Result>;
 
 const NOTHING: Found = {};
-
-interface Written extends Version {
-  readonly key: string;
-}
 
 /** Receives the outcome of `start`. */
 export interface Waiter {
@@ -43,22 +39,15 @@ export class Keyspace {
   /** Restricted to the prefix of the connection's token, if it has one. */
   service: KeyService;
   readonly #parts: RedisParts;
-  readonly #readsLocally: boolean;
+  readonly #reads: FreshReads;
   /** The connection's last write to each partition, as a sparse array. */
-  readonly #written: Written[] = [];
+  readonly #written: Position[] = [];
   #acks: number | undefined;
-  /**
-   * The version that the local replica needs before it may serve reads again. Until then, reads go
-   * to the leader. `unknown` means that the leader did not report its position.
-   */
-  #awaited: Written | "unknown" | undefined;
-  #awaiting = false;
 
-  constructor(parts: RedisParts) {
-    const { service } = parts;
+  constructor(parts: RedisParts, reads: FreshReads) {
     this.#parts = parts;
-    this.service = service;
-    this.#readsLocally = service.partitioned === undefined && service.readLevel !== "linearizable";
+    this.#reads = reads;
+    this.service = parts.service;
   }
 
   /**
@@ -74,17 +63,12 @@ export class Keyspace {
 
   /** Like `readHere`, for one key. Undefined means that the caller must do a normal read. */
   peek(key: string): BodyBytes | undefined {
-    const mayRead = this.#readsLocally && this.#awaited === undefined;
-    return mayRead ? this.service.peekLocal?.(key) : undefined;
+    return this.#reads.servesLocally() ? this.service.peekLocal?.(key) : undefined;
   }
 
   /** Reads from the local replica. Returns undefined if the read must go to the leader. */
   readHere(operations: readonly Operation[]): Found[] | undefined {
-    if (!this.#readsLocally) return undefined;
-    if (this.#awaited !== undefined) {
-      void this.#catchUp();
-      return undefined;
-    }
+    if (!this.#reads.servesLocally()) return undefined;
     const results: Found[] = [];
     let units = 0;
     for (const { key } of operations) {
@@ -143,7 +127,7 @@ export class Keyspace {
   /** Returns preconditions that hold as long as these keys are unchanged. */
   async watch(keys: readonly string[]): Promise<Condition[]> {
     if (keys.length === 0) return [];
-    this.#awaited = "unknown";
+    this.#reads.expect("unknown");
     const shares = [...Map.groupBy(keys, (key) => this.partitionOf(key)).values()];
     return (await Promise.all(shares.map((share) => this.#watchTogether(share)))).flat();
   }
@@ -152,23 +136,32 @@ export class Keyspace {
     const operations = keys.map((key) => ({ do: "get", key }) as const);
     const watching = { ...transactionOf(operations), unversioned: false };
     const { results, span, node } = await this.#readAtLeader(watching);
-    if (span && node !== undefined) this.#awaited = { key: keys[0] ?? "", ...span.to };
+    if (span && node !== undefined) this.#reads.expect({ key: keys[0] ?? "", ...span.to });
     const absent = { exists: false, ...(span && { unchangedSince: span.from }) };
     return results.map(({ key, version }) =>
       version ? { key, version: formatVersion(version) } : { key, ...absent },
     );
   }
 
-  /** Resolves when the local replica has everything that the connection has written or watched. */
-  async caughtUp(): Promise<void> {
-    if (this.#parts.service.partitioned !== undefined) return;
-    const last = typeof this.#awaited === "object" ? this.#awaited : this.#written[0];
-    if (last) await this.#holds(last);
+  async list(options: ListOptions): Promise<ListPage> {
+    const reads = this.#reads;
+    await reads.passBarrier();
+    if (reads.isBehind) return this.service.list(options, true);
+    await reads.caughtUp();
+    return this.service.list(options);
   }
 
-  async list(options: ListOptions): Promise<ListPage> {
-    await this.caughtUp();
-    return this.service.list(options);
+  /**
+   * Resolves when the local replica's key count is as fresh as a listing. A follower that is behind
+   * waits, because the leader would have to send it all keys.
+   */
+  async untilCountable(): Promise<void> {
+    const reads = this.#reads;
+    await reads.passBarrier();
+    if (reads.isBehind) await this.#watchTogether([ANYWHERE.key]);
+    await reads.caughtUp();
+    // This fails if the node has no data yet.
+    await this.service.list({ prefix: "", after: null, limit: 1 });
   }
 
   /** Counts the followers that now have all of the connection's writes. */
@@ -205,8 +198,8 @@ export class Keyspace {
     this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, acks);
     if (version !== null) {
       this.#wrote({ key, epoch: version.epoch, sequence: version.sequence }, acks, node);
-    } else if (node === undefined) this.#awaited = undefined;
-    else this.#awaited = span ? { key, ...span.to } : "unknown";
+    } else if (node === undefined) this.#reads.expect(undefined);
+    else this.#reads.expect(span ? { key, ...span.to } : "unknown");
     return answer;
   }
 
@@ -216,7 +209,8 @@ export class Keyspace {
   ): Promise<TransactionAnswer> {
     try {
       const answer = await service.execute(transaction);
-      if (answer.node === undefined) this.#awaited = undefined;
+      if (answer.node === undefined) this.#reads.expect(undefined);
+      else this.#reads.forwarded();
       return answer;
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
@@ -229,32 +223,16 @@ export class Keyspace {
   }
 
   /** `node` is the leader's name if the write was forwarded. */
-  #wrote(written: Written, acks: number, node: string | undefined): void {
+  #wrote(written: Position, acks: number, node: string | undefined): void {
     this.#written[this.partitionOf(written.key)] = written;
     this.#acks = Math.min(acks, this.#acks ?? acks);
-    this.#awaited = node === undefined ? undefined : written;
+    this.#reads.expect(node === undefined ? undefined : written);
   }
 
   #failed(thrown: unknown, beganAtMs: number): unknown {
     const error = thrown instanceof KvError ? withOutcome(thrown) : thrown;
     this.#parts.meter.writeFailed(performance.now() - beganAtMs, error);
     return error;
-  }
-
-  async #catchUp(): Promise<void> {
-    const awaited = this.#awaited;
-    if (this.#awaiting || typeof awaited !== "object") return;
-    this.#awaiting = true;
-    const isHeld = await this.#holds(awaited).then(
-      () => true,
-      () => false,
-    );
-    this.#awaiting = false;
-    if (isHeld && this.#awaited === awaited) this.#awaited = undefined;
-  }
-
-  #holds({ key, epoch, sequence }: Written): Promise<void> {
-    return this.#parts.service.holds(key, { epoch: generationOf(epoch), sequence });
   }
 }
 

@@ -46,6 +46,7 @@ export class Parser {
   #commandBytes = 0;
   #refusal: Error | undefined;
   #next: Args | Error | undefined;
+  #receivedBytes = 0;
 
   constructor(refuseSize: RefuseSize) {
     this.#refuseSize = refuseSize;
@@ -58,7 +59,18 @@ export class Parser {
     return read + this.#text.length - this.#at + this.#later.length;
   }
 
+  /** The total size of all input so far. */
+  get receivedBytes(): number {
+    return this.#receivedBytes;
+  }
+
+  /** How much of that has been parsed, including a command that was only peeked at. */
+  get parsedBytes(): number {
+    return this.#receivedBytes - (this.#text.length - this.#at + this.#later.length);
+  }
+
   push(text: string): void {
+    this.#receivedBytes += text.length;
     if (this.#at < this.#text.length || this.#later !== "") {
       this.#later += text;
     } else {
@@ -83,6 +95,11 @@ export class Parser {
     const next = this.peek();
     this.#next = undefined;
     return next;
+  }
+
+  /** Undoes the last `take`. */
+  putBack(command: Args | Error): void {
+    this.#next = command;
   }
 
   #read(): Args | Error | undefined {

@@ -58,7 +58,8 @@ export function scopeService(service: KeyService, token: Token): KeyService {
     readLocal: (key) => service.readLocal(checkScope(token, key)),
     readLinearizable: (key) => service.readLinearizable(checkScope(token, key)),
     holds: (key, version) => service.holds(checkScope(token, key), version),
-    list: (options) => service.list({ ...options, prefix: narrowed(options.prefix) }),
+    list: (options, atLeader) =>
+      service.list({ ...options, prefix: narrowed(options.prefix) }, atLeader),
     settle(request) {
       checkScope(token, request.key);
       return service.settle(ownedBy(token, request));

@@ -14,7 +14,9 @@ describe("on a lagging follower", () => {
   let follower: GroupNode;
 
   beforeAll(async () => {
-    ({ leader, follower } = await nodes.pair({ WRITE_QUORUM: "0", MIN_DELAY: "40ms" }));
+    // Fresh reads would hide a failure to track what the connection has written.
+    const env = { WRITE_QUORUM: "0", MIN_DELAY: "40ms", READ_LEVEL: "local" };
+    ({ leader, follower } = await nodes.pair(env));
   });
 
   test("a connection reads what it has written", async () => {

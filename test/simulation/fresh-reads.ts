@@ -15,8 +15,6 @@ import type { SimulatedProcess } from "./world/member.ts";
 import { callNode } from "./world/node-call.ts";
 import { readShown, type World } from "./world/world.ts";
 
-/** The fraction of runs that have this client. */
-const RUNS_SHARE = 0.5;
 /** The fraction of writes that are accompanied by reads. */
 const WRITES_SHARE = 0.3;
 /** The interval between reads of keys with a TTL. */
@@ -40,12 +38,12 @@ export class FreshReads {
 
   constructor(world: World) {
     this.#world = world;
-    this.#random = createStream(world.parameters.seed, "fresh reads");
+    this.#random = createStream(world.parameters.seed, "fresh reader");
   }
 
   start(): void {
     const { acknowledgements, listeners, parameters } = this.#world;
-    this.#working = chance(this.#random, RUNS_SHARE);
+    this.#working = parameters.freshReads;
     if (!this.#working) {
       return;
     }

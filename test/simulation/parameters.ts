@@ -63,6 +63,8 @@ export interface Parameters {
   readonly network: NetworkParameters;
   readonly clients: ClientParameters;
   readonly transactions: TransactionParameters;
+  /** Whether a client reads behind read barriers; see fresh-reads.ts. */
+  readonly freshReads: boolean;
   /** The rate of each fault per second; 0 disables it. */
   readonly rates: Readonly<Record<FaultName, number>>;
   /** Scales the probability that a trigger message is followed by a targeted fault. */
@@ -95,6 +97,7 @@ export function drawFreely(seed: number): Parameters {
     network: drawNetwork(random),
     clients: drawClients(random),
     transactions: drawTransactions(createStream(seed, "transaction parameters")),
+    freshReads: chance(createStream(seed, "fresh reads"), 0.5),
     rates: drawRates(random, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",

@@ -134,8 +134,17 @@ describe("the simulator detects", () => {
   test("entries that a follower is missing", () => {
     const leaveOut = (entries: readonly Entry[]) =>
       entries.map((entry) => ({ ...entry, key: "elsewhere" }));
-    expect(firstBroken(() => withEntries(leaveOut), { writeQuorum: 0 })).toBe("equal");
+    const unread = { writeQuorum: 0, freshReads: false };
+    expect(firstBroken(() => withEntries(leaveOut), unread)).toBe("equal");
     expect(firstBroken(() => withEntries(leaveOut), { writeQuorum: 2, nodes: 3 })).toBe("held");
+  });
+
+  test("stale fresh reads", () => {
+    const sabotage = (): Sabotage => ({
+      tamper: (message) => (message.type === "barrier" ? { ...message, sequence: 0 } : message),
+    });
+    const change = { ...calm, writeQuorum: 0, minDelayMs: 50, maxDelayMs: 50, freshReads: true };
+    expect(firstBroken(sabotage, change)).toBe("fresh");
   });
 
   test("a refused write that was applied", () => {

@@ -59,8 +59,7 @@ async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
   if (service.partitioned !== undefined || client.token?.prefix) {
     return integer((await collect(client, rewind, ALL)).found.length);
   }
-  // Waits for the connection's own writes, and fails if this node has no data yet.
-  await client.keyspace.list({ prefix: "", after: null, limit: 1 });
+  await client.keyspace.untilCountable();
   const added = rewind ? rewind.made.size - rewind.removed.size : 0;
   // Other clients may have deleted the added keys since.
   return integer(Math.max(0, service.status().keys - added));

@@ -34,6 +34,8 @@ export const SESSION: Commands = {
   ping: { arity: -1, needs, run: ping },
   echo: { arity: 2, needs, run: ([, arg = ""]) => echoed(arg) },
   select: { arity: 2, needs, run: select },
+  readonly: { arity: 1, needs, run: (_, client) => allowStaleReads(client, true) },
+  readwrite: { arity: 1, needs, run: (_, client) => allowStaleReads(client, false) },
   "client|id": { arity: 2, needs, run: (_, { id }) => integer(id) },
   "client|setname": { arity: 3, needs, run: ([, , name], client) => label(client, "name", name) },
   "client|getname": {
@@ -106,8 +108,14 @@ function reset(_: Args, client: Client): Reply {
   client.discard();
   client.useToken(undefined);
   client.protocol = 2;
+  client.reads.mayBeStale = false;
   client.labels.name = "";
   return "+RESET\r\n";
+}
+
+function allowStaleReads(client: Client, allowed: boolean): Reply {
+  client.reads.mayBeStale = allowed;
+  return OK;
 }
 
 function ping(args: Args): Reply {
@@ -142,10 +150,12 @@ function list(_: Args, { server, token, protocol }: Client): Reply {
   return verbatim(protocol, shown.map(lineOf).join(""));
 }
 
-function lineOf({ id, ip, port, labels, queue, token, protocol, connectedAtMs }: Client): string {
+function lineOf(client: Client): string {
+  const { id, ip, port, labels, queue, token, protocol, connectedAtMs, reads } = client;
+  const flags = (queue ? "x" : "") + (reads.mayBeStale ? "r" : "");
   const fields = {
     ...{ id, addr: `${ip}:${port}`, age: Math.floor((performance.now() - connectedAtMs) / 1_000) },
-    ...{ flags: queue ? "x" : "N", db: 0, multi: queue?.commands.length ?? -1 },
+    ...{ flags: flags || "N", db: 0, multi: queue?.commands.length ?? -1 },
     ...UNCOUNTED,
     ...{ user: token?.name ?? "default", resp: protocol, ...labels },
   };

@@ -10,6 +10,7 @@
 
 import type { BarrierReader, Freshness } from "../../api/freshness.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { GroupState } from "../group-state.ts";
 import type { Link } from "../links/network.ts";
 import type { BarrierMessage } from "../messages.ts";
@@ -102,7 +103,7 @@ export class ReadBarriers {
       return "fresh";
     }
     const { leadership, core } = this.#state.follower;
-    if (leadership === undefined || leadership.link.protocol < 4) {
+    if (leadership === undefined || leadership.link.protocol === OLD_PROTOCOL) {
       return "unknown";
     }
     const overdue = this.#overdue?.leadership === leadership ? this.#overdue.answer : undefined;

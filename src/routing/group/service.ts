@@ -40,7 +40,9 @@ export function createForwardingService(
   };
   const forwarding = {
     here,
-    list: (page) => (here.readLevel === "linearizable" ? routed(list, page) : here.list(page)),
+    list: (page, atLeader) =>
+      atLeader || here.readLevel === "linearizable" ? routed(list, page) : here.list(page),
+    readBarrier: (reader) => node.group.barriers.request(reader),
     configure(change, options = { force: false }) {
       const local = () => here.configure(change, options);
       // A leader fails immediately instead of retrying, because no other node could succeed.

@@ -1,8 +1,10 @@
 /** Read barriers in whole groups, on a virtual clock. */
 import { expect, test } from "bun:test";
 import type { Freshness } from "../../../../src/api/freshness.ts";
+import { OLD_PROTOCOL } from "../../../../src/api/protocol.ts";
 import { BARRIER_WAIT_MS } from "../../../../src/replication/follower/read-barriers.ts";
 import { THRIFT_AFTER_TURNS } from "../../../../src/replication/leader/thrift.ts";
+import type { Link } from "../../../../src/replication/links/network.ts";
 import {
   type Member,
   MemoryCluster,
@@ -31,7 +33,7 @@ function read({ node }: Member, key: string) {
 
 function putWithTtl(group: MemoryCluster, key: string, ttlMs: number) {
   const operations = [{ do: "put", key, value: "1", ttlMs }] as const;
-  return group.outcome(group.leader.service.transact({ conditions: [], operations }));
+  return group.outcome(group.leader.service.execute({ conditions: [], operations }));
 }
 
 const delayed = (ms: number) => ({ minDelayMs: ms, maxDelayMs: ms });
@@ -39,6 +41,23 @@ const delayed = (ms: number) => ({ minDelayMs: ms, maxDelayMs: ms });
 test("a read at the leader does not wait", async () => {
   const group = await startGroup();
   expect(read(group.leader, "a").freshness).toBe("fresh");
+});
+
+test("a leader of an earlier release is not asked", async () => {
+  const group = await startGroup();
+  const link = group.follower(0).node.group.follower.leadership?.link as Link;
+  link.protocol = OLD_PROTOCOL;
+  expect(read(group.follower(0), "a").freshness).toBe("unknown");
+});
+
+test("a follower that is catching up sends reads to the leader", async () => {
+  const group = await startGroup();
+  group.follower(0).stop();
+  await group.outcome(group.write("a", "1"));
+  group.follower(0).start();
+  const restarted = group.follower(0).node.group.follower;
+  await group.untilHolds(() => restarted.leadership !== undefined);
+  expect(read(group.follower(0), "a").freshness).toBe("behind");
 });
 
 test("a read waits for a write that is still on its way", async () => {
