@@ -150,10 +150,11 @@ async function measureColdStarts(session: Session, name: SystemName, options: Pe
 async function compareMemory(session: Session, options: PeersOptions): Promise<void> {
   const { followers, memoryKeys: keys } = options;
   const point = { workload: "ttl-writes", connections: 10, pipeline: 50, keys } as const;
+  const settingsOf = () => ({ BUN_OPTIONS: `--preload=${import.meta.dir}/collect-garbage.ts` });
   const rows = [];
   for (const system of ["kvnode-resp", "redis"] as const) {
     if (!options.systems.includes(system)) continue;
-    await using deployment = await deploy(session, system, { followers });
+    await using deployment = await deploy(session, system, { followers, settingsOf });
     if (deployment) rows.push(await measureMemory(session, { system, deployment, point }));
   }
   session.results.csv.memory = toRows(rows);
