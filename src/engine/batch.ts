@@ -15,8 +15,8 @@ import { View } from "./view.ts";
 
 /** A batch takes no further request after this much work, so that its frame stays small. */
 const BYTES_MAX = 1024 * 1024;
-/** The work counted for a request on top of its values. */
-const REQUEST_BYTES = 1024;
+/** The work counted on top of the values, for each key that a request writes and at least once. */
+const KEY_BYTES = 1024;
 
 const UNWRITTEN: Outcome = { version: null, acks: 0, required: 0 };
 
@@ -34,6 +34,8 @@ export class Batch implements Waiter, KeyTest {
   /** Undefined until a request has written something. */
   #writes: ByKey<Write> | undefined;
   #needsClock = false;
+  /** Whether all of its writers are plain, so that nothing has checked the members' releases. */
+  #isPlain = true;
   /** The work done so far. It is infinite once a request has learned the batch's version. */
   #bytes = 0;
   #sequence = 0;
@@ -51,6 +53,10 @@ export class Batch implements Waiter, KeyTest {
     if (this.#writes === undefined) return true;
     if (this.#bytes > BYTES_MAX || !request.mayJoin) return false;
     const writes = this.#writes;
+    // The first release cannot store two keys under one version.
+    if (this.#isPlain && request.isPlain() && !request.keys().every((key) => writes.get(key))) {
+      return false;
+    }
     return !request.versioned || !request.readsOnly({ passes: (key) => !writes.get(key) });
   }
 
@@ -78,7 +84,8 @@ export class Batch implements Waiter, KeyTest {
       return;
     }
     this.#members.push({ request, wrote, error });
-    this.#bytes += request.versioned ? Number.POSITIVE_INFINITY : view.touchedBytes + REQUEST_BYTES;
+    const bytes = view.touchedBytes + KEY_BYTES * (view.writes.items.length || 1);
+    this.#bytes += request.versioned ? Number.POSITIVE_INFINITY : bytes;
   }
 
   /** Replicates the writes, if there are any. Nothing may be added afterwards. */
@@ -112,6 +119,7 @@ export class Batch implements Waiter, KeyTest {
     if (refused !== undefined) throw refused;
     if (!request.isPlain()) {
       leader.checkUpgraded(this.#clock.exists);
+      this.#isPlain = false;
       this.#needsClock ||= !this.#clock.isCommitted(view.clockMs);
     }
     if (this.#writes === undefined) {

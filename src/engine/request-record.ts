@@ -58,6 +58,7 @@ export function encodeRecord(record: RequestRecord): string {
       ...result,
       ...(result.value !== undefined && toJson({ value: result.value, type })),
       version: result.version === OWN_VERSION ? "own" : result.version,
+      tombstone: result.tombstone === OWN_VERSION ? undefined : result.tombstone,
     }),
   );
   return JSON.stringify({ ...record, results });

@@ -48,5 +48,6 @@ export function shown(item: Item, view: View): DraftResult {
 export function assignVersion(results: readonly DraftResult[], version: Version | null): void {
   for (const result of results) {
     if (result.version === OWN_VERSION) result.version = version;
+    if (result.tombstone === OWN_VERSION) result.tombstone = version ?? undefined;
   }
 }

@@ -56,9 +56,15 @@ export class TransactionRequest implements Request {
     return true;
   }
 
-  /** A failed precondition reports the key's version, and a record stores the versions it saw. */
+  /**
+   * A failed precondition reports the key's version, and a record stores the versions it saw. A
+   * request that reads a key and then writes it would report the batch's version for both values.
+   */
   get mayJoin(): boolean {
-    return this.#transaction.conditions.length === 0 && this.#transaction.once === undefined;
+    const { conditions, operations, once } = this.#transaction;
+    if (conditions.length > 0 || once !== undefined) return false;
+    if (!this.versioned || operations.length === 1) return true;
+    return new Set(this.keys()).size === operations.length;
   }
 
   get versioned(): boolean {

@@ -4,10 +4,14 @@
  * write takes effect until the whole request has succeeded.
  */
 import type { Proposer } from "../api/engine.ts";
+import { utf8Length } from "../base/utf8.ts";
 import { type Entry, versionOf, type Write } from "../entries/entry.ts";
 import type { PresentValue } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
+
+/** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
+const MEASURED_ABOVE = 24;
 
 /** A key that exists. It has no client version yet if this batch wrote its value. */
 export interface Item extends Write {
@@ -69,8 +73,14 @@ export class View {
   ): Item {
     const item = { key, value, type, expiresAtMs, clientVersion };
     this.#writes.set(item);
-    this.touchedBytes += value.length;
+    this.touch(item);
     return item;
+  }
+
+  /** Counts a value that was read or written. */
+  touch({ value, type }: PresentValue): void {
+    const isMeasured = type === undefined && value.length > MEASURED_ABOVE;
+    this.touchedBytes += isMeasured ? utf8Length(value) : value.length;
   }
 
   delete(key: string): void {

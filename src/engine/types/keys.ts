@@ -2,7 +2,7 @@
 import { COUNT, constant, fields, NUMBER, oneOf, optional } from "../../base/codec.ts";
 import { refusal } from "../../base/errors.ts";
 import { type Commands, KEY, type TimeToLive, TTL } from "../command.ts";
-import { absent, described, failed, shown } from "../results.ts";
+import { absent, described, failed, OWN_VERSION, shown } from "../results.ts";
 import type { Item } from "../view.ts";
 
 /** `sooner` and `later` compare the expiry with `ttlMs` from now. No expiry counts as `later`. */
@@ -30,7 +30,7 @@ export const KEY_COMMANDS: Commands<KeyOperation> = {
       result.existed = view.get(key) !== undefined;
       // An expired key gets a tombstone too: the next leader's clock may be behind and revive it.
       if (stored?.value !== undefined) view.delete(key);
-      else result.tombstone = stored?.clientVersion;
+      else if (stored !== undefined) result.tombstone = stored.clientVersion ?? OWN_VERSION;
       return result;
     },
     codec: fields({ do: constant("delete"), key: KEY }),

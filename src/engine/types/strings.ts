@@ -27,7 +27,7 @@ export const STRING_COMMANDS: Commands<StringOperation> = {
     run({ key }, view) {
       const item = view.get(key);
       if (item === undefined) return absent(key);
-      view.touchedBytes += item.value.length;
+      view.touch(item);
       return shown(item, view);
     },
     codec: {

@@ -123,3 +123,52 @@ test("waiting requests are refused at their deadline, and when the leadership en
     expect([leader.engine.busy, written(leader)]).toEqual([false, ["n=1"]]);
   }
 });
+
+test("a version is not reported for a value that the same request then replaces", async () => {
+  const leader = busyLeader();
+  void leader.redis(increment());
+  const operations = [{ do: "get", key: "n" } as const, increment()];
+  const { results } = await leader.finish(leader.engine.execute({ conditions: [], operations }));
+  const shown = results.map(({ value, version }) => `${value} at ${version?.sequence}`);
+  expect(shown).toEqual(["2 at 2", "3 at 3"]);
+});
+
+test("a delete reports the version of a tombstone that its own batch writes", async () => {
+  const leader = busyLeader();
+  void leader.redis({ do: "delete", key: "n" });
+  const { results } = await leader.finish(leader.http({ do: "delete", key: "n" }));
+  expect(results[0]).toMatchObject({ existed: false, tombstone: { epoch: 2, sequence: 2 } });
+});
+
+test("plain writes to different keys share no batch, for the first release's sake", async () => {
+  const leader = new ManualLeader();
+  await leader.finish(
+    Promise.all([
+      leader.redis({ do: "put", key: "a", value: "1" }),
+      leader.redis({ do: "get", key: "a" }, { do: "get", key: "b" }),
+      leader.redis({ do: "put", key: "a", value: "2" }),
+      leader.redis({ do: "put", key: "b", value: "3" }),
+    ]),
+  );
+  expect(written(leader)).toEqual(["a=1", "a=2", "b=3"]);
+});
+
+test("keys count toward the size of a batch, even if they have no value", async () => {
+  const leader = busyLeader();
+  const answers = Array.from({ length: 20 }, (_, request) => {
+    const keys = Array.from({ length: 500 }, (_, index) => `${request}/${index}`);
+    return leader.redis(
+      increment(),
+      ...keys.map((key) => ({ do: "put", key, value: "" }) as const),
+    );
+  });
+  await leader.finish(Promise.all(answers));
+  expect(Math.max(...leader.batches.map(({ length }) => length))).toBeLessThan(2_000);
+});
+
+test("the limit on a request's values counts bytes, not characters", async () => {
+  const leader = new ManualLeader();
+  await leader.finish(leader.http({ do: "put", key: "a", value: `"${"語".repeat(1_000)}"` }));
+  const read = leader.http({ do: "get", key: "a" }, { bytesMax: 2_000 });
+  expect(read).rejects.toMatchObject({ code: "too_large" });
+});
