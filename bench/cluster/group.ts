@@ -126,10 +126,8 @@ export class Group {
 
   /** Sends SIGTERM and waits for the nodes to exit. */
   end(slots: readonly number[], msMax?: number): Promise<void> {
-    return this.#processes.end(
-      slots.map((slot) => this.#nameOf(slot)),
-      msMax,
-    );
+    const names = slots.map((slot) => this.#nameOf(slot));
+    return this.#processes.end(names, msMax);
   }
 
   /** Sends SIGSTOP: the node keeps its connections open but does nothing. */

@@ -5,6 +5,7 @@ import { frame, INK } from "../plot/style.ts";
 import type { Figure } from "../runner/figures.ts";
 
 const [WIDTH, LEFT, TOP, GAP, ROW_PIXELS] = [1040, 190, 100, 28, 34];
+const REDIS_LINE = { symbol: "none", label: { show: false }, lineStyle: { color: INK } };
 const BAR_COLOR = "#9ccdec";
 
 export function ratioPlot(
@@ -23,33 +24,20 @@ export function ratioPlot(
       ...{ show: true, position: "insideLeft" as const, color: INK, fontSize: 14 },
       formatter: ({ value }: { value: unknown }) => Number(value).toFixed(2),
     },
-    markLine: {
-      symbol: "none",
-      label: { show: false },
-      lineStyle: { color: INK },
-      data: [{ xAxis: 1 }],
-    },
+    markLine: { ...REDIS_LINE, data: [{ xAxis: 1 }] },
   }));
   const marks = { symbol: "rect", symbolSize: [4, ROW_PIXELS - 6], color: INK, z: 9 };
+  const goals = targets.map((each) => each?.atLeast ?? "-");
+  const xAxis = { ...base.xAxis, min: 0, max, interval: 0.5 };
   const option: EChartsOption = {
     ...base,
     grid: panels.map((_, at) => ({ left: LEFT + at * (width + GAP), top: TOP, width, height })),
-    xAxis: panels.map(({ name }, gridIndex) => ({
-      ...base.xAxis,
-      gridIndex,
-      name,
-      min: 0,
-      max,
-      interval: 0.5,
-    })),
+    xAxis: panels.map(({ name }, gridIndex) => ({ ...xAxis, gridIndex, name })),
     yAxis: panels.map((_, gridIndex) => ({
       ...{ ...base.xAxis, type: "category" as const, data: points },
       ...{ gridIndex, inverse: true, show: gridIndex === 0 },
     })),
-    series: [
-      ...bars,
-      { type: "scatter", ...marks, data: targets.map((each) => each?.atLeast ?? "-") },
-    ],
+    series: [...bars, { type: "scatter", ...marks, data: goals }],
   };
   return { name: "ratios", width: WIDTH, height: TOP + height + 70, option };
 }

@@ -9,10 +9,8 @@ const PROFILE_SECONDS = 8;
 const WRITE_MS_MAX = 60_000;
 
 export async function profile(session: Session, options: PeersOptions): Promise<void> {
-  const {
-    followers,
-    systems: [system = ""],
-  } = options;
+  const { followers, systems } = options;
+  const [system = ""] = systems;
   const directory = resolve(options.out);
   const flags = `--preload=${PRELOAD} --cpu-prof --cpu-prof-md --cpu-prof-dir=${directory}`;
   const settingsOf = (slot: number) => ({

@@ -18,10 +18,8 @@ export type Shape = ReturnType<typeof shapeOf>;
 function shapeOf(point: ResolvedPoint, replicas: number) {
   const { valueBytes, pipeline = 1 } = point;
   const reads = point.readShare === 1 && !point.fill;
-  const workload = new Workload(
-    { ...point, keys: 1 },
-    { protocol: redis({ replicas }), targets: 1 },
-  );
+  const protocol = redis({ replicas });
+  const workload = new Workload({ ...point, keys: 1 }, { protocol, targets: 1 });
   const written = point.increment ? ":1\r\n" : "+OK\r\n";
   const each = reads ? `$${valueBytes}\r\n${"x".repeat(valueBytes)}\r\n` : written;
   return {
