@@ -169,9 +169,9 @@ module.exports = {
     }),
     ...only({
       name: "routing-knows-ports-not-parts",
-      comment: "src/routing may import only replication, api, entries and base; inject the rest",
+      comment: "src/routing may import only engine, replication, api, entries and base",
       from: { path: inside("routing") },
-      to: [inside("routing", "replication", "api", "entries", "base")],
+      to: [inside("routing", "engine", "replication", "api", "entries", "base")],
     }),
     ...only({
       name: "worker-knows-ports-not-parts",

@@ -11,7 +11,7 @@ export interface RequestId {
   /** As the client wrote it. */
   readonly idempotencyKey: string;
   /** The other spelling of the same key. */
-  readonly alias?: string;
+  readonly alias?: string | undefined;
 }
 
 /** Carries the alias to the leader, which can't derive it once a token's name is hashed in. */

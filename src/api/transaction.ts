@@ -26,6 +26,15 @@ export function touchesTooMuch(): KvError {
   return refusal("too_large", "These values exceed 80 MiB in total; request fewer at once.");
 }
 
+/** The error for exceeding MAX_VALUE_BYTES. */
+export function valueTooLarge(maxValueBytes: number): KvError {
+  return refusal(
+    "too_large",
+    `The value is larger than ${maxValueBytes} bytes of JSON text; send a smaller one.`,
+    { maxValueBytes },
+  );
+}
+
 /** A precondition of a transaction. Every field that is set must hold. */
 export interface Condition {
   readonly key: string;
@@ -97,7 +106,7 @@ export interface InDoubtRequest extends RequestId {
   /** Any key that the request used. In a partitioned cluster it selects the partition. */
   readonly key: string;
   /** How long ago it was sent, in ms, if the client knows. */
-  readonly ageMs?: number;
+  readonly ageMs?: number | undefined;
 }
 
 /** The final outcome of a request whose response was lost. */

@@ -47,6 +47,20 @@ export const TEXT: Codec<string> = {
   read: (from) => from.text(),
 };
 
+/** Bytes that are not interpreted. They are read as a view of the frame, without a copy. */
+export const BYTES: Codec<Uint8Array> = {
+  write(to, value) {
+    const start = to.open(value.length);
+    to.bytes.set(value, start);
+    to.close(start + value.length);
+  },
+  read(from) {
+    const length = from.uint32();
+    const start = from.skip(length);
+    return from.bytes.subarray(start, start + length);
+  },
+};
+
 /** One of up to 256 values. Its position in the list is its byte on the wire, so only append. */
 export function oneOf<const T>(values: readonly T[]): Codec<T> {
   return {
@@ -184,6 +198,11 @@ export class ByteWriter {
   close(end: number): void {
     this.#buffer.writeUInt32LE(end - this.#length - 4, this.#length);
     this.#length = end;
+  }
+
+  /** How many bytes have been written. */
+  get length(): number {
+    return this.#length;
   }
 
   /** The buffer, which is valid until the next write. */

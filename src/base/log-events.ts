@@ -51,6 +51,9 @@ const OF_NODES_AND_WORKERS = {
   "possible.loss":
     "More nodes were lost than the write quorum tolerates, or an operator forced an " +
     "election. `reason` says which writes may be lost.",
+  "call.failed":
+    "A request forwarded by another node failed because of a bug in kvnode. Please report it " +
+    "and include `stack`.",
   "redis.failed":
     "A Redis connection was closed because of a bug in kvnode. Please report it and include " +
     "`stack`.",

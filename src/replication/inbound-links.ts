@@ -1,19 +1,20 @@
 /**
  * The links that other nodes open to this one. After the handshake, each message is routed to its
- * group. Outgoing links are in links/peer-connection.ts.
+ * group, unless the link is a call link and is handed over. Outgoing links are in
+ * links/peer-connection.ts.
  */
 
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import type { Group } from "./group.ts";
-import { type Builds, protocolOf } from "./links/builds.ts";
+import { type Builds, isCallHello, protocolOf } from "./links/builds.ts";
 import { answerToProbe, isProbe } from "./links/mtu-probe.ts";
 import type { Link, LinkEvents } from "./links/network.ts";
 import { type HelloMessage, isAnswer, type PeerMessage } from "./messages.ts";
 
 /** The messages that follow the handshake. */
-type FromPeer = Exclude<PeerMessage, { type: "hello" | "refuse" }>;
+type FromPeer = Exclude<PeerMessage, { type: "hello" | "refuse" | "calls" }>;
 
 /** The last-message time of a leader that sent `leave`, so that followers need not wait for it. */
 const LEFT = Number.NEGATIVE_INFINITY;
@@ -23,6 +24,8 @@ interface InboundLink {
   /** The peer's `hello`; undefined until it arrives. */
   hello: HelloMessage | undefined;
   lastHeardMs: number;
+  /** Set once the link has been handed over as a call link. */
+  callee?: LinkEvents | undefined;
 }
 
 export interface InboundLinksOptions {
@@ -37,6 +40,8 @@ export interface InboundLinksOptions {
   readonly logger: Logger;
   /** Called when the link to the leader of one of this node's groups closes. */
   leaderLost(leader: string, reason: string): void;
+  /** Takes over a call link, or returns undefined to turn it down. */
+  acceptCalls(link: Link): LinkEvents | undefined;
 }
 
 export class InboundLinks {
@@ -52,8 +57,10 @@ export class InboundLinks {
     const inbound: InboundLink = { link, hello: undefined, lastHeardMs };
     this.#inbound.add(inbound);
     return {
-      message: (message) => this.#message(inbound, message),
-      closed: (reason) => this.#closed(inbound, reason),
+      message: (message) =>
+        inbound.callee ? inbound.callee.message(message) : this.#message(inbound, message),
+      closed: (reason) =>
+        inbound.callee ? inbound.callee.closed(reason) : this.#closed(inbound, reason),
     };
   }
 
@@ -83,7 +90,7 @@ export class InboundLinks {
       this.#onHello(inbound, message);
     } else if (message.type === "refuse") {
       link.close(`refused: ${message.reason}`);
-    } else if (hello !== undefined) {
+    } else if (hello !== undefined && message.type !== "calls") {
       this.#fromPeer(link, hello, message);
     }
   }
@@ -95,6 +102,10 @@ export class InboundLinks {
         `${own.node} belongs to cluster "${own.cluster}", not to "${hello.cluster}"; ` +
         "check CLUSTER";
       inbound.link.send({ type: "refuse", reason });
+      return;
+    }
+    if (isCallHello(hello)) {
+      this.#handOver(inbound, hello);
       return;
     }
     inbound.hello = hello;
@@ -109,6 +120,19 @@ export class InboundLinks {
         `${hello.node}`;
       logger.warn("address.misleading", { reason });
     }
+  }
+
+  /** Call links come and go with the load and may be idle, so they are not logged or timed here. */
+  #handOver(inbound: InboundLink, hello: HelloMessage): void {
+    const { link } = inbound;
+    inbound.callee = this.#options.acceptCalls(link);
+    if (inbound.callee === undefined) {
+      link.close("this node takes no more call links");
+      return;
+    }
+    this.#inbound.delete(inbound);
+    link.send(this.#options.hello);
+    link.protocol = protocolOf(hello);
   }
 
   #fromPeer(link: Link, hello: HelloMessage, message: FromPeer): void {

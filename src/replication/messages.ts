@@ -49,6 +49,18 @@ export interface LeaveMessage {
   readonly group: number;
 }
 
+/** A batch of forwarded requests or of their replies, or a piece of one; see routing/calls. */
+export interface CallsMessage {
+  readonly type: "calls";
+  /** How many bytes of batches the sender has sent before these. */
+  readonly offset: number;
+  /** How many bytes of batches the sender has received, for flow control. */
+  readonly confirmed: number;
+  /** Whether these bytes complete a batch. */
+  readonly last: boolean;
+  readonly bytes: Uint8Array;
+}
+
 /** Requests the receiver's state without changing it. Answered by `state`. */
 export interface PreVoteMessage {
   readonly type: "preVote";
@@ -251,7 +263,7 @@ export type GroupMessage = DialerMessage | AnswerMessage;
 /** A message about the link itself. */
 export type LinkMessage = HelloMessage | RefuseMessage | PingMessage | PongMessage | LeaveMessage;
 
-export type PeerMessage = LinkMessage | GroupMessage;
+export type PeerMessage = LinkMessage | GroupMessage | CallsMessage;
 
 /** Whether this message is sent to the dialer rather than by it. */
 export function isAnswer(message: GroupMessage): message is AnswerMessage {

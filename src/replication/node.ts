@@ -82,6 +82,8 @@ export class Node {
   readonly journal: Journal;
   /** Whether stored data survives a restart. */
   readonly durable: boolean;
+  /** What the other nodes support. */
+  readonly builds = new Builds();
   readonly #parts: NodeParts;
   readonly #hello: HelloMessage;
   readonly #pool: LinkPool;
@@ -94,6 +96,8 @@ export class Node {
    * Called when this node becomes or stops being a group's leader, or one of its followers syncs.
    */
   groupChanged: (group: number) => void = () => {};
+  /** Takes over the call links that other nodes open; set by Callee. */
+  acceptCalls: (link: Link) => LinkEvents | undefined = () => undefined;
   /** Why this node is not a member of its configured group; set by MembershipCheck. */
   notMember: string | undefined;
   readonly #leaderless = new Leaderless();
@@ -108,7 +112,7 @@ export class Node {
     this.lab = { minDelayMs: settings.minDelayMs, maxDelayMs: settings.maxDelayMs };
     this.durable = storage.durable;
     const instance = instanceOf(randomId(parts.random));
-    const builds = new Builds();
+    const { builds } = this;
     this.#hello = { type: "hello", cluster, node: nodeId, instance, address };
     const silenceMs = silenceFor(settings.failoverMs);
     this.#pool = new LinkPool({ ...parts, hello: this.#hello, builds, silenceMs });
@@ -120,6 +124,7 @@ export class Node {
       groups: this.#groups,
       silenceMs,
       leaderLost: (leader, reason) => this.#leaderLost(leader, reason),
+      acceptCalls: (link) => this.acceptCalls(link),
     });
     const { rebalanceBytesPerSecond = Number.POSITIVE_INFINITY } = settings;
     this.#pace = new Pace(parts.clock, rebalanceBytesPerSecond);

@@ -1,17 +1,30 @@
 /** Assembles the port through which a node forwards requests. */
 import type { LeaderForward } from "../api/forward-port.ts";
+import { systemClock as clock } from "../base/clock.ts";
 import { createHttpCalls } from "../compat/http-calls.ts";
+import type { Network } from "../replication/links/network.ts";
+import type { Node } from "../replication/node.ts";
+import { Caller } from "../routing/calls/caller.ts";
 import { createHttpForward } from "../transport/http-forward.ts";
 import { HttpSender } from "../transport/http-sender.ts";
 
 /** Extra time to wait for the leader's response, whose error is more precise than a timeout. */
 export const FORWARD_MARGIN_MS = 500;
 
-export function createForward(settings: {
-  readonly nodeId: string;
-  readonly replicationTimeoutMs: number;
-}): LeaderForward {
-  const timeoutMs = settings.replicationTimeoutMs + FORWARD_MARGIN_MS;
-  const http = new HttpSender({ nodeId: settings.nodeId, timeoutMs });
-  return createHttpForward(http, createHttpCalls(http));
+/** Requests on keys go over call links, and the others over HTTP. */
+export function createForward(node: Node, network: Network): LeaderForward {
+  const { nodeId, replicationTimeoutMs } = node.settings;
+  const timeoutMs = replicationTimeoutMs + FORWARD_MARGIN_MS;
+  const http = new HttpSender({ nodeId, timeoutMs });
+  const caller = new Caller({ node, network, clock, timeoutMs, fallback: createHttpCalls(http) });
+  return {
+    ...createHttpForward(http),
+    execute: (to, transaction) => caller.execute(to, transaction),
+    settle: (to, request) => caller.settle(to, request),
+    read: (to, key, level) => caller.read(to, key, level),
+    close() {
+      caller.close();
+      http.close();
+    },
+  };
 }

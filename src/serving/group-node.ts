@@ -34,11 +34,12 @@ export function serveGroupNode(
         random: systemRandom,
         logger,
       });
-      const forward = createForward(configured);
+      const forward = createForward(node, parts.network);
       const anyKey = createForwardingService(node, { forward, clock: systemClock });
       const membership = new MembershipCheck({ ...parts, node, clock: systemClock, logger });
       return {
-        accept: node.accept,
+        node,
+        here: anyKey.here,
         service: autoFailover ? anyKey : anyKey.here,
         anyKey,
         start: () => {

@@ -16,7 +16,9 @@ import { createApp } from "../http/app.ts";
 import { createMetrics } from "../http/metrics/metrics.ts";
 import { measureStorage } from "../http/metrics/storage-metrics.ts";
 import { RedisListener } from "../redis/listener.ts";
-import type { AcceptLink, Network } from "../replication/links/network.ts";
+import type { Network } from "../replication/links/network.ts";
+import type { Node } from "../replication/node.ts";
+import { Callee } from "../routing/calls/callee.ts";
 import { createMemoryStorage } from "../storage/memory.ts";
 import { openSqliteStorage } from "../storage/sqlite.ts";
 import {
@@ -30,10 +32,14 @@ import { startupStep } from "./start-failure.ts";
 
 /** How long a stopping node waits for requests in progress. */
 export const DRAIN_MS = 1_500;
+/** How long it then waits for other nodes to receive the replies to their calls. */
+const LAST_REPLIES_MS = 500;
 
 /** The node that a process serves. */
 export interface Served {
-  readonly accept: AcceptLink;
+  readonly node: Node;
+  /** The service for forwarded requests, which never forwards them again. */
+  readonly here: KvService;
   readonly service: KvService;
   /** The service for the Redis port. It forwards to the leader even if `service` would refuse. */
   readonly anyKey: KvService;
@@ -66,7 +72,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   const garbage = new YoungGarbage(systemClock);
   const meter = collecting(garbage, metrics.links);
   const faults = injectFaults(onLinkRules);
-  const peers = createPeerSockets((link) => served.accept(link), meter, faults);
+  const peers = createPeerSockets((link) => served.node.accept(link), meter, faults);
   return serveProcess({
     ...{ configured, described, logger, owner, requestMsMax },
     peers,
@@ -77,6 +83,9 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const measured = measureStorage(storage, metrics.storage);
       const network = createWebSocketNetwork(meter, faults);
       served = startupStep(() => create({ settings, network, storage: measured }));
+      const { node, here } = served;
+      const callee = new Callee({ ...settings, node, service: here, clock: systemClock, logger });
+      connections.callLinks = () => callee.links;
       const app = createApp({
         service: served.service,
         logger,
@@ -113,7 +122,10 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
           return app.fetch(request);
         },
         async end() {
-          await Promise.all([redis?.drain(), served.end()]);
+          await Promise.all([
+            redis?.drain(),
+            served.end().then(() => callee.stop(LAST_REPLIES_MS)),
+          ]);
         },
       };
     },

@@ -35,10 +35,11 @@ export function serveWorker(
         settings: { ...settings, partitionsGiven: given.has("PARTITIONS") },
         ...{ clock: systemClock, random: systemRandom, network, storage, logger },
         controller: createHttpController({ address: controller, timeoutMs: answerMs }),
-        forward: createForward(configured),
+        forward: (node) => createForward(node, network),
       });
       return {
-        accept: worker.accept,
+        node: worker.node,
+        here: worker.service.partitioned.here,
         service: worker.service,
         anyKey: worker.service,
         start: () => worker.start(),

@@ -9,6 +9,7 @@
 
 import { OLD_PROTOCOL, PROTOCOL, type Protocol } from "../api/protocol.ts";
 import {
+  BYTES,
   ByteReader,
   ByteWriter,
   COUNT,
@@ -188,6 +189,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   leave: plain("leave", { group: UINT32 }),
   requestBarrier: inEpoch("requestBarrier", { number: COUNT, receivedBytes: COUNT }),
   barrier: inEpoch("barrier", { number: COUNT, sequence: COUNT, clockMs: COUNT }),
+  calls: plain("calls", { offset: COUNT, confirmed: COUNT, last: FLAG, bytes: BYTES }),
 };
 
 const KINDS = Object.keys(MESSAGES) as readonly Kind[];

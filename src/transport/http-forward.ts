@@ -11,12 +11,10 @@ import type { HttpSender } from "./http-sender.ts";
 import { watchOverHttp } from "./http-watch.ts";
 import { readEntry } from "./read-entry.ts";
 
-/** Completes `keys` to a whole port. Its `close` closes `http`. */
-export function createHttpForward(http: HttpSender, keys: KeyForward): LeaderForward {
+export function createHttpForward(
+  http: HttpSender,
+): Omit<LeaderForward, keyof KeyForward | "close"> {
   return {
-    execute: (to, transaction) => keys.execute(to, transaction),
-    settle: (to, request) => keys.settle(to, request),
-    read: (to, key, level) => keys.read(to, key, level),
     configure: (to, { writeQuorum, minDelayMs: minDelay, maxDelayMs: maxDelay }, { force }) => {
       const body = JSON.stringify({ writeQuorum, minDelay, maxDelay, ...(force && { force }) });
       return http.send(to, { method: "PATCH", path: "/config", body }, readConfig);
@@ -29,7 +27,6 @@ export function createHttpForward(http: HttpSender, keys: KeyForward): LeaderFor
       return http.sendIfSupported(to, request, JSON.parse);
     },
     watch: (to, options) => watchOverHttp(to, options, http),
-    close: () => http.close(),
   };
 }
 

@@ -58,7 +58,8 @@ export interface WorkerParts {
   readonly storage: Storage;
   readonly logger: Logger;
   readonly controller: ControllerPort;
-  readonly forward: ForwardPort;
+  /** Creates the port through which this node forwards requests. */
+  forward(node: Node): ForwardPort;
 }
 
 export class Worker {
@@ -67,6 +68,7 @@ export class Worker {
   readonly service: WorkerService;
   readonly heartbeats: Heartbeats;
   readonly #parts: WorkerParts;
+  readonly #forward: ForwardPort;
   readonly #instance: string;
   #leaving = false;
   /** Whether another worker could replace this one; see HeartbeatAnswer. */
@@ -83,6 +85,7 @@ export class Worker {
       createEngine,
       settings: { ...settings, role: "worker", followers: [] },
     });
+    this.#forward = parts.forward(this.node);
     this.map = new WorkerMap(this.node.takeStored(MAP_GROUP), this.node.journal);
     if (this.map.cluster !== undefined) {
       const { cluster, partitions, partitionsGiven } = settings;
@@ -107,7 +110,7 @@ export class Worker {
       controller: settings.controller,
       contact: () => this.heartbeats.contact,
       outdated: () => this.heartbeats.sendSoon(),
-      forward: parts.forward,
+      forward: this.#forward,
       clock,
     });
     this.node.groupChanged = (group) => {
@@ -159,7 +162,7 @@ export class Worker {
     this.heartbeats.stop();
     this.service.stop();
     this.node.stop();
-    this.#parts.forward.close();
+    this.#forward.close();
   }
 
   /** Whether this worker is a member of a partition whose primary it has lost contact with. */

@@ -79,6 +79,11 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   ping: fc.constant({ type: "ping" as const }),
   pong: fc.record({ type: fc.constant("pong"), receivedBytes: count }),
   leave: fc.record({ type: fc.constant("leave"), group: uint32 }),
+  calls: fc.record({
+    type: fc.constant("calls"),
+    ...{ offset: count, confirmed: count, last: fc.boolean() },
+    bytes: fc.uint8Array().map((bytes) => Buffer.from(bytes)),
+  }),
   preVote: fc.record({
     type: fc.constant("preVote"),
     ...{ group: uint32, copy, generation: copy },

@@ -8,6 +8,7 @@ import type { ForwardPort } from "../../src/api/forward-port.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { systemRandom } from "../../src/base/random.ts";
 import { createApp } from "../../src/http/app.ts";
+import { Callee } from "../../src/routing/calls/callee.ts";
 import { createForward } from "../../src/serving/forward.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { createHttpController } from "../../src/transport/http-controller.ts";
@@ -107,15 +108,20 @@ export function startHttpWorker({
     pendingBytes: 64 * MEBIBYTE,
     ...given,
   };
+  const network = createWebSocketNetwork();
   worker = new Worker({
     settings,
     clock: systemClock,
     random: systemRandom,
-    network: createWebSocketNetwork(),
+    network,
     storage: createMemoryStorage(),
     logger,
     controller: createHttpController({ address: given.controller, timeoutMs: 1_000 }),
-    forward: watchingLate(createForward(settings), watchLateMs),
+    forward: (node) => watchingLate(createForward(node, network), watchLateMs),
+  });
+  const callee = new Callee({
+    ...{ node: worker.node, service: worker.service.partitioned.here },
+    ...{ maxValueBytes: MAX_VALUE_BYTES, clock: systemClock, logger },
   });
   const app = createApp({
     service: worker.service,
@@ -137,6 +143,7 @@ export function startHttpWorker({
     await worker.leave(5_000);
     await worker.drain(1_500);
     worker.stop();
+    await callee.stop(500);
     await server.end();
   };
   return { id: given.nodeId, url, port, worker, errors, routes: app.routes, stop, leave };

@@ -12,8 +12,12 @@ import type { Storage } from "../../src/api/storage.ts";
 import { KvError } from "../../src/base/errors.ts";
 import { type Logger, silentLogger } from "../../src/base/log.ts";
 import { Controller, type ControllerOptions } from "../../src/controller/controller.ts";
+import type { Node } from "../../src/replication/node.ts";
+import { Callee } from "../../src/routing/calls/callee.ts";
+import type { CalledService } from "../../src/routing/calls/methods.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { Worker, type WorkerSettings } from "../../src/worker/worker.ts";
+import { linkedForward } from "./linked-forward.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 
 export interface MemoryPartitionedOptions {
@@ -36,8 +40,8 @@ const FORWARD_TIMEOUT_MS = TIMEOUT_MS + 500;
 export class WorkerPlace {
   readonly settings: WorkerSettings;
   readonly #cluster: MemoryPartitioned;
-  #running: { worker: Worker; stopListening(): void } | undefined;
-  /** Requests from and to this worker arrive, but their responses are lost. */
+  #running: { worker: Worker; callee: Callee; stopListening(): void } | undefined;
+  /** Requests forwarded to this worker arrive, but their responses are lost. */
   answersLost = false;
   /** The URL at which it was last started. */
   address: string;
@@ -80,10 +84,18 @@ export class WorkerPlace {
       storage: createStorage(this.id),
       logger,
       controller: this.#cluster.controllerFor(this),
-      forward: this.#cluster.forwardFor(this),
+      forward: (node) => this.#cluster.forwardFor(node),
+    });
+    const service = this.#losingAnswers(worker.service.partitioned.here);
+    const callee = new Callee({
+      node: worker.node,
+      service,
+      maxValueBytes: 2 ** 26,
+      clock,
+      logger,
     });
     const stopListening = network.listen(settings.address, worker.accept);
-    this.#running = { worker, stopListening };
+    this.#running = { worker, callee, stopListening };
     this.address = settings.address;
     worker.start();
   }
@@ -92,8 +104,20 @@ export class WorkerPlace {
   stop(): void {
     const { worker } = this;
     this.#running?.stopListening();
+    this.#running?.callee.close();
     this.#running = undefined;
     worker.stop();
+  }
+
+  #losingAnswers(here: KvService): CalledService {
+    const lose = <T>(answer: Promise<T>) =>
+      this.answersLost ? answer.catch(() => {}).then(() => new Promise<T>(() => {})) : answer;
+    return {
+      execute: (transaction) => lose(here.execute(transaction)),
+      settle: (request) => lose(here.settle(request)),
+      readLinearizable: (key) => lose(here.readLinearizable(key)),
+      readLocal: (key) => lose(Promise.resolve(here.readLocal(key))),
+    };
   }
 }
 
@@ -232,8 +256,9 @@ export class MemoryPartitioned extends VirtualWorld {
     };
   }
 
-  /** Like HTTP forwarding: the target's local service responds, and responses may be lost. */
-  forwardFor(from: WorkerPlace): ForwardPort {
+  /** Requests on keys are real calls. The others go directly to the target's local service. */
+  forwardFor(node: Node): ForwardPort {
+    const { network, clock } = this;
     const send = async <T>(
       to: string,
       ask: (service: KvService) => T | Promise<T>,
@@ -243,19 +268,14 @@ export class MemoryPartitioned extends VirtualWorld {
         return { kind: "unsent" };
       }
       const asked = attempt(() => ask(place.service.partitioned.here));
-      if (from.answersLost || place.answersLost) {
+      if (place.answersLost) {
         await new Promise<void>((resolve) => this.clock.after(FORWARD_TIMEOUT_MS, resolve));
         return { kind: "lost" };
       }
       return asked;
     };
     return {
-      execute: (to, asked) => send(to, (service) => service.execute(asked)),
-      settle: (to, doubtful) => send(to, (service) => service.settle(doubtful)),
-      read: (to, key, level) =>
-        send(to, (service) =>
-          level === "local" ? service.readLocal(key) : service.readLinearizable(key),
-        ),
+      ...linkedForward({ node, network, clock, timeoutMs: FORWARD_TIMEOUT_MS }),
       list: (to, options) => send(to, (service) => service.list(options)),
       dump: (to, partition) =>
         send(to, () => [...this.place(to).service.partitioned.entries(partition)]),
@@ -265,7 +285,6 @@ export class MemoryPartitioned extends VirtualWorld {
         const nothing = { next: async () => [], close() {} };
         return place.running ? place.service.partitioned.watchReplicas(options) : nothing;
       },
-      close() {},
     };
   }
 }

@@ -1,4 +1,5 @@
 /** Reads request bodies with a size limit and strict UTF-8, and keeps JSON fields as raw text. */
+import { valueTooLarge } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import { findUnkeepable, memberTexts } from "../../base/json-text.ts";
 import type { BodyBudget } from "./body-budget.ts";
@@ -38,14 +39,6 @@ export function invalidRequest(message: string, details?: Record<string, unknown
   return refusal("invalid_request", message, details);
 }
 
-function tooLarge(maxValueBytes: number): KvError {
-  return refusal(
-    "too_large",
-    `The value is larger than ${maxValueBytes} bytes of JSON text; send a smaller one.`,
-    { maxValueBytes },
-  );
-}
-
 /**
  * Reads a body that carries at most one value. An absent body is the empty string. Rejects with
  * `too_large` (before reading, if Content-Length is set), `overloaded` if the budget is used up,
@@ -60,7 +53,7 @@ export function readBody(request: Request, limits: BodyLimits): Promise<string> 
 export function readRawBody(request: Request, limits: BodyLimits): Promise<Buffer> {
   return readBytes(request, limits, (bytes) => {
     const buffer = Buffer.from(bytes as Uint8Array);
-    if (buffer.length > limits.maxValueBytes) throw tooLarge(limits.maxValueBytes);
+    if (buffer.length > limits.maxValueBytes) throw valueTooLarge(limits.maxValueBytes);
     return buffer;
   });
 }
@@ -73,7 +66,7 @@ function readBytes<T>(
   const limitBytes = limits.maxValueBytes + BODY_OVERHEAD_BYTES;
   const announced = request.headers.get("content-length");
   const announcedBytes = announced === null ? Number.NaN : Number(announced);
-  if (announcedBytes > limitBytes) return Promise.reject(tooLarge(limits.maxValueBytes));
+  if (announcedBytes > limitBytes) return Promise.reject(valueTooLarge(limits.maxValueBytes));
   if (announcedBytes <= SMALL_BODY_BYTES) {
     return request.arrayBuffer().then(make, failCutOff);
   }
@@ -95,7 +88,7 @@ function textOf(bytes: Uint8Array | ArrayBuffer, limits: BodyLimits, request?: R
 function unpack(packed: Uint8Array | ArrayBuffer, encoding: string, limits: BodyLimits) {
   const { maxValueBytes } = limits;
   const bytes = decompress(new Uint8Array(packed), encoding, maxValueBytes + BODY_OVERHEAD_BYTES);
-  if (bytes === "too large") throw tooLarge(maxValueBytes);
+  if (bytes === "too large") throw valueTooLarge(maxValueBytes);
   if (bytes !== undefined) return bytes;
   throw invalidRequest(
     "The body can't be decoded with its Content-Encoding, " +
@@ -116,7 +109,7 @@ async function readStream(
     for (;;) {
       const { done, value } = await reader.read().catch(failCutOff);
       if (done) return Buffer.concat(chunks, size);
-      if (size + value.byteLength > limitBytes) throw tooLarge(maxValueBytes);
+      if (size + value.byteLength > limitBytes) throw valueTooLarge(maxValueBytes);
       bodies.take(value.byteLength, size);
       size += value.byteLength;
       chunks.push(value);
@@ -182,7 +175,7 @@ function strictValue(text: string, takeTtl?: (text: string) => void): string {
 /** Returns the value if it can be stored. Otherwise throws `too_large` or `invalid_request`. */
 export function checkValue(value: string, maxValueBytes: number): string {
   const mayBeTooLarge = value.length * 3 > maxValueBytes;
-  if (mayBeTooLarge && Buffer.byteLength(value) > maxValueBytes) throw tooLarge(maxValueBytes);
+  if (mayBeTooLarge && Buffer.byteLength(value) > maxValueBytes) throw valueTooLarge(maxValueBytes);
   const reason = findUnkeepable(value);
   if (reason !== undefined) {
     throw invalidRequest(`The value can't be stored exactly: ${reason}.`, { field: "value" });

@@ -10,7 +10,7 @@
  * - Idle connections can be closed, but only all at once.
  *
  * Requests above the limit are rejected, and idle connections are closed when too many are open.
- * Links from other nodes are exempt and have their own limit.
+ * Replication links are exempt and have their own limit.
  */
 
 import type { Server } from "bun";
@@ -51,6 +51,8 @@ const ALWAYS_ANSWERED = /^\w+:\/\/[^/]+\/(?:health|ready|metrics)(?:\?|$)/;
 
 /** Enforces one node's connection limits. */
 export class Connections {
+  /** Counts the call links. They are open connections, and must not crowd out replication links. */
+  callLinks: () => number = () => 0;
   readonly #openMax: number;
   readonly #logger: Logger;
   #servers: Watched | undefined;
@@ -161,7 +163,7 @@ export class Connections {
   }
 
   #links(): number {
-    return this.#sum((server) => server.pendingWebSockets);
+    return Math.max(0, this.#sum((server) => server.pendingWebSockets) - this.callLinks());
   }
 
   #sum(count: (server: Server<unknown>) => number): number {

@@ -19,6 +19,19 @@ export function protocolOf({ instance }: HelloMessage): Protocol {
   return instance.endsWith(PROTOCOL_MARK) ? PROTOCOL : OLD_PROTOCOL;
 }
 
+/** Marks the `hello` of a call link. It is a prefix, because the other marks must stay last. */
+const CALLS_MARK = "calls~";
+
+/** Returns the `hello` with which this node opens a call link (see routing/calls). */
+export function callHello(hello: HelloMessage): HelloMessage {
+  return { ...hello, instance: CALLS_MARK + hello.instance };
+}
+
+/** Whether this `hello` opens a call link. */
+export function isCallHello(hello: HelloMessage): boolean {
+  return hello.instance.startsWith(CALLS_MARK) && protocolOf(hello) === PROTOCOL;
+}
+
 export class Builds {
   /** By address, the `hello` of the node that last replied there or advertised it. */
   readonly #known = new Map<string, HelloMessage>();

@@ -233,7 +233,7 @@ export class PeerConnection {
   #onMessage(message: Exclude<PeerMessage, { type: "hello" | "refuse" }>): void {
     if (message.type === "pong") {
       this.#answered(message);
-    } else if (message.type !== "ping" && message.type !== "leave") {
+    } else if (message.type !== "ping" && message.type !== "leave" && message.type !== "calls") {
       this.#options.events.message(message);
     }
   }

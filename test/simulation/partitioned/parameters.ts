@@ -13,7 +13,7 @@ import {
 } from "../parameters.ts";
 import { FAULTS, type FaultName } from "./faults/names.ts";
 
-/** Failure detection, and the faults of HTTP calls (heartbeats and forwarded requests). */
+/** Failure detection, and the faults of HTTP calls (heartbeats and forwarded listings). */
 export interface CallParameters {
   readonly heartbeatIntervalMs: number;
   readonly heartbeatTimeoutMs: number;

@@ -4,6 +4,7 @@
  */
 import { afterEach, describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { PROTOCOL } from "../../../src/api/protocol.ts";
 import type {
   AcceptLink,
   Link,
@@ -96,6 +97,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
     place.network.connect(place.address, near);
     await wait("the link to open", () => near.opens === 1 && visitors.length === 1);
     const far = visitors[0] as RecordingEnd;
+    for (const { link } of [near, far]) if (link) link.protocol = PROTOCOL;
     return { place, visitors, near, far, ends: [near, far] as const };
   }
 

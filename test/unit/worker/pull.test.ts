@@ -33,6 +33,8 @@ describe("a pull", () => {
     expect([inVain, valueAt(behind)]).toEqual([0, undefined]);
 
     const pulled = behind.service.partitioned.pull(asked);
+    // Let it find the newer entry at the source first.
+    await group.clock.advance(1);
     group.network.resume(behind.settings.address);
     expect(await group.outcome(pulled)).toBe(1);
     expect(valueAt(behind)).toBe("1");

@@ -44,17 +44,17 @@ describe("a watcher", () => {
       place.stop();
       // Its partitions get other primaries and replicas, and move back to it later.
       await cluster.clock.advance(20_000);
-      await writeAll(cluster, first, `${round}a`);
+      await writeAll(cluster, first, `${round}.1`);
       place.start();
-      await writeAll(cluster, first, `${round}b`);
+      await writeAll(cluster, first, `${round}.2`);
       await cluster.untilReady();
       for (const received of watchers) {
-        await cluster.untilHolds(() => isAll(received, `${round}b`));
+        await cluster.untilHolds(() => isAll(received, `${round}.2`));
       }
     }
     for (const received of watchers) {
       expect(received.filter(({ type }) => type === "reset")).toEqual([]);
-      expect(heldAfter(received)).toEqual(new Map([...all("5b")].sort()));
+      expect(heldAfter(received)).toEqual(new Map([...all("5.2")].sort()));
     }
   });
 

@@ -1,5 +1,5 @@
 /**
- * Simulated HTTP calls: heartbeats and forwarded requests. The request and the response travel
+ * Simulated HTTP calls: heartbeats and forwarded listings. The request and the response travel
  * separately over the simulated network, and either may be lost or very late. A request may be
  * duplicated or refused, and the target may crash while handling it. A request may still be
  * executed after its caller has timed out.

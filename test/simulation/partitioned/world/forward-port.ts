@@ -1,14 +1,22 @@
-/** Request forwarding between simulated workers. As with HTTP, responses can be lost. */
+/** Request forwarding between simulated workers: real calls for keys, and simulated HTTP. */
 
 import type { ForwardPort, Sent } from "../../../../src/api/forward-port.ts";
 import type { KvService } from "../../../../src/api/service.ts";
 import { KvError } from "../../../../src/base/errors.ts";
+import { silentLogger } from "../../../../src/base/log.ts";
 import type { Version } from "../../../../src/entries/version.ts";
+import type { Node } from "../../../../src/replication/node.ts";
+import { Callee } from "../../../../src/routing/calls/callee.ts";
+import { linkedForward } from "../../../support/linked-forward.ts";
 import type { Returned } from "./calls.ts";
 import type { Surroundings, WorkerProcess } from "./surroundings.ts";
 
 /** Creates the port through which this process forwards requests. */
-export function createForwardPort(world: Surroundings, from: WorkerProcess): ForwardPort {
+export function createForwardPort(
+  world: Surroundings,
+  from: WorkerProcess,
+  node: Node,
+): ForwardPort {
   const send = <T>(
     to: string,
     ask: (service: KvService, target: WorkerProcess) => T | Promise<T>,
@@ -34,20 +42,10 @@ export function createForwardPort(world: Surroundings, from: WorkerProcess): For
       });
     });
   return {
-    execute: (to, transaction) =>
-      send(to, async (service, target) => {
-        const answer = await world.execute(target, service, transaction);
-        const version = answer.version && asOverHttp(answer.version);
-        return { ...answer, version, node: target.machine.id };
-      }),
-    settle: (to, doubtful) => send(to, async (service) => service.settle(doubtful)),
-    read: (to, key, level) =>
-      send(to, async (service, target) => {
-        const entry = await (level === "local"
-          ? service.readLocal(key)
-          : service.readLinearizable(key));
-        return entry && { ...asOverHttp(entry), node: target.machine.id };
-      }),
+    ...linkedForward({
+      ...{ node, network: world.network.endpoint(from), clock: from.clock },
+      timeoutMs: world.parameters.calls.forwardTimeoutMs,
+    }),
     list: (to, options) =>
       send(to, async (service) => {
         const page = await service.list(options);
@@ -63,8 +61,26 @@ export function createForwardPort(world: Surroundings, from: WorkerProcess): For
     watch: () => {
       throw new Error("simulated clients do not watch a partitioned cluster");
     },
-    close() {},
   };
+}
+
+/** Serves the calls to this process, and records what they write. */
+export function createCallee(world: Surroundings, process: WorkerProcess): Callee {
+  const { worker, clock, name } = process;
+  const { here } = worker.service.partitioned;
+  return new Callee({
+    ...{ node: worker.node, clock, maxValueBytes: 2 ** 26 },
+    service: {
+      execute: (transaction) => world.execute(process, here, transaction),
+      settle: (request) => here.settle(request),
+      readLocal: (key) => here.readLocal(key),
+      readLinearizable: (key) => here.readLinearizable(key),
+    },
+    logger: {
+      ...silentLogger,
+      error: (_event, fields) => world.unexpectedError(name, fields?.stack),
+    },
+  });
 }
 
 function sentOf<T>(world: Surroundings, to: string, returned: Returned<T>): Sent<T> {

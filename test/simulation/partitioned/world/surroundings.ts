@@ -4,6 +4,7 @@ import type { HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
 import type { Writes } from "../../../../src/api/service.ts";
 import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
 import type { Controller } from "../../../../src/controller/controller.ts";
+import type { Callee } from "../../../../src/routing/calls/callee.ts";
 import type { Worker } from "../../../../src/worker/worker.ts";
 import type { VirtualClock } from "../../../support/virtual-clock.ts";
 import type { Trace } from "../../trace.ts";
@@ -24,6 +25,7 @@ export interface WorkerProcess extends Host {
   readonly machine: WorkerSite;
   readonly clock: NodeClock;
   readonly worker: Worker;
+  readonly callee: Callee;
   /** Callbacks for pending client requests. They are called if the process dies. */
   readonly unanswered: Set<() => void>;
 }

@@ -13,11 +13,12 @@ import { ProcessGate } from "../../world/process-gate.ts";
 import { createTraceLogger } from "../../world/trace-logger.ts";
 import { DroppedReplicas } from "../invariants/dropped-replicas.ts";
 import type { ClusterParameters } from "../parameters.ts";
-import { createForwardPort } from "./forward-port.ts";
+import { createCallee, createForwardPort } from "./forward-port.ts";
 import type { ControllerProcess, Surroundings, WorkerProcess, WorkerSite } from "./surroundings.ts";
 
 /** How long a stopping worker waits for its handovers, and then for its pending writes. */
 const LEAVE_MS = 3_000;
+const LAST_REPLIES_MS = 500;
 
 export class WorkerMachine implements WorkerSite {
   readonly slot: number;
@@ -101,9 +102,10 @@ export class WorkerMachine implements WorkerSite {
       storage: openStorage(this.#disk, gate, () => this.kill("process")),
       logger: createTraceLogger(trace, name),
       controller: controllerOf(world, started),
-      forward: createForwardPort(world, started),
+      forward: (node) => createForwardPort(world, started, node),
     });
     Object.assign(started, { worker });
+    Object.assign(started, { callee: createCallee(world, started) });
     this.#process = started;
     this.#machineUp = true;
     this.added = true;
@@ -140,13 +142,14 @@ export class WorkerMachine implements WorkerSite {
     if (process === undefined || this.leaving) {
       return;
     }
-    const { worker, gate } = process;
+    const { worker, callee, gate } = process;
     this.leaving = true;
     this.#world.trace.log(`${process.name} is shutting down`);
     const end = async () => {
       await worker.leave(LEAVE_MS);
       await worker.drain(LEAVE_MS);
       worker.stop();
+      await callee.stop(LAST_REPLIES_MS);
       this.#world.clock.endOfTurn(() => this.#process === process && this.kill("process"));
     };
     gate.run(() => void end());

@@ -1,0 +1,100 @@
+/** Serves the calls that other nodes forward to this one. It never forwards them again. */
+import type { Clock } from "../../base/clock.ts";
+import { KvError } from "../../base/errors.ts";
+import { InvariantError } from "../../base/invariant.ts";
+import type { Logger } from "../../base/log.ts";
+import type { Link, LinkEvents } from "../../replication/links/network.ts";
+import type { Node } from "../../replication/node.ts";
+import { IncomingCalls } from "./incoming-calls.ts";
+import type { Method, Target } from "./methods.ts";
+
+/** Two links from every worker of the largest cluster, as one may be replacing the other. */
+const CALL_LINKS_MAX = 2_000;
+/** The limit on the incomplete batches of all links. It has room for several of the largest. */
+const HELD_BYTES_MAX = 512 * 1024 * 1024;
+
+export interface CalleeOptions extends Target {
+  /** The node whose call links are served. */
+  readonly node: Pick<Node, "acceptCalls">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class Callee {
+  readonly #options: CalleeOptions;
+  readonly #links = new Set<IncomingCalls>();
+  #stopping = false;
+  #allClosed = () => {};
+
+  constructor(options: CalleeOptions) {
+    this.#options = options;
+    options.node.acceptCalls = (link) => this.#accept(link);
+  }
+
+  /** How many call links are open. */
+  get links(): number {
+    return this.#links.size;
+  }
+
+  /**
+   * Starts no more calls, and resolves when the callers have every reply, or after `timeoutMs`. The
+   * callers close the links, because closing one here could discard replies that are in transit.
+   */
+  async stop(timeoutMs: number): Promise<void> {
+    this.#stopping = true;
+    if (this.#links.size === 0) return;
+    for (const link of this.#links) link.stop();
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#allClosed = resolve;
+    const cancel = this.#options.clock.after(timeoutMs, () => this.close());
+    await promise;
+    cancel();
+  }
+
+  /** Closes all links at once. */
+  close(): void {
+    this.#stopping = true;
+    for (const link of this.#links) link.close("this node is stopping");
+  }
+
+  #accept(link: Link): LinkEvents | undefined {
+    if (this.#stopping || this.#links.size >= CALL_LINKS_MAX) return undefined;
+    const options = this.#options;
+    const incoming: IncomingCalls = new IncomingCalls({
+      link,
+      clock: options.clock,
+      run: (method, request) => method.run(options, request),
+      errorOf: (thrown, method) =>
+        thrown instanceof KvError ? thrown : this.#unexpected(thrown, method),
+      held: () => this.#limitHeld(incoming),
+      closed: () => {
+        this.#links.delete(incoming);
+        if (this.#links.size === 0) this.#allClosed();
+      },
+    });
+    this.#links.add(incoming);
+    return incoming;
+  }
+
+  #limitHeld(growing: IncomingCalls): void {
+    let bytes = 0;
+    for (const { heldBytes } of this.#links) bytes += heldBytes;
+    if (bytes > HELD_BYTES_MAX) growing.close("too many large calls are arriving at once");
+  }
+
+  /** As on the HTTP port, a bug fails only its request, unless it has violated an invariant. */
+  #unexpected(thrown: unknown, { name }: Method): KvError {
+    const { clock, logger } = this.#options;
+    if (thrown instanceof InvariantError) {
+      clock.endOfTurn(() => {
+        throw thrown;
+      });
+    }
+    const stack = thrown instanceof Error ? thrown.stack : String(thrown);
+    logger.error("call.failed", { method: name, stack });
+    return new KvError({
+      code: "internal",
+      message: "An internal error occurred; see the leader's log for details.",
+    });
+  }
+}

@@ -1,0 +1,133 @@
+/** The serving end of one call link. It starts calls in order, and replies as they finish. */
+import type { Cancel, Clock } from "../../base/clock.ts";
+import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
+import type { KvError } from "../../base/errors.ts";
+import type { Link, LinkEvents } from "../../replication/links/network.ts";
+import type { PeerMessage } from "../../replication/messages.ts";
+import { BatchStream } from "./batch-stream.ts";
+import type { Method } from "./methods.ts";
+import { type Reply, readCall, UNANSWERED_MAX, writeReply } from "./records.ts";
+
+/** A silent link is closed after this time. A live caller closes its idle link much sooner. */
+export const SILENCE_MS = 60_000;
+
+export interface IncomingCallsOptions {
+  readonly link: Link;
+  readonly clock: Clock;
+  /** Runs a call. It may throw synchronously. */
+  run(method: Method, request: unknown): unknown;
+  /** Converts what a call threw to the error that the caller gets. */
+  errorOf(thrown: unknown, method: Method): KvError;
+  /** Called when a piece of a large batch has arrived. */
+  held(): void;
+  closed(): void;
+}
+
+export class IncomingCalls implements LinkEvents {
+  readonly #options: IncomingCallsOptions;
+  readonly #stream: BatchStream;
+  readonly #cancelCheck: Cancel;
+  /** The replies that wait to be encoded, from `#nextReply` on. */
+  #replies: (Reply | undefined)[] = [];
+  #nextReply = 0;
+  /** The number of the last call that was started. */
+  #lastStarted = 0;
+  #running = 0;
+  /** Whether anything has happened since the last check for silence. */
+  #active = true;
+  #stopped = false;
+
+  constructor(options: IncomingCallsOptions) {
+    const { link, clock } = options;
+    this.#options = options;
+    this.#stream = new BatchStream(link, clock, {
+      write: (to) => this.#write(to),
+      read: (from) => this.#read(from),
+    });
+    this.#cancelCheck = clock.every(SILENCE_MS, () => this.#checkSilence());
+  }
+
+  /** See BatchStream. */
+  get heldBytes(): number {
+    return this.#stream.heldBytes;
+  }
+
+  message(message: PeerMessage): void {
+    const { link, held } = this.#options;
+    this.#active = true;
+    if (message.type === "calls") {
+      this.#stream.receive(message);
+      if (!message.last) held();
+    } else if (message.type === "ping") {
+      link.send({ type: "pong", receivedBytes: link.receivedBytes });
+    } else {
+      link.close(`unexpected ${message.type} on a call link`);
+    }
+  }
+
+  /** Starts no more calls, and tells the caller so. It closes the link after the last reply. */
+  stop(): void {
+    this.#stopped = true;
+    this.#reply({ kind: "stopping", id: this.#lastStarted });
+  }
+
+  close(reason: string): void {
+    this.#options.link.close(reason);
+  }
+
+  closed(): void {
+    this.#stopped = true;
+    this.#cancelCheck();
+    this.#options.closed();
+  }
+
+  #read(from: ByteReader): void {
+    const { id, method, request } = readCall(from);
+    if (this.#stopped) return;
+    const unanswered = this.#running + this.#replies.length - this.#nextReply;
+    if (id <= this.#lastStarted || unanswered >= UNANSWERED_MAX) {
+      throw new FrameError("calls are out of order or too many");
+    }
+    this.#lastStarted = id;
+    this.#running += 1;
+    const { run, errorOf } = this.#options;
+    const failed = (thrown: unknown) =>
+      this.#finish({ kind: "error", id, error: errorOf(thrown, method) });
+    try {
+      Promise.resolve(run(method, request)).then(
+        (answer) => this.#finish({ kind: "answer", id, method, answer }),
+        failed,
+      );
+    } catch (thrown) {
+      failed(thrown);
+    }
+  }
+
+  #finish(reply: Reply): void {
+    this.#running -= 1;
+    this.#active = true;
+    this.#reply(reply);
+  }
+
+  #reply(reply: Reply): void {
+    this.#replies.push(reply);
+    this.#stream.flushSoon();
+  }
+
+  #write(to: ByteWriter): boolean {
+    const reply = this.#replies[this.#nextReply];
+    if (reply === undefined) return false;
+    this.#replies[this.#nextReply++] = undefined;
+    if (this.#nextReply === this.#replies.length || this.#nextReply === UNANSWERED_MAX) {
+      this.#replies = this.#replies.slice(this.#nextReply);
+      this.#nextReply = 0;
+    }
+    writeReply(to, reply);
+    return true;
+  }
+
+  #checkSilence(): void {
+    if (!this.#active && this.#running === 0) this.close(`silent for more than ${SILENCE_MS} ms`);
+    this.#active = false;
+  }
+}

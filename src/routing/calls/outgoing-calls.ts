@@ -1,0 +1,215 @@
+/**
+ * The calling end of one call link. Calls are numbered and sent in order, and answered in any
+ * order. A call that ends without a reply is `unsent` only if the peer certainly did not run it.
+ */
+import type { Sent } from "../../api/forward-port.ts";
+import { OLD_PROTOCOL } from "../../api/protocol.ts";
+import type { Cancel, Clock } from "../../base/clock.ts";
+import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
+import { SequenceWindow } from "../../replication/leader/sequence-window.ts";
+import { protocolOf } from "../../replication/links/builds.ts";
+import type { Link, Network } from "../../replication/links/network.ts";
+import type { HelloMessage, PeerMessage } from "../../replication/messages.ts";
+import { BatchStream } from "./batch-stream.ts";
+import { type Invocation, readReply, UNANSWERED_MAX, writeCall } from "./records.ts";
+
+/** An unused link is closed after this time, well before the callee would close it. */
+export const IDLE_MS = 30_000;
+/** After this much silence the peer may be gone, so calls wait until it has answered a ping. */
+export const TRUSTED_MS = 4_000;
+/** The minimum age of a link that is replaced because the peer is not the leader. */
+export const REDIAL_MS = 1_000;
+/** Ensures that an idle link is closed on time, however long the timeout of a call is. */
+const SWEEP_MS_MAX = 5_000;
+
+const UNSENT = { kind: "unsent" } as const;
+const LOST = { kind: "lost" } as const;
+
+export interface Call extends Invocation {
+  readonly madeAtMs: number;
+  resolve(sent: Sent<unknown> | Promise<Sent<unknown>>): void;
+}
+
+export interface OutgoingCallsOptions {
+  readonly address: string;
+  readonly hello: HelloMessage;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  greeted(peer: HelloMessage): void;
+  /** Sends a call to a peer that speaks protocol 3. */
+  fallBack(call: Call): Promise<Sent<unknown>>;
+  /** Called once, when this link takes no more calls. */
+  retired(): void;
+}
+
+export class OutgoingCalls {
+  readonly #options: OutgoingCallsOptions;
+  readonly #link: Link;
+  readonly #stream: BatchStream;
+  readonly #dialedAtMs: number;
+  /** The calls without a result, by number. Their deadlines are in the same order. */
+  readonly #calls = new SequenceWindow<Call>(0);
+  /** The number of the last call that the peer may have run. */
+  #lastSent = 0;
+  /** How many sent calls have no reply, including those that have timed out. */
+  #unanswered = 0;
+  /** The peer's name; undefined until its `hello` arrives. */
+  #node: string | undefined;
+  /** Whether calls wait for a `hello` or a `pong`. */
+  #waits = true;
+  #heardAtMs = Number.NEGATIVE_INFINITY;
+  #retired = false;
+  #cancelSweep: Cancel;
+
+  constructor(options: OutgoingCallsOptions) {
+    const { address, hello, network, clock, timeoutMs } = options;
+    this.#options = options;
+    this.#dialedAtMs = clock.nowMs();
+    this.#link = network.connect(address, {
+      opened: (link) => link.send(hello),
+      message: (message) => this.#message(message),
+      closed: () => this.#closed(),
+    });
+    this.#stream = new BatchStream(this.#link, clock, {
+      write: (to) => this.#write(to),
+      read: (from) => this.#read(from),
+    });
+    this.#cancelSweep = clock.after(Math.min(timeoutMs, SWEEP_MS_MAX), () => this.#sweep());
+  }
+
+  add(call: Call): void {
+    const calls = this.#calls;
+    if (calls.size === 0 && !this.#waits && call.madeAtMs - this.#heardAtMs > TRUSTED_MS) {
+      this.#waits = true;
+      this.#link.send({ type: "ping" });
+    }
+    calls.add(calls.newest + 1, call);
+    this.#stream.flushSoon();
+  }
+
+  /** Takes no more calls, and closes the link when those it has are finished. */
+  retire(): void {
+    if (!this.#retired) {
+      this.#retired = true;
+      this.#options.retired();
+    }
+    this.#closeIfFinished();
+  }
+
+  #message(message: PeerMessage): void {
+    this.#heardAtMs = this.#options.clock.nowMs();
+    const isGreeted = this.#node !== undefined;
+    if (message.type === "calls" && isGreeted) {
+      this.#stream.receive(message);
+      this.#closeIfFinished();
+    } else if (message.type === "hello" && !isGreeted) {
+      this.#onHello(message);
+    } else if (message.type === "pong" && isGreeted) {
+      this.#resume();
+    } else {
+      this.#link.close(`unexpected ${message.type} on a call link`);
+    }
+  }
+
+  #onHello(peer: HelloMessage): void {
+    this.#options.greeted(peer);
+    this.#link.protocol = protocolOf(peer);
+    if (this.#link.protocol === OLD_PROTOCOL) {
+      this.#endAfter(0, this.#options.fallBack);
+      this.retire();
+    } else {
+      this.#node = peer.node;
+      this.#resume();
+    }
+  }
+
+  #resume(): void {
+    this.#waits = false;
+    this.#stream.flushSoon();
+  }
+
+  #write(to: ByteWriter): boolean {
+    // Calls that timed out before they were sent are skipped.
+    const id = Math.max(this.#lastSent + 1, this.#calls.first);
+    const call = this.#calls.get(id);
+    if (call === undefined || this.#waits || this.#unanswered === UNANSWERED_MAX) return false;
+    this.#lastSent = id;
+    this.#unanswered += 1;
+    writeCall(to, id, call);
+    return true;
+  }
+
+  #read(from: ByteReader): void {
+    const reply = readReply(from, this.#node as string);
+    if (reply.id > this.#lastSent) throw new FrameError("a reply to a call that was not sent");
+    if (reply.kind === "stopping") {
+      this.#endAfter(reply.id, () => UNSENT);
+      this.retire();
+      return;
+    }
+    if (this.#unanswered === UNANSWERED_MAX) this.#stream.flushSoon();
+    this.#unanswered -= 1;
+    const call = this.#calls.get(reply.id);
+    if (call === undefined) return;
+    if (reply.kind === "answer" && reply.method !== call.method) {
+      throw new FrameError("an answer of the wrong type");
+    }
+    this.#calls.delete(reply.id);
+    if (reply.kind === "answer") {
+      call.resolve({ kind: "answer", answer: reply.answer });
+    } else {
+      call.resolve({ kind: "error", error: reply.error });
+      if (reply.error.code === "not_leader") this.#redialIfOld();
+    }
+  }
+
+  /** A link outlives a DNS change, so the leader's name may now point to another node. */
+  #redialIfOld(): void {
+    if (this.#heardAtMs - this.#dialedAtMs >= REDIAL_MS) this.retire();
+  }
+
+  /** Ends the calls that have timed out. One timer serves all calls, and closes an idle link. */
+  #sweep(): void {
+    const { clock, timeoutMs } = this.#options;
+    const calls = this.#calls;
+    const nowMs = clock.nowMs();
+    let isSilent = false;
+    let oldest = calls.get(calls.first);
+    for (; oldest && oldest.madeAtMs + timeoutMs <= nowMs; oldest = calls.get(calls.first)) {
+      isSilent ||= this.#heardAtMs < oldest.madeAtMs;
+      oldest.resolve(calls.first <= this.#lastSent ? LOST : UNSENT);
+      calls.delete(calls.first);
+    }
+    const isUnused = oldest === undefined && (this.#retired || nowMs - this.#heardAtMs >= IDLE_MS);
+    if (isSilent || isUnused) {
+      this.#link.close(isSilent ? `silent for more than ${timeoutMs} ms` : "no longer needed");
+      return;
+    }
+    const leftMs = (oldest?.madeAtMs ?? nowMs) + timeoutMs - nowMs;
+    this.#cancelSweep = clock.after(Math.min(Math.ceil(leftMs), SWEEP_MS_MAX), () => this.#sweep());
+  }
+
+  #closeIfFinished(): void {
+    if (this.#retired && this.#calls.size === 0) this.#link.close("no longer needed");
+  }
+
+  #closed(): void {
+    this.#cancelSweep();
+    this.#endAfter(this.#lastSent, () => UNSENT);
+    this.#endAfter(0, () => LOST);
+    this.retire();
+  }
+
+  /** Ends every call with a higher number than `id`. */
+  #endAfter(id: number, result: (call: Call) => Parameters<Call["resolve"]>[0]): void {
+    const calls = this.#calls;
+    for (let next = Math.max(id + 1, calls.first); next <= calls.newest; next++) {
+      const call = calls.get(next);
+      if (call !== undefined) {
+        calls.delete(next);
+        call.resolve(result(call));
+      }
+    }
+  }
+}

@@ -1,0 +1,104 @@
+/** Requests that followers forward over call links, on real processes. */
+import { beforeAll, describe, expect, test } from "bun:test";
+import { FRAME_BYTES_MAX } from "../../src/transport/socket.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { dial, redisNodes } from "./nodes.ts";
+import { encode, OK, times } from "./wire.ts";
+
+const { nodes } = redisNodes();
+
+async function metric(node: GroupNode, name: string): Promise<number> {
+  const text = await (await nodes.open(node, "GET /metrics", { as: "read" })).text();
+  return Number(
+    text
+      .split("\n")
+      .find((line) => line.startsWith(`${name} `))
+      ?.slice(name.length),
+  );
+}
+
+test("with TLS, tokens and a peer secret, a follower forwards over a link", async () => {
+  const [leader, follower] = await nodes.group();
+  const write = await nodes.ask(follower, "PUT /kv/a", { as: "write", body: { value: 1 } });
+  const read = await nodes.ask(follower, "GET /kv/a?level=linearizable", { as: "read" });
+  expect([write.body, read.body]).toMatchObject([{ node: "node1" }, { node: "node1", value: 1 }]);
+  const metrics = await (await nodes.open(leader, "GET /metrics", { as: "read" })).text();
+  expect(metrics).not.toContain('method="PUT"');
+  expect(metrics).toContain("\nkvnode_peer_links 0\n");
+  const acknowledged = 'kvnode_writes_total{outcome="acknowledged"}';
+  expect([await metric(follower, acknowledged), await metric(leader, acknowledged)]).toEqual([
+    1, 0,
+  ]);
+});
+
+describe("in a group with automatic failover", () => {
+  let group: [GroupNode, GroupNode, GroupNode];
+
+  beforeAll(async () => {
+    group = await nodes.group((index) => ({ MAX_VALUE_BYTES: index === 0 ? "1MiB" : "2MiB" }));
+  });
+
+  test("the commands of many connections share a message", async () => {
+    const follower = group[1];
+    using stack = new DisposableStack();
+    const wires = times(100, () => stack.use(dial(follower)));
+    await Promise.all(wires.map((wire) => wire.ask("SET opened 1")));
+    const before = await metric(follower, "kvnode_link_sent_messages_total");
+    // Frozen, the follower finds all commands waiting in one turn.
+    follower.kill("SIGSTOP");
+    await Promise.all(wires.map((wire, at) => wire.send(encode(`SET shared${at} 1`))));
+    follower.kill("SIGCONT");
+    expect(await Promise.all(wires.map((wire) => wire.reply()))).toEqual(times(100, () => OK));
+    expect((await metric(follower, "kvnode_link_sent_messages_total")) - before).toBeLessThan(25);
+  });
+
+  test("the leader applies its own MAX_VALUE_BYTES", async () => {
+    const body = { value: "x".repeat(1_500_000) };
+    const answer = await nodes.ask(group[1], "PUT /kv/large", { body });
+    expect(answer).toMatchObject({ status: 413, body: { error: "too_large", outcome: "refused" } });
+    using wire = dial(group[1]);
+    expect(await wire.ask(["SET", "grown", "x".repeat(800_000)])).toBe(OK);
+    expect(await wire.ask(["APPEND", "grown", "x".repeat(800_000)])).toStartWith("-ERR ");
+  });
+
+  test("an answer may be larger than a frame", async () => {
+    await nodes.ask(group[1], "PUT /kv/mega", { body: { value: "x".repeat(1_000_000) } });
+    const body = { do: times(102, () => ({ get: "mega" })) };
+    const response = await nodes.open(group[1], "POST /batch", { body });
+    expect(response.status).toBe(200);
+    expect((await response.arrayBuffer()).byteLength).toBeGreaterThan(FRAME_BYTES_MAX);
+  });
+
+  test("a leader that is stopped with calls in flight fails and repeats none", async () => {
+    const [leader, ...followers] = group;
+    let hasEnded = false;
+    void leader.finished.then(() => {
+      hasEnded = true;
+    });
+    const count = async (index: number) => {
+      using wire = dial(followers[index % 2] as GroupNode);
+      for (let sum = 1, after = 0; after < 5; sum++, after += Number(hasEnded)) {
+        if (index === 0 && sum === 20) leader.kill("SIGTERM");
+        expect(await wire.ask(`INCR counter${index}`)).toBe(`:${sum}\r\n`);
+      }
+    };
+    await Promise.all(times(16, count));
+  });
+});
+
+test("calls in flight when the leader is killed are indeterminate, and never resent", async () => {
+  const [leader, follower] = await nodes.group({ FAILOVER_TIMEOUT: "1s" });
+  using stack = new DisposableStack();
+  const wires = times(10, () => stack.use(dial(follower)));
+  await Promise.all(wires.map((wire) => wire.ask("INCR doubtful")));
+  leader.kill("SIGSTOP");
+  await Promise.all(wires.map((wire) => wire.send(encode("INCR doubtful"))));
+  using other = dial(follower);
+  // After two more turns of the follower, it has sent the calls.
+  await other.oneByOne(["PING", "PING"]);
+  leader.kill("SIGKILL");
+  for (const wire of wires) expect(await wire.reply()).toStartWith("-INDETERMINATE ");
+  let reply = "-";
+  while (reply.startsWith("-")) reply = await other.ask("INCRBY doubtful 0");
+  expect(reply).toBe(":10\r\n");
+});
