@@ -8,7 +8,7 @@
  * state that was never adopted is dropped when the storage is opened.
  */
 import type { Entry } from "../entries/entry.ts";
-import type { GroupRecord } from "./group-record.ts";
+import { blankRecord, type GroupRecord } from "./group-record.ts";
 
 /** One group's changes in one event loop turn. The fields are applied in the order listed. */
 export interface GroupChange {
@@ -25,6 +25,12 @@ export interface GroupChange {
   readonly entries?: readonly Entry[];
   readonly record?: GroupRecord;
 }
+
+/**
+ * The upgrade marker, stored as an empty group whose number no partition can have. A storage keeps
+ * the format of earlier releases until it gets this change.
+ */
+export const UPGRADE_MARKER = { group: 2 ** 31 - 2, record: blankRecord("") } satisfies GroupChange;
 
 export interface StoredGroup {
   readonly group: number;

@@ -41,12 +41,6 @@ export function sealedValueOf(entry: Entry): string | undefined {
   return `${SEAL}${JSON.stringify(header)}\n${value}`;
 }
 
-/** Converts an entry to the old formats. */
-export function toSealed(entry: Entry): SealedEntry {
-  const { key, epoch, sequence } = entry;
-  return { key, value: sealedValueOf(entry), epoch, sequence };
-}
-
 /** Converts an entry from the old formats. Throws if its header is malformed. */
 export function fromSealed(entry: SealedEntry): Entry {
   const { key, value: text, epoch, sequence } = entry;

@@ -1,5 +1,6 @@
 /**
  * The changes in a log span that the tables lack: each key's last entry and each group's record.
+ * Packed entries stay packed. The messages that they keep alive are about as large as the span.
  */
 import type { Entry } from "../entries/entry.ts";
 import type { LoggedChange } from "./log-record.ts";

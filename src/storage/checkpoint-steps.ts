@@ -4,6 +4,7 @@
  * when it is reached. Adjacent keys share pages, so a million random keys cost a fifth as much to
  * write in sorted order as in arrival order.
  */
+import { sizeOf } from "../entries/packed-entry.ts";
 import type { CheckpointBacklog, Rows } from "./checkpoint-backlog.ts";
 
 export interface CheckpointStep {
@@ -16,8 +17,8 @@ export interface CheckpointStep {
 
 /** The typical number of rows per step, which takes under 1 ms. The maximum is twice this. */
 const BUCKET_KEYS = 128;
-/** A step ends early once its values have this many characters. */
-const STEP_TEXT = 128 * 1024;
+/** A step ends early once its entries have about this many bytes. */
+const STEP_BYTES = 128 * 1024;
 /** How many keys one step distributes into buckets. */
 const DISTRIBUTED_KEYS = 2_000;
 /** The fractional parts of its multiples are spread evenly over [0, 1). */
@@ -52,14 +53,15 @@ export function* checkpointSteps({ rows }: CheckpointBacklog): Generator<Checkpo
 /** Splits keys so that no part exceeds a step's key limit, or its size limit by much. */
 function* parts(keys: readonly string[], rows: Rows): Generator<string[]> {
   let part: string[] = [];
-  let text = 0;
+  let bytes = 0;
   for (const key of keys) {
     part.push(key);
-    text += rows.get(key)?.value?.length ?? 0;
-    if (text >= STEP_TEXT || part.length === 2 * BUCKET_KEYS) {
+    const entry = rows.get(key);
+    bytes += entry === undefined ? 0 : sizeOf(entry);
+    if (bytes >= STEP_BYTES || part.length === 2 * BUCKET_KEYS) {
       yield part;
       part = [];
-      text = 0;
+      bytes = 0;
     }
   }
   if (part.length > 0) yield part;

@@ -3,25 +3,10 @@
  * the database file. Without a checksum, a value with a flipped bit would be served as if a client
  * had written it.
  *
- * The checksum is zlib's CRC-32, so any tool can recompute it. It covers side, epoch and sequence
- * as three little-endian doubles, then the key and the value as UTF-8.
+ * The checksum is zlib's CRC-32, so any tool can recompute it. That of an entry is in body-rows.ts.
  */
 import { crc32 } from "node:zlib";
-import type { Entry } from "../entries/entry.ts";
 import type { LogStart } from "./log-record.ts";
-
-const numbers = new Float64Array(3);
-const numberBytes = new Uint8Array(numbers.buffer);
-
-/** The 32-bit checksum of an entry on a side. */
-export function entryChecksum(side: number, { key, value, epoch, sequence }: Entry): number {
-  numbers[0] = side;
-  numbers[1] = epoch;
-  numbers[2] = sequence;
-  const ofKey = crc32(key, crc32(numberBytes));
-  // A tombstone must not have the same checksum as a value that was truncated to nothing.
-  return value === undefined ? ofKey ^ 1 : crc32(value, ofKey);
-}
 
 /** The checksum of a group record's stored JSON. */
 export function recordChecksum(group: number, record: string): number {

@@ -66,8 +66,9 @@ export class CommitLog {
   }
 
   /** Encodes the next record to append. The buffer is valid until the next call. */
-  encode(changes: readonly LoggedChange[]): Uint8Array {
-    return this.#writer.write(changes, { salt: this.salt, span: this.#span }, this.#number + 1);
+  encode(changes: readonly LoggedChange[], sealed: boolean): Uint8Array {
+    const header = { salt: this.salt, span: this.#span, number: this.#number + 1, sealed };
+    return this.#writer.write(changes, header);
   }
 
   /** Grows the file until it has room for this many more bytes. */

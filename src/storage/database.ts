@@ -81,7 +81,7 @@ function checkOwner(database: Database, path: string, schema: Schema): void {
   }
 }
 
-/** Runs the full check. Without secondary indexes, it costs no more than the quick check. */
+/** Runs the full check. Unlike the quick check, it compares the index of keys with its table. */
 function checkIntegrity(database: Database, path: string, schema: Schema): void {
   const verdict = readPragma(database, "integrity_check(1)");
   if (verdict === "ok") return;

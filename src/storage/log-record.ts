@@ -5,9 +5,14 @@
  *   crc32 of the rest · record length · salt · span · number · changes, padded to a block
  *
  * The salt identifies the log, and the span its part of the log. Record numbers are consecutive.
+ * An entry is its key, its body, its epoch and its sequence. Before node file 4, a sealed value
+ * took the place of the body. A log may have records of both kinds; see HAS_BODIES.
  */
 import { crc32 } from "node:zlib";
+import type { TextBytes } from "../base/utf8.ts";
+import { fromSealed, sealedValueOf } from "../compat/sealed-value.ts";
 import type { Entry } from "../entries/entry.ts";
+import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
 import { allocateAligned, BLOCK_BYTES } from "./direct-file.ts";
 
 /** What a commit changes on one group's current side. The fields apply in this order. */
@@ -33,6 +38,12 @@ export interface LogStart extends SpanId {
   readonly number: number;
 }
 
+export interface RecordHeader extends SpanId {
+  readonly number: number;
+  /** Whether to write the encoding of node files 2 and 3. */
+  readonly sealed: boolean;
+}
+
 export interface FoundRecord {
   readonly number: number;
   /** The offset of the next record. */
@@ -42,6 +53,8 @@ export interface FoundRecord {
 const HEADER_BYTES = 24;
 /** The length that encodes an absent string. */
 const NONE = 0xffffffff;
+/** Added to the number of changes in a record whose entries have bodies. */
+const HAS_BODIES = 2 ** 31;
 const FIRST_BYTES = 64 * 1024;
 /** A buffer that a huge commit has grown beyond this size is released afterward. */
 const KEPT_BYTES_MAX = 4 * 1024 * 1024;
@@ -52,11 +65,14 @@ export class RecordWriter {
   #length = HEADER_BYTES;
 
   /** Returns the encoded record, which is valid until the next call. */
-  write(changes: readonly LoggedChange[], { salt, span }: SpanId, number: number): Uint8Array {
+  write(
+    changes: readonly LoggedChange[],
+    { salt, span, number, sealed }: RecordHeader,
+  ): Uint8Array {
     if (this.#buffer.length > KEPT_BYTES_MAX) this.#buffer = allocateAligned(FIRST_BYTES);
     this.#length = HEADER_BYTES;
-    this.#uint32(changes.length);
-    for (const change of changes) this.#change(change);
+    this.#uint32(changes.length + (sealed ? 0 : HAS_BODIES));
+    for (const change of changes) this.#change(change, sealed);
     this.#reserve(BLOCK_BYTES);
     const length = wholeBlocks(this.#length);
     const buffer = this.#buffer;
@@ -69,19 +85,39 @@ export class RecordWriter {
     return buffer.subarray(0, length);
   }
 
-  #change({ group, side, forgotten, entries, record }: LoggedChange): void {
+  #change({ group, side, forgotten, entries, record }: LoggedChange, sealed: boolean): void {
     this.#double(group);
     this.#double(side);
     this.#uint32(forgotten.length);
     for (const key of forgotten) this.#text(key);
     this.#uint32(entries.length);
-    for (const { key, value, epoch, sequence } of entries) {
-      this.#text(key);
-      this.#text(value);
-      this.#double(epoch);
-      this.#double(sequence);
+    for (const entry of entries) {
+      this.#key(entry);
+      if (sealed) this.#text(sealedValueOf(entry));
+      else this.#body(entry);
+      this.#double(entry.epoch);
+      this.#double(entry.sequence);
     }
     this.#text(record);
+  }
+
+  #key(entry: Entry): void {
+    if (!(entry instanceof PackedEntry)) {
+      this.#text(entry.key);
+      return;
+    }
+    const { bytes, keyStart, keyLength } = entry;
+    this.#uint32(keyLength);
+    this.#reserve(keyLength);
+    this.#length += bytes.copy(this.#buffer, this.#length, keyStart, keyStart + keyLength);
+  }
+
+  #body(entry: Entry): void {
+    this.#reserve(4 + bodyLengthMaxOf(entry));
+    const start = this.#length + 4;
+    const end = writeBodyOf(entry, this.#buffer as TextBytes, start);
+    this.#buffer.writeUInt32LE(end - start, this.#length);
+    this.#length = end;
   }
 
   #text(text: string | undefined): void {
@@ -138,16 +174,13 @@ export function findRecord(
 /** Decodes the changes of a record that `findRecord` has verified. */
 export function readChanges(bytes: Buffer, at: number): LoggedChange[] {
   const reader = new RecordReader(bytes, at + HEADER_BYTES);
-  return reader.list(() => ({
+  const count = reader.uint32();
+  const entry = count >= HAS_BODIES ? () => reader.entry() : () => reader.sealedEntry();
+  return Array.from({ length: count % HAS_BODIES }, () => ({
     group: reader.double(),
     side: reader.double(),
     forgotten: reader.list(() => reader.text() ?? ""),
-    entries: reader.list(() => ({
-      key: reader.text() ?? "",
-      value: reader.text(),
-      epoch: reader.double(),
-      sequence: reader.double(),
-    })),
+    entries: reader.list(entry),
     record: reader.text(),
   }));
 }
@@ -162,11 +195,28 @@ class RecordReader {
   }
 
   list<Item>(read: () => Item): Item[] {
-    return Array.from({ length: this.#uint32() }, read);
+    return Array.from({ length: this.uint32() }, read);
+  }
+
+  entry(): Entry {
+    const keyLength = this.uint32();
+    const keyStart = this.#at;
+    this.#at += keyLength;
+    const bodyLength = this.uint32();
+    const bodyStart = this.#at;
+    this.#at += bodyLength;
+    const bytes = this.#bytes as TextBytes;
+    const packed = { bytes, keyStart, keyLength, bodyStart, bodyEnd: this.#at };
+    return new PackedEntry(packed, this.double(), this.double());
+  }
+
+  sealedEntry(): Entry {
+    const key = this.text() ?? "";
+    return fromSealed({ key, value: this.text(), epoch: this.double(), sequence: this.double() });
   }
 
   text(): string | undefined {
-    const length = this.#uint32();
+    const length = this.uint32();
     if (length === NONE) return undefined;
     const start = this.#at;
     this.#at += length;
@@ -179,7 +229,7 @@ class RecordReader {
     return value;
   }
 
-  #uint32(): number {
+  uint32(): number {
     const value = this.#bytes.readUInt32LE(this.#at);
     this.#at += 4;
     return value;

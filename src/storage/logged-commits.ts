@@ -8,10 +8,12 @@
  * from the log, which is idempotent. Rows that the current span also has are skipped.
  */
 import { randomBytes } from "node:crypto";
+import type { Entry } from "../entries/entry.ts";
 import { CheckpointBacklog } from "./checkpoint-backlog.ts";
 import { type CheckpointStep, checkpointSteps, checkpointWeight } from "./checkpoint-steps.ts";
 import { CommitLog, readLog, removeLog } from "./commit-log.ts";
 import type { LoggedChange } from "./log-record.ts";
+import { BODY_VERSION } from "./schema.ts";
 import type { Tables } from "./tables.ts";
 
 /** A span is half the size of the database, within these limits; see `#measure`. */
@@ -78,11 +80,12 @@ export class LoggedCommits {
     const log = this.#log;
     // Checkpoint before appending, so that a failure is attributed to this commit.
     this.#checkpointTo(log, log.spanBytes);
-    let record = log.encode(changes);
+    const sealed = this.#tables.version < BODY_VERSION;
+    let record = log.encode(changes, sealed);
     if (record.length > this.#spanBytesMax) return false;
     if (log.spanBytes + record.length > this.#spanBytesMax) {
       this.#turn(log);
-      record = log.encode(changes);
+      record = log.encode(changes, sealed);
     }
     log.reserve(record.length);
     this.#failed = true;
@@ -121,6 +124,17 @@ export class LoggedCommits {
     log?.skip();
     this.#checkpointing = undefined;
     this.#backlog = new CheckpointBacklog();
+  }
+
+  /**
+   * Raises the file's version in a transaction of its own. The log stays as it is, because each
+   * record names its encoding, and checkpointing two full spans would pause the node.
+   */
+  migrate(version: number): void {
+    const failed = this.#failed;
+    this.#failed = true;
+    this.#tables.transaction(() => this.#tables.raise(version), { synced: true });
+    this.#failed = failed;
   }
 
   /** Checkpoints everything and removes the log. If the disk fails, the log is kept. */
@@ -238,11 +252,11 @@ export class LoggedCommits {
     for (const [group, text] of records) this.#tables.putRecord(group, text);
   }
 
-  #checkpointRow(side: number, key: string, entry: Parameters<Tables["put"]>[1] | undefined): void {
+  #checkpointRow(side: number, key: string, entry: Entry | undefined): void {
     if (entry === undefined) {
-      this.#tables.remove(side, key);
+      this.#tables.rows.remove(side, key);
     } else {
-      this.#tables.put(side, entry);
+      this.#tables.rows.put(side, key, entry);
     }
   }
 }

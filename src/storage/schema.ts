@@ -6,8 +6,8 @@
  * group record describes, `incoming` is a snapshot being staged, and `dropped` is garbage that
  * later commits delete. Switching to a snapshot of a million keys therefore changes two rows.
  *
- * `entries`: has no rowid, so each entry is stored once, in a B-tree ordered by the key's bytes.
- * The epoch is a double, as it is in memory.
+ * `entries`: from version 4 on it has rowids, which keeps large values out of the B-tree
+ * of the keys. The epoch is a double, as it is in memory.
  *
  * `log`: the start of the part of the commit log that is not yet checkpointed (see commit-log.ts).
  * Without a row, the tables are complete and there is no log. Version 1 had no log.
@@ -15,10 +15,10 @@
  * `groups`: each group record as JSON. It is read once and always written whole. A column per field
  * would cost a binding each, and a migration for every new field.
  *
- * Version 3 has the same tables as version 2. It marks a file with data that older releases would
- * misread (see batch-format.ts). The first such commit raises the version, not startup, so a node
- * can be downgraded until then. Likewise, version 2 of a controller's file marks a cluster that
- * uses hash tags.
+ * Startup migrates only as far as the first release can read, so that a node can be downgraded.
+ * Version 3 has the same tables as version 2, and marks a file with data that the first release
+ * would misread (see src/compat/batch-format.ts). Version 4 comes with the upgrade marker.
+ * In a controller's file, version 2 marks a cluster with hash tags, and version 3 the marker.
  */
 import type { Database } from "bun:sqlite";
 import { RECOVERY_ADVICE } from "./disk-error.ts";
@@ -66,7 +66,21 @@ const MIGRATIONS: readonly string[] = [
      checksum INTEGER NOT NULL
    ) STRICT;`,
   "",
+  // Neither statement reads a row. ADD COLUMN would, to check the types of a STRICT table.
+  `ALTER TABLE entries RENAME TO sealed_entries;
+   CREATE TABLE entries (
+     side INTEGER NOT NULL,
+     key TEXT NOT NULL,
+     epoch REAL NOT NULL,
+     sequence INTEGER NOT NULL,
+     checksum INTEGER NOT NULL,
+     body BLOB NOT NULL,
+     PRIMARY KEY (side, key)
+   ) STRICT;`,
 ];
+
+/** The first version of a node's file whose log and table hold bodies (see src/entries/body.ts). */
+export const BODY_VERSION = 4;
 
 /** The schema of a node's file. */
 export const NODE_SCHEMA: Schema = {
@@ -92,6 +106,7 @@ export const CONTROLLER_SCHEMA: Schema = {
        checksum INTEGER NOT NULL,
        PRIMARY KEY (kind, id)
      ) STRICT, WITHOUT ROWID;`,
+    "",
     "",
   ],
   atStart: 1,

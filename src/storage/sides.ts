@@ -5,6 +5,7 @@
 import type { Database, Statement } from "bun:sqlite";
 import { sideChecksum } from "./checksum.ts";
 import { DamagedRow } from "./disk-error.ts";
+import type { Tables } from "./tables.ts";
 
 type SideState = "current" | "incoming" | "dropped";
 
@@ -34,15 +35,13 @@ export class Sides {
   readonly #insert: Statement<void, [number, number, string, number]>;
   readonly #change: Statement<void, [string, number, number]>;
   readonly #delete: Statement<void, [number]>;
-  readonly #keyAt: Statement<{ key: string }, [number, number]>;
-  readonly #sweepTo: Statement<void, [number, string]>;
-  readonly #sweepAll: Statement<void, [number]>;
+  readonly #tables: Tables;
   /** Incoming sides up to this number were abandoned before startup, so they are garbage. */
   readonly #lastBefore: number;
   #cache: SideCache | undefined;
 
   /** `before` is the instance of this storage's previous, failed connection. */
-  constructor(database: Database, before?: Sides) {
+  constructor(database: Database, tables: Tables, before?: Sides) {
     this.#select = database.query(
       "SELECT side, group_id, state, checksum FROM sides ORDER BY side",
     );
@@ -51,14 +50,10 @@ export class Sides {
     );
     this.#change = database.query("UPDATE sides SET state = ?1, checksum = ?2 WHERE side = ?3");
     this.#delete = database.query("DELETE FROM sides WHERE side = ?1");
-    this.#keyAt = database.query(
-      "SELECT key FROM entries WHERE side = ?1 ORDER BY key LIMIT 1 OFFSET ?2",
-    );
-    this.#sweepTo = database.query("DELETE FROM entries WHERE side = ?1 AND key <= ?2");
-    this.#sweepAll = database.query("DELETE FROM entries WHERE side = ?1");
+    this.#tables = tables;
     this.#lastBefore = before ? before.#lastBefore : (this.#select.all().at(-1)?.side ?? 0);
     this.#cache = this.#read();
-    if (before === undefined) this.#checkEntries(database);
+    if (before === undefined) this.#checkEntries();
   }
 
   /** The group's current side, or undefined if it has none. */
@@ -105,13 +100,7 @@ export class Sides {
   sweep(entriesMax: number): void {
     const { dropped } = this.#now();
     const side = dropped[0];
-    if (side === undefined) return;
-    const last = this.#keyAt.get(side, entriesMax - 1);
-    if (last !== null) {
-      this.#sweepTo.run(side, last.key);
-      return;
-    }
-    this.#sweepAll.run(side);
+    if (side === undefined || !this.#tables.rows.sweep(side, entriesMax)) return;
     this.#delete.run(side);
     dropped.shift();
   }
@@ -145,15 +134,10 @@ export class Sides {
   }
 
   /** Detects entries on an unknown side, which would be lost silently. Runs one query per side. */
-  #checkEntries(database: Database): void {
-    const next = database.query<{ side: number }, [number]>(
-      "SELECT side FROM entries WHERE side > ?1 ORDER BY side LIMIT 1",
-    );
+  #checkEntries(): void {
     const known = new Set(this.#select.all().map(({ side }) => side));
-    let found = next.get(Number.MIN_SAFE_INTEGER);
-    while (found !== null) {
-      if (!known.has(found.side)) throw new DamagedRow(`an entry on side ${found.side}`);
-      found = next.get(found.side);
+    for (const side of this.#tables.rows.sides()) {
+      if (!known.has(side)) throw new DamagedRow(`an entry on side ${side}`);
     }
   }
 

@@ -3,10 +3,15 @@
  * that are not in it yet. When `commit` returns, the changes are synced to disk.
  */
 
-import { type GroupChange, type Storage, StorageError, type StoredGroup } from "../api/storage.ts";
-import { fromSealed, toSealed } from "../compat/sealed-value.ts";
+import {
+  type GroupChange,
+  type Storage,
+  StorageError,
+  type StoredGroup,
+  UPGRADE_MARKER,
+} from "../api/storage.ts";
+import { BATCH_VERSION, needsBatchFormat } from "../compat/batch-format.ts";
 import type { Entry } from "../entries/entry.ts";
-import { BatchFormat } from "./batch-format.ts";
 import { openDataDirectory } from "./data-directory.ts";
 import { type DatabaseOptions, openDatabase } from "./database.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
@@ -16,6 +21,7 @@ import type { LoggedChange } from "./log-record.ts";
 import { LoggedCommits, SPAN_BYTES_MAX } from "./logged-commits.ts";
 import { type Connected, Reconnecting } from "./reconnecting.ts";
 import { recordFromJson, recordToJson } from "./record-json.ts";
+import { BODY_VERSION } from "./schema.ts";
 import { Sides } from "./sides.ts";
 import { Tables } from "./tables.ts";
 
@@ -54,7 +60,6 @@ interface Opened {
 
 /** The objects that use one database connection. */
 interface NodeTables extends Connected {
-  readonly batchFormat: BatchFormat;
   readonly sides: Sides;
   readonly tables: Tables;
 }
@@ -94,14 +99,17 @@ class SqliteStorage implements Storage {
     }
   }
 
-  commit(packed: readonly GroupChange[]): void {
-    const changes = packed.map(sealedChange);
+  commit(changes: readonly GroupChange[]): void {
     try {
       const connected = this.#connected();
-      const needsUpgrade = connected.batchFormat.needsUpgrade(changes);
-      const logged = needsUpgrade ? undefined : toLogged(changes, connected.sides);
+      const { tables, sides } = connected;
+      if (tables.version < BODY_VERSION && changes.some(isUpgradeMarker)) {
+        this.#logged.migrate(BODY_VERSION);
+      }
+      const raises = tables.version < BATCH_VERSION && needsBatchFormat(changes);
+      const logged = raises ? undefined : toLogged(changes, sides);
       if (logged === undefined || !this.#logged.append(logged)) {
-        this.#commitToTables(connected, changes);
+        this.#commitToTables(connected, changes, raises ? BATCH_VERSION : undefined);
       }
     } catch (error) {
       throw toStorageError(error, this.#opened.path);
@@ -139,16 +147,15 @@ class SqliteStorage implements Storage {
     return connected;
   }
 
-  #commitToTables(connected: NodeTables, changes: readonly GroupChange[]): void {
-    const { sides, batchFormat } = connected;
-    const needsUpgrade = batchFormat.needsUpgrade(changes);
+  /** If `version` is given, the same transaction raises the file to it. */
+  #commitToTables(connected: NodeTables, changes: readonly GroupChange[], version?: number): void {
+    const { sides, tables } = connected;
     try {
       this.#logged.transaction(() => {
-        if (needsUpgrade) batchFormat.raise();
+        if (version !== undefined) tables.raise(version);
         for (const change of changes) apply(change, connected);
         sides.sweep(SWEPT_PER_COMMIT);
       });
-      if (needsUpgrade) batchFormat.raised();
     } catch (error) {
       sides.forget();
       throw error;
@@ -159,7 +166,7 @@ class SqliteStorage implements Storage {
     const side = sides.knownCurrent(group);
     if (side === undefined) return;
     try {
-      for (const entry of tables.entries(side)) yield fromSealed(entry);
+      yield* tables.rows.entries(side);
     } catch (error) {
       throw toStorageError(error, this.#opened.path);
     }
@@ -170,10 +177,9 @@ class SqliteStorage implements Storage {
 function connect({ path, options }: Opened, before?: NodeTables): NodeTables {
   const database = openDatabase(path, { ...options, again: before !== undefined });
   try {
-    const sides = new Sides(database, before?.sides);
     const tables = new Tables(database, options.checkpointPages);
-    const batchFormat = new BatchFormat(database);
-    return { sides, tables, batchFormat, transactions: tables.transactions };
+    const sides = new Sides(database, tables, before?.sides);
+    return { sides, tables, transactions: tables.transactions };
   } catch (error) {
     database.close(true);
     throw error;
@@ -208,26 +214,20 @@ function apply(change: GroupChange, { sides, tables }: NodeTables): void {
   if (change.clearIncoming) sides.clearIncoming(group);
   if (incoming.length > 0) {
     const side = sides.incoming(group);
-    for (const entry of incoming) tables.putUnlessNewer(side, entry);
+    for (const entry of incoming) tables.rows.putUnlessNewer(side, entry.key, entry);
   }
   if (change.adopt) sides.adopt(group);
   if (forgotten.length > 0) {
     const side = sides.current(group);
-    for (const key of forgotten) tables.remove(side, key);
+    for (const key of forgotten) tables.rows.remove(side, key);
   }
   if (entries.length > 0) {
     const side = sides.current(group);
-    for (const entry of entries) tables.put(side, entry);
+    for (const entry of entries) tables.rows.put(side, entry.key, entry);
   }
   if (record) tables.putRecord(group, recordToJson(record));
 }
 
-/** Converts the entries to the format of node files 2 and 3. */
-function sealedChange(change: GroupChange): GroupChange {
-  const { incoming, entries } = change;
-  return {
-    ...change,
-    ...(incoming === undefined ? {} : { incoming: incoming.map(toSealed) }),
-    ...(entries === undefined ? {} : { entries: entries.map(toSealed) }),
-  };
+function isUpgradeMarker({ group }: GroupChange): boolean {
+  return group === UPGRADE_MARKER.group;
 }

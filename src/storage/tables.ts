@@ -1,16 +1,14 @@
 /** Reads and writes the rows of a node's database. */
 import type { Database, Statement } from "bun:sqlite";
-import type { Entry } from "../entries/entry.ts";
-import { entryChecksum, logChecksum, recordChecksum } from "./checksum.ts";
+import { sealedRows, withSealedRows } from "../compat/sealed-rows.ts";
+import { BODY_ROWS } from "./body-rows.ts";
+import { logChecksum, recordChecksum } from "./checksum.ts";
 import { DamagedRow } from "./disk-error.ts";
+import { type EntryRows, EntryTable } from "./entry-table.ts";
 import type { LogStart } from "./log-record.ts";
+import { BODY_VERSION, NODE_SCHEMA, raise, versionOf } from "./schema.ts";
 import { Transactions } from "./transactions.ts";
 
-/** How many entries are read at once: few queries, but no second copy of everything in memory. */
-const PAGE_ENTRIES = 1_000;
-
-type EntryBindings = [number, string, string | null, number, number, number];
-type EntryColumns = [string, string | null, number, number, number];
 type RecordColumns = [number, string, number];
 type LogColumns = [number, number, number, number];
 
@@ -18,39 +16,24 @@ export class Tables {
   readonly #database: Database;
   readonly transactions: Transactions;
   // Created with `query`, so that closing the database finalizes them.
-  readonly #put: Statement<void, EntryBindings>;
-  readonly #putUnlessNewer: Statement<void, EntryBindings>;
-  readonly #remove: Statement<void, [number, string]>;
   readonly #putRecord: Statement<void, RecordColumns>;
   readonly #records: Statement<unknown, []>;
-  readonly #page: Statement<unknown, [number, string, number]>;
   readonly #putLog: Statement<void, LogColumns>;
   readonly #removeLog: Statement<void, []>;
   readonly #log: Statement<unknown, []>;
+  // These two are read when needed, and forgotten whenever the schema may have changed.
+  #version: number | undefined;
+  #rows: EntryRows | undefined;
 
   /** See `DatabaseOptions` for `checkpointPages`. */
   constructor(database: Database, checkpointPages?: number) {
     this.#database = database;
     this.transactions = new Transactions(database, checkpointPages);
-    // One statement per entry is faster than multi-row inserts or having SQLite unpack JSON.
-    const entry = "INTO entries (side, key, value, epoch, sequence, checksum)";
-    this.#put = database.query(`REPLACE ${entry} VALUES (?1, ?2, ?3, ?4, ?5, ?6)`);
-    this.#putUnlessNewer = database.query(
-      `INSERT ${entry} VALUES (?1, ?2, ?3, ?4, ?5, ?6)
-       ON CONFLICT DO UPDATE SET value = excluded.value, epoch = excluded.epoch,
-         sequence = excluded.sequence, checksum = excluded.checksum
-       WHERE (excluded.epoch, excluded.sequence) >= (entries.epoch, entries.sequence)`,
-    );
-    this.#remove = database.query("DELETE FROM entries WHERE side = ?1 AND key = ?2");
     this.#putRecord = database.query(
       "REPLACE INTO groups (group_id, record, checksum) VALUES (?1, ?2, ?3)",
     );
     this.#records = database.query(
       "SELECT group_id, record, checksum FROM groups ORDER BY group_id",
-    );
-    this.#page = database.query(
-      `SELECT key, value, epoch, sequence, checksum FROM entries
-       WHERE side = ?1 AND key >= ?2 ORDER BY key LIMIT ${PAGE_ENTRIES} OFFSET ?3`,
     );
     this.#putLog = database.query(
       "REPLACE INTO log (id, salt, span, number, checksum) VALUES (0, ?1, ?2, ?3, ?4)",
@@ -61,24 +44,39 @@ export class Tables {
 
   /** See `Transactions.run`. */
   transaction(work: () => void, options: { readonly synced: boolean }): void {
-    this.transactions.run(work, options);
+    try {
+      this.transactions.run(work, options);
+    } catch (error) {
+      this.#forgetSchema();
+      throw error;
+    }
   }
 
-  /** Stores an entry on a side, replacing any existing one. */
-  put(side: number, entry: Entry): void {
-    const { key, value, epoch, sequence } = entry;
-    this.#put.run(side, key, value ?? null, epoch, sequence, entryChecksum(side, entry));
+  /** The file's format version. */
+  get version(): number {
+    this.#version ??= versionOf(this.#database);
+    return this.#version;
   }
 
-  /** Stores an entry on a side, unless a newer one is already there. */
-  putUnlessNewer(side: number, entry: Entry): void {
-    const { key, value, epoch, sequence } = entry;
-    const checksum = entryChecksum(side, entry);
-    this.#putUnlessNewer.run(side, key, value ?? null, epoch, sequence, checksum);
+  /** Migrates the file to that version within the current transaction. */
+  raise(version: number): void {
+    this.#forgetSchema();
+    raise(this.#database, NODE_SCHEMA, version);
   }
 
-  remove(side: number, key: string): void {
-    this.#remove.run(side, key);
+  /** The entries, in the format of the file's version. */
+  get rows(): EntryRows {
+    const database = this.#database;
+    this.#rows ??=
+      this.version < BODY_VERSION
+        ? sealedRows(database)
+        : withSealedRows(database, new EntryTable(database, BODY_ROWS));
+    return this.#rows;
+  }
+
+  #forgetSchema(): void {
+    this.#version = undefined;
+    this.#rows = undefined;
   }
 
   /** Stores a group record's JSON. */
@@ -92,25 +90,6 @@ export class Tables {
         throw new DamagedRow(`the record of group ${group}`);
       }
       yield { group, text };
-    }
-  }
-
-  /** Yields all entries on a side. */
-  *entries(side: number): Generator<Entry> {
-    let after = "";
-    let skipped = 0;
-    for (;;) {
-      const page = this.#page.values(side, after, skipped) as EntryColumns[];
-      for (const [key, text, epoch, sequence, checksum] of page) {
-        const entry: Entry = { key, value: text ?? undefined, epoch, sequence };
-        if (entryChecksum(side, entry) !== checksum) {
-          throw new DamagedRow(`the entry for the key ${JSON.stringify(key)}`);
-        }
-        yield entry;
-        after = key;
-      }
-      if (page.length < PAGE_ENTRIES) return;
-      skipped = 1;
     }
   }
 

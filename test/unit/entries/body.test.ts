@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import type { TextBytes } from "../../../src/base/utf8.ts";
-import { fromSealed, toSealed } from "../../../src/compat/sealed-value.ts";
+import { fromSealed, type SealedEntry, sealedValueOf } from "../../../src/compat/sealed-value.ts";
 import { bodyLength, isValidBody, readBody, writeBody } from "../../../src/entries/body.ts";
 import { type Entry, toEntry, type Write } from "../../../src/entries/entry.ts";
 import { bytesOf, toJson } from "../../../src/entries/value.ts";
@@ -62,3 +62,8 @@ test("HTTP, Redis and digests see no change after a trip through the old format"
   });
   fc.assert(property, { numRuns: 1_000 });
 });
+
+function toSealed(entry: Entry): SealedEntry {
+  const { key, epoch, sequence } = entry;
+  return { key, value: sealedValueOf(entry), epoch, sequence };
+}

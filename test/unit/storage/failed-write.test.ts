@@ -106,8 +106,9 @@ function walAfter(directory: string, work: (sides: Sides) => void): Buffer {
   const copy = newDirectory();
   cpSync(directory, copy, { recursive: true });
   const database = openDatabase(join(copy, "kvnode.db"));
-  const sides = new Sides(database);
-  new Tables(database).transaction(() => work(sides), { synced: true });
+  const tables = new Tables(database);
+  const sides = new Sides(database, tables);
+  tables.transaction(() => work(sides), { synced: true });
   const wal = readFileSync(join(copy, "kvnode.db-wal"));
   database.close();
   return wal;

@@ -5,7 +5,7 @@ import { expect, spyOn, test } from "bun:test";
 import { copyFileSync, existsSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import fc from "fast-check";
-import { StorageError } from "../../../src/api/storage.ts";
+import { StorageError, UPGRADE_MARKER } from "../../../src/api/storage.ts";
 import { BLOCK_BYTES, DirectFile } from "../../../src/storage/direct-file.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { byTier } from "../../support/tier.ts";
@@ -61,8 +61,8 @@ test("a database that is older than its log is refused, or recovers all logged c
 });
 
 /**
- * Creates a directory in which every commit after the first is only in the log. Also returns the
- * state after each commit.
+ * Creates a directory in which every commit after the first is only in the log, half of them in
+ * each encoding. Also returns the state after each commit.
  */
 function leaveLog(commits: number): { readonly directory: string; readonly states: Kept[] } {
   const used = newDirectory();
@@ -71,6 +71,7 @@ function leaveLog(commits: number): { readonly directory: string; readonly state
   const states: Kept[] = [];
   for (let commit = 0; commit < commits; commit++) {
     const changes = [changeOf(entriesOf(`k${commit}-`, commit + 1), commit)];
+    if (commit === commits / 2) changes.push(UPGRADE_MARKER);
     storage.commit(changes);
     model.commit(changes);
     states.push(model.kept());

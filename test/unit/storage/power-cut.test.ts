@@ -5,7 +5,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { RecordChange } from "../../../src/api/controller-store.ts";
-import type { GroupChange } from "../../../src/api/storage.ts";
+import { type GroupChange, UPGRADE_MARKER } from "../../../src/api/storage.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
@@ -90,10 +90,19 @@ const arbitraryOthers = arbitraryChanges.map((changes) =>
   changes.map((change) => ({ ...changeOf([]), ...change })),
 );
 
-const arbitraryCommits = fc.array(
-  fc.oneof({ weight: 4, arbitrary: arbitraryWrites }, { weight: 1, arbitrary: arbitraryOthers }),
-  { minLength: 6, maxLength: 16 },
-);
+/** Each run starts in the old file format, and gets the upgrade marker at some point. */
+const arbitraryCommits = fc
+  .tuple(
+    fc.array<readonly GroupChange[]>(
+      fc.oneof(
+        { weight: 4, arbitrary: arbitraryWrites },
+        { weight: 1, arbitrary: arbitraryOthers },
+      ),
+      { minLength: 6, maxLength: 16 },
+    ),
+    fc.nat(),
+  )
+  .map(([commits, place]) => commits.toSpliced(place % commits.length, 0, [UPGRADE_MARKER]));
 
 const arbitraryRecords = fc.array(
   fc.array(

@@ -3,7 +3,7 @@
  */
 import fc from "fast-check";
 import { blankRecord, type GroupRecord } from "../../../src/api/group-record.ts";
-import type { GroupChange, StoredGroup } from "../../../src/api/storage.ts";
+import { type GroupChange, type StoredGroup, UPGRADE_MARKER } from "../../../src/api/storage.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
 
@@ -91,7 +91,7 @@ const arbitraryEpoch = fc.oneof(
 
 const arbitrarySequence = fc.oneof(fc.integer({ min: 1, max: 9 }), fc.nat(SEQUENCE_MAX));
 
-const arbitraryEntry: fc.Arbitrary<Entry> = fc.record({
+const arbitraryPlainEntry: fc.Arbitrary<Entry> = fc.record({
   key: arbitraryKey,
   value: fc.oneof(
     { weight: 1, arbitrary: fc.constant(undefined) },
@@ -101,6 +101,23 @@ const arbitraryEntry: fc.Arbitrary<Entry> = fc.record({
   epoch: arbitraryEpoch,
   sequence: arbitrarySequence,
 });
+
+const arbitraryTypedEntry: fc.Arbitrary<Entry> = fc.record({
+  key: arbitraryKey,
+  value: fc.uint8Array().map((bytes) => Buffer.from(bytes).toString("latin1")),
+  type: fc.constant("bytes"),
+  expiresAtMs: fc.option(fc.nat(), { nil: undefined }),
+  clientVersion: fc.option(fc.record({ epoch: arbitraryEpoch, sequence: arbitrarySequence }), {
+    nil: undefined,
+  }),
+  epoch: arbitraryEpoch,
+  sequence: arbitrarySequence,
+});
+
+const arbitraryEntry = fc.oneof(
+  { weight: 4, arbitrary: arbitraryPlainEntry },
+  { weight: 1, arbitrary: arbitraryTypedEntry },
+);
 
 const arbitraryEntries = fc.array(arbitraryEntry, { maxLength: 12 });
 
@@ -149,8 +166,14 @@ const arbitraryChange: fc.Arbitrary<GroupChange> = fc
   )
   .map((change) => change as GroupChange);
 
-/** The changes of one turn. */
-export const arbitraryChanges = fc.array(arbitraryChange, { minLength: 1, maxLength: 3 });
+/** The changes of one turn. Some have the upgrade marker, so a run covers both file formats. */
+export const arbitraryChanges = fc.array(
+  fc.oneof(
+    { weight: 9, arbitrary: arbitraryChange },
+    { weight: 1, arbitrary: fc.constant<GroupChange>(UPGRADE_MARKER) },
+  ),
+  { minLength: 1, maxLength: 3 },
+);
 
 /** A change that stores a group's record and these entries. */
 export function changeOf(entries: readonly Entry[], watermark = 0): GroupChange {

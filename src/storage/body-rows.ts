@@ -1,0 +1,53 @@
+/**
+ * The rows of node file 4, which hold each entry's body (see src/entries/body.ts). The checksum
+ * covers side, epoch and sequence as three little-endian doubles, the key as UTF-8, and the body.
+ */
+import { crc32 } from "node:zlib";
+import type { TextBytes } from "../base/utf8.ts";
+import { readBody } from "../entries/body.ts";
+import { bodyLengthMaxOf, writeBodyOf } from "../entries/packed-entry.ts";
+import type { Version } from "../entries/version.ts";
+import type { RowFormat } from "./entry-table.ts";
+
+const KEY_START = 24;
+/** Larger rows get a buffer of their own. */
+const SHARED = Buffer.allocUnsafeSlow(256 * 1024) as TextBytes;
+
+export const BODY_ROWS: RowFormat<Uint8Array> = {
+  table: "entries",
+  column: "body",
+  encode(side, key, entry) {
+    const bytes = bufferFor(key, bodyLengthMaxOf(entry));
+    const bodyStart = writeHead(bytes, side, key, entry);
+    const bodyEnd = writeBodyOf(entry, bytes, bodyStart);
+    return { content: view(bytes, bodyStart, bodyEnd), checksum: crc32(view(bytes, 0, bodyEnd)) };
+  },
+  decode(side, [key, body, epoch, sequence, checksum]) {
+    const version = { epoch, sequence };
+    const bytes = bufferFor(key, body.length);
+    const bodyStart = writeHead(bytes, side, key, version);
+    const bodyEnd = bodyStart + body.length;
+    bytes.set(body, bodyStart);
+    if (crc32(view(bytes, 0, bodyEnd)) !== checksum) return undefined;
+    return readBody({ bytes, bodyStart, bodyEnd }, key, version);
+  },
+};
+
+/** Returns room for everything that the checksum covers, so that one call computes it. */
+function bufferFor(key: string, bodyBytes: number): TextBytes {
+  // A UTF-16 unit takes at most three bytes.
+  const length = KEY_START + 3 * key.length + bodyBytes;
+  return length <= SHARED.length ? SHARED : (Buffer.allocUnsafeSlow(length) as TextBytes);
+}
+
+/** Writes what precedes the body, and returns where it ends. */
+function writeHead(to: TextBytes, side: number, key: string, version: Version): number {
+  to.writeDoubleLE(side, 0);
+  to.writeDoubleLE(version.epoch, 8);
+  to.writeDoubleLE(version.sequence, 16);
+  return KEY_START + to.utf8Write(key, KEY_START, to.length - KEY_START);
+}
+
+function view(bytes: TextBytes, start: number, end: number): Uint8Array {
+  return new Uint8Array(bytes.buffer, start, end - start);
+}

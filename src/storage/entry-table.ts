@@ -1,0 +1,127 @@
+/** The statements on a table of entries. */
+import type { Database, Statement } from "bun:sqlite";
+import type { Entry } from "../entries/entry.ts";
+import { DamagedRow } from "./disk-error.ts";
+
+/** How many entries are read at once: few queries, but no second copy of everything in memory. */
+const PAGE_ENTRIES = 1_000;
+
+/** The entries of a node file, by side and key. */
+export interface EntryRows {
+  /** Stores an entry, replacing any existing one. */
+  put(side: number, key: string, entry: Entry): void;
+  /** Stores an entry, unless a newer one is already there. */
+  putUnlessNewer(side: number, key: string, entry: Entry): void;
+  remove(side: number, key: string): void;
+  /** Yields all entries on a side. Throws DamagedRow if one fails its checksum. */
+  entries(side: number): Iterable<Entry>;
+  /** Deletes about `entriesMax` entries from a side. Returns true if none is left. */
+  sweep(side: number, entriesMax: number): boolean;
+  /** Yields every side that has entries, with one query for each. */
+  sides(): Iterable<number>;
+}
+
+type Content = Uint8Array | string | null;
+
+/** The columns of a row after its side. */
+export type Row<Stored> = [
+  key: string,
+  content: Stored,
+  epoch: number,
+  sequence: number,
+  checksum: number,
+];
+
+/** How a table holds its entries. */
+export interface RowFormat<Stored extends Content> {
+  readonly table: string;
+  /** The name of the content's column. */
+  readonly column: string;
+  /** The content is valid until the next call. */
+  encode(side: number, key: string, entry: Entry): { content: Stored; checksum: number };
+  /** Returns undefined if the row fails its checksum. */
+  decode(side: number, row: Row<Stored>): Entry | undefined;
+}
+
+export class EntryTable<Stored extends Content> implements EntryRows {
+  readonly #format: RowFormat<Stored>;
+  // Created with `query`, so that closing the database finalizes them.
+  readonly #put: Statement<void, [number, ...Row<Content>]>;
+  readonly #putUnlessNewer: Statement<void, [number, ...Row<Content>]>;
+  readonly #remove: Statement<void, [number, string]>;
+  readonly #page: Statement<unknown, [number, string, number]>;
+  readonly #keyAt: Statement<{ key: string }, [number, number]>;
+  readonly #sweepTo: Statement<void, [number, string]>;
+  readonly #sweepAll: Statement<void, [number]>;
+  readonly #sideAfter: Statement<{ side: number }, [number]>;
+
+  constructor(database: Database, format: RowFormat<Stored>) {
+    const { table, column } = format;
+    this.#format = format;
+    const columns = `key, ${column}, epoch, sequence, checksum`;
+    // One statement per entry is faster than multi-row inserts or having SQLite unpack JSON.
+    // Unlike REPLACE, an update leaves the index and the row's position alone.
+    const put = `INSERT INTO ${table} (side, ${columns}) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
+       ON CONFLICT DO UPDATE SET ${column} = excluded.${column}, epoch = excluded.epoch,
+         sequence = excluded.sequence, checksum = excluded.checksum`;
+    this.#put = database.query(put);
+    this.#putUnlessNewer = database.query(
+      `${put} WHERE (excluded.epoch, excluded.sequence) >= (${table}.epoch, ${table}.sequence)`,
+    );
+    const onSide = `FROM ${table} WHERE side = ?1`;
+    this.#remove = database.query(`DELETE ${onSide} AND key = ?2`);
+    this.#page = database.query(
+      `SELECT ${columns} ${onSide} AND key >= ?2 ORDER BY key LIMIT ${PAGE_ENTRIES} OFFSET ?3`,
+    );
+    this.#keyAt = database.query(`SELECT key ${onSide} ORDER BY key LIMIT 1 OFFSET ?2`);
+    this.#sweepTo = database.query(`DELETE ${onSide} AND key <= ?2`);
+    this.#sweepAll = database.query(`DELETE ${onSide}`);
+    this.#sideAfter = database.query(
+      `SELECT side FROM ${table} WHERE side > ?1 ORDER BY side LIMIT 1`,
+    );
+  }
+
+  put(side: number, key: string, entry: Entry): void {
+    const { content, checksum } = this.#format.encode(side, key, entry);
+    this.#put.run(side, key, content, entry.epoch, entry.sequence, checksum);
+  }
+
+  putUnlessNewer(side: number, key: string, entry: Entry): void {
+    const { content, checksum } = this.#format.encode(side, key, entry);
+    this.#putUnlessNewer.run(side, key, content, entry.epoch, entry.sequence, checksum);
+  }
+
+  remove(side: number, key: string): void {
+    this.#remove.run(side, key);
+  }
+
+  *entries(side: number): Generator<Entry> {
+    let after = "";
+    let skipped = 0;
+    for (;;) {
+      const page = this.#page.values(side, after, skipped) as Row<Stored>[];
+      for (const row of page) {
+        after = row[0];
+        const entry = this.#format.decode(side, row);
+        if (entry === undefined) {
+          throw new DamagedRow(`the entry for the key ${JSON.stringify(after)}`);
+        }
+        yield entry;
+      }
+      if (page.length < PAGE_ENTRIES) return;
+      skipped = 1;
+    }
+  }
+
+  sweep(side: number, entriesMax: number): boolean {
+    const last = this.#keyAt.get(side, entriesMax - 1);
+    if (last === null) this.#sweepAll.run(side);
+    else this.#sweepTo.run(side, last.key);
+    return last === null;
+  }
+
+  *sides(): Generator<number> {
+    let found = this.#sideAfter.get(Number.MIN_SAFE_INTEGER);
+    for (; found !== null; found = this.#sideAfter.get(found.side)) yield found.side;
+  }
+}
