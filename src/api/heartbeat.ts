@@ -55,6 +55,8 @@ export interface Heartbeat {
   readonly protocol: number;
   /** See WORKER_BUILD. */
   readonly build?: number;
+  /** The newest protocol of its links. Earlier releases report none. */
+  readonly peerProtocol?: number;
   /** The worker's ID and URL. */
   readonly id: string;
   readonly address: string;
@@ -93,6 +95,8 @@ export interface HeartbeatAnswer {
    * partitions or hold the data that depends on its replicas. Older controllers omit this.
    */
   readonly successors?: boolean;
+  /** The upgrade marker: every worker and the controller are upgraded. */
+  readonly upgraded?: true;
 }
 
 /** A worker's client for the controller. Rejects on a timeout or an error response. */

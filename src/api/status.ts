@@ -38,6 +38,8 @@ export interface NodeStatus {
   readonly automaticFailover?: boolean;
   /** The disk is full or failing, so it can't be promoted. Absent like `automaticFailover`. */
   readonly storageFailed?: boolean;
+  /** Every member is upgraded, so none can be downgraded. Absent on earlier releases. */
+  readonly upgraded?: boolean;
 }
 
 /** A leader's view of one follower. */
@@ -76,6 +78,8 @@ export interface WorkerStatus {
   /** The worker's replicas, in partition order. */
   readonly partitions: readonly ReplicaStatus[];
   readonly possibleLoss: readonly string[];
+  /** See NodeStatus. */
+  readonly upgraded?: boolean;
 }
 
 export interface PartitionGeneration {
@@ -140,6 +144,10 @@ export interface ControllerStatus {
   readonly problem: string | null;
   /** Which workers to start so that all partitions accept writes. Null if none are needed. */
   readonly advice: string | null;
+  /** See NodeStatus. */
+  readonly upgraded?: boolean;
+  /** Until then, the IDs of the workers that run an earlier release or are not up. */
+  readonly upgradeWaitsFor?: readonly string[];
 }
 
 /** A worker, as its controller sees it. */

@@ -21,6 +21,9 @@ const OF_ALL = {
     "The disk is full or failing. The node acknowledges nothing until the disk is fixed, " +
     "then recovers automatically.",
   "storage.recovered": "The disk works again.",
+  "upgrade.complete":
+    "Every node of the group or cluster runs this release, also if it is new. From now on the " +
+    "node uses the current file format and rejects earlier releases.",
   "connections.crowded":
     "The number of connections exceeded MAX_CONNECTIONS, so idle ones were closed.",
   "access.open": "The settings leave a security gap. `reason` says how to close it.",
@@ -79,6 +82,7 @@ const OF_NODES_AND_WORKERS = {
   "leader.foreign":
     "A leader of another group connected. One of the two nodes has the wrong data directory.",
   "peer.connected": "Another node opened a link to this one.",
+  "peer.outdated": "A node of an earlier release was rejected. `reason` says which to upgrade.",
   "follower.connected": "The link to a follower is up.",
   "follower.lost": "The link to a follower broke, and the leader is reconnecting.",
   "follower.unreachable": "A follower is unreachable. Start it, or check its address.",

@@ -26,6 +26,27 @@ export function quorumWarning({ leader }: Group, flags: TlsFlags): string | unde
     : `${risk} To change that: ${configCommand(leader.url, { writeQuorum }, flags)}`;
 }
 
+/** Names the members that an incomplete upgrade waits for. Earlier releases omit `upgraded`. */
+export function upgradeNote({ members }: Group): string | undefined {
+  const reports = members.map(({ status }) => status?.upgraded);
+  if (reports.includes(true) || !reports.includes(false)) return undefined;
+  const awaited = members.filter(({ status, follower }) =>
+    status === undefined
+      ? follower?.connected !== true
+      : status.upgraded === undefined || follower?.connected === false,
+  );
+  return incompleteUpgrade(awaited.map(({ address }) => address));
+}
+
+/** The note for a group or cluster whose nodes are not all known to be upgraded. */
+export function incompleteUpgrade(awaited: readonly string[]): string {
+  const who = awaited.length === 0 ? "" : `: upgrade or start ${list(awaited)}`;
+  return (
+    `Not all nodes have connected with this release yet${who}. Until then, the nodes keep the ` +
+    "old file format and can be downgraded."
+  );
+}
+
 /**
  * Explains how to get a leader. Returns undefined if no member with data responds; the nodes' own
  * reasons for not being ready are then all that is known.

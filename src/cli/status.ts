@@ -8,7 +8,7 @@ import { findGroup, type Group, type Member, nameOf } from "./group.ts";
 import { colors, printJson, printLine, printNote, printTable } from "./output.ts";
 import { findPartitioned } from "./partitioned/cluster-status.ts";
 import { showCluster } from "./partitioned/show-status.ts";
-import { leaderAdvice, quorumWarning } from "./status-advice.ts";
+import { leaderAdvice, quorumWarning, upgradeNote } from "./status-advice.ts";
 
 interface StatusOptions extends ClientOptions {
   readonly partitions?: boolean;
@@ -69,6 +69,8 @@ async function showGroup(options: ClientOptions): Promise<void> {
   for (const reason of reportsOf(group, notReady)) printNote(colors.yellow(`not ready: ${reason}`));
   const advice = leader ? undefined : (whyLeaderUnreachable(group) ?? leaderAdvice(group, options));
   if (advice !== undefined) printNote(advice);
+  const upgrade = upgradeNote(group);
+  if (upgrade !== undefined) printNote(upgrade);
   const risk = quorumWarning(group, options);
   if (risk !== undefined) printNote(colors.yellow(`warning: ${risk}`));
   for (const loss of reportsOf(group, ({ possibleLoss }) => possibleLoss)) {
@@ -148,7 +150,7 @@ function reportsOf(
 /** The status fields that `--json` includes. They are null for an unreachable node. */
 const JSON_FIELDS = [
   ...(["leader", "epoch", "synced", "ready", "reason", "blank"] as const),
-  ...(["keys", "watermark", "commitWatermark"] as const),
+  ...(["keys", "watermark", "commitWatermark", "upgraded"] as const),
 ];
 
 function toJson({ address, status: own, problem, follower }: Member): unknown {

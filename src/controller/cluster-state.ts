@@ -63,6 +63,8 @@ export interface Worker {
   formerSender: string | undefined;
   /** Whether it reported that it is about to stop. */
   stopping: boolean;
+  /** Whether its last heartbeat came from an earlier release. */
+  outdated: boolean;
   /** The latest map version that it reported having. */
   mapVersion: number;
   /** Whether the controller has a complete set of its reports. */
@@ -138,6 +140,8 @@ export interface ClusterState {
    * and is never cleared.
    */
   behind: string | undefined;
+  /** Whether the upgrade marker is stored. It is never cleared. */
+  upgraded: boolean;
   /** Indexed by slot. These are the same objects as in `byId`. */
   readonly workers: Worker[];
   readonly byId: Map<string, Worker>;

@@ -35,10 +35,17 @@ import {
 } from "./identity.ts";
 import { apply, isEmpty, plan } from "./plan.ts";
 import { receiveHeartbeat, setDraining } from "./receive-heartbeat.ts";
-import { decisionRecords, fromRecords, identityRecord, type StoredCluster } from "./records.ts";
+import {
+  decisionRecords,
+  fromRecords,
+  identityRecord,
+  type StoredCluster,
+  UPGRADE_RECORD,
+} from "./records.ts";
 import { Refusals, refused, stopping, storageFailed, unknownWorker } from "./refusals.ts";
 import { Rounds } from "./rounds.ts";
 import { tick } from "./tick.ts";
+import { isUpgradeComplete } from "./upgrade.ts";
 
 /** A former member that is down for longer than this is forgotten, and comes back empty. */
 const RETAIN_MS = 3_600_000;
@@ -178,6 +185,7 @@ export class Controller implements ControllerPort {
         assignments: assignmentsSince(state, heartbeat.mapVersion),
         wantsAll,
         ...(heartbeat.stopping && { successors: hasSuccessors(state, heartbeat.id) }),
+        ...(state.upgraded && { upgraded: true }),
       };
     } catch (error) {
       if (error instanceof KvError) {
@@ -259,9 +267,9 @@ export class Controller implements ControllerPort {
       expected: settings.workers,
       firstGeneration: firstEpoch({ timeOfDayMs: clock.timeOfDayMs(), seen: 0 }),
     };
-    const { workers, assignments } = this.#stored;
-    const nowMs = this.nowMs;
-    return createCluster({ identity, settings: planSettings, workers, assignments, nowMs });
+    const { workers, assignments, upgraded } = this.#stored;
+    const stored = { identity, workers, assignments, upgraded };
+    return createCluster({ ...stored, settings: planSettings, nowMs: this.nowMs });
   }
 
   #check(): void {
@@ -294,6 +302,11 @@ export class Controller implements ControllerPort {
     for (const { number: _number, at: _at, type, ...fields } of events) {
       this.counters.events[type] = (this.counters.events[type] ?? 0) + 1;
       this.#parts.logger.info(`cluster.${type}`, fields);
+    }
+    if (!state.upgraded && isUpgradeComplete(state)) {
+      this.#commit([UPGRADE_RECORD]);
+      state.upgraded = true;
+      this.#parts.logger.info("upgrade.complete");
     }
   }
 

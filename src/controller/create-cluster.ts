@@ -22,6 +22,7 @@ export function createCluster(options: {
   readonly settings: PlanSettings;
   readonly workers: readonly WorkerRecord[];
   readonly assignments: readonly StoredAssignment[];
+  readonly upgraded?: boolean;
   readonly nowMs: number;
 }): ClusterState {
   const { identity, nowMs } = options;
@@ -35,6 +36,7 @@ export function createCluster(options: {
     lastJoinedMs: nowMs,
     mapVersion: 0,
     behind: undefined,
+    upgraded: options.upgraded ?? false,
     workers: [],
     byId: new Map(),
     partitions: Array.from({ length: identity.partitions }, (_, partition) =>
@@ -98,6 +100,7 @@ export function addWorker(state: ClusterState, record: WorkerRecord, liveness: L
     formerInstances: [],
     formerSender: undefined,
     stopping: false,
+    outdated: false,
     mapVersion: 0,
     reported: false,
     reportedMs: state.nowMs,

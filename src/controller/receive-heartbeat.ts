@@ -14,6 +14,7 @@ import {
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import { addWorker, setPresence } from "./create-cluster.ts";
 import { supportsHashTags } from "./identity.ts";
+import { isOutdated } from "./upgrade.ts";
 
 export type RefusalCode =
   | "other_protocol"
@@ -55,6 +56,7 @@ export function receiveHeartbeat(
   worker.lastHeartbeatMs = state.nowMs;
   worker.formerSender = undefined;
   worker.mapVersion = heartbeat.mapVersion;
+  worker.outdated = isOutdated(heartbeat);
   if (worker.stopping !== heartbeat.stopping) {
     worker.stopping = heartbeat.stopping;
     markAll(state, worker);
@@ -143,6 +145,12 @@ function refusalOf(state: ClusterState, heartbeat: Heartbeat): Refusal | undefin
       state.behind = message;
     }
     return { code: "controller_behind", message };
+  }
+  if (state.upgraded && isOutdated(heartbeat)) {
+    const message =
+      `${id} runs an older kvnode, which this cluster no longer accepts because its upgrade is ` +
+      `complete; upgrade ${id} to the version that the other workers run.`;
+    return { code: "upgrade_first", message };
   }
   if (identity.hashTags && !supportsHashTags(heartbeat)) {
     const message =

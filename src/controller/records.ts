@@ -11,10 +11,19 @@ export interface StoredCluster {
   readonly workers: readonly WorkerRecord[];
   readonly assignments: readonly StoredAssignment[];
   readonly events: readonly ClusterEvent[];
+  readonly upgraded: boolean;
 }
 
 /** The ID of the only `cluster` record. */
 const IDENTITY = "identity";
+
+/** The upgrade marker. Earlier releases would ignore it, so they must reject its file. */
+export const UPGRADE_RECORD: RecordChange = {
+  kind: "upgrade",
+  id: "marker",
+  value: true,
+  since: 3,
+};
 
 /** The store's checksums have verified each record, so their shape is not validated again. */
 export function fromRecords(records: Iterable<StoredRecord>): StoredCluster {
@@ -26,6 +35,7 @@ export function fromRecords(records: Iterable<StoredRecord>): StoredCluster {
     workers: valuesOf<WorkerRecord>("worker").sort((one, other) => one.slot - other.slot),
     assignments: valuesOf<StoredAssignment>("partition"),
     events: valuesOf<ClusterEvent>("event"),
+    upgraded: byKind.has("upgrade"),
   };
 }
 

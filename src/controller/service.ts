@@ -17,6 +17,7 @@ import { adviceOn } from "./advice.ts";
 import type { ClusterState, Worker } from "./cluster-state.ts";
 import type { Controller } from "./controller.ts";
 import { moving, partitionStatus, workerStatus } from "./partition-status.ts";
+import { isAwaited } from "./upgrade.ts";
 
 export class ControllerView implements ControllerService {
   readonly nodeId: string;
@@ -34,6 +35,7 @@ export class ControllerView implements ControllerService {
   status(): ControllerStatus {
     const { state, uptimeMs, refusals, events } = this.#controller;
     const [workers, partitions] = [this.workers(), this.partitions()];
+    const awaited = state?.upgraded === false ? state.workers.filter(isAwaited) : [];
     return {
       node: this.nodeId,
       role: "controller",
@@ -47,6 +49,8 @@ export class ControllerView implements ControllerService {
       events,
       problem: this.problem() ?? null,
       advice: adviceOn(partitions, workers) ?? null,
+      upgraded: state?.upgraded ?? false,
+      upgradeWaitsFor: awaited.map(({ record }) => record.id),
     };
   }
 

@@ -19,6 +19,8 @@ type FromPeer = Exclude<PeerMessage, { type: "hello" | "refuse" | "calls" }>;
 /** The last-message time of a leader that sent `leave`, so that followers need not wait for it. */
 const LEFT = Number.NEGATIVE_INFINITY;
 
+const OUTDATED_KEPT = 32;
+
 interface InboundLink {
   readonly link: Link;
   /** The peer's `hello`; undefined until it arrives. */
@@ -47,6 +49,8 @@ export interface InboundLinksOptions {
 export class InboundLinks {
   readonly #options: InboundLinksOptions;
   readonly #inbound = new Set<InboundLink>();
+  /** The instances that were last rejected as too old, so that each is logged only once. */
+  #outdated: readonly string[] = [];
 
   constructor(options: InboundLinksOptions) {
     this.#options = options;
@@ -64,13 +68,15 @@ export class InboundLinks {
     };
   }
 
-  /** Called periodically to close links that have been silent for too long. */
+  /** Called periodically to close links that have been silent for too long, or are outdated. */
   tick(): void {
     const { clock, silenceMs } = this.#options;
     const latestMs = clock.nowMs() - silenceMs;
-    for (const { link, lastHeardMs } of this.#inbound) {
+    for (const { link, hello, lastHeardMs } of this.#inbound) {
       if (lastHeardMs < latestMs) {
         link.close(`silent for more than ${silenceMs} ms`);
+      } else if (hello !== undefined && this.#rejectsOutdated(link, hello)) {
+        link.close("the peer runs an older kvnode");
       }
     }
   }
@@ -108,6 +114,9 @@ export class InboundLinks {
       this.#handOver(inbound, hello);
       return;
     }
+    if (this.#rejectsOutdated(inbound.link, hello)) {
+      return;
+    }
     inbound.hello = hello;
     this.#options.builds.met(hello.address, hello);
     inbound.link.send(own);
@@ -133,6 +142,21 @@ export class InboundLinks {
     this.#inbound.delete(inbound);
     link.send(this.#options.hello);
     link.protocol = protocolOf(hello);
+  }
+
+  /** Refuses the link and returns true if the peer is too old. The peer then closes it. */
+  #rejectsOutdated(link: Link, hello: HelloMessage): boolean {
+    const { builds, logger } = this.#options;
+    const reason = builds.rejectionOf(hello);
+    if (reason === undefined) {
+      return false;
+    }
+    if (!this.#outdated.includes(hello.instance)) {
+      this.#outdated = [...this.#outdated, hello.instance].slice(-OUTDATED_KEPT);
+      logger.error("peer.outdated", { peer: hello.node, address: hello.address, reason });
+    }
+    link.send({ type: "refuse", reason });
+    return true;
   }
 
   #fromPeer(link: Link, hello: HelloMessage, message: FromPeer): void {

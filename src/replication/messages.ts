@@ -110,6 +110,13 @@ export interface StateMessage {
   readonly building: Building | undefined;
   /** URL of the sender's current leader, which may be the sender itself; "" if it has none. */
   readonly leader: string;
+  /** Whether the sender has the upgrade marker. Always false in protocol 3. */
+  readonly upgraded: boolean;
+}
+
+/** Passes the upgrade marker from a leader to a follower that lacks it. It has no answer. */
+export interface UpgradedMessage extends OfEpoch {
+  readonly type: "upgraded";
 }
 
 /** Requests a vote in this epoch. Answered by `vote` or `fenced`. */
@@ -237,6 +244,7 @@ export interface BarrierMessage extends OfEpoch {
 export type DialerMessage =
   | PreVoteMessage
   | LeadMessage
+  | UpgradedMessage
   | RequestVoteMessage
   | FetchMessage
   | RecordIncarnationMessage

@@ -7,7 +7,12 @@ import type { CreateEngine } from "../api/engine.ts";
 import { blankRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { ReadLevel } from "../api/service.ts";
-import type { GroupChange, Storage, StoredGroup } from "../api/storage.ts";
+import {
+  type GroupChange,
+  type Storage,
+  type StoredGroup,
+  UPGRADE_MARKER,
+} from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
@@ -83,7 +88,7 @@ export class Node {
   /** Whether stored data survives a restart. */
   readonly durable: boolean;
   /** What the other nodes support. */
-  readonly builds = new Builds();
+  readonly builds: Builds;
   readonly #parts: NodeParts;
   readonly #hello: HelloMessage;
   readonly #pool: LinkPool;
@@ -112,7 +117,15 @@ export class Node {
     this.lab = { minDelayMs: settings.minDelayMs, maxDelayMs: settings.maxDelayMs };
     this.durable = storage.durable;
     const instance = instanceOf(randomId(parts.random));
-    const { builds } = this;
+    this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
+    const builds = new Builds({
+      upgraded: this.#takeStored(UPGRADE_MARKER.group) !== undefined,
+      store: () => {
+        this.journal.schedule(once(UPGRADE_MARKER));
+        parts.logger.info("upgrade.complete");
+      },
+    });
+    this.builds = builds;
     this.#hello = { type: "hello", cluster, node: nodeId, instance, address };
     const silenceMs = silenceFor(settings.failoverMs);
     this.#pool = new LinkPool({ ...parts, hello: this.#hello, builds, silenceMs });
@@ -128,7 +141,6 @@ export class Node {
     });
     const { rebalanceBytesPerSecond = Number.POSITIVE_INFINITY } = settings;
     this.#pace = new Pace(parts.clock, rebalanceBytesPerSecond);
-    this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
     if (role !== "worker") {
       const members = [address, ...settings.followers];
       this.#add(ONLY_GROUP, {
@@ -164,6 +176,14 @@ export class Node {
   /** The `hello` that this node sends on each link. */
   get hello(): HelloMessage {
     return this.#hello;
+  }
+
+  /**
+   * The upgrade marker: every node of the group or cluster runs this release, and none can be
+   * downgraded. Features that earlier releases lack must answer `upgrade_first` until then.
+   */
+  get upgraded(): boolean {
+    return this.builds.upgraded;
   }
 
   /** Why this follower's data may be stale, if it may be. */

@@ -135,6 +135,16 @@ function withEntries(entries: Codec<readonly Entry[]>) {
 
 const WITH_ENTRIES = withEntries(ENTRIES);
 
+/** The fields of `state` in both protocols. */
+const STATE = {
+  copy: COUNT,
+  identity: optional(IDENTITY),
+  promised: EPOCH,
+  voteState: VOTE_STATE,
+  building: BUILDING,
+  leader: NAME,
+};
+
 /** The fields of each kind, in order. A kind's position is its byte on the wire, so only append. */
 const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   hello: plain("hello", { cluster: NAME, instance: NAME, node: NAME, address: NAME }),
@@ -147,14 +157,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     vouched: COUNT,
     forcedEpoch: EPOCH,
   }),
-  state: inEpoch("state", {
-    copy: COUNT,
-    identity: optional(IDENTITY),
-    promised: EPOCH,
-    voteState: VOTE_STATE,
-    building: BUILDING,
-    leader: NAME,
-  }),
+  state: inEpoch("state", { ...STATE, upgraded: FLAG }),
   requestVote: inEpoch("requestVote", {
     identity: IDENTITY,
     slot: UINT32,
@@ -190,6 +193,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   requestBarrier: inEpoch("requestBarrier", { number: COUNT, receivedBytes: COUNT }),
   barrier: inEpoch("barrier", { number: COUNT, sequence: COUNT, clockMs: COUNT }),
   calls: plain("calls", { offset: COUNT, confirmed: COUNT, last: FLAG, bytes: BYTES }),
+  upgraded: inEpoch("upgraded", {}),
 };
 
 const KINDS = Object.keys(MESSAGES) as readonly Kind[];
@@ -199,6 +203,7 @@ const CODECS: readonly Codec<PeerMessage>[] = Object.values(MESSAGES);
 const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
   ...MESSAGES,
   ...withEntries(OLD_ENTRIES),
+  state: inEpoch("state", { ...STATE, upgraded: constant(false) }),
 }).slice(0, KINDS.indexOf("leave") + 1);
 
 /**

@@ -13,6 +13,7 @@ import {
   keepsOtherData,
   WORKER_BUILD,
 } from "../api/heartbeat.ts";
+import { PROTOCOL } from "../api/protocol.ts";
 import type { Storage } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
@@ -181,6 +182,7 @@ export class Worker {
     const { nodeId, address, cluster, partitions, replicas, writeQuorum } = this.#parts.settings;
     return {
       build: WORKER_BUILD,
+      peerProtocol: PROTOCOL,
       id: nodeId,
       address,
       cluster,
@@ -221,6 +223,9 @@ export class Worker {
           answer.cluster.id,
         ),
       });
+    }
+    if (answer.upgraded === true) {
+      this.node.builds.markUpgraded();
     }
     this.#hasSuccessors = answer.successors ?? true;
     const updates = this.map.take(answer);

@@ -105,7 +105,9 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     voteState,
     building: fc.option(fc.record({ epoch, watermark: count, pagedTo: count }), { nil: undefined }),
     leader: name,
+    upgraded: fc.boolean(),
   }),
+  upgraded: fc.record({ type: fc.constant("upgraded"), ...scope }),
   requestVote: fc.record({
     type: fc.constant("requestVote"),
     ...scope,

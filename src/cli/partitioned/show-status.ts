@@ -1,6 +1,7 @@
 /** The output of `kvnode status` for a partitioned cluster. */
 import type { ControllerStatus, MemberView, PartitionView, WorkerView } from "../../api/status.ts";
 import { colors, count, printable, printJson, printLine, printTable } from "../output.ts";
+import { incompleteUpgrade } from "../status-advice.ts";
 import type { PartitionedCluster } from "./cluster-status.ts";
 
 /** The most partitions that are listed without --partitions. */
@@ -15,8 +16,9 @@ export function showCluster(
   { all, json }: { readonly all: boolean; readonly json: boolean },
 ): void {
   if (json) {
-    const { cluster, workers, partitions, moving, refused } = status;
-    printJson({ controller: controller.url, cluster, workers, partitions, moving, refused });
+    const { cluster, workers, partitions, moving, refused, upgraded = null } = status;
+    const { url } = controller;
+    printJson({ controller: url, cluster, workers, partitions, moving, refused, upgraded });
     return;
   }
   printLine(`${status.node} at ${controller.url}: ${describeCluster(status)}\n`);
@@ -30,6 +32,9 @@ export function showCluster(
   }
   printLine(summaryOf(status));
   showPartitions(all ? status.partitions : status.partitions.filter(needsAttention), all);
+  if (status.upgradeWaitsFor?.length) {
+    printLine(printable(incompleteUpgrade(status.upgradeWaitsFor)));
+  }
   if (status.advice) {
     printLine(colors.red(printable(`Some partitions cannot accept writes. ${status.advice}`)));
   }

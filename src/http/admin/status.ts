@@ -126,6 +126,7 @@ const EXAMPLE = {
   possibleLoss: [],
   automaticFailover: false,
   storageFailed: false,
+  upgraded: true,
   ready: true,
   reason: null,
   minDelay: "0.1ms",
@@ -145,6 +146,7 @@ const FIELDS = {
   durable: { description: "Whether the node's data survives a restart." },
   automaticFailover: { description: "Whether FAILOVER_TIMEOUT is set." },
   storageFailed: { description: "Whether the node's disk is full or failing." },
+  upgraded: { description: "Whether every member is upgraded, so that none can be downgraded." },
   promised: { description: "The highest epoch that the node has voted for." },
   reason: WHY_NOT_READY,
 };

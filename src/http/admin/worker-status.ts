@@ -71,6 +71,7 @@ const EXAMPLE = {
   primaries: 1,
   partitions: [REPLICA],
   possibleLoss: [],
+  upgraded: true,
   ready: true,
   reason: null,
   minDelay: "0ms",

@@ -44,6 +44,7 @@ export function readHeartbeat(text: string): Heartbeat {
   return {
     protocol: HEARTBEAT_PROTOCOL,
     build: wholeIn(fields, "build", { max: Number.MAX_SAFE_INTEGER, fallback: 1 }),
+    peerProtocol: wholeIn(fields, "peerProtocol", { max: Number.MAX_SAFE_INTEGER, fallback: 0 }),
     id: nameIn(fields, "id"),
     address: addressIn(fields),
     cluster: fields.cluster == null ? "" : nameIn(fields, "cluster"),

@@ -51,6 +51,7 @@ const BODY_SCHEMA = {
     id: { type: "string", description: "The worker's permanent, unique name." },
     address: { type: "string", description: "The address at which other nodes reach the worker." },
     protocol: { type: "integer" },
+    peerProtocol: { type: "integer", description: "The newest peer protocol of the worker." },
     cluster: { type: "string", description: "The cluster name. It must match the controller's." },
     instance: { type: "string", description: "Changes when the worker restarts." },
     clusterId: { type: "string", description: "The cluster that the worker's data belongs to." },
@@ -98,6 +99,7 @@ const DOC = describeRoute({
         status: { enum: ["ok"] },
         assignments: { items: ANY_OBJECT },
         wantsAll: { description: "Asks for all replica reports in the next heartbeat." },
+        upgraded: { type: "boolean", description: "Present once every worker is upgraded." },
         successors: {
           type: "boolean",
           description:
@@ -109,6 +111,6 @@ const DOC = describeRoute({
   },
   errors: [
     ...(["invalid_request", "id_taken", "not_member", "unsafe", "overloaded"] as const),
-    ...(["storage_failed", "stopping"] as const),
+    ...(["upgrade_first", "storage_failed", "stopping"] as const),
   ],
 });

@@ -125,6 +125,8 @@ const STATUS_EXAMPLE = {
   events: [EVENT_EXAMPLE],
   problem: null,
   advice: null,
+  upgraded: true,
+  upgradeWaitsFor: [],
 };
 
 const STATUS_DOC = describeRoute({
@@ -154,6 +156,11 @@ const STATUS_DOC = describeRoute({
           events: EVENTS_SCHEMA,
           problem: { type: "string", nullable: true },
           advice: { type: "string", nullable: true },
+          upgraded: { description: "Whether every worker is upgraded." },
+          upgradeWaitsFor: {
+            items: { type: "string" },
+            description: "Until then, the workers that run an earlier release or are not up.",
+          },
         },
       ),
       example: STATUS_EXAMPLE,

@@ -65,6 +65,12 @@ export class Acceptor {
       case "recordIncarnation":
         this.#onRecordIncarnation(link, message);
         return;
+      case "upgraded":
+        // A leader of another group knows nothing about this one's members.
+        if (this.#state.follower.leadership?.link === link) {
+          this.#state.options.pool.builds.markUpgraded();
+        }
+        return;
       default:
         this.#inbox.push({ link, message });
         this.#state.schedule();
@@ -232,6 +238,7 @@ export class Acceptor {
       voteState,
       building: leads ? undefined : follower.core.summary.building,
       leader: leads || wins ? options.address : (follower.leadership?.address ?? ""),
+      upgraded: options.pool.builds.upgraded,
     });
   }
 

@@ -186,6 +186,7 @@ export class GroupLeader {
   /** Announces this leader to the members that are already connected. */
   start(): void {
     this.#options.host.syncClock(1);
+    this.#joining.start();
     this.#options.links.peers.forEach((peer, index) => {
       if (peer.connected) {
         this.peerUp(index);

@@ -12,16 +12,24 @@ import type { IncarnationRecordedMessage, StateMessage } from "../messages.ts";
 import { GroupAdmission } from "./group-admission.ts";
 import type { PagingParts } from "./page-sender.ts";
 import { NOTHING } from "./progress.ts";
+import { UpgradeCheck } from "./upgrade-check.ts";
 
 export class Joining {
   readonly #parts: PagingParts;
   readonly #admission: GroupAdmission;
+  readonly #upgrade: UpgradeCheck;
   /** The learners by index. They come after the members, and indexes are never reused. */
   readonly #learners = new Map<number, AssignedReplica>();
 
   constructor(parts: PagingParts) {
     this.#parts = parts;
     this.#admission = new GroupAdmission(parts);
+    this.#upgrade = new UpgradeCheck(parts);
+  }
+
+  /** In a group of one, no follower joins to trigger the check. */
+  start(): void {
+    this.#upgrade.check();
   }
 
   /** Replaces the set of learners. */
@@ -45,6 +53,7 @@ export class Joining {
 
   peerDown(index: number): void {
     this.#admission.peerDown(index);
+    this.#upgrade.left(index);
   }
 
   /** Marks the follower as having a complete replica, so that its votes count from now on. */
@@ -56,6 +65,7 @@ export class Joining {
   resend(): void {
     const { leadership, links, leader } = this.#parts;
     this.#admission.resend();
+    this.#upgrade.check();
     if (leadership.copies.size > 0) {
       // A worker may have opened its replica only after the leader announced itself.
       links.peers.forEach((peer, index) => {
@@ -75,6 +85,7 @@ export class Joining {
     if (message.copy !== this.#copyOf(index) || !this.#accepts(index, message)) {
       return;
     }
+    this.#upgrade.joined(index, message.upgraded);
     const { leader, pages } = this.#parts;
     const { epoch } = leader;
     const isLearner = this.#learners.has(index);
@@ -97,6 +108,7 @@ export class Joining {
   #removeLearner(index: number): void {
     const { leader, sender, links } = this.#parts;
     this.#learners.delete(index);
+    this.#upgrade.left(index);
     sender.connectionLost(index);
     leader.removeLearner(index);
     links.remove(index);

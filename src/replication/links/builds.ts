@@ -32,10 +32,47 @@ export function isCallHello(hello: HelloMessage): boolean {
   return hello.instance.startsWith(CALLS_MARK) && protocolOf(hello) === PROTOCOL;
 }
 
+/** The upgrade marker as a node has stored it. */
+export interface StoredMarker {
+  readonly upgraded: boolean;
+  /** Called once, when a node that lacks the marker gets it. */
+  store(): void;
+}
+
 export class Builds {
   /** By address, the `hello` of the node that last replied there or advertised it. */
   readonly #known = new Map<string, HelloMessage>();
   #metOld = false;
+  readonly #marker: StoredMarker | undefined;
+  #upgraded: boolean;
+
+  constructor(marker?: StoredMarker) {
+    this.#marker = marker;
+    this.#upgraded = marker?.upgraded ?? false;
+  }
+
+  /** The upgrade marker: every member speaks protocol 4, and no other node is accepted. */
+  get upgraded(): boolean {
+    return this.#upgraded;
+  }
+
+  markUpgraded(): void {
+    if (!this.#upgraded) {
+      this.#upgraded = true;
+      this.#marker?.store();
+    }
+  }
+
+  /** Why the sender of this `hello` is too old for a link, if it is. Both nodes may log it. */
+  rejectionOf(hello: HelloMessage): string | undefined {
+    if (!this.#upgraded || protocolOf(hello) === PROTOCOL) {
+      return undefined;
+    }
+    return (
+      `${hello.node} runs an older kvnode, which the other nodes no longer accept because their ` +
+      `upgrade is complete; upgrade ${hello.node} to the version that they run`
+    );
+  }
 
   /** Records the `hello` of the node at this address. */
   met(address: string, hello: HelloMessage): void {
@@ -49,9 +86,9 @@ export class Builds {
     return hello && protocolOf(hello);
   }
 
-  /** Whether the node is known to support batches and TTLs. False if it has never connected. */
+  /** Whether the node is known to support batches and TTLs, from its `hello` or the marker. */
   isNew(address: string): boolean {
-    return this.#known.get(address)?.instance.endsWith(BATCHES_MARK) === true;
+    return this.#upgraded || this.#known.get(address)?.instance.endsWith(BATCHES_MARK) === true;
   }
 
   /** Whether the node is known not to support them. */

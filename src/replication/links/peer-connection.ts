@@ -163,6 +163,10 @@ export class PeerConnection {
    */
   tick(): void {
     const { silenceMs } = this.#options;
+    // The upgrade marker may have arrived after the handshake.
+    if (this.#connected && this.#peer !== undefined && this.#rejectsOutdated(this.#peer)) {
+      return;
+    }
     if (this.#link !== undefined && this.#nowMs() - this.#lastHeardMs > silenceMs) {
       const isNarrow = this.#greeted && !this.#connected;
       this.#link.close(isNarrow ? TOO_NARROW : `silent for more than ${silenceMs} ms`);
@@ -199,12 +203,25 @@ export class PeerConnection {
 
   #onHello(peer: HelloMessage): void {
     this.#peer = peer;
+    if (this.#rejectsOutdated(peer)) {
+      return;
+    }
     this.#options.builds.met(this.address, peer);
     if (this.#link !== undefined) {
       this.#link.protocol = protocolOf(peer);
     }
     this.#greeted = true;
     this.#ping();
+  }
+
+  /** Disconnects and returns true if the peer is too old. */
+  #rejectsOutdated(peer: HelloMessage): boolean {
+    const reason = this.#options.builds.rejectionOf(peer);
+    if (reason !== undefined) {
+      this.logRejection(reason);
+      this.disconnect(reason);
+    }
+    return reason !== undefined;
   }
 
   /** Requests a `pong`, which proves that all earlier messages have arrived, large or small. */

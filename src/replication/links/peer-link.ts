@@ -218,5 +218,7 @@ export class PeerLink implements Subscriber {
 }
 
 function expectsAnswer(message: DialerMessage): boolean {
-  return message.type === "heartbeat" ? message.round > 0 : message.type !== "barrier";
+  return message.type === "heartbeat"
+    ? message.round > 0
+    : message.type !== "barrier" && message.type !== "upgraded";
 }

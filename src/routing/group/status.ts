@@ -6,7 +6,7 @@ import { whyLeaderless } from "../../replication/follower/leaderless.ts";
 import type { Node } from "../../replication/node.ts";
 
 /** See KvService.status. */
-export function statusOf({ settings, lab, durable, group, journal }: Node): NodeStatus {
+export function statusOf({ settings, lab, durable, group, journal, upgraded }: Node): NodeStatus {
   const { leader, record, links } = group;
   const { core } = group.follower;
   const followers =
@@ -33,6 +33,7 @@ export function statusOf({ settings, lab, durable, group, journal }: Node): Node
     possibleLoss: group.possibleLoss,
     automaticFailover: settings.failoverMs !== undefined,
     storageFailed: journal.failure !== undefined,
+    upgraded,
   };
 }
 

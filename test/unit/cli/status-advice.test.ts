@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { quorumRisk } from "../../../src/api/quorum-risk.ts";
 import type { StatusAnswer } from "../../../src/api/status.ts";
 import type { Member } from "../../../src/cli/group.ts";
-import { leaderAdvice } from "../../../src/cli/status-advice.ts";
+import { leaderAdvice, upgradeNote } from "../../../src/cli/status-advice.ts";
 
 const ADDRESSES = ["http://a", "http://b", "http://c"];
 type Own = Partial<StatusAnswer> | undefined;
@@ -48,4 +48,16 @@ test("only quorums that rule out a safe failover cause a warning", () => {
     [0, 4],
     [0],
   ]);
+});
+
+test("an incomplete upgrade names the members that are old or down", () => {
+  const noteFor = (...nodes: readonly Own[]) => {
+    const members = nodes.map((status, at) => ({ address: ADDRESSES[at], status }) as Member);
+    return upgradeNote({ members, leader: undefined, reportedLeader: null });
+  };
+  expect(noteFor({ upgraded: false }, {}, DOWN)).toContain(
+    "upgrade or start http://b and http://c",
+  );
+  expect(noteFor({ upgraded: true }, { upgraded: false }, DOWN)).toBeUndefined();
+  expect(noteFor({}, {}, {})).toBeUndefined();
 });

@@ -9,12 +9,14 @@ import {
   type RecordChange,
 } from "../../../src/api/controller-store.ts";
 import { type Heartbeat, type HeartbeatAnswer, WORKER_BUILD } from "../../../src/api/heartbeat.ts";
+import { PROTOCOL } from "../../../src/api/protocol.ts";
 import { StorageError } from "../../../src/api/storage.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 
 import { createSeededRandom } from "../../../src/base/random.ts";
 import { Controller, type ControllerOptions } from "../../../src/controller/controller.ts";
+import { ControllerView } from "../../../src/controller/service.ts";
 import { FIRST_EPOCH_MS } from "../../../src/entries/epoch.ts";
 import { versionOf } from "../../../src/storage/schema.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
@@ -480,5 +482,68 @@ describe("events", () => {
     expect(world.controller.events.map(({ number }) => number)).toEqual(numbers);
     const stored = [...world.store.load()].filter(({ kind }) => kind === "event");
     expect(stored).toHaveLength(200);
+  });
+});
+
+describe("the upgrade marker", () => {
+  const NEW = { peerProtocol: PROTOCOL };
+
+  /** Three workers of an earlier release, with placed partitions. */
+  async function oldCluster(options: ConstructorParameters<typeof World>[0] = {}) {
+    const world = new World(options);
+    world.add("w1", "w2", "w3");
+    await world.live(10);
+    const [w1, w2, w3] = world.workers as [ScriptedWorker, ScriptedWorker, ScriptedWorker];
+    const waitsFor = () => new ControllerView(world.controller).status().upgradeWaitsFor;
+    return { world, w1, w2, w3, waitsFor };
+  }
+
+  test("is stored when the last worker is upgraded, and then rejects old workers", async () => {
+    const directory = newDirectory();
+    const store = openControllerStore({ directory, nodeId: "controller" });
+    const { world, w1, w2, w3, waitsFor } = await oldCluster({ store });
+    await world.sendHeartbeat(w1, NEW);
+    expect(await world.sendHeartbeat(w2, NEW)).not.toHaveProperty("upgraded");
+    expect(waitsFor()).toEqual(["w3"]);
+    expect(await world.sendHeartbeat(w3, NEW)).toMatchObject({ upgraded: true });
+    world.restart();
+    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ upgraded: true });
+    expect(await world.sendHeartbeat(w2)).toMatchObject({
+      code: "upgrade_first",
+      message: expect.stringContaining("upgrade w2"),
+    });
+    expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ upgraded: true });
+    store.close();
+    const file = new Database(join(directory, "kvnode.db"));
+    expect(versionOf(file)).toBe(3);
+    file.close();
+  });
+
+  test("waits for workers that are stopping, or unheard since a restart", async () => {
+    const { world, w1, w2, w3, waitsFor } = await oldCluster();
+    await world.sendHeartbeat(w3, NEW);
+    world.restart();
+    await world.sendHeartbeat(w1, { ...NEW, stopping: true });
+    await world.sendHeartbeat(w2, NEW);
+    expect([world.controller.state?.upgraded, waitsFor()]).toEqual([false, ["w1", "w3"]]);
+  });
+
+  test("waits for a worker that is down only while it has replicas", async () => {
+    const { world, waitsFor } = await oldCluster({ retainMs: 60_000 });
+    world.add("w4");
+    await world.live(10);
+    world.dead.add("w1");
+    await world.live(20);
+    expect(waitsFor()).toContain("w1");
+    await world.live(70);
+    expect(waitsFor()).toEqual(["w2", "w3", "w4"]);
+  });
+
+  test("is not set in a new cluster before its workers are known", async () => {
+    const world = new World({});
+    world.add("w1");
+    const answer = await world.sendHeartbeat(world.workers[0] as ScriptedWorker, NEW);
+    expect(answer).toMatchObject({ mapVersion: 0 });
+    expect(answer).not.toHaveProperty("upgraded");
   });
 });

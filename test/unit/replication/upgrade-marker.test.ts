@@ -1,0 +1,164 @@
+/** When a group sets the upgrade marker, how it spreads, and whom it rejects. */
+import { afterEach, expect, test } from "bun:test";
+import { type Logger, silentLogger } from "../../../src/base/log.ts";
+import type { Link } from "../../../src/replication/links/network.ts";
+import type { PeerMessage } from "../../../src/replication/messages.ts";
+import { KeptStorages } from "../../support/kept-storages.ts";
+import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
+import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+let disks: KeptStorages | undefined;
+afterEach(() => disks?.closeAll());
+
+/** A group of three on disk, in which nodes can pass for the second release. */
+class Mixed extends MemoryCluster {
+  /** The addresses whose links negotiate protocol 3. */
+  readonly old = new Set<string>();
+  /** The addresses at which `upgraded` messages are lost. */
+  readonly deaf = new Set<string>();
+  readonly lines: string[];
+
+  constructor() {
+    const lines: string[] = [];
+    const log: Logger["info"] = (event, fields) => lines.push(`${event} ${fields?.reason ?? ""}`);
+    disks = new KeptStorages(newDirectory());
+    const logger = { ...silentLogger, info: log, warn: log, error: log };
+    super({ followers: 2, writeQuorum: 1, createStorage: disks.create, logger });
+    this.lines = lines;
+    const connect = this.network.connect.bind(this.network);
+    this.network.connect = (to, events) => {
+      let isOld = this.old.has(to);
+      const disguise = (message: PeerMessage): PeerMessage => {
+        if (message.type !== "hello") return message;
+        isOld ||= this.old.has(message.address);
+        return isOld ? { ...message, instance: message.instance.replace("~4", "") } : message;
+      };
+      const link: Link = connect(to, {
+        ...events,
+        message: (message) => events.message(disguise(message)),
+      });
+      const send = link.send.bind(link);
+      link.send = (message) =>
+        message.type === "upgraded" && this.deaf.has(to) ? 0 : send(disguise(message));
+      return link;
+    };
+  }
+
+  get marked(): boolean[] {
+    return [this.leader, ...this.followers].map(
+      ({ service }) => service.status().upgraded === true,
+    );
+  }
+
+  restart(member: Member, release: "old" | "new"): void {
+    if (member.running) member.stop();
+    this.old[release === "old" ? "add" : "delete"](member.settings.address);
+    member.start();
+  }
+
+  untilMarked(): Promise<void> {
+    return this.untilHolds(() => !this.marked.includes(false));
+  }
+}
+
+test("a new group gets the marker without using a sequence number, and logs it once", async () => {
+  const group = new Mixed();
+  await group.start();
+  await group.untilMarked();
+  await group.outcome(group.write("key", "1"));
+  expect(group.leader.service.status().watermark).toBe(1);
+  for (const member of [group.leader, ...group.followers]) member.stop();
+  for (const member of [group.leader, ...group.followers]) member.start();
+  expect(group.marked).toEqual([true, true, true]);
+  await group.clock.advance(5_000);
+  expect(group.lines.filter((line) => line.startsWith("upgrade.complete"))).toHaveLength(3);
+});
+
+test("a group of one gets it at once", async () => {
+  const group = new MemoryCluster({ followers: 0, writeQuorum: 0 });
+  await group.start();
+  expect(group.leader.node.upgraded).toBe(true);
+});
+
+test("a member that has never started holds it back", async () => {
+  const group = new Mixed();
+  group.leader.start();
+  group.follower(0).start();
+  await group.clock.advance(10_000);
+  await group.outcome(group.write("key", "1"));
+  expect(group.leader.node.upgraded).toBe(false);
+  group.follower(1).start();
+  await group.untilMarked();
+});
+
+test("all members must be upgraded at the same time", async () => {
+  const group = new Mixed();
+  const [one, other] = [group.follower(0), group.follower(1)];
+  group.old.add(other.settings.address);
+  await group.start();
+  // It may be stopped for a downgrade.
+  one.stop();
+  group.restart(other, "new");
+  await group.clock.advance(5_000);
+  group.restart(one, "old");
+  await group.clock.advance(5_000);
+  expect([group.synced, group.marked]).toEqual([2, [false, false, false]]);
+  group.restart(one, "new");
+  await group.untilMarked();
+});
+
+test("a leader that missed it learns it from a follower while another member is down", async () => {
+  const group = new Mixed();
+  const missed = group.follower(0);
+  group.deaf.add(missed.settings.address);
+  await group.start();
+  expect(group.marked).toEqual([true, false, true]);
+  group.leader.stop();
+  await group.outcome(missed.node.group.promote({ force: false }));
+  await group.untilHolds(() => missed.node.upgraded);
+});
+
+test("afterward an old follower is rejected, and gets it back when it is upgraded", async () => {
+  const group = new Mixed();
+  await group.start();
+  const follower = group.follower(0);
+  follower.stop();
+  disks?.lose(follower.settings.nodeId);
+  group.restart(follower, "old");
+  await group.clock.advance(20_000);
+  expect(follower.node.group.blank).toBe(true);
+  const rejections = group.lines.filter((line) => line.startsWith("follower.rejected"));
+  expect(rejections).toEqual([
+    expect.stringMatching(/follower1 runs an older .* upgrade follower1/),
+  ]);
+  group.restart(follower, "new");
+  await group.untilMarked();
+});
+
+test("afterward an old leader or candidate gets no vote, and is told why", async () => {
+  const group = new Mixed();
+  await group.start();
+  group.leader.stop();
+  disks?.lose("leader");
+  group.restart(group.leader, "old");
+  await group.clock.advance(20_000);
+  expect(group.leader.node.group.role).toBe("candidate");
+  expect(group.lines).toContainEqual(expect.stringMatching(/refused: leader runs an older kvnode/));
+  expect(group.lines.filter((line) => line.startsWith("peer.outdated"))).toHaveLength(2);
+});
+
+test("workers get it from their controller, and keep it without one", async () => {
+  disks = new KeptStorages(newDirectory());
+  const cluster = new MemoryPartitioned({ workers: 3, createStorage: disks.create });
+  await cluster.start();
+  await cluster.untilHolds(() => cluster.workers.every(({ worker }) => worker.node.upgraded));
+  await cluster.clock.advance(10);
+  for (const place of cluster.workers) {
+    place.stop();
+    place.cutFromController = true;
+    place.start();
+    expect(place.worker.node.upgraded).toBe(true);
+  }
+});
