@@ -1,13 +1,14 @@
 /** The deployments that the upgrade tests start, and the releases that they start them with. */
 import { afterAll } from "bun:test";
 import { takeBuilds } from "../../bench/guard/builds.ts";
-import { freePorts } from "../support/free-port.ts";
+import { freePort, freePorts } from "../support/free-port.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { Fleet, type Place } from "./fleet.ts";
 
 export const BUILD_MS = 300_000;
 export const UPGRADE_MS = 120_000;
+export const PARTITIONS = 8;
 
 export const newDirectory = temporaryDirectories();
 const fleets: Fleet[] = [];
@@ -21,8 +22,8 @@ export async function buildRelease(commit: string): Promise<readonly string[]> {
   return [other.executable];
 }
 
-export const KINDS = ["in memory", "on disk"] as const;
-type Kind = (typeof KINDS)[number];
+type Kind = "in memory" | "on disk";
+type Planned = Omit<Place, "redisPort">;
 
 const dataIn = (kind: Kind) => (kind === "on disk" ? { DATA_DIR: newDirectory() } : {});
 
@@ -31,7 +32,7 @@ export function groupOf(kind: Kind): Fleet {
   const ports = freePorts(3).map(String);
   const [leader = "", ...followers] = ports;
   const common = { HOST: "127.0.0.1", LOG_FORMAT: "json", WRITE_QUORUM: "1" };
-  const places: Place[] = followers.map((port, index) => {
+  const places: Planned[] = followers.map((port, index) => {
     const id = `follower${index + 1}`;
     const env = { ...common, ...dataIn(kind), ROLE: "follower", NODE_ID: id, PORT: port };
     return { id, url: `http://127.0.0.1:${port}`, env };
@@ -67,10 +68,10 @@ export function clusterOf(kind: Kind): Fleet {
   const common = {
     HOST: "127.0.0.1",
     LOG_FORMAT: "json",
-    PARTITIONS: "8",
+    PARTITIONS: String(PARTITIONS),
     CHECK_INTERVAL: "500ms",
   };
-  const places: Place[] = workers.map((port, index) => {
+  const places: Planned[] = workers.map((port, index) => {
     const id = `w${index + 1}`;
     const env = { ...common, ...dataIn(kind), ROLE: "worker", NODE_ID: id, PORT: port };
     return { id, url: `http://127.0.0.1:${port}`, env: { ...env, CONTROLLER: url } };
@@ -83,7 +84,12 @@ export function clusterOf(kind: Kind): Fleet {
   ]);
 }
 
-function newFleet(places: readonly Place[]): Fleet {
+function newFleet(planned: readonly Planned[]): Fleet {
+  const places = planned.map(({ id, url, env }): Place => {
+    const redisPort = freePort();
+    const redis = id === "controller" ? {} : { REDIS_PORT: String(redisPort) };
+    return { id, url, redisPort, env: { ...env, ...redis } };
+  });
   const fleet = new Fleet(places);
   fleets.push(fleet);
   return fleet;

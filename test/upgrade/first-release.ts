@@ -2,21 +2,21 @@
  * Upgrades groups and clusters of the first release node by node, under load. `npm run
  * test:upgrade` builds that release from the git history, so it needs a full clone.
  */
-import { beforeAll, describe, expect, test } from "bun:test";
+import { beforeAll, expect, test } from "bun:test";
 import { startAutoFailover } from "../support/auto-failover.ts";
 import { call } from "../support/call.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
 import {
   BUILD_MS,
   buildRelease,
   clusterOf,
   groupOf,
-  KINDS,
   newDirectory,
   UPGRADE_MS,
 } from "./deployments.ts";
-import { Writer } from "./writer.ts";
+import type { Place } from "./fleet.ts";
+import { RollingUpgrade } from "./rolling-upgrade.ts";
+import { httpWrite, Writer } from "./writer.ts";
 
 let old: readonly string[];
 
@@ -24,69 +24,29 @@ beforeAll(async () => {
   old = await buildRelease("c7471e3");
 }, BUILD_MS);
 
-const conditional = (url: string, key: string) =>
-  call("PUT", `${url}/kv/${key}`, { value: 1 }, { "if-none-match": "*" });
+/** The leader refuses writes that the old nodes cannot store, and names those nodes. */
+async function refusesPreconditions({ url }: Place): Promise<void> {
+  const early = await call("PUT", `${url}/kv/early`, { value: 1 }, { "if-none-match": "*" });
+  expect([early.status, early.body.error]).toEqual([409, "upgrade_first"]);
+  expect(early.body.nodes).toHaveLength(2);
+  expect((await call("GET", `${url}/kv/early`)).status).toBe(404);
+}
 
-describe.each(KINDS)("a group of the first release %s", (kind) => {
-  test(
-    "is upgraded node by node, refuses writes only while its leader is down, and loses nothing",
-    async () => {
-      const fleet = groupOf(kind);
-      await fleet.startAll(old);
-      const { url } = fleet.place("leader");
-      const writer = new Writer(() => url);
-      await writer.reaches(200);
-      // The leader goes first. It refuses writes that the old nodes cannot store, and names those
-      // nodes.
-      await writer.excuse(() => fleet.restart("leader", KVNODE_COMMAND));
-      await writer.reaches(400);
-      const early = await conditional(url, "early");
-      expect([early.status, early.body.error]).toEqual([409, "upgrade_first"]);
-      expect(early.body.message).toContain(fleet.place("follower1").url);
-      expect((await call("GET", `${url}/kv/early`)).status).toBe(404);
-      await fleet.restart("follower1", KVNODE_COMMAND);
-      await writer.reaches(600);
-      await fleet.restart("follower2", KVNODE_COMMAND);
-      await writer.reaches(800);
-      await waitUntil(async () => (await conditional(url, "late")).status === 200, {
-        what: "preconditions to be accepted",
-      });
-      await writer.stop();
-      await writer.verify(fleet.urls);
-    },
-    UPGRADE_MS,
-  );
-});
+async function refusesBackup({ url }: Place): Promise<void> {
+  const early = await call("GET", `${url}/backup`);
+  expect([early.status, early.body.error]).toEqual([409, "upgrade_first"]);
+}
 
-test(
-  "a node can be downgraded until a new feature is stored, and then explains why not",
-  async () => {
-    const fleet = groupOf("on disk");
-    await fleet.startAll(old);
-    const { url } = fleet.place("leader");
-    const writer = new Writer(() => url);
-    await writer.reaches(100);
-    for (const id of ["follower1", "follower2"]) await fleet.restart(id, KVNODE_COMMAND);
-    await writer.excuse(() => fleet.restart("leader", KVNODE_COMMAND));
-    await writer.reaches(200);
-    await fleet.restart("follower1", old);
-    await writer.reaches(300);
-    await fleet.restart("follower1", KVNODE_COMMAND);
-    await writer.stop();
-    await writer.verify(fleet.urls);
-    await waitUntil(async () => (await conditional(url, "new")).status === 200, {
-      what: "preconditions to be accepted",
-    });
-    await waitUntil(
-      async () => (await call("GET", `${fleet.place("follower1").url}/kv/new`)).status === 200,
-      {
-        what: "the follower to have it",
-      },
-    );
-    const ended = await fleet.startRefused("follower1", old);
-    expect(ended.code).toBe(2);
-    expect(ended.stderr).toContain("newer kvnode");
-  },
+test.each([
+  ["a group", "on disk", "leader first", groupOf, refusesPreconditions],
+  ["a group", "on disk", "leader last", groupOf, undefined],
+  ["a group", "in memory", "leader first", groupOf, refusesPreconditions],
+  ["a partitioned cluster", "on disk", "leader first", clusterOf, undefined],
+  ["a partitioned cluster", "in memory", "leader last", clusterOf, refusesBackup],
+] as const)(
+  "%s of the first release %s is upgraded node by node, %s",
+  (...[, kind, order, fleetOf, whileMixed]) =>
+    new RollingUpgrade(fleetOf(kind), { command: old, isFirst: true }).run(order, whileMixed),
   UPGRADE_MS,
 );
 
@@ -96,7 +56,7 @@ test(
     const fleet = groupOf("on disk");
     await fleet.startAll(old);
     const { url } = fleet.place("leader");
-    const writer = new Writer(() => url);
+    const writer = new Writer(httpWrite(() => url));
     await writer.reaches(500);
     await writer.excuse(async () => {
       await fleet.killAll();
@@ -107,45 +67,6 @@ test(
   },
   UPGRADE_MS,
 );
-
-describe.each(KINDS)("a partitioned cluster of the first release %s", (kind) => {
-  test(
-    "is upgraded node by node, refuses no write at the others, and loses nothing",
-    async () => {
-      const fleet = clusterOf(kind);
-      await fleet.startAll(old);
-      const workers = fleet.places.filter(({ id }) => id !== "controller");
-      let asked = workers;
-      let count = 0;
-      const writer = new Writer(() => asked[count++ % asked.length]!.url);
-      await writer.reaches(200);
-      for (const { id } of fleet.places) {
-        // Requests to the other workers must not be refused in the meantime.
-        asked = workers.filter((worker) => worker.id !== id);
-        await writer.more(2);
-        await fleet.restart(id, KVNODE_COMMAND);
-        asked = workers;
-        await writer.more(200);
-        if (id === "w1") {
-          const early = await call("GET", `${fleet.place(id).url}/backup`);
-          expect([early.status, early.body.error]).toEqual([409, "upgrade_first"]);
-        }
-      }
-      await writer.stop();
-      await writer.verify(
-        workers.map(({ url }) => url),
-        "",
-      );
-      await waitUntil(
-        async () => (await conditional(workers[0]!.url, "{tag}late")).status === 200,
-        {
-          what: "preconditions to be accepted",
-        },
-      );
-    },
-    UPGRADE_MS,
-  );
-});
 
 test(
   "the directory of kvnode cluster --auto-failover opens whole, with the controller it had",

@@ -1,4 +1,5 @@
 /** Nodes at fixed addresses, each of which can be restarted with another version of kvnode. */
+import type { FollowerStatus } from "../../src/api/status.ts";
 import { call } from "../support/call.ts";
 import {
   type Finished,
@@ -11,6 +12,7 @@ import { waitUntil } from "../support/wait-until.ts";
 export interface Place {
   readonly id: string;
   readonly url: string;
+  readonly redisPort: number;
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -28,24 +30,57 @@ export class Fleet {
     return this.places.map(({ url }) => url);
   }
 
+  /** The nodes that accept HTTP writes. */
+  get writable(): readonly Place[] {
+    return this.places.filter(({ env }) => env.ROLE !== "follower" && env.ROLE !== "controller");
+  }
+
+  /** Resolves to the controller, or to the leader once all its followers are synced. */
+  leader(): Promise<Place> {
+    const find = async () => {
+      for (const place of this.places) {
+        const { role, followers } = (await call("GET", `${place.url}/status`)).body;
+        const isSynced = ({ connected, synced }: FollowerStatus) => connected && synced;
+        if (role === "controller" || (role === "leader" && followers.every(isSynced))) return place;
+      }
+      return undefined;
+    };
+    return waitUntil(find, { what: "a leader whose followers are synced" });
+  }
+
   place(id: string): Place {
     const place = this.places.find((one) => one.id === id);
     if (place === undefined) throw new Error(`there is no node ${id}`);
     return place;
   }
 
-  async startAll(command: Command): Promise<void> {
-    for (const place of this.places) this.#start(place, command);
+  async startAll(command: Command | ((id: string) => Command)): Promise<void> {
+    for (const place of this.places) {
+      this.#start(place, typeof command === "function" ? command(place.id) : command);
+    }
     await Promise.all(this.places.map((place) => this.#ready(place)));
   }
 
   /** Stops the node with SIGTERM and starts another executable. Resolves when that is ready. */
-  async restart(id: string, command: Command): Promise<void> {
-    await this.#followersSynced();
+  async restart(id: string, command: Command, { waits = true } = {}): Promise<void> {
+    // A leader is ready with a bare quorum, which stopping the next node would take away.
+    if (waits) await this.leader();
     await this.#end(id, "SIGTERM");
     const place = this.place(id);
     this.#start(place, command);
     await this.#ready(place);
+    await this.leader();
+  }
+
+  /** Restarts the node with an executable that the others are expected to reject with this text. */
+  async startRejected(id: string, command: Command, reason: RegExp): Promise<void> {
+    await this.#end(id, "SIGTERM");
+    this.#start(this.place(id), command);
+    const logs = () => [...this.#running.values()].map((node) => node.stdout() + node.stderr());
+    await waitUntil(() => logs().some((log) => reason.test(log)), { what: `${id} to be rejected` });
+    if ((await fetch(`${this.place(id).url}/ready`).catch(() => undefined))?.ok) {
+      throw new Error(`${id} is ready although it was rejected`);
+    }
   }
 
   /** Stops the node and starts an executable that is expected to refuse to start. */
@@ -60,20 +95,6 @@ export class Fleet {
 
   async stop(): Promise<void> {
     await Promise.all(this.places.map(({ id }) => this.#end(id, "SIGTERM")));
-  }
-
-  /** A leader is ready with a bare quorum, which stopping the next node would take away. */
-  async #followersSynced(): Promise<void> {
-    const leader = this.places.find(({ id }) => id === "leader");
-    if (leader === undefined) return;
-    await waitUntil(
-      async () => {
-        const { body } = await call("GET", `${leader.url}/status`);
-        const followers: { connected: boolean; synced: boolean }[] = body.followers;
-        return followers.every(({ connected, synced }) => connected && synced);
-      },
-      { what: "all followers to be synced" },
-    );
   }
 
   async #end(id: string, signal: NodeJS.Signals): Promise<void> {

@@ -1,12 +1,34 @@
 /** A client that writes continuously through restarts, and records each write's outcome. */
 import { expect } from "bun:test";
+import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const KEYS = 50;
 
+/** Writes a number, and returns why that failed, or undefined. */
+type Write = (key: string, value: number) => Promise<string | undefined>;
+
+/** Sends a plain `PUT` to the node at the URL that `url` returns. */
+export function httpWrite(url: () => string): Write {
+  return async (key, value) => {
+    const { status, text } = await call("PUT", `${url()}/kv/${key}`, { value });
+    return status === 200 ? undefined : text;
+  };
+}
+
+/** Sends `SET … EX` to the node at the port that `port` returns. */
+export function redisWrite(port: () => number): Write {
+  return async (key, value) => {
+    using wire = new Wire(port());
+    const reply = await wire.ask(`SET ${key} ${value} EX 3600`);
+    return reply === OK ? undefined : reply;
+  };
+}
+
 export class Writer {
-  readonly #address: () => string;
+  readonly #write: Write;
+  readonly #prefix: string;
   readonly #acknowledged = new Map<string, number>();
   /** The last value that may have been written without an answer. */
   readonly #attempted = new Map<string, number>();
@@ -15,10 +37,13 @@ export class Writer {
   /** Odd while writes may fail. */
   #phase = 0;
   readonly #failures: string[] = [];
+  /** The current write or pause. */
+  #turn: Promise<unknown> = Promise.resolve();
   readonly #ended: Promise<void>;
 
-  constructor(address: () => string) {
-    this.#address = address;
+  constructor(write: Write, prefix = "http") {
+    this.#write = write;
+    this.#prefix = prefix;
     this.#ended = this.#run();
   }
 
@@ -41,6 +66,13 @@ export class Writer {
     this.#phase += 1;
   }
 
+  /** Runs this step while no write is in flight. */
+  pause<Result>(step: () => Promise<Result>): Promise<Result> {
+    const result = this.#turn.then(step);
+    this.#turn = result.catch(() => {});
+    return result;
+  }
+
   /** Every write that was not excused has succeeded. */
   async stop(): Promise<void> {
     this.#stopped = true;
@@ -49,46 +81,36 @@ export class Writer {
   }
 
   /** Each node has the last acknowledged value of each key, or a later attempt. */
-  async verify(urls: readonly string[], level = "?level=local"): Promise<void> {
+  async verify(urls: readonly string[]): Promise<void> {
     expect(this.#acknowledged.size).toBe(KEYS);
     for (const url of urls) {
       for (const [key, value] of this.#acknowledged) {
         const found = await waitUntil(
           async () => {
-            const { body } = await call("GET", `${url}/kv/${key}${level}`);
-            return body.value >= value ? body : undefined;
+            const { body } = await call("GET", `${url}/kv/${key}`);
+            return Number(body.value) >= value ? body : undefined;
           },
           { what: `${key} = ${value} at ${url}` },
         );
-        expect(found.value).toBeLessThanOrEqual(this.#attempted.get(key) ?? 0);
+        expect(Number(found.value)).toBeLessThanOrEqual(this.#attempted.get(key) ?? 0);
       }
     }
   }
 
   async #run(): Promise<void> {
     for (let value = 1; !this.#stopped; value++) {
-      const key = `{key}${value % KEYS}`;
+      const key = `${this.#prefix}${value % KEYS}`;
       this.#attempted.set(key, value);
       const phase = this.#phase;
-      const failure = await this.#write(key, value);
+      const failure = await this.pause(() => this.#write(key, value).catch(String));
       if (failure === undefined) {
         this.#acknowledged.set(key, value);
         this.#count += 1;
-      } else if (phase % 2 === 0 && phase === this.#phase) {
-        this.#failures.push(failure);
+        continue;
       }
-    }
-  }
-
-  /** Why it failed, or undefined. */
-  async #write(key: string, value: number): Promise<string | undefined> {
-    try {
-      const { status, text } = await call("PUT", `${this.#address()}/kv/${key}`, { value });
-      return status === 200 ? undefined : text;
-    } catch (error) {
+      if (phase % 2 === 0 && phase === this.#phase) this.#failures.push(failure);
       // The node is being restarted.
       await Bun.sleep(5);
-      return String(error);
     }
   }
 }
