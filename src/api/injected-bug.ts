@@ -51,6 +51,19 @@ const BARRIER_BUGS = {
   "barrier-own-clock": "a fresh read judges expiry by the follower's clock",
 } as const;
 
+/** Bugs in shared batches, counters and the replicated clock. */
+export const ENGINE_BUGS = {
+  "round-split": "requests that read each other's writes get separate sequence numbers",
+  "version-shared": "a later writer shares the batch of a request that returns its version",
+  "blind-overtakes": "a write that reads nothing overtakes the requests that wait for its key",
+  "answered-in-batch": "a request that only read its batch's writes is answered before they commit",
+  "checked-in-batch": "a precondition is checked against the writes of an open batch",
+  "clock-uncommitted": "a TTL rests on a clock that is not committed yet",
+  "clock-old": "a TTL rests on a clock that was committed long ago",
+  "cutoff-apart": "request records are deleted in a different batch than their cutoff",
+  "added-in-doubles": "a 64-bit counter is added in floating point",
+} as const;
+
 /** Bugs that need a cluster with a controller. */
 export const CLUSTER_BUGS = {
   "earlier-forgotten": "an election asks only the members of the newest generation",
@@ -66,6 +79,7 @@ export const INJECTED_BUGS = {
   ...GROUP_BUGS,
   ...TRANSACTION_BUGS,
   ...BARRIER_BUGS,
+  ...ENGINE_BUGS,
   ...CLUSTER_BUGS,
 } as const;
 

@@ -6,6 +6,7 @@
  * is committed, even if it failed or wrote nothing.
  */
 import type { Proposer, Waiter } from "../api/engine.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import type { Write } from "../entries/entry.ts";
 import type { ByKey } from "./by-key.ts";
@@ -77,15 +78,23 @@ export class Batch implements Waiter, KeyTest {
       error = thrown;
     }
     const wrote = error === undefined && view.writes.items.length > 0;
+    if (INJECTED_BUG === "round-split" && wrote) {
+      const earlier = new Batch(this.#leader, this.#clock);
+      for (const member of this.#members.splice(0)) earlier.#members.push(member);
+      [earlier.#writes, earlier.#needsClock] = [this.#writes, this.#needsClock];
+      earlier.propose();
+      this.#writes = undefined;
+    }
     if (wrote) {
       this.#take(request, view);
-    } else if (this.#writes === undefined) {
+    } else if (this.#writes === undefined || INJECTED_BUG === "answered-in-batch") {
       void this.#answerUnwritten(request, error);
       return;
     }
     this.#members.push({ request, wrote, error });
     const bytes = view.touchedBytes + KEY_BYTES * (view.writes.items.length || 1);
-    this.#bytes += request.versioned ? Number.POSITIVE_INFINITY : bytes;
+    const isLast = request.versioned && INJECTED_BUG !== "version-shared";
+    this.#bytes += isLast ? Number.POSITIVE_INFINITY : bytes;
   }
 
   /** Replicates the writes, if there are any. Nothing may be added afterwards. */

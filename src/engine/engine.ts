@@ -4,6 +4,7 @@
  * at once. The requests that had to wait for the same key share one batch.
  */
 import type { Engine, Proposer, Recovery } from "../api/engine.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type {
   InDoubtRequest,
   Settled,
@@ -90,7 +91,9 @@ class LeaderEngine implements Engine {
     const queues = this.#queues;
     const batch = new Batch(this.#leader, this.#clock);
     const isFirst = queues.empty || !request.keys().some((key) => queues.has(key));
-    if (isFirst && request.readsOnly(batch)) {
+    const overtakes =
+      INJECTED_BUG === "blind-overtakes" && request.readsOnly({ passes: () => false });
+    if ((isFirst || overtakes) && request.readsOnly(batch)) {
       batch.add(request);
       batch.propose();
       return;

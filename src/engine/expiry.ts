@@ -4,6 +4,7 @@
  * skipped, because its deletion must not depend on a write that may be lost.
  */
 import type { Proposer } from "../api/engine.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Cancel } from "../base/clock.ts";
 import type { Write } from "../entries/entry.ts";
 import type { KeyQueues } from "./key-queues.ts";
@@ -48,7 +49,10 @@ export class Expiry {
     const forgetUpTo = this.#forgetUpTo(clockMs);
     const records = this.#tombstonesFor(replica.expiredInternalKeys(forgetUpTo, REMOVED_AT_ONCE));
     const keys = this.#tombstonesFor(replica.expiredKeys(clockMs, REMOVED_AT_ONCE));
-    if (records.length > 0 || clock.isDue(clockMs)) {
+    if (INJECTED_BUG === "cutoff-apart" && records.length > 0) {
+      leader.propose([clock.store(this.#forgottenMs(records))], undefined);
+      leader.propose(records, undefined);
+    } else if (records.length > 0 || clock.isDue(clockMs)) {
       // One batch: without its cutoff, a missing record would be read as "never applied".
       leader.propose([clock.store(this.#forgottenMs(records)), ...records], undefined);
     }

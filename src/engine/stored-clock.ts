@@ -9,6 +9,7 @@
  * survive elections for preconditions to work. So everything but a plain write rests on it.
  */
 import type { Proposer } from "../api/engine.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Write } from "../entries/entry.ts";
 import { METADATA_KEY, metadataOf, metadataToValue } from "../entries/group-metadata.ts";
 
@@ -43,6 +44,8 @@ export class StoredClock {
       this.#committedMs = proposed.clockMs;
       this.#proposed = undefined;
     }
+    if (INJECTED_BUG === "clock-uncommitted") return !this.isDue(clockMs);
+    if (INJECTED_BUG === "clock-old") return this.#committedMs > 0;
     return clockMs - this.#committedMs < CLOCK_EVERY_MS;
   }
 

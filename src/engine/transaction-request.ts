@@ -62,6 +62,7 @@ export class TransactionRequest implements Request {
    */
   get mayJoin(): boolean {
     const { conditions, operations, once } = this.#transaction;
+    if (INJECTED_BUG === "checked-in-batch" && conditions.length > 0) return once === undefined;
     if (conditions.length > 0 || once !== undefined) return false;
     if (!this.versioned || operations.length === 1) return true;
     return new Set(this.keys()).size === operations.length;

@@ -42,6 +42,19 @@ export interface TransactionParameters {
   readonly thinkMs: number;
 }
 
+/** The clients that compete for one or two keys; see hot-keys/clients.ts. */
+export interface HotKeyParameters {
+  /** 0 disables them. */
+  readonly clients: number;
+  readonly keys: number;
+  /** The mean pause between two bursts of one client. */
+  readonly thinkMs: number;
+  /** The fraction of requests that return versions. Half as many have a precondition. */
+  readonly versionedShare: number;
+  /** The fraction of operations that are puts, appends or deletes. They can hide a wrong count. */
+  readonly replaceShare: number;
+}
+
 export interface Parameters {
   readonly seed: number;
   readonly nodes: number;
@@ -60,9 +73,12 @@ export interface Parameters {
   readonly maxDelayMs: number;
   /** The maximum deviation of a node's clock speed, as a fraction. */
   readonly clockDrift: number;
+  /** The links of this many nodes use protocol 3. */
+  readonly oldProtocolNodes: number;
   readonly network: NetworkParameters;
   readonly clients: ClientParameters;
   readonly transactions: TransactionParameters;
+  readonly hotKeys: HotKeyParameters;
   /** Whether a client reads behind read barriers; see fresh-reads.ts. */
   readonly freshReads: boolean;
   /** The rate of each fault per second; 0 disables it. */
@@ -94,10 +110,12 @@ export function drawFreely(seed: number): Parameters {
     minDelayMs: maxDelayMs * random.next(),
     maxDelayMs,
     clockDrift: chance(random, 0.7) ? 0 : logUniform(random, 0.001, 0.2),
+    oldProtocolNodes: drawOldNodes(createStream(seed, "old protocol"), nodes),
     network: drawNetwork(random),
     clients: drawClients(random),
     transactions: drawTransactions(createStream(seed, "transaction parameters")),
     freshReads: chance(createStream(seed, "fresh reads"), 0.5),
+    hotKeys: drawHotKeys(createStream(seed, "hot key parameters")),
     rates: drawRates(random, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
@@ -138,6 +156,20 @@ function drawTransactions(random: Random): TransactionParameters {
   return { clients, thinkMs: logUniform(random, 10, 300) };
 }
 
+function drawHotKeys(random: Random): HotKeyParameters {
+  return {
+    clients: chance(random, 0.6) ? 0 : between(random, 2, 4),
+    keys: between(random, 1, 2),
+    thinkMs: logUniform(random, 30, 300),
+    versionedShare: pick(random, [0, 0.1, 0.4]),
+    replaceShare: pick(random, [0.03, 0.2, 0.5]),
+  };
+}
+
+function drawOldNodes(random: Random, nodes: number): number {
+  return chance(random, 0.85) ? 0 : between(random, 1, nodes - 1);
+}
+
 /** Enables about half of the faults that are possible in this run. */
 function drawRates(random: Random, durable: boolean): Record<FaultName, number> {
   const rates = {} as Record<FaultName, number>;
@@ -152,13 +184,14 @@ function drawRates(random: Random, durable: boolean): Record<FaultName, number> 
 
 /** One line per section. Times are in ms and rates are per second. */
 export function formatParameters(parameters: Parameters): string[] {
-  const { network, clients, transactions, rates, ...rest } = parameters;
+  const { network, clients, transactions, hotKeys, rates, ...rest } = parameters;
   const on = Object.entries(rates).filter(([, rate]) => rate > 0);
   return [
     `run      ${fields(rest)}`,
     `network  ${fields({ ...network })}`,
     `clients  ${fields({ ...clients })}`,
     `txns     ${fields({ ...transactions })}`,
+    `hot keys ${fields({ ...hotKeys })}`,
     `rates    ${fields(Object.fromEntries(on))}`,
   ];
 }

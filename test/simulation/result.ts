@@ -28,6 +28,8 @@ export interface RunSums {
   unknown: number;
   /** Keys whose history the checker gave up on. */
   undecided: number;
+  /** Batches that held the acknowledged writes of several requests. */
+  sharedBatches: number;
 }
 
 /** The linearizability checker's step limit per key. */
@@ -36,9 +38,11 @@ const CHECK_STEPS_MAX = 300_000;
 /** Builds the result of a finished run. */
 export function resultOf(
   world: SimulatedWorld,
-  run: Pick<SimulatedRun, "seed" | "described"> & Pick<RunSums, "faults" | "undecided">,
+  run: Pick<SimulatedRun, "seed" | "described"> &
+    Pick<RunSums, "faults" | "undecided"> &
+    Partial<Pick<RunSums, "sharedBatches">>,
 ): SimulatedRun {
-  const { seed, described, faults, undecided } = run;
+  const { seed, described, faults, undecided, sharedBatches = 0 } = run;
   const { violation, trace, log, clock, steps } = world;
   const count = (outcome: string) => {
     return log.operations.filter((each) => each.outcome === outcome).length;
@@ -48,7 +52,7 @@ export function resultOf(
     sums: {
       ...{ steps, virtualMs: clock.nowMs(), faults, operations: log.operations.length },
       ...{ acknowledged: count("ok"), refused: count("refused"), unknown: count("unknown") },
-      undecided,
+      ...{ undecided, sharedBatches },
     },
   };
 }

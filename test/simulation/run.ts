@@ -10,12 +10,14 @@ import { Clients } from "./clients.ts";
 import { drawParameters } from "./draw-parameters.ts";
 import { Faults } from "./faults/faults.ts";
 import { FreshReads } from "./fresh-reads.ts";
+import { HotKeyClients } from "./hot-keys/clients.ts";
 import { formatParameters, type Parameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { judge, resultOf, type SimulatedRun } from "./result.ts";
 import { SCHEDULES, type ScheduleName } from "./schedules/schedules.ts";
 import { Stage } from "./schedules/stage.ts";
 import { TransactionClients } from "./transactions/clients.ts";
+import { evictRecords } from "./transactions/eviction.ts";
 import { type Sabotage, World } from "./world/world.ts";
 
 export interface RunOptions {
@@ -48,15 +50,23 @@ export function runSeed(options: RunOptions): RunResult {
   const world = new World({ parameters, keepsTrace, sabotage });
   const clients = new Clients(world);
   const faults = new Faults(world);
-  const undecided = simulate({ world, clients, faults });
+  const hotKeys = new HotKeyClients(world);
+  const undecided = simulate({ world, clients, hotKeys, faults });
   const described = formatParameters(parameters);
-  const result = resultOf(world, { seed, described, faults: faults.count, undecided });
+  const sums = { faults: faults.count, undecided, sharedBatches: hotKeys.sharedBatches };
+  const result = resultOf(world, { seed, described, ...sums });
   return { ...result, parameters };
 }
 
+interface Parts {
+  readonly world: World;
+  readonly clients: Clients;
+  readonly hotKeys: HotKeyClients;
+  readonly faults: Faults;
+}
+
 /** Returns the number of histories that the checker could not decide. */
-function simulate(parts: { world: World; clients: Clients; faults: Faults }): number {
-  const { world, clients, faults } = parts;
+function simulate({ world, clients, hotKeys, faults }: Parts): number {
   const { parameters, clock } = world;
   const recovery = new Recovery(world, clients);
   const transactions = new TransactionClients(world);
@@ -77,17 +87,23 @@ function simulate(parts: { world: World; clients: Clients; faults: Faults }): nu
   clients.start();
   transactions.start();
   freshReads.start();
+  hotKeys.start();
   faults.start();
   world.runUntil(() => false, parameters.faultsMs);
   clients.stop();
   transactions.stop();
   freshReads.stop();
+  hotKeys.stop();
   faults.heal();
-  world.runUntil(() => clients.inFlight + transactions.inFlight === 0, ANSWERS_MS);
+  world.runUntil(
+    () => clients.inFlight + transactions.inFlight + hotKeys.inFlight === 0,
+    ANSWERS_MS,
+  );
   recovery.untilWritable();
   recovery.untilEqual();
   const values = recovery.readAll();
-  const undecided = transactions.conclude();
+  const undecided = transactions.conclude() + hotKeys.conclude();
+  evictRecords(world);
   stopLooking();
   return undecided + judge(world, world.keys, values);
 }

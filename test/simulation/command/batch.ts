@@ -39,6 +39,7 @@ export function noSums(): RunSums {
     refused: 0,
     unknown: 0,
     undecided: 0,
+    sharedBatches: 0,
   };
 }
 

@@ -16,6 +16,9 @@ export function formatSums(sums: RunSums): string {
     `${count(sums.operations)} operations (${count(sums.acknowledged)} acknowledged, ` +
       `${count(sums.refused)} refused, ${count(sums.unknown)} unknown)`,
   ];
+  if (sums.sharedBatches > 0) {
+    parts.push(`${count(sums.sharedBatches)} shared batches`);
+  }
   if (sums.undecided > 0) {
     parts.push(`${count(sums.undecided)} histories too complex to check`);
   }

@@ -8,6 +8,7 @@ import type { Watch, WatchEvent } from "../../../src/api/watch.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
 import type { ReadEntry } from "../../../src/entries/reading.ts";
+import { toJson } from "../../../src/entries/value.ts";
 import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
 import { createStream, pick, untilNextMs } from "../draw.ts";
 import type { SimulatedProcess } from "../world/member.ts";
@@ -142,8 +143,9 @@ export class Watcher {
   }
 
   #differenceTo({ service }: SimulatedProcess): string {
-    const current = new Map([...service.entries()].map(({ key, value }) => [key, value]));
-    const held = new Map([...this.#known].map(([key, { value }]) => [key, value]));
+    // Compare the JSON, because protocol 3 does not tell a string from its JSON.
+    const current = new Map([...service.entries()].map((each) => [each.key, toJson(each).value]));
+    const held = new Map([...this.#known].map(([key, each]) => [key, toJson(each).value]));
     const keys = new Set([...current.keys(), ...held.keys()]);
     return [...keys]
       .filter((key) => current.get(key) !== held.get(key))

@@ -9,6 +9,7 @@ import { FrameEncoder } from "../../../src/transport/frames.ts";
 import { type GroupService, groupServiceOf } from "../../support/group-service.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
 import { createStream } from "../draw.ts";
+import type { Proposals } from "../invariants/proposals.ts";
 import type { Parameters } from "../parameters.ts";
 import type { Trace } from "../trace.ts";
 import { Disk, openStorage } from "./disk.ts";
@@ -37,6 +38,7 @@ export interface Surroundings {
   readonly clock: VirtualClock;
   readonly trace: Trace;
   readonly network: FaultyNetwork;
+  readonly proposals: Proposals;
   stepped(process: SimulatedProcess): void;
   died(member: Member): void;
   /** Reports an exception in a node that no client request can legitimately cause. */
@@ -92,7 +94,10 @@ export class Member {
     });
     const started = { ...host, name, clock, ...placeholder() } as SimulatedProcess;
     const node = new Node({
-      createEngine,
+      createEngine(leader) {
+        world.proposals.observe(leader);
+        return createEngine(leader);
+      },
       settings: settingsOf(world, this.slot),
       ...{ clock, random },
       network: world.network.endpoint(started),

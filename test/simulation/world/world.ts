@@ -8,11 +8,13 @@ import type { GroupService } from "../../support/group-service.ts";
 import { createStream } from "../draw.ts";
 import { Acknowledgements } from "../invariants/acknowledgements.ts";
 import { Bounds } from "../invariants/bounds.ts";
+import { Proposals } from "../invariants/proposals.ts";
 import { StateWatch } from "../invariants/state-watch.ts";
 import type { Rule } from "../invariants/violation.ts";
 import type { Parameters } from "../parameters.ts";
 import { FaultyNetwork, type Tamper } from "./faulty-network.ts";
 import { Member, type SimulatedProcess } from "./member.ts";
+import { withOldProtocol } from "./old-protocol.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
 
 /** The key for the final progress check. It is separate so that it cannot mask a lost write. */
@@ -47,6 +49,7 @@ export class World extends SimulatedWorld {
   readonly watch: StateWatch;
   readonly acknowledgements: Acknowledgements;
   readonly bounds: Bounds;
+  readonly proposals: Proposals;
   /** Called after each step of any process. */
   readonly observers: ((process: SimulatedProcess) => void)[] = [];
   /** The lowest write quorum that was ever requested. */
@@ -63,7 +66,7 @@ export class World extends SimulatedWorld {
       ...{ nodes, clock: this.clock, parameters: parameters.network },
       random: createStream(seed, "network"),
       sent: (message, from, to) => this.sent(message, from, to),
-      tamper: sabotage.tamper,
+      tamper: withOldProtocol(parameters.oldProtocolNodes, sabotage.tamper),
     });
     this.clientKeys = Array.from({ length: parameters.clients.keys }, (_, index) => `k${index}`);
     this.keys = [...this.clientKeys, PROBE_KEY];
@@ -72,6 +75,7 @@ export class World extends SimulatedWorld {
     const heldAt = (slot: number, key: string, sinceMs: number) => this.#heldAt(slot, key, sinceMs);
     this.acknowledgements = new Acknowledgements({ nodes, heldAt, broken });
     this.bounds = new Bounds(parameters, broken);
+    this.proposals = new Proposals(broken);
     this.members = Array.from({ length: nodes }, (_, slot) => new Member(this, slot));
   }
 

@@ -1,0 +1,174 @@
+/**
+ * Checks the history of the hot keys. Requests for a key run in order of arrival, so no search for
+ * an order is needed: the checker replays them by epoch and arrival, and keeps every state that the
+ * indeterminate ones may have produced.
+ */
+import type { Transaction } from "../../../src/api/transaction.ts";
+import { readsKey } from "../../../src/engine/types/operations.ts";
+import { applyOperation, type Held, heldText, valueText } from "./model.ts";
+import { HOT_KEYS } from "./workload.ts";
+
+/** A request that reached a leader. */
+export interface Arrival {
+  readonly id: number;
+  readonly epoch: number;
+  readonly transaction: Transaction;
+  /** The value that the version in its precondition names. */
+  readonly expected: string | undefined;
+  readonly arrivedAtMs: number;
+  /** Undefined while its outcome is indeterminate. */
+  end: End | undefined;
+}
+
+export type End =
+  | { readonly is: "refused" }
+  /** The precondition was false, and the key had this value. */
+  | { readonly is: "failed"; readonly found: string; readonly atMs: number }
+  | {
+      readonly is: "ok";
+      readonly results: readonly string[];
+      readonly written: readonly string[];
+      readonly atMs: number;
+    };
+
+interface KeyState {
+  readonly held: Held;
+  /** This leader's last write to the key was lost, so it cannot have let anything read the key. */
+  readonly isLost: boolean;
+}
+
+type State = Readonly<Record<string, KeyState>>;
+
+const ABSENT: KeyState = { held: undefined, isLost: false };
+/** The number of states at which the checker gives up. */
+const STATES_MAX = 2_000;
+/** How many requests a violation message shows. */
+const SHOWN_MAX = 12;
+
+/** Returns a description of the first violation, "undecided", or undefined if there is none. */
+export function replay(arrivals: readonly Arrival[]): string | undefined {
+  const applied = arrivals.filter(({ end }) => end?.is !== "refused");
+  const epochs = [...Map.groupBy(applied, ({ epoch }) => epoch)].sort(([a], [b]) => a - b);
+  let states: readonly State[] = [{}];
+  for (const [, ofEpoch] of epochs) {
+    const inherited = distinct(states.map(forNextLeader));
+    states = inherited;
+    for (const [index, arrival] of ofEpoch.entries()) {
+      const next = distinct(states.flatMap((state) => statesAfter(state, arrival)));
+      if (next.length === 0) return explain(ofEpoch.slice(0, index + 1), states);
+      if (next.length > STATES_MAX) return "undecided";
+      states = next;
+    }
+    // The next leader may never have heard of a leader that acknowledged no write.
+    if (!ofEpoch.some(wrote)) states = [...states, ...inherited];
+  }
+  return undefined;
+}
+
+/** Describes an answer that was given earlier than the order of the replay allows. */
+export function findEarlyAnswer(arrivals: readonly Arrival[]): string | undefined {
+  const lastWriters = new Map<string, Arrival>();
+  const writers = arrivals.filter(wrote);
+  for (const arrival of arrivals) {
+    const { epoch, transaction, end } = arrival;
+    if (end === undefined || end.is === "refused") continue;
+    const read = keysRead(transaction).flatMap((key) => lastWriters.get(`${epoch} ${key}`) ?? []);
+    const pending = read.find((writer) => answeredAtMs(writer) > end.atMs);
+    if (pending !== undefined) {
+      return `${describe(arrival)}\nwas answered before the write it read:\n${describe(pending)}`;
+    }
+    const newer = writers.find((each) => {
+      return each.epoch > epoch && answeredAtMs(each) < arrival.arrivedAtMs;
+    });
+    if (newer !== undefined) {
+      return `${describe(arrival)}\nwas answered by a deposed leader after:\n${describe(newer)}`;
+    }
+    for (const key of end.is === "ok" ? end.written : []) {
+      lastWriters.set(`${epoch} ${key}`, arrival);
+    }
+  }
+  return undefined;
+}
+
+function statesAfter(state: State, { transaction, expected, end }: Arrival): State[] {
+  const [condition] = transaction.conditions;
+  const found = condition && valueText(state[condition.key]?.held);
+  const mayRun = !keysRead(transaction).some((key) => state[key]?.isLost);
+  if (end?.is === "failed") {
+    return mayRun && found === end.found ? [state] : [];
+  }
+  const mayApply = mayRun && found === expected;
+  const { after, results } = evaluate(state, transaction);
+  if (end?.is === "ok") {
+    return mayApply && results.join("\n") === end.results.join("\n") ? [after] : [];
+  }
+  // Equal values may have different versions, so a precondition may also have been false.
+  const ends = condition === undefined ? [withoutWrites(state, after)] : [state];
+  return mayApply ? [after, ...ends] : ends;
+}
+
+function evaluate(state: State, { operations }: Transaction) {
+  const after = { ...state };
+  const results = operations.map((operation) => {
+    const before = (after[operation.key] ?? ABSENT).held;
+    const { held, result } = applyOperation(operation, before);
+    if (held !== before) after[operation.key] = { held, isLost: false };
+    return result;
+  });
+  return { after, results };
+}
+
+/** The state if the writes that led to `after` were lost. */
+function withoutWrites(state: State, after: State): State {
+  return mapKeys(state, (known, key) => {
+    return after[key] === state[key] ? known : { ...known, isLost: true };
+  });
+}
+
+function forNextLeader(state: State): State {
+  return mapKeys(state, ({ held }) => ({ held, isLost: false }));
+}
+
+function mapKeys(state: State, change: (known: KeyState, key: string) => KeyState): State {
+  return Object.fromEntries(HOT_KEYS.map((key) => [key, change(state[key] ?? ABSENT, key)]));
+}
+
+/** The keys whose earlier values it depends on. */
+function keysRead({ conditions, operations }: Transaction): string[] {
+  return [...conditions, ...operations.filter(readsKey)].map(({ key }) => key);
+}
+
+function wrote({ end }: Arrival): boolean {
+  return end?.is === "ok" && end.written.length > 0;
+}
+
+function answeredAtMs({ end }: Arrival): number {
+  return end?.is === "ok" ? end.atMs : Number.POSITIVE_INFINITY;
+}
+
+function distinct(states: readonly State[]): readonly State[] {
+  if (states.length < 2) return states;
+  return [...new Map(states.map((state) => [stateText(state), state])).values()];
+}
+
+function stateText(state: State): string {
+  return HOT_KEYS.map((key) => {
+    const { held, isLost } = state[key] ?? ABSENT;
+    return `${key} = ${heldText(held)}${isLost ? " after a lost write" : ""}`;
+  }).join(", ");
+}
+
+function explain(arrivals: readonly Arrival[], states: readonly State[]): string {
+  return [
+    "in order of arrival, the last of these requests cannot have had its response:",
+    ...arrivals.slice(-SHOWN_MAX).map(describe),
+    "the possible states before it:",
+    ...states.slice(0, SHOWN_MAX).map((state) => `  ${stateText(state)}`),
+  ].join("\n");
+}
+
+function describe({ id, epoch, transaction, arrivedAtMs, end }: Arrival): string {
+  const outcome = JSON.stringify(end) ?? "indeterminate";
+  const when = `in epoch ${epoch} at ${arrivedAtMs.toFixed(3)} ms`;
+  return `  #${id} ${when}: ${JSON.stringify(transaction)} → ${outcome}`;
+}

@@ -1,0 +1,83 @@
+/**
+ * Checks every batch that an engine proposes. Breaking one of these rules does harm only if an
+ * election loses one particular write, which random faults rarely achieve.
+ */
+import type { Proposer } from "../../../src/api/engine.ts";
+import { isRecordKey, recordedMs } from "../../../src/engine/request-record.ts";
+import type { Entry, Write } from "../../../src/entries/entry.ts";
+import { METADATA_KEY, metadataOf } from "../../../src/entries/group-metadata.ts";
+import { formatVersion, type Version } from "../../../src/entries/version.ts";
+import type { Rule } from "./violation.ts";
+
+/** The maximum age of the clock that a TTL rests on: a second, and rounding. */
+const CLOCK_AGE_MS_MAX = 1_001;
+
+interface StoredTime {
+  readonly sequence: number;
+  readonly clockMs: number;
+}
+
+export class Proposals {
+  readonly #broken: (rule: Rule, message: string, key?: string) => void;
+  /** By key and version, what was written. */
+  readonly #writes = new Map<string, Write[]>();
+
+  constructor(broken: (rule: Rule, message: string, key?: string) => void) {
+    this.#broken = broken;
+  }
+
+  /** Intercepts the proposals of a new leader. */
+  observe(leader: Proposer): void {
+    // The election may have given entries new versions.
+    for (const entry of leader.replica.above(0, leader.sequence, Number.POSITIVE_INFINITY)) {
+      if (entry.epoch === leader.epoch) this.#record(entry, entry);
+    }
+    const propose = leader.propose.bind(leader);
+    const times: StoredTime[] = [];
+    leader.propose = (writes, waiter) => {
+      const stored = writes.find(({ key }) => key === METADATA_KEY);
+      const { clockMs, forgottenMs } = metadataOf(stored as Entry | undefined);
+      this.#checkCutoff(leader, writes, forgottenMs);
+      const sequence = propose(writes, waiter);
+      if (stored === undefined) this.#checkClock(leader, writes, times);
+      else times.push({ sequence, clockMs });
+      for (const write of writes) this.#record(write, { epoch: leader.epoch, sequence });
+      return sequence;
+    };
+  }
+
+  /**
+   * What was written to the key under this version. Rival leaders may use the same one, because
+   * clients see only the integer part of an epoch.
+   */
+  writesOf(key: string, version: string): readonly Write[] {
+    return this.#writes.get(`${key} ${version}`) ?? [];
+  }
+
+  #record(write: Write, version: Version): void {
+    const [{ key }, text] = [write, formatVersion(version)];
+    this.#writes.set(`${key} ${text}`, [...this.writesOf(key, text), write]);
+  }
+
+  /** For a batch that does not carry the clock. */
+  #checkClock(leader: Proposer, writes: readonly Write[], times: readonly StoredTime[]): void {
+    const key = writes.find(({ expiresAtMs }) => expiresAtMs !== undefined)?.key;
+    if (key === undefined) return;
+    const committed = times.findLast(({ sequence }) => leader.isCommitted(sequence));
+    const ageMs = leader.clockMs() - (committed?.clockMs ?? Number.NEGATIVE_INFINITY);
+    if (ageMs > CLOCK_AGE_MS_MAX) {
+      const what = committed === undefined ? "none" : `one that is ${Math.round(ageMs)} ms old`;
+      const message = `${key} got a TTL without the clock, and its leader has committed ${what}`;
+      this.#broken("clock", message, key);
+    }
+  }
+
+  #checkCutoff({ replica }: Proposer, writes: readonly Write[], forgottenMs: number): void {
+    for (const { key, value } of writes) {
+      const record = value === undefined && isRecordKey(key) ? replica.get(key) : undefined;
+      if (record !== undefined && recordedMs(record) > forgottenMs) {
+        this.#broken("once", `${JSON.stringify(key)} is deleted in a batch without its cutoff`);
+      }
+    }
+  }
+}
