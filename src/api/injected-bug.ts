@@ -52,7 +52,7 @@ const BARRIER_BUGS = {
 } as const;
 
 /** Bugs in shared batches, counters and the replicated clock. */
-export const ENGINE_BUGS = {
+const ENGINE_BUGS = {
   "round-split": "requests that read each other's writes get separate sequence numbers",
   "version-shared": "a later writer shares the batch of a request that returns its version",
   "blind-overtakes": "a write that reads nothing overtakes the requests that wait for its key",

@@ -122,7 +122,8 @@ export class HotKeyClients {
     const [condition] = transaction.conditions;
     const arrival: Arrival = {
       ...{ id: this.#arrivals.length, epoch, transaction, arrivedAtMs: clock.nowMs() },
-      expected: condition && (this.#values.get(`${condition.key} ${condition.version}`) ?? "absent"),
+      expected:
+        condition && (this.#values.get(`${condition.key} ${condition.version}`) ?? "absent"),
       end: undefined,
     };
     this.#arrivals.push(arrival);

@@ -1,6 +1,6 @@
 /**
- * The clients detect the injected bugs in transactions and read barriers with random seeds. Each
- * seed is deterministic, but the number needed changes whenever the nodes' messages change.
+ * The clients detect the injected bugs in transactions, read barriers and the engine with random
+ * seeds. Each seed is deterministic, but the number needed changes whenever the nodes' messages do.
  */
 import { expect, test } from "bun:test";
 import { QUICKLY_FOUND } from "./quickly-found.ts";

@@ -14,4 +14,13 @@ export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "barrier-reused",
   "barrier-unawaited",
   "barrier-own-clock",
+  "round-split",
+  "version-shared",
+  "blind-overtakes",
+  "answered-in-batch",
+  "checked-in-batch",
+  "clock-uncommitted",
+  "clock-old",
+  "cutoff-apart",
+  "added-in-doubles",
 ];
