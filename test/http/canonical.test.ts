@@ -48,13 +48,20 @@ describe("a single key", () => {
   });
 
   test("that is deleted twice reports its tombstone, unless there is a precondition", async () => {
-    const url = `${leader.url}/kv/twice`;
-    await call("PUT", url, { value: 1 });
-    const { version } = (await call("DELETE", url)).body;
-    const absent = { key: "twice", existed: false, acks: 0, required: 0, node: "leader" };
-    expect((await call("DELETE", url)).body).toEqual({ ...absent, version });
-    const conditional = await call("DELETE", url, undefined, { "if-none-match": "*" });
-    expect(conditional.body).toEqual({ ...absent, version: null });
+    const own = await startHttpGroup({ followers: 2, writeQuorum: 1 });
+    try {
+      // The tombstone is kept as long as a member lacks it.
+      await own.followers[1]?.stop();
+      const url = `${own.leader.url}/kv/twice`;
+      await call("PUT", url, { value: 1 });
+      const { version } = (await call("DELETE", url)).body;
+      const absent = { key: "twice", existed: false, acks: 0, required: 0, node: "leader" };
+      expect((await call("DELETE", url)).body).toEqual({ ...absent, version });
+      const conditional = await call("DELETE", url, undefined, { "if-none-match": "*" });
+      expect(conditional.body).toEqual({ ...absent, version: null });
+    } finally {
+      await own.stop();
+    }
   });
 
   test("that is absent is deleted without a write, and reads as 404 with no version", async () => {
