@@ -143,7 +143,11 @@ export class Batch implements Waiter, KeyTest {
     try {
       await this.#leader.confirmLeadership();
     } catch (unconfirmed) {
-      request.reject(unconfirmed instanceof KvError ? asRefusal(unconfirmed) : unconfirmed);
+      // A plain HTTP delete of an absent key fails like a read, since a newer leader may have the
+      // key. Its listener adds the outcome (see withOutcome).
+      const isRead = request.versioned && request.isPlain();
+      const isRefusal = unconfirmed instanceof KvError && !isRead;
+      request.reject(isRefusal ? asRefusal(unconfirmed) : unconfirmed);
       return;
     }
     if (error === undefined) request.resolve(UNWRITTEN);
