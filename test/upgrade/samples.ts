@@ -1,8 +1,10 @@
 /** One of each kind of entry, written and read through a given node. */
 import { expect } from "bun:test";
+import { partitionIn } from "../../src/api/placement.ts";
 import { bulk, OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { waitUntil } from "../support/wait-until.ts";
+import { PARTITIONS } from "./deployments.ts";
 
 /** Where to send requests. A node of the first release has no Redis port. */
 export interface Endpoint {
@@ -60,6 +62,14 @@ export const PLAIN: Sample = {
   },
 };
 
+/** The second key of a batch. A cluster of the first release has no hash tags to group the two. */
+function rightOf(name: string): string {
+  const partitionOf = (kind: string) => partitionIn({ partitions: PARTITIONS }, keyOf(name, kind));
+  let kind = "right";
+  while (partitionOf(kind) !== partitionOf("left")) kind += "-";
+  return kind;
+}
+
 const add = (at: Endpoint, name: string) =>
   call("PATCH", urlOf(at, name, "counter"), { add: 1 }, { "idempotency-key": name });
 
@@ -81,7 +91,7 @@ export const FULL: Sample = {
     const batch = {
       do: [
         { put: key("left"), value: 1 },
-        { put: key("right"), value: 2 },
+        { put: key(rightOf(name)), value: 2 },
       ],
     };
     const answers = [
@@ -103,7 +113,10 @@ export const FULL: Sample = {
     expect(await get("raw-text")).toMatchObject({ base64: btoa("text") });
     expect(await get("binary")).toMatchObject({ base64: BYTES.toString("base64"), ttl });
     expect(await get("set")).toMatchObject({ value: Buffer.from(TEXT, "latin1").toString(), ttl });
-    expect(await get("right")).toMatchObject({ value: 2, version: (await get("left")).version });
+    expect(await get(rightOf(name))).toMatchObject({
+      value: 2,
+      version: (await get("left")).version,
+    });
     // The idempotency record answers the retry, so nothing is added.
     expect(await add(writer, name)).toMatchObject({ status: 200, body: { value: 1 } });
     using wire = new Wire(at.redisPort ?? 0);

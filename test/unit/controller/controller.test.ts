@@ -539,6 +539,15 @@ describe("the upgrade marker", () => {
     expect(waitsFor()).toEqual(["w2", "w3", "w4"]);
   });
 
+  test("stops waiting for a worker that is down once it is drained", async () => {
+    const { world, waitsFor } = await oldCluster();
+    world.add("w4");
+    world.dead.add("w1");
+    await world.live(20);
+    await Promise.all([world.controller.drain("w1", true), world.live(10)]);
+    expect(waitsFor()).toEqual(["w2", "w3", "w4"]);
+  });
+
   test("is not set in a new cluster before its workers are known", async () => {
     const world = new World({});
     world.add("w1");
