@@ -16,7 +16,9 @@ import { callNode } from "./world/node-call.ts";
 import { readShown, type World } from "./world/world.ts";
 
 /** The fraction of writes that are accompanied by reads. */
-const WRITES_SHARE = 0.3;
+const WRITES_SHARE = 0.5;
+/** The same for messages with entries. */
+const SENT_SHARE = 0.2;
 /** The interval between reads of keys with a TTL. */
 const EXPIRING_EVERY_MS = 100;
 
@@ -51,6 +53,8 @@ export class FreshReads {
     listeners.push((message, _from, to) => {
       if (message.type === "barrier") {
         this.#lastAnswered = to;
+      } else if (message.type === "entries") {
+        this.#sent(message.entries[0]);
       }
     });
     if (parameters.transactions.clients > 0) {
@@ -62,6 +66,16 @@ export class FreshReads {
     this.#working = false;
   }
 
+  /** A read at the leader sees a write before it is acknowledged, so a fresh read must too. */
+  #sent(entry: Entry | undefined): void {
+    const isOfClient = entry !== undefined && this.#world.clientKeys.includes(entry.key);
+    if (this.#working && isOfClient && chance(this.#random, SENT_SHARE)) {
+      this.#read(this.#anySlot(), entry.key, (read) => {
+        this.#checkSees(read, read.epoch === entry.epoch ? [{ entry, invokedAtMs: 0 }] : []);
+      });
+    }
+  }
+
   #acknowledged(write: AcknowledgedWrite): void {
     const { key, epoch } = write.entry;
     const byEpoch = this.#newest.get(key) ?? new Map<number, AcknowledgedWrite>();
@@ -69,11 +83,23 @@ export class FreshReads {
     if (known === undefined || compareVersions(known.entry, write.entry) < 0) {
       this.#newest.set(key, byEpoch.set(epoch, write));
     }
-    if (this.#working && chance(this.#random, WRITES_SHARE)) {
-      const writes = [...byEpoch.values()];
-      const slot = chance(this.#random, 0.5) ? this.#lastAnswered : this.#anySlot();
+    const writes = [...byEpoch.values()];
+    for (const slot of this.#working ? this.#slotsToRead(write.entry) : []) {
       this.#read(slot, key, (read) => this.#checkSees(read, writes));
     }
+  }
+
+  /** A write that is acknowledged above the commit watermark is rare, so it is read everywhere. */
+  #slotsToRead({ epoch, sequence }: Entry): readonly number[] {
+    const { processes } = this.#world;
+    const hasOvertaken = processes.some(({ node }) => {
+      const { leader } = node.group;
+      return leader?.epoch === epoch && leader.commitWatermark < sequence;
+    });
+    if (hasOvertaken) {
+      return processes.map(({ slot }) => slot);
+    }
+    return chance(this.#random, WRITES_SHARE) ? [this.#lastAnswered, this.#anySlot()] : [];
   }
 
   #checkSees({ name, epoch, entry }: FreshRead, writes: readonly AcknowledgedWrite[]): void {
@@ -82,7 +108,7 @@ export class FreshReads {
       if (!isSeen) {
         const found = entry ? formatVersion(entry) : "nothing";
         const missed = formatVersion(write.entry);
-        const message = `a fresh read at ${name} found ${found} after ${missed} was acknowledged`;
+        const message = `a fresh read at ${name} found ${found} instead of ${missed} or newer`;
         this.#world.broken("fresh", message, write.entry.key);
       }
     }
