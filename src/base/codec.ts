@@ -137,7 +137,7 @@ export function list<T>(codec: Codec<T>, bytesEach: number): Codec<readonly T[]>
 }
 
 const FIRST_SIZE = 64 * 1024;
-/** A buffer that has grown beyond this size for one large frame is released afterward. */
+/** A buffer that has grown beyond this size for one large frame is not kept. */
 const KEPT_SIZE_MAX = 4 * 1024 * 1024;
 
 /** Appends numbers and strings to a buffer that grows as needed. */
@@ -210,14 +210,17 @@ export class ByteWriter {
     return this.#buffer as TextBytes;
   }
 
-  /** Returns a copy of the written bytes and empties the writer. */
+  /** Returns the written bytes, which the writer no longer uses, and empties the writer. */
   take(): Uint8Array<ArrayBuffer> {
-    const taken = copyOf(this.#buffer, 0, this.#length);
+    const buffer = this.#buffer;
+    const length = this.#length;
     this.#length = 0;
-    if (this.#buffer.length > KEPT_SIZE_MAX) {
-      this.#buffer = Buffer.allocUnsafe(FIRST_SIZE);
+    // A large frame takes the buffer with it, unless that would keep much unused memory alive.
+    const handsOver = length >= FIRST_SIZE && 4 * length >= buffer.length;
+    if (handsOver || buffer.length > KEPT_SIZE_MAX) {
+      this.#buffer = Buffer.allocUnsafe(Math.min(buffer.length, KEPT_SIZE_MAX));
     }
-    return taken;
+    return handsOver ? buffer.subarray(0, length) : copyOf(buffer, 0, length);
   }
 
   #reserve(bytes: number): void {
