@@ -39,6 +39,8 @@ export interface Plan {
   readonly operations: readonly Operation[];
   /** Builds the reply from one result per operation. May throw. */
   reply(results: readonly Found[], client: Client): Reply;
+  /** Builds the reply if the transaction failed. By default that is one error. */
+  replyToError?(error: unknown): Promise<Reply>;
 }
 
 /** A command has either `plan` or `run`. */

@@ -184,20 +184,27 @@ export class Connection {
 
   readonly #waiter: Waiter = {
     resolve: (results) => {
-      const plan = this.#plan as Plan;
-      // The plan holds the command's arguments, which may be large.
-      this.#plan = undefined;
       let reply: Reply;
       try {
-        reply = plan.reply(results, this.client);
+        reply = this.#takePlan().reply(results, this.client);
       } catch (error) {
-        this.#waiter.reject(error);
+        Promise.try(errorReply, error).then(this.#answered, this.#failed);
         return;
       }
       this.#answered(reply);
     },
-    reject: (error) => void Promise.try(errorReply, error).then(this.#answered, this.#failed),
+    reject: (error) => {
+      const reply = this.#takePlan().replyToError?.(error) ?? Promise.try(errorReply, error);
+      reply.then(this.#answered, this.#failed);
+    },
   };
+
+  /** A finished plan is dropped, because it holds the command's arguments, which may be large. */
+  #takePlan(): Plan {
+    const plan = this.#plan as Plan;
+    this.#plan = undefined;
+    return plan;
+  }
 
   /** Handles an internal error. The number of replies owed is unknown, so the connection closes. */
   readonly #failed = (error: unknown): void => {

@@ -137,7 +137,7 @@ export class Service {
     const first = (conditions[0] ?? operations[0])?.key ?? "";
     const partition = this.#topology.partitionToWrite(first);
     if (conditions.length + operations.length === 1) return partition;
-    for (const { key } of [...conditions, ...operations]) {
+    for (const { key } of conditions.length === 0 ? operations : [...conditions, ...operations]) {
       if (this.#topology.partitionOf(key) !== partition) throw manyPartitions(first, key);
     }
     return partition;

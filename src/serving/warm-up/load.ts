@@ -19,10 +19,13 @@ export const HTTP_CALLS: Calls = (key, value) => {
   return requestTo("http://127.0.0.1", { ...call, path: `/kv/${key}`, headers: [] });
 };
 
-export const REDIS_CALLS: Calls = (key, value) =>
-  value === undefined
-    ? command("GET", key)
-    : command("SET", key, value) + command("WAIT", "1", "10");
+/** The key's last digit varies the write, so that the paths of TTLs and counters get warm too. */
+export const REDIS_CALLS: Calls = (key, value) => {
+  if (value === undefined) return command("GET", key);
+  if (key.endsWith("2")) return command("INCR", key);
+  if (key.endsWith("0")) return command("SET", key, value, "EX", "60");
+  return command("SET", key, value) + command("WAIT", "1", "10");
+};
 
 /** Resolves once the signal has aborted and every client has received its last response. */
 export async function load(

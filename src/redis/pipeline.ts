@@ -1,0 +1,66 @@
+/**
+ * Merges consecutive pipelined commands on the same partition into one transaction, which saves a
+ * replication round trip for each.
+ */
+import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
+import { KvError } from "../base/errors.ts";
+import type { Operation } from "../engine/types/operations.ts";
+import type { Client, Plan } from "./client.ts";
+import { errorReply } from "./errors.ts";
+import type { Found } from "./keyspace.ts";
+import type { Args } from "./parser.ts";
+import { bytesOf, repliesTo } from "./plans.ts";
+import { joined, type Reply } from "./reply.ts";
+
+const COMMANDS_MAX = 1_000;
+const BYTES_MAX = 256 * 1024;
+
+export class Pipeline implements Plan {
+  readonly operations: Operation[] = [];
+  readonly #plans: Plan[] = [];
+  readonly #client: Client;
+  #partition: number | undefined;
+  #bytes = 0;
+  /** How many operations may read a value of the maximum size. */
+  #reads = 0;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  /** Adds a command. Returns false, and must not be called again, if it does not fit. */
+  add(plan: Plan, args: Args): boolean {
+    const { keyspace, server } = this.#client;
+    for (const operation of plan.operations) {
+      const partition = keyspace.partitionOf(operation.key);
+      this.#partition ??= partition;
+      if (partition !== this.#partition) return false;
+      if (BRING_VALUES.has(operation.do)) this.#reads += 1;
+    }
+    this.#bytes += bytesOf(args);
+    const isSmall =
+      this.#bytes <= BYTES_MAX && this.#reads * server.maxValueBytes <= TOUCHED_BYTES_MAX / 2;
+    if (!isSmall || this.#plans.length === COMMANDS_MAX) return false;
+    this.#plans.push(plan);
+    for (const operation of plan.operations) this.operations.push(operation);
+    return true;
+  }
+
+  reply(results: readonly Found[], client: Client): Reply {
+    return joined(repliesTo(this.#plans, results, client));
+  }
+
+  async replyToError(error: unknown): Promise<Reply> {
+    const client = this.#client;
+    // A group with older nodes rejects transactions, but still accepts plain writes.
+    const mayPassAlone = error instanceof KvError && error.status < 500;
+    const replies: Reply[] = [];
+    for (const plan of this.#plans) {
+      const alone = async () => plan.reply(await client.keyspace.run(plan.operations), client);
+      replies.push(mayPassAlone ? await alone().catch(errorReply) : errorReply(error));
+    }
+    return joined(replies);
+  }
+}
+
+const BRING_VALUES: ReadonlySet<string> = new Set(["get", "append", "renew"]);
