@@ -127,7 +127,7 @@ module.exports = {
     }),
     ...only({
       name: "engine-knows-no-replication",
-      comment: "src/engine reaches its leader through api/engine.ts, and does no I/O",
+      comment: "src/engine reaches its leader through api/proposer.ts, and does no I/O",
       from: { path: inside("engine") },
       to: [
         inside("engine", "api", "entries"),

@@ -1,9 +1,9 @@
 /** A write trace: the leader's timeline of one write at each follower. */
-import type { Entry } from "../entries/entry.ts";
+import type { Version } from "../entries/version.ts";
 
 /** All times are in ms since the leader accepted the write, on the leader's clock. */
 export interface WriteTrace {
-  readonly entry: Entry;
+  readonly entry: Version & { readonly key: string };
   /** The write quorum. */
   readonly required: number;
   /** The simulated network's delay range when the write started. */

@@ -5,8 +5,9 @@
  * an uncommitted write only if both are in the same batch, and it is answered only when that batch
  * is committed, even if it failed or wrote nothing.
  */
-import type { Proposer, Waiter } from "../api/engine.ts";
+
 import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { Proposer, Waiter } from "../api/proposer.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import type { Write } from "../entries/entry.ts";
 import type { ByKey } from "./by-key.ts";

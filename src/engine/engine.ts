@@ -3,8 +3,9 @@
  * earlier request is waiting for one of its keys. A write that reads nothing is therefore appended
  * at once. The requests that had to wait for the same key share one batch.
  */
-import type { Engine, Proposer, Recovery } from "../api/engine.ts";
+import type { Engine, Recovery } from "../api/engine.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { Proposer } from "../api/proposer.ts";
 import type {
   InDoubtRequest,
   Settled,

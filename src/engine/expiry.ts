@@ -3,8 +3,9 @@
  * TTL. Only the leader does this, using ordinary writes. A key whose newest value is uncommitted is
  * skipped, because its deletion must not depend on a write that may be lost.
  */
-import type { Proposer } from "../api/engine.ts";
+
 import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { Proposer } from "../api/proposer.ts";
 import type { Cancel } from "../base/clock.ts";
 import type { Write } from "../entries/entry.ts";
 import type { KeyQueues } from "./key-queues.ts";

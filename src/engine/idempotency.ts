@@ -1,6 +1,7 @@
 /** Applies a request with an idempotency key only once, however often it is sent. */
-import type { Proposer } from "../api/engine.ts";
+
 import type { RequestId } from "../api/idempotency-key.ts";
+import type { Proposer } from "../api/proposer.ts";
 import type { Once } from "../api/transaction.ts";
 import { refusal } from "../base/errors.ts";
 import { versionOf } from "../entries/entry.ts";

@@ -1,5 +1,5 @@
 /** A request on its way through the engine: queued, evaluated in a batch, and answered. */
-import type { Proposer } from "../api/engine.ts";
+import type { Proposer } from "../api/proposer.ts";
 import type { Version } from "../entries/version.ts";
 import type { View } from "./view.ts";
 

@@ -2,7 +2,7 @@
  * `POST /settle`, which determines a request's final outcome. If there is no record of the request,
  * it is recorded as void, so that it can never be applied.
  */
-import type { Proposer } from "../api/engine.ts";
+import type { Proposer } from "../api/proposer.ts";
 import type { InDoubtRequest, Settled } from "../api/transaction.ts";
 import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
 import { findRecord, putRecord, recordKeysOf } from "./idempotency.ts";

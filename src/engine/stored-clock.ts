@@ -8,8 +8,9 @@
  * The entry also marks a group whose data the first release cannot handle, and whose versions must
  * survive elections for preconditions to work. So everything but a plain write rests on it.
  */
-import type { Proposer } from "../api/engine.ts";
+
 import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { Proposer } from "../api/proposer.ts";
 import type { Write } from "../entries/entry.ts";
 import { METADATA_KEY, metadataOf, metadataToValue } from "../entries/group-metadata.ts";
 

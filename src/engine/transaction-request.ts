@@ -1,6 +1,7 @@
 /** Evaluates a transaction: its idempotency key, its preconditions, and then its operations. */
-import type { Proposer, Recovery } from "../api/engine.ts";
+import type { Recovery } from "../api/engine.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { Proposer } from "../api/proposer.ts";
 import { type Transaction, type TransactionAnswer, touchesTooMuch } from "../api/transaction.ts";
 import { isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";

@@ -3,7 +3,7 @@
  * batch, over the replica. Commands are synchronous functions over this view. Nothing that they
  * write takes effect until the whole request has succeeded.
  */
-import type { Proposer } from "../api/engine.ts";
+import type { Proposer } from "../api/proposer.ts";
 import { utf8Length } from "../base/utf8.ts";
 import { type Entry, versionOf, type Write } from "../entries/entry.ts";
 import type { PresentValue } from "../entries/value.ts";

@@ -2,11 +2,10 @@
 
 import { TTL_MS_MAX } from "../../api/transaction.ts";
 import { durationMs, readDuration } from "../../base/duration.ts";
-import type { TimeToLive } from "../../engine/command.ts";
 import { invalidRequest } from "./body.ts";
 
 /** Parses a TTL from JSON text: `"30s"`, or null for none. */
-export function ttlOfJson(text: string): TimeToLive {
+export function ttlOfJson(text: string): number | null {
   const value: unknown = JSON.parse(text);
   if (value === null) return null;
   if (typeof value === "string") return ttlOf(value);

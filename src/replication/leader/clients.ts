@@ -4,7 +4,8 @@
  * no request has a timer of its own.
  */
 
-import type { Engine, Proposer, Waiter } from "../../api/engine.ts";
+import type { Engine } from "../../api/engine.ts";
+import type { Proposer, Waiter } from "../../api/proposer.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { Entry, Write } from "../../entries/entry.ts";

@@ -6,8 +6,9 @@
  */
 
 import type { AssignedReplica } from "../../api/assignment.ts";
-import type { Engine, Waiter } from "../../api/engine.ts";
+import type { Engine } from "../../api/engine.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { Waiter } from "../../api/proposer.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import type { WriteTrace } from "../../api/write-trace.ts";
 import type { KvError } from "../../base/errors.ts";

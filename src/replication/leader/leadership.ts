@@ -1,6 +1,7 @@
 /** A leader's inputs: its initial state, the group that hosts it, and its settings. */
-import type { CreateEngine, Waiter } from "../../api/engine.ts";
+import type { CreateEngine } from "../../api/engine.ts";
 import type { GroupIdentity, IncarnationRecord } from "../../api/group-record.ts";
+import type { Waiter } from "../../api/proposer.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import type { Random } from "../../base/random.ts";

@@ -2,7 +2,7 @@
  * Checks every batch that an engine proposes. Breaking one of these rules does harm only if an
  * election loses one particular write, which random faults rarely achieve.
  */
-import type { Proposer } from "../../../src/api/engine.ts";
+import type { Proposer } from "../../../src/api/proposer.ts";
 import { isRecordKey, recordedMs } from "../../../src/engine/request-record.ts";
 import type { Entry, Write } from "../../../src/entries/entry.ts";
 import { METADATA_KEY, metadataOf } from "../../../src/entries/group-metadata.ts";

@@ -1,5 +1,6 @@
 /** The real engine and leader, with a follower whose acknowledgements the test sends. */
-import type { Engine, Proposer, Waiter } from "../../../src/api/engine.ts";
+import type { Engine } from "../../../src/api/engine.ts";
+import type { Proposer, Waiter } from "../../../src/api/proposer.ts";
 import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import { createEngine } from "../../../src/engine/engine.ts";

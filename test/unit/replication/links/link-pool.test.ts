@@ -1,6 +1,6 @@
 /** The links that all groups of a node share, and how each group sees them. */
 import { beforeEach, describe, expect, test } from "bun:test";
-import type { Waiter } from "../../../../src/api/engine.ts";
+import type { Waiter } from "../../../../src/api/proposer.ts";
 import type { Logger } from "../../../../src/base/log.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
 import { createSeededRandom } from "../../../../src/base/random.ts";

@@ -1,0 +1,52 @@
+/**
+ * What the engine needs from replication. The engine knows nothing about followers, links or disks.
+ */
+import type { Cancel } from "../base/clock.ts";
+import type { KvError } from "../base/errors.ts";
+import type { Entry, Write } from "../entries/entry.ts";
+import type { Replica } from "../entries/replica.ts";
+
+/** Receives the outcome of a proposed batch, exactly once and never from within `propose`. */
+export interface Waiter {
+  /** `acks` followers have the batch, and `required` had to. */
+  committed(acks: number, required: number): void;
+  /** The batch may or may not survive. */
+  indeterminate(error: KvError): void;
+}
+
+/** What the engine needs from the leader of its group. */
+export interface Proposer {
+  readonly replica: Replica;
+  readonly epoch: number;
+  /** The sequence number of the newest write. */
+  readonly sequence: number;
+  readonly commitWatermark: number;
+  /** How many followers must acknowledge a write. */
+  readonly writeQuorum: number;
+  /** Whether the group is one partition of a cluster. */
+  readonly partitioned: boolean;
+  /** The reason why writes are rejected right now, if they are. */
+  readonly refusal: KvError | undefined;
+  /**
+   * Applies writes to different keys under the next sequence number, which it returns, and
+   * replicates them atomically. The caller has checked `refusal`.
+   */
+  propose(writes: readonly Write[], waiter: Waiter | undefined): number;
+  isCommitted(sequence: number): boolean;
+  /** Resolves once enough nodes have confirmed, after this call, that this node is the leader. */
+  confirmLeadership(): Promise<void>;
+  /** Resolves to the key's committed entry after such a confirmation. */
+  readCommitted(key: string): Promise<Entry | undefined>;
+  /** How many followers have every write up to this sequence number. */
+  holdersOf(sequence: number): number;
+  /**
+   * Throws `upgrade_first` unless every member can store batches and TTLs. With `wereAll`, they all
+   * could at some time, so one that is offline does not count.
+   */
+  checkUpgraded(wereAll: boolean): void;
+  /** The group clock in ms. */
+  clockMs(): number;
+  /** The deadline for a request that starts to wait now. `Engine.expire` will be called for it. */
+  deadlineMs(): number;
+  after(delayMs: number, run: () => void): Cancel;
+}
