@@ -19,7 +19,7 @@ import type { Cast } from "./names.ts";
 import { Recorder } from "./recorder.ts";
 import { StoryStage } from "./story-stage.ts";
 
-const SEED = 1;
+const SEED = 2;
 const FORMING_MS = 30_000;
 const ANSWER_MS = 10_000;
 

@@ -1,7 +1,7 @@
 /** Injected bugs that need no schedule, because the random clients find them quickly. */
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 
-/** Each is found within about 30 seeds. */
+/** Each is found within about 100 seeds. */
 export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "batch-split",
   "lives-anew",
