@@ -39,7 +39,7 @@ export interface LoggedCommitsOptions {
 }
 
 export class LoggedCommits {
-  readonly #options: LoggedCommitsOptions;
+  readonly #options: Omit<LoggedCommitsOptions, "tables">;
   #tables: Tables;
   /** Created at the first commit. */
   #log: CommitLog | undefined;
@@ -156,8 +156,8 @@ export class LoggedCommits {
   }
 
   #begin(): CommitLog {
-    const { tables, databasePath } = this.#options;
-    const log = new CommitLog(databasePath, randomBytes(4).readUInt32LE());
+    const tables = this.#tables;
+    const log = new CommitLog(this.#options.databasePath, randomBytes(4).readUInt32LE());
     try {
       const note = () => {
         tables.log = log.start;

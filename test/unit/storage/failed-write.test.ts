@@ -137,3 +137,19 @@ test("a failed transaction does not reappear underneath later commits", () => {
     storage.close();
   }
 });
+
+test("the log begins on the new connection if a sync failed before its first record", () => {
+  const directory = newDirectory();
+  const storage = openSqliteStorage({ directory, nodeId: "node" });
+  spies.push(
+    spyOn(Tables.prototype, "putRecord").mockImplementationOnce(() => {
+      throw failure();
+    }),
+  );
+  const first = [changeOf(entriesOf("k", 1), 1)];
+  expect(() => storage.commit(first)).toThrow("failing");
+  storage.commit(first);
+  storage.commit([changeOf(entriesOf("k", 2), 2)]);
+  expect(keptBy(storage.load())[0]?.entries).toEqual(entriesOf("k", 2));
+  storage.close();
+});
