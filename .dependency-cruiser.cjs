@@ -267,7 +267,7 @@ module.exports = {
       to: [inside("config", "base"), ...OUTSIDE],
     }),
 
-    library("elysia", "^src/http/"),
+    library("elysia", ["^src/http/", "^src/compat/transact-schema\\.ts$"]),
     library("@elysiajs", "^src/http/"),
     library("prom-client", "^src/http/"),
     library("commander", [inside("cli", "lab"), "^src/main\\.ts$"]),

@@ -39,7 +39,8 @@ export class TransactionRequest implements Request {
 
   keys(): readonly string[] {
     const { conditions, operations, once } = this.#transaction;
-    const keys = [...conditions, ...operations].map(({ key }) => key);
+    const named = conditions.length === 0 ? operations : [...conditions, ...operations];
+    const keys = named.map(({ key }) => key);
     return once === undefined ? keys : [...keys, ...recordKeysOf(once)];
   }
 

@@ -58,9 +58,9 @@ export type TimeUnit = (typeof TIME_UNITS)[number];
 
 /** Returns the milliseconds left by this machine's clock, or 0 if the time has passed. */
 export function toTtlMs(amount: number, unit: TimeUnit, command: string): number {
-  const ms = unit.startsWith("E") ? amount * 1_000 : amount;
+  const ms = unit === "EX" || unit === "EXAT" ? amount * 1_000 : amount;
   if (Math.abs(ms) >= 2 ** 63) throw invalidExpiry(command);
-  const leftMs = unit.endsWith("AT") ? ms - Date.now() : ms;
+  const leftMs = unit === "EXAT" || unit === "PXAT" ? ms - Date.now() : ms;
   if (leftMs <= TTL_MS_MAX) return Math.max(0, leftMs);
   throw new ReplyError("ERR The maximum TTL is ten years; use a shorter one, or none.");
 }

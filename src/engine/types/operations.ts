@@ -22,10 +22,8 @@ export const OPERATION_NAMES = [
   "addDecimal",
 ] as const satisfies readonly Operation["do"][];
 
-const BY_NAME = new Map(Object.entries(COMMANDS));
-
 export function commandOf(name: (typeof OPERATION_NAMES)[number]): Command<Operation> {
-  return BY_NAME.get(name) as Command<Operation>;
+  return COMMANDS[name] as Command<Operation>;
 }
 
 /** Whether the operation may change its key. */

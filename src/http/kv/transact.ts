@@ -1,9 +1,9 @@
 /** `POST /transact`: how nodes of the second release forward Redis commands. */
-import { Elysia, getSchemaValidator, t } from "elysia";
+import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
-import { BATCH_BYTES_MAX, TTL_MS_MAX } from "../../api/transaction.ts";
+import { BATCH_BYTES_MAX } from "../../api/transaction.ts";
 import { fromOldTransaction, type OldTransaction, toOldAnswer } from "../../compat/transact.ts";
-import { KEY_STATES } from "../../engine/types/keys.ts";
+import { createValidator } from "../../compat/transact-schema.ts";
 import { ANY_OBJECT, answerLike, describeRoute } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { checkValue, invalidRequest, readBody } from "../request/body.ts";
@@ -32,45 +32,6 @@ export function transact(parts: HttpParts) {
     },
     { parse: "none", detail: DOC },
   );
-}
-
-function createValidator() {
-  const closed = { additionalProperties: false };
-  const between = (minimum: number, maximum: number) =>
-    t.Number({ minimum, maximum, multipleOf: 1 });
-  const count = between(0, Number.MAX_SAFE_INTEGER);
-  const [key, flag, ttlMs] = [t.String(), t.Optional(t.Literal(true)), between(0, TTL_MS_MAX)];
-  const stored = { value: t.String(), raw: flag };
-  const fields = {
-    get: {},
-    delete: {},
-    put: { ...stored, ttlMs: t.Optional(ttlMs), keepsTtl: flag },
-    append: { ...stored, bytesMax: count },
-    add: { by: between(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER) },
-    addDecimal: { by: t.String() },
-    renew: { ttlMs: t.Union([ttlMs, t.Null()]) },
-    test: {
-      is: t.Union(KEY_STATES.map((is) => t.Literal(is))),
-      ttlMs: t.Optional(ttlMs),
-      guards: count,
-    },
-  };
-  const operations = Object.entries(fields).map(([name, own]) => {
-    return t.Object({ do: t.Literal(name), key, ...own }, closed);
-  });
-  const condition = {
-    key,
-    version: t.Optional(t.String()),
-    exists: t.Optional(t.Boolean()),
-    unchangedSince: t.Optional(count),
-  };
-  const transaction = {
-    conditions: t.Array(t.Object(condition, closed)),
-    operations: t.Array(t.Union(operations)),
-    lenient: t.Literal(true),
-    holdersOf: t.Optional(count),
-  };
-  return getSchemaValidator(t.Object(transaction, closed));
 }
 
 /** Without PEER_SECRET any client can call this, so keys and values get the usual validation. */
