@@ -137,7 +137,7 @@ export function list<T>(codec: Codec<T>, bytesEach: number): Codec<readonly T[]>
 }
 
 const FIRST_SIZE = 64 * 1024;
-/** A buffer that has grown beyond this size for one large frame is not kept. */
+/** A buffer that has grown beyond this size for one large frame is released afterward. */
 const KEPT_SIZE_MAX = 4 * 1024 * 1024;
 
 /** Appends numbers and strings to a buffer that grows as needed. */
@@ -210,17 +210,14 @@ export class ByteWriter {
     return this.#buffer as TextBytes;
   }
 
-  /** Returns the written bytes, which the writer no longer uses, and empties the writer. */
+  /** Returns a copy of the written bytes and empties the writer. */
   take(): Uint8Array<ArrayBuffer> {
-    const buffer = this.#buffer;
-    const length = this.#length;
+    const taken = copyOf(this.#buffer, 0, this.#length);
     this.#length = 0;
-    // A large frame takes the buffer with it, unless that would keep much unused memory alive.
-    const handsOver = length >= FIRST_SIZE && 4 * length >= buffer.length;
-    if (handsOver || buffer.length > KEPT_SIZE_MAX) {
-      this.#buffer = Buffer.allocUnsafe(Math.min(buffer.length, KEPT_SIZE_MAX));
+    if (this.#buffer.length > KEPT_SIZE_MAX) {
+      this.#buffer = Buffer.allocUnsafe(FIRST_SIZE);
     }
-    return handsOver ? buffer.subarray(0, length) : copyOf(buffer, 0, length);
+    return taken;
   }
 
   #reserve(bytes: number): void {

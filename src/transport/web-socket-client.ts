@@ -18,8 +18,6 @@ const FINAL = 0x80;
 const MASKED = 0x80;
 const MASK_BYTES = 4;
 const COPIED_BYTES_MAX = 128;
-/** Above this size, a second system call for the header costs less than copying the payload. */
-const JOINED_BYTES_MAX = 64 * 1024;
 /** How long the peer has to receive a close frame. */
 const CLOSE_MS = 1_000;
 
@@ -87,12 +85,7 @@ export class WebSocketClient implements Socket {
 
   #write(opcode: number, payload: Uint8Array): void {
     if (this.readyState !== WebSocket.OPEN) return;
-    if (payload.length <= JOINED_BYTES_MAX) {
-      this.#socket.write(framed(opcode, payload));
-    } else {
-      this.#socket.write(headed(opcode, payload.length, 0));
-      this.#socket.write(payload);
-    }
+    this.#socket.write(framed(opcode, payload));
   }
 
   #take(piece: Buffer): void {
@@ -189,21 +182,16 @@ let last: { readonly payload: Uint8Array; readonly frame: Buffer } | undefined;
 /** Builds the frame as one buffer. Writing the header separately would wake the peer needlessly. */
 function framed(opcode: number, payload: Uint8Array): Buffer {
   if (last?.payload === payload) return last.frame;
-  const frame = headed(opcode, payload.length, payload.length);
-  frame.set(payload, frame.length - payload.length);
-  last = { payload, frame };
-  return frame;
-}
-
-/** The header for a payload of this length, followed by `room` uninitialized bytes. */
-function headed(opcode: number, length: number, room: number): Buffer {
+  const { length } = payload;
   const lengthBytes = length < 126 ? 0 : length < 65_536 ? 2 : 8;
   const start = 2 + lengthBytes + MASK_BYTES;
-  const frame = Buffer.allocUnsafe(start + room);
+  const frame = Buffer.allocUnsafe(start + length);
   frame[0] = FINAL | opcode;
   frame[1] = MASKED | (lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127);
   if (lengthBytes === 2) frame.writeUInt16BE(length, 2);
   if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(length), 2);
   frame.writeUInt32BE(0, start - MASK_BYTES);
+  frame.set(payload, start);
+  last = { payload, frame };
   return frame;
 }
