@@ -1,6 +1,5 @@
 /** Requests that followers forward over call links, on real processes. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { FRAME_BYTES_MAX } from "../../src/transport/socket.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { encode, OK, times } from "./wire.ts";
@@ -61,12 +60,12 @@ describe("in a group with automatic failover", () => {
     expect(await wire.ask(["APPEND", "grown", "x".repeat(800_000)])).toStartWith("-ERR ");
   });
 
-  test("an answer may be larger than a frame", async () => {
-    await nodes.ask(group[1], "PUT /kv/mega", { body: { value: "x".repeat(1_000_000) } });
-    const body = { do: times(102, () => ({ get: "mega" })) };
-    const response = await nodes.open(group[1], "POST /batch", { body });
-    expect(response.status).toBe(200);
-    expect((await response.arrayBuffer()).byteLength).toBeGreaterThan(FRAME_BYTES_MAX);
+  test("an answer of several pieces arrives whole", async () => {
+    const value = "x".repeat(1_000_000);
+    await nodes.ask(group[1], "PUT /kv/mega", { body: { value } });
+    const body = { do: times(3, () => ({ get: "mega" })) };
+    const answer = await nodes.ask(group[1], "POST /batch", { body });
+    expect(answer).toMatchObject({ status: 200, body: { results: times(3, () => ({ value })) } });
   });
 
   test("a leader that is stopped with calls in flight fails and repeats none", async () => {

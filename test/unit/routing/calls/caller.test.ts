@@ -6,6 +6,7 @@ import { WINDOW_BYTES } from "../../../../src/routing/calls/batch-stream.ts";
 import { OLD_FOR_MS } from "../../../../src/routing/calls/caller.ts";
 import { IDLE_MS, REDIAL_MS, TRUSTED_MS } from "../../../../src/routing/calls/outgoing-calls.ts";
 import { UNANSWERED_MAX } from "../../../../src/routing/calls/records.ts";
+import { FRAME_BYTES_MAX } from "../../../../src/transport/socket.ts";
 import { CallWorld, DONE, keyOf, put, TIMEOUT_MS, TO } from "./call-world.ts";
 
 const never = () => new Promise<never>(() => {});
@@ -44,6 +45,17 @@ describe("a call", () => {
     expect(second).toMatchObject({ answer: { acks: 2, node: "callee" } });
     slow.resolve({ ...DONE, acks: 3 });
     expect(await world.outcome(first)).toMatchObject({ answer: { acks: 3, node: "callee" } });
+  });
+
+  test("may have an answer that is larger than a frame", async () => {
+    const { world } = await connected();
+    const value = "x".repeat(1_000_000);
+    const result = { key: "mega", value, type: "string", version: null } as const;
+    const length = Math.ceil(FRAME_BYTES_MAX / value.length) + 1;
+    world.serve = async () => ({ ...DONE, results: Array.from({ length }, () => result) });
+    const sent = await world.outcome(world.caller.execute(TO, put("mega")));
+    const results = sent.kind === "answer" ? sent.answer.results : [];
+    expect(results.filter((each) => each.value === value)).toHaveLength(length);
   });
 
   test("carries reads and settlements", async () => {
