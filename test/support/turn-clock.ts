@@ -1,0 +1,32 @@
+/** A clock for tests of time slices: work spends its time, and the test runs its turns. */
+import type { SliceClock } from "../../src/base/time-slice.ts";
+
+export class TurnClock implements SliceClock {
+  #nowMs = 0;
+  #due: (() => void)[] = [];
+
+  nowMs(): number {
+    return this.#nowMs;
+  }
+
+  endOfTurn(run: () => void): void {
+    this.#due.push(run);
+  }
+
+  spend(durationMs: number): void {
+    this.#nowMs += durationMs;
+  }
+
+  /** Runs turns until no work is waiting, and returns how long each took. */
+  async runTurns(): Promise<number[]> {
+    const durationsMs: number[] = [];
+    while (this.#due.length > 0) {
+      const beganAtMs = this.#nowMs;
+      for (const run of this.#due.splice(0)) run();
+      // Lets the promises settle that those callbacks resolved.
+      await new Promise(setImmediate);
+      durationsMs.push(this.#nowMs - beganAtMs);
+    }
+    return durationsMs;
+  }
+}

@@ -1,0 +1,51 @@
+import { expect, test } from "bun:test";
+import { runInSlices, TimeSlice } from "../../../src/base/time-slice.ts";
+import { TurnClock } from "../../support/turn-clock.ts";
+
+function* work(clock: TurnClock, stepsMs: readonly number[], done = () => {}) {
+  for (const stepMs of stepsMs) yield clock.spend(stepMs);
+  done();
+  return stepsMs.length;
+}
+
+test("work that fits in one slice never yields", async () => {
+  const clock = new TurnClock();
+  expect(await runInSlices(work(clock, [1, 1, 1]), new TimeSlice(clock, 10))).toBe(3);
+  expect(await clock.runTurns()).toEqual([]);
+});
+
+test("a slice ends by elapsed time, whatever the number of steps", async () => {
+  const clock = new TurnClock();
+  const stepsMs = [10, ...Array<number>(40).fill(0.25), 6, 6, 30, 1];
+  const result = runInSlices(work(clock, stepsMs), new TimeSlice(clock, 10));
+  expect(await clock.runTurns()).toEqual([10, 12, 30, 1]);
+  expect(await result).toBe(stepsMs.length);
+});
+
+test("concurrent work takes turns, one slice in each", async () => {
+  const clock = new TurnClock();
+  const ended: string[] = [];
+  for (const [name, steps] of Object.entries({ long: 4, short: 2, medium: 3 })) {
+    const stepsMs = Array<number>(steps).fill(10);
+    void runInSlices(
+      work(clock, stepsMs, () => ended.push(name)),
+      new TimeSlice(clock, 10),
+    );
+  }
+  expect(Math.max(...(await clock.runTurns()))).toBe(10);
+  expect(ended).toEqual(["short", "medium", "long"]);
+});
+
+test("work that fails does not hold up other work", async () => {
+  const clock = new TurnClock();
+  function* failing() {
+    yield clock.spend(10);
+    throw new Error("failed");
+  }
+  const results = Promise.allSettled([
+    runInSlices(failing(), new TimeSlice(clock, 10)),
+    runInSlices(work(clock, [10, 10]), new TimeSlice(clock, 10)),
+  ]);
+  await clock.runTurns();
+  expect((await results).map(({ status }) => status)).toEqual(["rejected", "fulfilled"]);
+});
