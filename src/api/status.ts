@@ -3,6 +3,7 @@
  * these responses all use the types in this file.
  */
 import type { ClusterIdentity } from "./assignment.ts";
+import type { MemoryStatus } from "./memory.ts";
 
 /** The status of a group member. */
 export interface NodeStatus {
@@ -40,6 +41,8 @@ export interface NodeStatus {
   readonly storageFailed?: boolean;
   /** Every member is upgraded, so none can be downgraded. Absent on earlier releases. */
   readonly upgraded?: boolean;
+  /** Absent on earlier releases. */
+  readonly memory?: MemoryStatus;
 }
 
 /** A leader's view of one follower. */
@@ -54,6 +57,8 @@ export interface FollowerStatus {
   readonly lagMs: number;
   /** The unacknowledged bytes in flight to it. */
   readonly queueBytes: number;
+  /** It has reached its MAX_MEMORY. Absent on earlier releases. */
+  readonly full?: boolean;
 }
 
 /** The status of a worker in a partitioned cluster. */
@@ -80,6 +85,8 @@ export interface WorkerStatus {
   readonly possibleLoss: readonly string[];
   /** See NodeStatus. */
   readonly upgraded?: boolean;
+  /** The memory of all its replicas together. Absent on earlier releases. */
+  readonly memory?: MemoryStatus;
 }
 
 export interface PartitionGeneration {
@@ -106,6 +113,8 @@ export interface ReplicaStatus extends PartitionGeneration {
     readonly connected: boolean;
     readonly synced: boolean;
     readonly lagEntries: number;
+    /** See FollowerStatus. */
+    readonly full?: boolean;
   }[];
 }
 

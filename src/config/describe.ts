@@ -83,6 +83,8 @@ const FORMATTERS: Readonly<Record<SettingName, (settings: AnySettings) => string
   TOKENS_FILE: ({ security }) => security.tokensFile ?? "none",
   PEER_SECRET: ({ security }) => (security.peerSecrets === undefined ? "none" : "set"),
   PEER_SECRET_FILE: ({ security }) => security.peerSecretFile ?? "none",
+  MAX_MEMORY: ({ maxMemoryBytes }) => formatBytes(maxMemoryBytes),
+  EVICTION: ({ eviction }) => eviction,
   MAX_VALUE_BYTES: ({ maxValueBytes }) => formatBytes(maxValueBytes),
   LINK_QUEUE_BYTES: ({ linkQueueBytes }) => formatBytes(linkQueueBytes),
   PENDING_BYTES: ({ pendingBytes }) => formatBytes(pendingBytes),

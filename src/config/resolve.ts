@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { formatDuration } from "../base/duration.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import { defaultAddress } from "./address.ts";
+import { resolveMaxMemory } from "./max-memory.ts";
 import { resolveSecurity } from "./security.ts";
 import { SettingError } from "./setting.ts";
 import type {
@@ -200,16 +201,19 @@ function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
     );
   }
   const delay = resolveDelay(parsed.MIN_DELAY, parsed.MAX_DELAY);
+  const maxMemory = resolveMaxMemory(parsed.MAX_MEMORY);
   return {
     settings: {
       minDelayMs: delay.minMs,
       maxDelayMs: delay.maxMs,
       dataDirectory: parsed.DATA_DIR,
       linkQueueBytes: parsed.LINK_QUEUE_BYTES ?? 16 * MIB,
+      maxMemoryBytes: maxMemory.bytes,
+      eviction: parsed.EVICTION ?? "none",
       warmUpMs: parsed.WARM_UP,
       redisPort: parsed.REDIS_PORT,
     },
-    notes: { MAX_DELAY: delay.note },
+    notes: { MAX_DELAY: delay.note, MAX_MEMORY: maxMemory.note },
   };
 }
 

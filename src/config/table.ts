@@ -67,6 +67,9 @@ function file(defaultText: string, meaning: string): Setting<string> {
 const KIB = 1024;
 const MIB = 1024 ** 2;
 
+/** The lowest MAX_MEMORY: what a busy process needs without data, plus a little room for data. */
+export const MEMORY_BYTES_MIN = 128 * MIB;
+
 /** The longest simulated delay, in milliseconds. */
 export const DELAY_MS_MAX = 60_000;
 
@@ -336,6 +339,24 @@ export const SETTINGS = {
     ...{ asWritten: true, unquotable: true, secret: true },
   }),
   PEER_SECRET_FILE: file("none", "A file that contains PEER_SECRET."),
+  MAX_MEMORY: setting({
+    placeholder: "size",
+    defaultText: "70% of the cgroup limit or of physical memory",
+    meaning:
+      "The limit on the memory of this process. At the limit, writes that add data are refused " +
+      "(507 out_of_memory); reads and deletes continue. Use the same value on all nodes.",
+    roles: REPLICA_ROLES,
+    parse: parseSize(MEMORY_BYTES_MIN, 65_536 * 1024 * MIB),
+  }),
+  EVICTION: setting({
+    placeholder: "policy",
+    defaultText: "none",
+    meaning:
+      "What a leader deletes to stay below MAX_MEMORY: none, or expiring (keys with a TTL, " +
+      "including locks, soonest first). A key without a TTL is never evicted.",
+    roles: REPLICA_ROLES,
+    parse: parseChoice(["none", "expiring"]),
+  }),
   MAX_VALUE_BYTES: setting({
     placeholder: "size",
     defaultText: "1MiB",

@@ -62,6 +62,14 @@ export class Replica {
     return this.#store.size - this.#tombstones.size - this.#internal;
   }
 
+  /** The memory of all entries, including tombstones and indexes, but not garbage. */
+  get bytes(): number {
+    this.flush();
+    const expiring = this.#expiries.size + this.#internalExpiries.size;
+    const indexBytes = INDEX_BYTES * this.#store.size + EXPIRY_INDEX_BYTES * expiring;
+    return this.#store.liveBytes + indexBytes;
+  }
+
   /** The highest sequence number ever stored, or 0. */
   get newest(): number {
     return this.#newest;
@@ -403,6 +411,9 @@ export class Replica {
   }
 }
 
+/** What the indexes take for each entry on average, and in addition for one with a TTL. */
+const INDEX_BYTES = 36;
+const EXPIRY_INDEX_BYTES = 20;
 /** The size counted for an entry on top of its strings, which limits pages of tiny entries. */
 const ENTRY_OVERHEAD = 24;
 /** How many tombstones one call may drop, in about 25 ms. It is called at least twice a second. */

@@ -25,6 +25,7 @@ import type { Journal, Participant } from "./journal.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 import type { LabSettings } from "./leader/leadership.ts";
 import type { LinkPool } from "./links/link-pool.ts";
+import type { Memory } from "./memory.ts";
 import type { HelloMessage } from "./messages.ts";
 import type { Pace } from "./pace.ts";
 import { PossibleLosses } from "./possible-losses.ts";
@@ -59,6 +60,7 @@ export interface GroupOptions {
   readonly hello: HelloMessage;
   readonly pool: LinkPool;
   readonly pace: Pace;
+  readonly memory: Memory;
   /** Called when this node becomes or stops being leader, and when a follower syncs or is lost. */
   changed(): void;
   readonly journal: Journal;

@@ -45,6 +45,8 @@ export class Group implements Participant {
   /** Notifies watchers. Created for the first watch. */
   #feed: Feed | undefined;
   #stopped = false;
+  /** This group's share of `Memory.dataBytes`. */
+  #countedBytes = 0;
 
   constructor(options: GroupOptions) {
     this.#state = new GroupState(options, this);
@@ -54,6 +56,7 @@ export class Group implements Participant {
     this.barriers = new ReadBarriers(this.#state);
     this.#roles = new Roles(this.#state);
     this.#acceptor = new Acceptor(this.#state, this.#roles);
+    this.#countMemory();
   }
 
   get role(): "leader" | "candidate" | "follower" {
@@ -248,11 +251,13 @@ export class Group implements Participant {
     this.#stopped = true;
     this.#roles.stop();
     this.#feed?.end();
+    this.#countMemory();
   }
 
   /** Called periodically. */
   tick(): void {
     this.#state.syncClock();
+    this.#countMemory();
     this.#roles.tick();
     this.#contact.check();
     if (this.cutOff) {
@@ -353,7 +358,15 @@ export class Group implements Participant {
 
   turnEnded(): void {
     this.#state.replica.flush();
+    this.#countMemory();
     this.barriers.turnEnded();
+  }
+
+  #countMemory(): void {
+    const { replica, follower, options } = this.#state;
+    const bytes = this.#stopped ? 0 : replica.bytes + follower.core.stagedBytes;
+    options.memory.add(bytes - this.#countedBytes);
+    this.#countedBytes = bytes;
   }
 
   storageFailed(_error: StorageError): void {

@@ -28,6 +28,7 @@ import { LinkPool } from "./links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "./links/network.ts";
 import { SILENCE_MAX_MS } from "./links/peer-connection.ts";
 import { moveMembers } from "./members.ts";
+import { Memory, type MemorySettings } from "./memory.ts";
 import type { HelloMessage } from "./messages.ts";
 import { Pace } from "./pace.ts";
 
@@ -36,7 +37,7 @@ const ONLY_GROUP = 0;
 /** The interval of the periodic work on groups and links. */
 const TICK_EVERY_MS = 500;
 
-export interface NodeSettings {
+export interface NodeSettings extends MemorySettings {
   readonly nodeId: string;
   /** The URL at which other nodes reach this one. */
   readonly address: string;
@@ -79,12 +80,15 @@ export interface NodeParts {
   /** Called for each leadership. */
   readonly createEngine: CreateEngine;
   readonly logger: Logger;
+  /** Reads the process's resident memory, for the status only. */
+  readonly residentBytes?: () => number;
 }
 
 export class Node {
   readonly settings: NodeSettings;
   readonly lab: LabSettings;
   readonly journal: Journal;
+  readonly memory: Memory;
   /** Whether stored data survives a restart. */
   readonly durable: boolean;
   /** What the other nodes support. */
@@ -116,6 +120,7 @@ export class Node {
     this.settings = settings;
     this.lab = { minDelayMs: settings.minDelayMs, maxDelayMs: settings.maxDelayMs };
     this.durable = storage.durable;
+    this.memory = new Memory(settings, parts.residentBytes);
     const instance = instanceOf(randomId(parts.random));
     this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
     const builds = new Builds({
@@ -259,6 +264,7 @@ export class Node {
       hello: this.#hello,
       pool: this.#pool,
       pace: this.#pace,
+      memory: this.memory,
       journal: this.journal,
       changed: () => this.groupChanged(group),
     });

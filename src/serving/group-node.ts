@@ -33,6 +33,7 @@ export function serveGroupNode(
         clock: systemClock,
         random: systemRandom,
         logger,
+        residentBytes: process.memoryUsage.rss,
       });
       const forward = createForward(node, parts.network);
       const anyKey = createForwardingService(node, { forward, clock: systemClock });

@@ -34,6 +34,7 @@ export function serveWorker(
       const worker = new Worker({
         settings: { ...settings, partitionsGiven: given.has("PARTITIONS") },
         ...{ clock: systemClock, random: systemRandom, network, storage, logger },
+        residentBytes: process.memoryUsage.rss,
         controller: createHttpController({ address: controller, timeoutMs: answerMs }),
         forward: (node) => createForward(node, network),
       });

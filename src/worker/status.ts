@@ -45,6 +45,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
     partitions,
     possibleLoss: groups.flatMap(([, { possibleLoss }]) => possibleLoss),
     upgraded: node.upgraded,
+    memory: node.memory.status,
   };
 }
 

@@ -39,7 +39,9 @@ type OfNode =
   | "maxDelayMs"
   | "replicationTimeoutMs"
   | "linkQueueBytes"
-  | "pendingBytes";
+  | "pendingBytes"
+  | "maxMemoryBytes"
+  | "eviction";
 
 export interface WorkerSettings extends Pick<NodeSettings, OfNode> {
   /** The controller's URL, for messages. */
@@ -59,6 +61,8 @@ export interface WorkerParts {
   readonly storage: Storage;
   readonly logger: Logger;
   readonly controller: ControllerPort;
+  /** See NodeParts. */
+  readonly residentBytes?: () => number;
   /** Creates the port through which this node forwards requests. */
   forward(node: Node): ForwardPort;
 }

@@ -43,6 +43,11 @@ export class EntryStore {
     return this.#table.size;
   }
 
+  /** The bytes of the live records, without their indexes. */
+  get liveBytes(): number {
+    return this.#segments.live;
+  }
+
   /** Unused bytes that are waiting to be reclaimed. */
   get garbage(): number {
     return this.#segments.garbage;

@@ -96,6 +96,17 @@ function docOf(extra: StatusExtra) {
   });
 }
 
+/** An example of the field `memory`. */
+export const MEMORY_EXAMPLE = {
+  limitBytes: 2_147_483_648,
+  usedBytes: 117_440_704,
+  residentBytes: 71_303_168,
+  full: false,
+  eviction: "none",
+  evictedKeys: 0,
+  refusedWrites: 0,
+};
+
 const EXAMPLE = {
   node: "leader",
   address: "http://127.0.0.1:5000",
@@ -117,6 +128,7 @@ const EXAMPLE = {
       lagEntries: 0,
       lagMs: 0,
       queueBytes: 0,
+      full: false,
     },
   ],
   blank: false,
@@ -127,6 +139,7 @@ const EXAMPLE = {
   automaticFailover: false,
   storageFailed: false,
   upgraded: true,
+  memory: MEMORY_EXAMPLE,
   ready: true,
   reason: null,
   minDelay: "0.1ms",

@@ -6,7 +6,7 @@ import { describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
-import { readinessFields, WHY_NOT_READY } from "./status.ts";
+import { MEMORY_EXAMPLE, readinessFields, WHY_NOT_READY } from "./status.ts";
 
 /** The cost grows with the number of replicas, not with the number of keys. */
 export function workerStatus({ address, service }: HttpParts, partitioned: PartitionedService) {
@@ -72,6 +72,7 @@ const EXAMPLE = {
   partitions: [REPLICA],
   possibleLoss: [],
   upgraded: true,
+  memory: MEMORY_EXAMPLE,
   ready: true,
   reason: null,
   minDelay: "0ms",

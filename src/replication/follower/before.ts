@@ -35,6 +35,11 @@ export class Before implements Shown {
     return this.#differs;
   }
 
+  /** The memory of the old entries; see Replica.bytes. */
+  get bytes(): number {
+    return this.#changed.bytes;
+  }
+
   /** Saves the key's current entry before it is overwritten. */
   keep(key: string): void {
     this.#differs = true;

@@ -72,6 +72,11 @@ export class Follower {
     return this.#base.replica;
   }
 
+  /** The memory of what is kept next to `replica` during a catch-up; see Replica.bytes. */
+  get stagedBytes(): number {
+    return (this.#incoming?.replica.bytes ?? 0) + (this.#before?.bytes ?? 0);
+  }
+
   /** What clients read. It never contains a partial batch (before.ts). */
   get shown(): Shown {
     return INJECTED_BUG === "shown-half-way" ? this.replica : (this.#before ?? this.replica);

@@ -40,6 +40,7 @@ export interface FollowerView {
   readonly lagEntries: number;
   readonly lagMs: number;
   readonly queueBytes: number;
+  readonly full: boolean;
 }
 
 export class GroupLeader {
@@ -107,6 +108,7 @@ export class GroupLeader {
       lagEntries: this.sequence - watermark,
       lagMs: this.#sender.lagMs(watermark),
       queueBytes: this.#sender.queueBytes(follower),
+      full: false,
     };
   }
 

@@ -6,7 +6,8 @@ import { whyLeaderless } from "../../replication/follower/leaderless.ts";
 import type { Node } from "../../replication/node.ts";
 
 /** See KvService.status. */
-export function statusOf({ settings, lab, durable, group, journal, upgraded }: Node): NodeStatus {
+export function statusOf(node: Node): NodeStatus {
+  const { settings, lab, durable, group, journal, upgraded } = node;
   const { leader, record, links } = group;
   const { core } = group.follower;
   const followers =
@@ -34,6 +35,7 @@ export function statusOf({ settings, lab, durable, group, journal, upgraded }: N
     automaticFailover: settings.failoverMs !== undefined,
     storageFailed: journal.failure !== undefined,
     upgraded,
+    memory: node.memory.status,
   };
 }
 

@@ -193,6 +193,8 @@ describe("the settings", () => {
       dataDirectory: undefined,
       cluster: "kvnode",
       maxValueBytes: 1_048_576,
+      maxMemoryBytes: expect.any(Number),
+      eviction: "none",
       linkQueueBytes: 16_777_216,
       pendingBytes: 67_108_864,
       maxConnections: 4_096,
