@@ -3,6 +3,7 @@
  * Both messages are idempotent, so the next heartbeat makes up for a lost one.
  */
 import type { Assignment, ClusterIdentity } from "./assignment.ts";
+import type { DiskStatus } from "./disk.ts";
 
 /** The protocol version. A controller rejects any other. */
 export const HEARTBEAT_PROTOCOL = 1;
@@ -20,6 +21,8 @@ export interface FollowerReport {
   /** The follower has everything that its primary has, except for `lagEntries`. */
   readonly synced: boolean;
   readonly lagEntries: number;
+  /** It lacks more than the writes in flight. Earlier releases do not report this. */
+  readonly lagging?: boolean;
 }
 
 /** A worker's report on its replica of one partition. */
@@ -76,6 +79,8 @@ export interface Heartbeat {
   readonly mapVersion: number;
   /** The worker is about to stop and wants to hand over its primaries. */
   readonly stopping: boolean;
+  /** Earlier releases report none. */
+  readonly disk?: DiskStatus | undefined;
   /** The reports that have changed since the last successful heartbeat, or all reports. */
   readonly copies: readonly ReplicaReport[];
   /** Whether `copies` covers all of the worker's replicas. */

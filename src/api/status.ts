@@ -3,6 +3,7 @@
  * these responses all use the types in this file.
  */
 import type { ClusterIdentity } from "./assignment.ts";
+import type { DiskStatus } from "./disk.ts";
 import type { MemoryStatus } from "./memory.ts";
 
 /** The status of a group member. */
@@ -39,6 +40,8 @@ export interface NodeStatus {
   readonly automaticFailover?: boolean;
   /** The disk is full or failing, so it can't be promoted. Absent like `automaticFailover`. */
   readonly storageFailed?: boolean;
+  /** Absent on earlier releases. */
+  readonly disk?: DiskStatus;
   /** Every member is upgraded, so none can be downgraded. Absent on earlier releases. */
   readonly upgraded?: boolean;
   /** Absent on earlier releases. */
@@ -57,6 +60,8 @@ export interface FollowerStatus {
   readonly lagMs: number;
   /** The unacknowledged bytes in flight to it. */
   readonly queueBytes: number;
+  /** As it last reported it; null if it has not. Absent on earlier releases. */
+  readonly disk?: DiskStatus | null;
   /** It has reached its MAX_MEMORY. Absent on earlier releases. */
   readonly full?: boolean;
 }
@@ -78,6 +83,8 @@ export interface WorkerStatus {
   readonly durable: boolean;
   /** Live keys of all its replicas. */
   readonly keys: number;
+  /** Absent on earlier releases. */
+  readonly disk?: DiskStatus;
   /** How many partitions it leads. */
   readonly primaries: number;
   /** The worker's replicas, in partition order. */
@@ -172,6 +179,8 @@ export interface WorkerView {
   readonly partitions: number;
   /** The number of its primaries. */
   readonly primaries: number;
+  /** As it last reported it; null if it has not. Absent on earlier releases. */
+  readonly disk?: DiskStatus | null;
 }
 
 export interface PartitionView {

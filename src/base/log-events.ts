@@ -60,6 +60,10 @@ const OF_NODES_AND_WORKERS = {
   "redis.failed":
     "A Redis connection was closed because of a bug in kvnode. Please report it and include " +
     "`stack`.",
+  "storage.slow":
+    "Commits have taken 100 ms or longer on average for a sustained time. `reason` says " +
+    "whether leadership moves away from the node.",
+  "storage.fast": "A disk that was slow is fast again.",
   "node.warming":
     "The node is writing to a scratch group for WARM_UP, and opens its ports afterward.",
   "node.warmed": "The warm-up finished after this many `writes`.",
@@ -67,9 +71,13 @@ const OF_NODES_AND_WORKERS = {
   "takeover.waits":
     "The node is a candidate but can't win the election yet. `reason` says which nodes must " +
     "come back.",
+  "takeover.defers":
+    "The node could win the election, but lets a better candidate go first. `reason` says why.",
   "leader.leads": "The node became leader in this epoch.",
   "leader.deposed": "The node stepped down and follows the leader of a later epoch.",
   "leader.handed_over": "The node completed a planned handover of leadership.",
+  "leader.slow":
+    "The leader is handing over because its disk is slow and that of `follower` is much faster.",
   "leader.gave_up":
     "The leader stepped down because it reached too few followers, or its disk failed, for " +
     "FAILOVER_TIMEOUT. Another node can be elected.",
@@ -110,6 +118,8 @@ export const CLUSTER_EVENTS = {
   worker_back: "A worker that was down is sending heartbeats again.",
   worker_draining: "A worker is being drained of its partitions.",
   worker_undrained: "A worker is no longer drained and gets its share of partitions again.",
+  worker_slow: "A worker's disk is slow. Workers with faster disks become the primaries.",
+  worker_fast: "A worker's disk is no longer slow, and it can be a primary again.",
   placed: "The partitions were assigned to workers for the first time.",
   takeover: "A worker was chosen as the new primary of partitions that lost theirs.",
   handover: "A worker was chosen to receive partitions from their primary in a handover.",

@@ -9,6 +9,7 @@
  * Slots, `mapVersion`, and each partition's generation and revision only increase.
  */
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
+import type { DiskStatus } from "../api/disk.ts";
 import type { LeadReport, ReplicaReport } from "../api/heartbeat.ts";
 import type { Ideals } from "./ideals.ts";
 import type { MapLog } from "./map-log.ts";
@@ -63,6 +64,8 @@ export interface Worker {
   formerSender: string | undefined;
   /** Whether it reported that it is about to stop. */
   stopping: boolean;
+  /** From its last heartbeat. Earlier releases report none. */
+  disk?: DiskStatus | undefined;
   /** Whether its last heartbeat came from an earlier release. */
   outdated: boolean;
   /** The latest map version that it reported having. */

@@ -40,6 +40,7 @@ export function workerStatus(state: ClusterState, worker: Worker, nowMs: number)
     heartbeatAgeMs: heartbeatMs === undefined ? null : Math.max(state.nowMs, nowMs) - heartbeatMs,
     partitions: worker.memberships,
     primaries: worker.primaries,
+    disk: worker.disk ?? null,
   };
 }
 

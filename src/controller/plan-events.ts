@@ -73,6 +73,10 @@ function messageOf(change: ClusterChange, partitions: readonly number[]): string
       return `${worker} is being drained.`;
     case "worker_undrained":
       return `${worker} is no longer being drained and can be assigned partitions.`;
+    case "worker_slow":
+      return `${worker} has a slow disk: a commit takes ${change.detail}.`;
+    case "worker_fast":
+      return `${worker} no longer has a slow disk.`;
     case "placed":
       return `Placed: ${change.detail}.`;
     case "takeover":

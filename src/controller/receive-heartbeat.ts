@@ -4,6 +4,7 @@
  * primary is trusted about the state of followers.
  */
 import type { Assignment } from "../api/assignment.ts";
+import type { DiskStatus } from "../api/disk.ts";
 import {
   HEARTBEAT_PROTOCOL,
   type Heartbeat,
@@ -64,6 +65,7 @@ export function receiveHeartbeat(
       state.clusterChanges.push({ type: "worker_stopping", worker: heartbeat.id });
     }
   }
+  receiveDisk(state, worker, heartbeat.disk);
   if (heartbeat.complete) {
     if (!worker.reported) {
       // From now on, a replica that the worker does not report is one that it does not have.
@@ -245,6 +247,20 @@ function updateWorker(state: ClusterState, worker: Worker, heartbeat: Heartbeat)
         partition.waitingSinceMs = state.nowMs;
       }
     }
+  }
+}
+
+function receiveDisk(state: ClusterState, worker: Worker, disk: DiskStatus | undefined): void {
+  const changed = (disk?.slow ?? false) !== (worker.disk?.slow ?? false);
+  worker.disk = disk;
+  if (changed) {
+    const type = disk?.slow ? "worker_slow" : "worker_fast";
+    const detail = `${Math.round(disk?.commitMs ?? 0)} ms`;
+    state.clusterChanges.push({ type, worker: worker.record.id, detail });
+  }
+  // A slow primary is reconsidered each time, because another disk may have become faster.
+  if (changed || (disk?.slow === true && worker.primaries > 0)) {
+    markAll(state, worker);
   }
 }
 

@@ -5,6 +5,7 @@
  */
 
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
+import type { DiskStatus } from "../api/disk.ts";
 import type { CreateEngine } from "../api/engine.ts";
 import { blankRecord, type GroupRecord, type IncarnationRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
@@ -16,6 +17,7 @@ import { GroupClock } from "../entries/group-clock.ts";
 import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
 import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
 import { Replica } from "../entries/replica.ts";
+import type { DiskMonitor } from "./disk-monitor.ts";
 import type { VoteState } from "./election/vote-count.ts";
 import { withIncarnationRecords } from "./election/votes.ts";
 import type { Shown } from "./follower/before.ts";
@@ -64,6 +66,9 @@ export interface GroupOptions {
   /** Called when this node becomes or stops being leader, and when a follower syncs or is lost. */
   changed(): void;
   readonly journal: Journal;
+  readonly disk: DiskMonitor;
+  /** The disk of a node that has opened a link to this one, if it reports it. */
+  dialerDisk(address: string): DiskStatus | undefined;
   readonly createEngine: CreateEngine;
   readonly clock: Clock;
   readonly random: Random;

@@ -4,9 +4,11 @@
  * links/peer-connection.ts.
  */
 
+import type { DiskStatus } from "../api/disk.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { isSamePlace } from "../base/loopback.ts";
+import type { DiskMonitor } from "./disk-monitor.ts";
 import type { Group } from "./group.ts";
 import { type Builds, isCallHello, protocolOf } from "./links/builds.ts";
 import { answerToProbe, isProbe } from "./links/mtu-probe.ts";
@@ -26,6 +28,8 @@ interface InboundLink {
   /** The peer's `hello`; undefined until it arrives. */
   hello: HelloMessage | undefined;
   lastHeardMs: number;
+  /** The peer's disk, from its last ping. */
+  disk?: DiskStatus | undefined;
   /** Set once the link has been handed over as a call link. */
   callee?: LinkEvents | undefined;
 }
@@ -34,6 +38,7 @@ export interface InboundLinksOptions {
   /** This node's `hello`. */
   readonly hello: HelloMessage;
   readonly builds: Builds;
+  readonly disk: Pick<DiskMonitor, "status">;
   /** A live view of this node's groups, by number. */
   readonly groups: ReadonlyMap<number, Group>;
   /** How long a peer may be silent before its link is closed. */
@@ -81,6 +86,11 @@ export class InboundLinks {
     }
   }
 
+  /** The disk of the node that advertises this address, if it is connected and reports it. */
+  diskOf(address: string): DiskStatus | undefined {
+    return [...this.#inbound].findLast(({ hello }) => hello?.address === address)?.disk;
+  }
+
   stop(): void {
     for (const { link } of this.#inbound) {
       link.close("this node is stopping");
@@ -97,7 +107,7 @@ export class InboundLinks {
     } else if (message.type === "refuse") {
       link.close(`refused: ${message.reason}`);
     } else if (hello !== undefined && message.type !== "calls") {
-      this.#fromPeer(link, hello, message);
+      this.#fromPeer(inbound, hello, message);
     }
   }
 
@@ -159,10 +169,12 @@ export class InboundLinks {
     return true;
   }
 
-  #fromPeer(link: Link, hello: HelloMessage, message: FromPeer): void {
-    const { groups, logger } = this.#options;
+  #fromPeer(inbound: InboundLink, hello: HelloMessage, message: FromPeer): void {
+    const { groups, logger, disk } = this.#options;
+    const { link } = inbound;
     if (message.type === "ping") {
-      link.send({ type: "pong", receivedBytes: link.receivedBytes });
+      inbound.disk = message.disk;
+      link.send({ type: "pong", receivedBytes: link.receivedBytes, disk: disk.status });
     } else if (isProbe(message)) {
       link.send(answerToProbe(message));
     } else if (message.type === "leave") {

@@ -12,6 +12,7 @@ import { type GroupChange, type Storage, StorageError } from "../api/storage.ts"
 import { pushAll } from "../base/arrays.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
+import type { DiskMonitor } from "./disk-monitor.ts";
 import type { Network } from "./links/network.ts";
 
 const RETRY_AFTER_MS = 500;
@@ -48,6 +49,7 @@ export interface JournalOptions {
   readonly network: Pick<Network, "together">;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly disk?: Pick<DiskMonitor, "committed">;
 }
 
 export class Journal {
@@ -147,15 +149,15 @@ export class Journal {
   }
 
   #store(changes: readonly GroupChange[]): void {
-    const { storage, clock } = this.#options;
-    if (this.observer === undefined) {
-      storage.commit(changes);
-      return;
-    }
+    const { storage, clock, disk } = this.#options;
     const startedMs = clock.nowMs();
     storage.commit(changes);
-    const entries = changes.reduce((sum, change) => sum + (change.entries?.length ?? 0), 0);
-    this.observer.committed(clock.nowMs() - startedMs, entries);
+    const endedMs = clock.nowMs();
+    disk?.committed(startedMs, endedMs);
+    if (this.observer !== undefined) {
+      const entries = changes.reduce((sum, change) => sum + (change.entries?.length ?? 0), 0);
+      this.observer.committed(endedMs - startedMs, entries);
+    }
   }
 
   #notify(): void {

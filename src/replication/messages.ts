@@ -6,6 +6,7 @@
  * `AnswerMessage`s.
  */
 
+import type { DiskStatus } from "../api/disk.ts";
 import type { GroupIdentity, IncarnationRecord } from "../api/group-record.ts";
 import type { Entry } from "../entries/entry.ts";
 import type { FetchedPage } from "./election/state-merge.ts";
@@ -35,12 +36,16 @@ export interface RefuseMessage {
 /** The dialer's keep-alive, answered by `pong`. */
 export interface PingMessage {
   readonly type: "ping";
+  /** The sender's disk. Protocol 4 only, and not on call links. */
+  readonly disk?: DiskStatus | undefined;
 }
 
 export interface PongMessage {
   readonly type: "pong";
   /** How many bytes have arrived on this link, including the ping. */
   readonly receivedBytes: number;
+  /** See PingMessage. */
+  readonly disk?: DiskStatus | undefined;
 }
 
 /** Sent by the dialer when a group stops using the link. The group treats the link as closed. */
@@ -73,6 +78,11 @@ export interface PreVoteMessage {
    * out.
    */
   readonly generation: number;
+  /**
+   * The sender could win an election but would rather have the receiver lead, which then campaigns
+   * without waiting for its timer. Protocol 4 only.
+   */
+  readonly defers?: boolean | undefined;
 }
 
 /** The fields of every message that belongs to an epoch. */

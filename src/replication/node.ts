@@ -17,6 +17,7 @@ import type { Cancel, Clock } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
 import { type Random, randomId } from "../base/random.ts";
+import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "./disk-monitor.ts";
 import { type Follower, Leaderless } from "./follower/leaderless.ts";
 import { Group } from "./group.ts";
 import type { GroupOptions } from "./group-state.ts";
@@ -88,6 +89,7 @@ export class Node {
   readonly settings: NodeSettings;
   readonly lab: LabSettings;
   readonly journal: Journal;
+  readonly disk: DiskMonitor;
   readonly memory: Memory;
   /** Whether stored data survives a restart. */
   readonly durable: boolean;
@@ -133,12 +135,19 @@ export class Node {
     this.builds = builds;
     this.#hello = { type: "hello", cluster, node: nodeId, instance, address };
     const silenceMs = silenceFor(settings.failoverMs);
-    this.#pool = new LinkPool({ ...parts, hello: this.#hello, builds, silenceMs });
-    this.journal = new Journal(parts);
+    const disk = new DiskMonitor({
+      windowMs: settings.failoverMs ?? DISK_WINDOW_MS,
+      advice: slowDiskAdvice(settings),
+      logger: parts.logger,
+    });
+    this.disk = disk;
+    this.#pool = new LinkPool({ ...parts, hello: this.#hello, builds, silenceMs, disk });
+    this.journal = new Journal({ ...parts, disk });
     this.#inbound = new InboundLinks({
       ...parts,
       hello: this.#hello,
       builds,
+      disk,
       groups: this.#groups,
       silenceMs,
       leaderLost: (leader, reason) => this.#leaderLost(leader, reason),
@@ -266,6 +275,8 @@ export class Node {
       pace: this.#pace,
       memory: this.memory,
       journal: this.journal,
+      disk: this.disk,
+      dialerDisk: (address) => this.#inbound.diskOf(address),
       changed: () => this.groupChanged(group),
     });
     this.#groups.set(group, added);
@@ -354,6 +365,7 @@ export class Node {
   }
 
   #tick(): void {
+    this.disk.tick(this.#parts.clock.nowMs());
     for (const group of this.#groups.values()) {
       group.tick();
     }

@@ -1,5 +1,6 @@
 /** Codecs shared by several kinds of frames. The frame layout is described in frames.ts. */
 
+import type { DiskStatus } from "../api/disk.ts";
 import type { GroupIdentity, IncarnationRecord } from "../api/group-record.ts";
 import {
   COUNT,
@@ -10,6 +11,7 @@ import {
   fields,
   list,
   NAME,
+  NUMBER,
   optional,
   UINT32,
 } from "../base/codec.ts";
@@ -132,6 +134,19 @@ export const VOTE_STATE = fields<VoteState>({
   quorum: fields({ writes: UINT32, elections: UINT32, target: UINT32 }),
   incarnationRecords: INCARNATION_RECORDS,
 });
+
+const DURATION: Codec<number> = {
+  write: NUMBER.write,
+  read(from) {
+    const ms = NUMBER.read(from);
+    if (!(Number.isFinite(ms) && ms >= 0)) {
+      throw new FrameError("a duration is invalid");
+    }
+    return ms;
+  },
+};
+
+export const DISK = optional(fields<DiskStatus>({ commitMs: DURATION, slow: FLAG }));
 
 export const BUILDING = optional(
   fields<Building>({ epoch: EPOCH, watermark: COUNT, pagedTo: COUNT }),

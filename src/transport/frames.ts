@@ -34,6 +34,7 @@ import type {
 import {
   ACK,
   BUILDING,
+  DISK,
   ENTRIES,
   IDENTITY,
   INCARNATION_RECORDS,
@@ -135,6 +136,9 @@ function withEntries(entries: Codec<readonly Entry[]>) {
 
 const WITH_ENTRIES = withEntries(ENTRIES);
 
+/** The fields of `preVote` in both protocols. */
+const PRE_VOTE = { group: UINT32, copy: COUNT, generation: COUNT };
+
 /** The fields of `state` in both protocols. */
 const STATE = {
   copy: COUNT,
@@ -149,7 +153,7 @@ const STATE = {
 const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   hello: plain("hello", { cluster: NAME, instance: NAME, node: NAME, address: NAME }),
   refuse: plain("refuse", { reason: NAME }),
-  preVote: plain("preVote", { group: UINT32, copy: COUNT, generation: COUNT }),
+  preVote: plain("preVote", { ...PRE_VOTE, defers: optional(FLAG) }),
   lead: inEpoch("lead", {
     identity: IDENTITY,
     slot: UINT32,
@@ -187,8 +191,8 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   compared: WITH_ENTRIES.compared,
   heartbeat: HEARTBEAT_MESSAGE,
   acknowledge: ACKNOWLEDGE_MESSAGE,
-  ping: plain("ping", {}),
-  pong: plain("pong", { receivedBytes: COUNT }),
+  ping: plain("ping", { disk: DISK }),
+  pong: plain("pong", { receivedBytes: COUNT, disk: DISK }),
   leave: plain("leave", { group: UINT32 }),
   requestBarrier: inEpoch("requestBarrier", { number: COUNT, receivedBytes: COUNT }),
   barrier: inEpoch("barrier", { number: COUNT, sequence: COUNT, clockMs: COUNT }),
@@ -203,6 +207,9 @@ const CODECS: readonly Codec<PeerMessage>[] = Object.values(MESSAGES);
 const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
   ...MESSAGES,
   ...withEntries(OLD_ENTRIES),
+  preVote: plain("preVote", { ...PRE_VOTE, defers: constant(undefined) }),
+  ping: plain("ping", { disk: constant(undefined) }),
+  pong: plain("pong", { receivedBytes: COUNT, disk: constant(undefined) }),
   state: inEpoch("state", { ...STATE, upgraded: constant(false) }),
 }).slice(0, KINDS.indexOf("leave") + 1);
 

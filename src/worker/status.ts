@@ -40,6 +40,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
     minDelayMs: lab.minDelayMs,
     maxDelayMs: lab.maxDelayMs,
     durable,
+    disk: node.disk.status,
     keys: partitions.reduce((sum, { keys }) => sum + keys, 0),
     primaries: partitions.filter(({ role }) => role === "primary").length,
     partitions,

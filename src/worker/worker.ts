@@ -195,6 +195,7 @@ export class Worker {
       settings: { partitions, replicas, writeQuorum },
       mapVersion: this.map.version,
       stopping: this.#leaving,
+      disk: this.node.disk.status,
     };
   }
 

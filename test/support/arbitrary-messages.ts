@@ -67,6 +67,8 @@ const voteState = fc.record({
 const copy = fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: count });
 const vouching = { vouched: count, forcedEpoch: epoch };
 
+const disk = fc.option(fc.record({ commitMs: epoch, slow: fc.boolean() }), { nil: undefined });
+
 const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type: Type }> } = {
   hello: fc.record({
     type: fc.constant("hello"),
@@ -76,8 +78,8 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     address: name,
   }),
   refuse: fc.record({ type: fc.constant("refuse"), reason: name }),
-  ping: fc.constant({ type: "ping" as const }),
-  pong: fc.record({ type: fc.constant("pong"), receivedBytes: count }),
+  ping: fc.record({ type: fc.constant("ping"), disk }),
+  pong: fc.record({ type: fc.constant("pong"), receivedBytes: count, disk }),
   leave: fc.record({ type: fc.constant("leave"), group: uint32 }),
   calls: fc.record({
     type: fc.constant("calls"),
@@ -87,6 +89,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   preVote: fc.record({
     type: fc.constant("preVote"),
     ...{ group: uint32, copy, generation: copy },
+    defers: fc.option(fc.boolean(), { nil: undefined }),
   }),
   lead: fc.record({
     type: fc.constant("lead"),

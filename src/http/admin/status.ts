@@ -51,6 +51,11 @@ export const WHY_NOT_READY = {
   description: "Why the node is not ready.",
 };
 
+/** The OpenAPI description of the field `disk`. */
+export const DISK_FIELD = {
+  description: "The average time of recent commits, and whether it has been too long for a while.",
+};
+
 /** The result of `/ready`, as status fields. */
 export function readinessFields(readiness: Readiness) {
   return { ready: readiness.ready, reason: readiness.ready ? null : readiness.reason };
@@ -128,6 +133,7 @@ const EXAMPLE = {
       lagEntries: 0,
       lagMs: 0,
       queueBytes: 0,
+      disk: { commitMs: 0.4, slow: false },
       full: false,
     },
   ],
@@ -138,6 +144,7 @@ const EXAMPLE = {
   possibleLoss: [],
   automaticFailover: false,
   storageFailed: false,
+  disk: { commitMs: 0.4, slow: false },
   upgraded: true,
   memory: MEMORY_EXAMPLE,
   ready: true,
@@ -159,6 +166,7 @@ const FIELDS = {
   durable: { description: "Whether the node's data survives a restart." },
   automaticFailover: { description: "Whether FAILOVER_TIMEOUT is set." },
   storageFailed: { description: "Whether the node's disk is full or failing." },
+  disk: DISK_FIELD,
   upgraded: { description: "Whether every member is upgraded, so that none can be downgraded." },
   promised: { description: "The highest epoch that the node has voted for." },
   reason: WHY_NOT_READY,

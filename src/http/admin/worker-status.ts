@@ -6,7 +6,7 @@ import { describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
-import { MEMORY_EXAMPLE, readinessFields, WHY_NOT_READY } from "./status.ts";
+import { DISK_FIELD, MEMORY_EXAMPLE, readinessFields, WHY_NOT_READY } from "./status.ts";
 
 /** The cost grows with the number of replicas, not with the number of keys. */
 export function workerStatus({ address, service }: HttpParts, partitioned: PartitionedService) {
@@ -68,6 +68,7 @@ const EXAMPLE = {
   controllerReason: null,
   cluster: { id: "5f0c1d2e3a4b5c6d", name: "kvnode", partitions: 64, replicas: 3, writeQuorum: 2 },
   durable: true,
+  disk: { commitMs: 0.4, slow: false },
   primaries: 1,
   partitions: [REPLICA],
   possibleLoss: [],
@@ -108,6 +109,7 @@ const DOC = describeRoute({
         controllerReason: { type: "string", nullable: true },
         cluster: { nullable: true },
         partitions: { items: REPLICA_SCHEMA },
+        disk: DISK_FIELD,
         reason: WHY_NOT_READY,
       }),
       example: EXAMPLE,

@@ -3,6 +3,7 @@
  * `id` and `address` are required, and the other fields have defaults. Unknown fields are ignored.
  */
 
+import type { DiskStatus } from "../../api/disk.ts";
 import {
   type FollowerReport,
   HEARTBEAT_PROTOCOL,
@@ -53,6 +54,7 @@ export function readHeartbeat(text: string): Heartbeat {
     settings: settingsIn(fields),
     mapVersion: wholeIn(fields, "mapVersion", { max: Number.MAX_SAFE_INTEGER, fallback: 0 }),
     stopping: booleanIn(fields, "stopping", false),
+    disk: fields.disk == null ? undefined : diskOf(fields.disk),
     copies: listIn(fields, "copies", PARTITIONS_MAX).map(copyOf),
     complete: booleanIn(fields, "complete", false),
   };
@@ -102,6 +104,11 @@ function settingsIn(fields: Fields): Heartbeat["settings"] {
   };
 }
 
+function diskOf(value: unknown): DiskStatus {
+  const fields = asFields(value, 'The field "disk"');
+  return { commitMs: numberIn(fields, "commitMs"), slow: booleanIn(fields, "slow") };
+}
+
 function copyOf(value: unknown): ReplicaReport {
   const fields = asFields(value, "A report in copies");
   return {
@@ -133,6 +140,7 @@ function followerOf(value: unknown): FollowerReport {
     connected: booleanIn(fields, "connected"),
     synced: booleanIn(fields, "synced"),
     lagEntries: numberIn(fields, "lagEntries"),
+    lagging: booleanIn(fields, "lagging", false),
   };
 }
 

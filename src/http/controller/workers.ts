@@ -26,6 +26,7 @@ export const WORKER_EXAMPLE = {
   heartbeatAgeMs: 312,
   partitions: 48,
   primaries: 16,
+  disk: { commitMs: 0.4, slow: false },
 };
 
 /** The OpenAPI schema of a worker. */
@@ -39,6 +40,7 @@ export const WORKER_SCHEMA = schemaOf(WORKER_EXAMPLE, Object.keys(WORKER_EXAMPLE
   },
   partitions: { description: "The number of partitions with a replica on this worker." },
   primaries: { description: "The number of partitions whose primary is this worker." },
+  disk: { nullable: true, description: "The speed of its disk; null until it has reported it." },
 });
 
 const DOC = describeRoute({

@@ -3,6 +3,7 @@
  * connection is opened for its first subscriber and closed shortly after the last one leaves,
  * because a group that releases a link often needs it again.
  */
+import type { DiskStatus } from "../../api/disk.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type Logger, silentLogger } from "../../base/log.ts";
 import type { Random } from "../../base/random.ts";
@@ -19,6 +20,8 @@ const CHECK_MS = 1_000;
 export interface LinkPoolOptions {
   readonly hello: HelloMessage;
   readonly builds: Builds;
+  /** This node's disk, which pings report. */
+  readonly disk?: { readonly status: DiskStatus };
   /** See PeerConnection. */
   readonly silenceMs: number;
   readonly network: Network;

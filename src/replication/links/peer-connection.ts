@@ -4,6 +4,7 @@
  * backoff until it is stopped. Messages sent while it is down are dropped; their sender brings the
  * peer up to date after the connection is back.
  */
+import type { DiskStatus } from "../../api/disk.ts";
 import { minOf } from "../../base/arrays.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
@@ -48,6 +49,8 @@ export interface PeerConnectionOptions {
   readonly address: string;
   readonly hello: HelloMessage;
   readonly builds: Builds;
+  /** This node's disk, which pings report. */
+  readonly disk?: { readonly status: DiskStatus };
   /** How long the peer may be silent before it counts as gone. */
   readonly silenceMs: number;
   readonly network: Network;
@@ -65,6 +68,7 @@ export class PeerConnection {
   #greeted = false;
   #connected = false;
   #peer: HelloMessage | undefined;
+  #disk: DiskStatus | undefined;
   #lastHeardMs = 0;
   #sentBytes = 0;
   #confirmedBytes = 0;
@@ -97,6 +101,11 @@ export class PeerConnection {
   /** Whether the connection is open, the handshake is complete, and large messages arrive. */
   get connected(): boolean {
     return this.#connected;
+  }
+
+  /** The peer's disk, from its last `pong`. Earlier releases do not report it. */
+  get disk(): DiskStatus | undefined {
+    return this.#disk;
   }
 
   /** How many bytes have been sent on this connection. */
@@ -232,7 +241,7 @@ export class PeerConnection {
     }
     this.#pings += 1;
     this.#pingedAtMs = probes ? undefined : this.#nowMs();
-    this.send({ type: "ping" });
+    this.send({ type: "ping", disk: this.#options.disk?.status });
     this.#pingedBytes = this.#sentBytes;
   }
 
@@ -256,7 +265,8 @@ export class PeerConnection {
   }
 
   /** Anything sent before the ping has either arrived before it or is lost. */
-  #answered({ receivedBytes }: PongMessage): void {
+  #answered({ receivedBytes, disk }: PongMessage): void {
+    this.#disk = disk;
     const pingedBytes = this.#pingedBytes ?? 0;
     this.#pingedBytes = undefined;
     if (receivedBytes < pingedBytes) {

@@ -3,6 +3,7 @@
  * connection is, unless this group has rejected the peer. Messages sent while it is down are
  * dropped.
  */
+import type { DiskStatus } from "../../api/disk.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { Member } from "../members.ts";
 import type { AnswerMessage, DialerMessage, HelloMessage } from "../messages.ts";
@@ -79,6 +80,11 @@ export class PeerLink implements Subscriber {
   get outstandingBytes(): number {
     const connection = this.#pooled?.connection;
     return connection === undefined ? 0 : connection.sentBytes - connection.confirmedBytes;
+  }
+
+  /** The peer's disk as it last reported it, if it has. */
+  get disk(): DiskStatus | undefined {
+    return this.#pooled?.connection.disk;
   }
 
   /** The connection's fastest recent round trip in ms; undefined before the first. */

@@ -12,8 +12,8 @@ export function statusOf(node: Node): NodeStatus {
   const { core } = group.follower;
   const followers =
     leader &&
-    links?.peers.map(({ peer, address }, index) => {
-      return { node: peer?.node ?? address, address, ...leader.followerView(index) };
+    links?.peers.map(({ peer, address, disk = null }, index) => {
+      return { node: peer?.node ?? address, address, disk, ...leader.followerView(index) };
     });
   return {
     node: settings.nodeId,
@@ -34,6 +34,7 @@ export function statusOf(node: Node): NodeStatus {
     possibleLoss: group.possibleLoss,
     automaticFailover: settings.failoverMs !== undefined,
     storageFailed: journal.failure !== undefined,
+    disk: node.disk.status,
     upgraded,
     memory: node.memory.status,
   };

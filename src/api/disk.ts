@@ -1,0 +1,20 @@
+/** The speed of a node's disk, as nodes report it to each other, the controller and operators. */
+
+/** A disk whose commits take this long on average for a sustained time is slow. */
+export const SLOW_COMMIT_MS = 100;
+/** Moving leadership is worth it only if the other disk is this many times faster. */
+const FASTER_BY = 5;
+
+export interface DiskStatus {
+  /** The average duration of recent commits; close to 0 without a disk. */
+  readonly commitMs: number;
+  /** Commits have taken SLOW_COMMIT_MS or longer for several FAILOVER_TIMEOUTs. */
+  readonly slow: boolean;
+}
+
+/** Whether `disk` is much faster than `than`. Earlier releases report none, and never are. */
+export function isMuchFaster(disk: DiskStatus | null | undefined, than: DiskStatus): boolean {
+  return (
+    disk != null && than.commitMs >= SLOW_COMMIT_MS && disk.commitMs * FASTER_BY <= than.commitMs
+  );
+}

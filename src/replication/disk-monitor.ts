@@ -1,0 +1,94 @@
+/**
+ * Measures how long this node's commits take, and decides whether its disk is slow.
+ *
+ * Commits are averaged over windows of one FAILOVER_TIMEOUT. The verdict changes only after several
+ * windows in a row, so neither a single long commit nor a checkpoint changes it. A window starts
+ * with a commit, which means that an idle disk keeps its last verdict.
+ */
+
+import { type DiskStatus, SLOW_COMMIT_MS } from "../api/disk.ts";
+import type { Logger } from "../base/log.ts";
+
+/** The length of a window without FAILOVER_TIMEOUT, as on a worker. */
+export const DISK_WINDOW_MS = 2_000;
+/** How many windows in a row must contradict the verdict to change it. */
+export const DISK_WINDOWS = 3;
+/** A slow disk has recovered below this average. The gap keeps the verdict from flapping. */
+const RECOVERED_MS = SLOW_COMMIT_MS / 2;
+
+export interface DiskMonitorOptions {
+  readonly windowMs: number;
+  /** What happens, or what to do, if the disk is slow; for the log. */
+  readonly advice: string;
+  readonly logger: Logger;
+}
+
+export class DiskMonitor {
+  readonly #options: DiskMonitorOptions;
+  #status: DiskStatus = { commitMs: 0, slow: false };
+  /** The start of the current window's first commit. */
+  #startedMs = 0;
+  #commits = 0;
+  #totalMs = 0;
+  /** How many windows in a row have contradicted the verdict. */
+  #contradictions = 0;
+
+  constructor(options: DiskMonitorOptions) {
+    this.#options = options;
+  }
+
+  /** The result of the last complete window. */
+  get status(): DiskStatus {
+    return this.#status;
+  }
+
+  /** Records a successful commit. */
+  committed(startedMs: number, endedMs: number): void {
+    if (this.#commits === 0) {
+      this.#startedMs = startedMs;
+    }
+    this.#commits += 1;
+    this.#totalMs += endedMs - startedMs;
+    this.tick(endedMs);
+  }
+
+  /** Called periodically, to end a window after which no commit follows. */
+  tick(nowMs: number): void {
+    if (this.#commits > 0 && nowMs - this.#startedMs >= this.#options.windowMs) {
+      this.#endWindow();
+    }
+  }
+
+  #endWindow(): void {
+    const commitMs = Math.round((this.#totalMs / this.#commits) * 1_000) / 1_000;
+    this.#commits = 0;
+    this.#totalMs = 0;
+    const { slow } = this.#status;
+    const contradicts = slow ? commitMs < RECOVERED_MS : commitMs >= SLOW_COMMIT_MS;
+    this.#contradictions = contradicts ? this.#contradictions + 1 : 0;
+    if (this.#contradictions < DISK_WINDOWS) {
+      this.#status = { commitMs, slow };
+      return;
+    }
+    this.#contradictions = 0;
+    this.#status = { commitMs, slow: !slow };
+    const { logger, advice } = this.#options;
+    if (slow) {
+      logger.info("storage.fast", { commitMs });
+    } else {
+      logger.warn("storage.slow", { commitMs, reason: advice });
+    }
+  }
+}
+
+/** Says what follows from a slow disk on a node with these settings. */
+export function slowDiskAdvice(node: { role: string; failoverMs?: number | undefined }): string {
+  const consequence =
+    node.role === "worker"
+      ? "The controller moves its primaries to workers with faster disks, if there are any."
+      : node.failoverMs === undefined
+        ? "If it is the leader, it stays the leader because FAILOVER_TIMEOUT is not set; run " +
+          "kvnode promote on a node with a faster disk."
+        : "If it is the leader, it hands over to a follower with a faster disk, if there is one.";
+  return `This node's disk is slow; check or replace it. ${consequence}`;
+}
