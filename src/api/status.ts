@@ -34,6 +34,12 @@ export interface NodeStatus {
   readonly promised: number;
   /** The URLs of all members. Empty until the node has joined a group. */
   readonly members: readonly string[];
+  /** By URL, the names of the other members that it has talked to. Absent like `groupId`. */
+  readonly names?: Readonly<Record<string, string>>;
+  /** Null until the node has joined a group. Absent on workers and on earlier releases. */
+  readonly groupId?: string | null;
+  /** The quorum that elections assume. It is below `writeQuorum` while a change is pending. */
+  readonly electionQuorum?: number | null;
   /** Human-readable reports of what may have been lost, and on which nodes. Normally empty. */
   readonly possibleLoss: readonly string[];
   /** FAILOVER_TIMEOUT is set. Absent on workers and on earlier releases. */

@@ -21,12 +21,14 @@ export interface Member {
   readonly isHostUnknown: boolean;
   /** Undefined for the leader itself, and if no leader responded. */
   readonly follower: FollowerStatus | undefined;
+  /** The name that it had when another member last talked to it. */
+  readonly lastName?: string | undefined;
 }
 
-/** Returns the name that the node or its leader reports, or `?` if only the address is known. */
-export function nameOf({ address, status, follower }: Member): string {
+/** Returns the name that the node or another member reports, or `?` if none knows it. */
+export function nameOf({ address, status, follower, lastName }: Member): string {
   const listed = follower?.node === address ? undefined : follower?.node;
-  return status?.node ?? listed ?? "?";
+  return status?.node ?? listed ?? lastName ?? "?";
 }
 
 export interface Group {
@@ -50,9 +52,12 @@ export async function findGroup(node: string, timeoutMs: number): Promise<Group>
   const members = await queryAll(entryNode, client);
   const leader = leaderOf(members);
   const views = new Map(leader?.status?.followers.map((view) => [view.address, view]));
+  const names = new Map(members.flatMap(({ status }) => Object.entries(status?.names ?? {})));
   const others = members
     .filter((member) => member !== leader && !isListedByName(member, views))
-    .map((member) => ({ ...member, follower: views.get(member.address) }));
+    .map(({ address, ...member }) => {
+      return { address, ...member, follower: views.get(address), lastName: names.get(address) };
+    });
   return {
     members: leader === undefined ? others : [leader, ...others],
     leader,

@@ -20,8 +20,8 @@ export function printLine(text: string): void {
 }
 
 /** Prints a message to stderr. Tokens are redacted, in case one was passed as an argument. */
-export function printNote(text: string): void {
-  process.stderr.write(`${printable(text).replace(/kvn_[\w-]{20,}/g, "kvn_…")}\n`);
+export function printNote(text: string, paint = (plain: string) => plain): void {
+  process.stderr.write(`${paint(printable(text).replace(/kvn_[\w-]{20,}/g, "kvn_…"))}\n`);
 }
 
 /** Prints a result as one line of JSON. */

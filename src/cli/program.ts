@@ -28,6 +28,7 @@ import { handleOutputErrors, printNote } from "./output.ts";
 import { addPromote } from "./promote.ts";
 import { forgetProxies } from "./proxies.ts";
 import { addPut } from "./put.ts";
+import { addQuorum } from "./quorum.ts";
 import { addRestore } from "./restore.ts";
 import { addServe, type Serve } from "./serve.ts";
 import { addSettle } from "./settle.ts";
@@ -84,6 +85,7 @@ export function createProgram(parts: ProgramParts): Command {
   addCheck(program);
   parts.lab.addProve(program);
   addPromote(program);
+  addQuorum(program);
   addDrain(program);
   addHealth(program);
   addToken(program);

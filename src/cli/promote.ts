@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import type { StatusAnswer } from "../api/status.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
-import { configCommand } from "./advised-commands.ts";
+import { quorumCommand } from "./advised-commands.ts";
 import { addClientOptions, type ClientOptions } from "./client-options.ts";
 import { NodeClient, pollUntil, type Reply, refusal } from "./node-client.ts";
 import { colors, printJson, printLine, printNote } from "./output.ts";
@@ -55,13 +55,13 @@ export function addPromote(program: Command): void {
 
 async function promote(options: PromoteOptions): Promise<void> {
   const force = options.forceUnclean ?? false;
-  if (force) printNote(colors.yellow(WARNING));
+  if (force) printNote(WARNING, colors.yellow);
   const newLeader = await runElection(options, force);
   const { ready, reason, advice } = await waitUntilReady(options);
   if (options.json) return printJson({ ...newLeader, ready, reason });
   const { node, leader, epoch } = newLeader;
   printLine(`${node} (${leader ?? options.node}) is the leader in epoch ${epoch}.`);
-  if (!ready) printNote(colors.yellow(`It can't accept writes yet: ${reason}${advice}`));
+  if (!ready) printNote(`It can't accept writes yet: ${reason}${advice}`, colors.yellow);
 }
 
 interface Readiness {
@@ -100,11 +100,7 @@ async function waitUntilReady(options: PromoteOptions): Promise<Readiness> {
 function lowerQuorum(options: PromoteOptions, { followers, writeQuorum }: StatusAnswer): string {
   const connectedCount = followers.filter(({ connected }) => connected).length;
   if (writeQuorum === null || connectedCount >= writeQuorum) return "";
-  const command = configCommand(
-    options.node,
-    { writeQuorum: connectedCount, force: true },
-    options,
-  );
+  const command = quorumCommand(options, connectedCount, true);
   return ` If they are permanently lost, lower the write quorum to ${connectedCount}: ${command}`;
 }
 

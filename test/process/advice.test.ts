@@ -3,7 +3,8 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
 import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
-import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
+import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
+import { runShell } from "../support/shell.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -14,23 +15,29 @@ const env = { KVNODE_TOKEN: credentials.tokens.admin };
 const shared = { ...credentials.env, FAILOVER_TIMEOUT: "1s", REPLICATION_TIMEOUT: "300ms" };
 let leader: GroupNode;
 let follower: GroupNode;
+let third: GroupNode;
 
 beforeAll(async () => {
   const own = () => ({ ...shared, WRITE_QUORUM: "0", DATA_DIR: makeDirectory() });
-  [leader, follower] = await nodes.group(own);
+  [leader, follower, third] = await nodes.group(own);
 });
 afterAll(() => nodes[Symbol.asyncDispose]());
 
-async function notesOf({ url }: GroupNode): Promise<string> {
-  const args = ["status", "--node", url, "--ca", credentials.tls.TLS_CA];
-  return (await runKvnode(args, { env })).stderr;
+function status({ url }: GroupNode, ...flags: string[]) {
+  return runKvnode(["status", "--node", url, "--ca", credentials.tls.TLS_CA, ...flags], { env });
 }
 
-/** Runs the command at the end of the notes in a shell, exactly as printed. */
+async function notesOf(node: GroupNode): Promise<string> {
+  return (await status(node)).stderr;
+}
+
+/** Runs the commands of the notes in a shell, exactly as printed. */
 function follow(notes: string) {
-  const [advised = "false"] = /(curl|kvnode promote) .*$/.exec(notes.trim()) ?? [];
-  const line = advised.replace(/^kvnode/, '"$@"');
-  return runKvnode(KVNODE_COMMAND, { command: ["sh", "-c", line, "sh"], env });
+  return runShell(notes.match(/^ {2}kvnode .*$/gm)?.join("\n") ?? "false", { env });
+}
+
+async function writeTo(node: GroupNode) {
+  return nodes.ask(node, "PUT /kv/a", { as: "write", body: { value: 1 } });
 }
 
 test("a node that adds itself to MEMBERS reports that it is not a member", async () => {
@@ -54,18 +61,37 @@ test("a node that adds itself to MEMBERS reports that it is not a member", async
 
 test("the advice for a lost leader at quorum 0 is correct and works", async () => {
   leader.kill("SIGKILL");
-  const refusal = async () =>
-    (await nodes.ask(follower, "PUT /kv/a", { as: "write", body: { value: 1 } })).body.message;
+  const refusal = async () => (await writeTo(follower)).body.message;
   await waitUntil(async () => /Too few nodes .* start /.test(await refusal()), {
     what: "a refusal that names the missing node",
   });
-  const notes = await notesOf(follower);
+  const { stdout, stderr: notes } = await status(follower);
+  expect(stdout).toMatch(/^node1 +\S+ +leader +\d+ +unreachable$/m);
   expect(notes).toContain(`a safe election needs more nodes: start ${leader.url}.`);
+  expect(notes).toContain("need a token with the role admin");
   expect(await follow(notes)).toMatchObject({ code: 0 });
+  await nodes.ready(follower, third);
 });
 
-test.skipIf(Bun.which("curl") === null)("the warning about quorum 0 names a fix", async () => {
-  const notes = (await notesOf(follower)).split("\n").find((line) => line.includes("quorum 0"));
-  expect((await follow(notes ?? "")).stdout).toContain('"writeQuorum":1');
+test("the warning about quorum 0 names a fix", async () => {
+  expect((await follow(await notesOf(follower))).stdout).toBe("Writes now need 1 follower.\n");
   expect(await notesOf(follower)).not.toContain("quorum 0");
+});
+
+test("the last of three nodes accepts writes after the advised commands", async () => {
+  follower.kill("SIGKILL");
+  const hasNoLeader = async () => /Too few nodes/.test((await writeTo(third)).body.message);
+  await waitUntil(hasNoLeader, { what: "the last node to be without a leader" });
+  const { notes } = JSON.parse((await status(third, "--json")).stdout);
+  const [promote, lower] = notes.at(-1).commands;
+  expect([promote, lower]).toEqual([
+    expect.stringMatching(/^kvnode promote .* --force-unclean$/),
+    expect.stringMatching(/^kvnode quorum 0 .* --force$/),
+  ]);
+  const unforced = await runShell(`${promote}\n${lower.replace(/ --force$/, "")}`, { env });
+  expect(unforced.code).toBe(1);
+  expect(await follow(await notesOf(third))).toMatchObject({ code: 0 });
+  expect((await writeTo(third)).status).toBe(200);
+  // Raising the quorum again would stop writes.
+  expect(await notesOf(third)).not.toContain("kvnode quorum");
 });

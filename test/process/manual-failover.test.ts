@@ -14,6 +14,7 @@ import {
   startNode,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
+import { runShell } from "../support/shell.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const directories: string[] = [];
@@ -107,8 +108,8 @@ describe("a leader that was killed", () => {
       "2 of 3 required followers are connected and synced; start any",
     );
     // The advice for permanently lost nodes must work.
-    const [, url = "", body = "{}"] = /PATCH (\S+) -d '(.+)'/.exec(promoted.stderr) ?? [];
-    expect((await call("PATCH", url, JSON.parse(body))).status).toBe(200);
+    const [advised = "false"] = /kvnode quorum .*/.exec(promoted.stderr) ?? [];
+    expect(await runShell(advised)).toMatchObject({ code: 0 });
     expect((await on(second as GroupNode, "put", "after", "1")).code).toBe(0);
     expect((await call("GET", `${third?.url}/ready`)).status).toBe(200);
     await group.stop();

@@ -1,7 +1,7 @@
 /** The output of `kvnode status` for a partitioned cluster. */
 import type { ControllerStatus, MemberView, PartitionView, WorkerView } from "../../api/status.ts";
 import { colors, count, printable, printJson, printLine, printTable } from "../output.ts";
-import { incompleteUpgrade } from "../status-advice.ts";
+import { incompleteUpgrade } from "../status/advice.ts";
 import type { PartitionedCluster } from "./cluster-status.ts";
 
 /** The most partitions that are listed without --partitions. */

@@ -80,6 +80,12 @@ export class Builds {
     this.#metOld ||= this.isOld(address);
   }
 
+  /** By address, the names of those of these nodes that have connected. */
+  namesOf(addresses: readonly string[]): Record<string, string> {
+    const names = addresses.map((address) => [address, this.#known.get(address)?.node]);
+    return Object.fromEntries(names.filter(([, name]) => name !== undefined));
+  }
+
   /** The newest protocol that the node speaks. Undefined if it has never connected. */
   protocolOf(address: string): Protocol | undefined {
     const hello = this.#known.get(address);

@@ -1,9 +1,9 @@
-/** The advice of `kvnode status` for each way in which a group of three can lack a leader. */
+/** The advice of `kvnode status` in words. status-recovery.test.ts follows it. */
 import { expect, test } from "bun:test";
 import { quorumRisk } from "../../../src/api/quorum-risk.ts";
 import type { StatusAnswer } from "../../../src/api/status.ts";
 import type { Member } from "../../../src/cli/group.ts";
-import { leaderAdvice, upgradeNote } from "../../../src/cli/status-advice.ts";
+import { quorumWarning, recoveryAdvice, upgradeNote } from "../../../src/cli/status/advice.ts";
 
 const ADDRESSES = ["http://a", "http://b", "http://c"];
 type Own = Partial<StatusAnswer> | undefined;
@@ -11,10 +11,11 @@ type Own = Partial<StatusAnswer> | undefined;
 function adviceFor(shared: Own, ...nodes: readonly Own[]): string | undefined {
   const base = { members: ADDRESSES, leader: "http://a", writeQuorum: 1, durable: true, epoch: 1 };
   const members = nodes.map((own, at) => {
-    const status = own && { ...base, watermark: 0, ...shared, ...own };
+    const status = own && { ...base, watermark: 0, followers: [], ...shared, ...own };
     return { address: ADDRESSES[at], url: ADDRESSES[at], status } as Member;
   });
-  return leaderAdvice({ members, leader: undefined, reportedLeader: "http://a" }, {});
+  const advice = recoveryAdvice({ members, leader: undefined, reportedLeader: "http://a" }, {});
+  return advice && [advice.message, ...advice.commands].join(" ");
 }
 
 const AUTOMATIC = { automaticFailover: true };
@@ -22,13 +23,14 @@ const DOWN = undefined;
 
 test.each<[string, Own, Own[], RegExp]>([
   ["the newest node", {}, [DOWN, {}, { watermark: 5 }], /Start http:..a again.*http:..c$/],
-  ["too few respond", {}, [DOWN, {}, DOWN], /start any one of .*http:..b --force-unclean$/],
-  ["an empty node", {}, [DOWN, { blank: true }, {}], /start http:..a\..*c --force-unclean$/],
-  ["a failed disk", { writeQuorum: 2 }, [DOWN, { storageFailed: true }, {}], /node http:..c$/],
-  ["lost disks", { writeQuorum: 0 }, [{ blank: true }, {}, {}], /Restore .*--force-unclean$/],
-  ["no disks", { writeQuorum: 0, durable: false }, [{ blank: true }, {}, {}], /Promote .*b$/],
+  ["too few respond", {}, [DOWN, {}, DOWN], /start any one of .*b --force-unclean .* 0 .*force$/],
+  ["an empty node", {}, [DOWN, { blank: true }, {}], /start http:..a\..*c --force-unclean/],
+  ["a failed disk", { writeQuorum: 2 }, [DOWN, { storageFailed: true }, {}], /a, and restore/],
+  ["lost disks", { writeQuorum: 0 }, [{ blank: true }, {}, {}], /restore .*--force-unclean$/],
+  ["no disks", { writeQuorum: 0, durable: false }, [{ blank: true }, {}, {}], /may be lost.*b$/],
   ["an election", AUTOMATIC, [DOWN, {}, {}], /enough nodes are running/],
-  ["no election", { ...AUTOMATIC, writeQuorum: 2 }, [DOWN, {}, {}], /needs more nodes: start/],
+  ["no election", { ...AUTOMATIC, writeQuorum: 2 }, [DOWN, {}, {}], /need more nodes: start/],
+  ["two groups", {}, [DOWN, { groupId: "1" }, { groupId: "2" }], /different groups.*ones\.$/],
 ])("%s", (_, shared, nodes, expected) => {
   expect(adviceFor(shared, ...nodes)).toMatch(expected);
 });
@@ -50,10 +52,22 @@ test("only quorums that rule out a safe failover cause a warning", () => {
   ]);
 });
 
+test("a safer quorum is advised only if enough followers are synced for it", () => {
+  const commandsFor = (writeQuorum: number, synced: number) => {
+    const followers = [0, 1].map((at) => ({ connected: at < synced, synced: true }));
+    const status = { ...AUTOMATIC, members: ADDRESSES, writeQuorum, followers };
+    const leader = { url: "http://a", status } as unknown as Member;
+    return quorumWarning({ members: [leader], leader, reportedLeader: null }, {})?.commands;
+  };
+  const fix = ["kvnode quorum 1 --node http://a"];
+  expect([commandsFor(0, 0), commandsFor(0, 1)]).toEqual([[], fix]);
+  expect([commandsFor(2, 1), commandsFor(2, 2)]).toEqual([[], fix]);
+});
+
 test("an incomplete upgrade names the members that are old or down", () => {
   const noteFor = (...nodes: readonly Own[]) => {
     const members = nodes.map((status, at) => ({ address: ADDRESSES[at], status }) as Member);
-    return upgradeNote({ members, leader: undefined, reportedLeader: null });
+    return upgradeNote({ members, leader: undefined, reportedLeader: null })?.message;
   };
   expect(noteFor({ upgraded: false }, {}, DOWN)).toContain(
     "upgrade or start http://b and http://c",

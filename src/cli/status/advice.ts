@@ -1,0 +1,148 @@
+/** The advice of `kvnode status` for a group. Every command in it succeeds as printed. */
+import { quorumRisk, safestQuorum } from "../../api/quorum-risk.ts";
+import { anyOf, list } from "../../base/words.ts";
+import type { TlsFlags } from "../access/credentials.ts";
+import { promoteCommand, quorumCommand } from "../advised-commands.ts";
+import type { Group } from "../group.ts";
+import { type Note, note } from "./notes.ts";
+import { type Answering, planRecovery, type Recovery, votersOf } from "./recovery.ts";
+
+const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
+
+/**
+ * Explains how the group can accept writes again. Returns undefined if it needs no help, or if no
+ * member with data responds; the nodes' own reasons for not being ready are then all that is known.
+ */
+export function recoveryAdvice(group: Group, flags: TlsFlags): Note | undefined {
+  const voters = votersOf(group.members);
+  const leader = voters.find(({ address }) => address === group.leader?.address);
+  if (leader !== undefined) return withLeader(planRecovery(group.members, leader), flags);
+  const [best] = voters;
+  if (best === undefined) return leaderOutOfReach(group);
+  const problem = group.leader ? "The leader's disk has failed" : "There is no leader";
+  return (
+    leaderOutOfReach(group) ??
+    differentGroups(voters) ??
+    withoutLeader(problem, planRecovery(group.members, best), flags)
+  );
+}
+
+/** If the followers are in contact with the leader, says why it is unreachable from here. */
+function leaderOutOfReach({ members, leader }: Group): Note | undefined {
+  const following = members.find(({ status }) => status?.role === "follower" && status.ready);
+  if (leader !== undefined || following === undefined) return undefined;
+  const problem = members.find(({ address }) => address === following.status?.leader)?.problem;
+  return note(problem ?? "A leader has just been elected; run kvnode status again.");
+}
+
+/** Only the operator knows which group's data to keep. */
+function differentGroups(voters: readonly Answering[]): Note | undefined {
+  const known = voters.filter(({ status }) => status.groupId);
+  const groups = [...Map.groupBy(known, ({ status }) => status.groupId).values()];
+  if (groups.length < 2) return undefined;
+  const sides = groups.map((nodes) => `(${nodes.map(({ address }) => address).join(", ")})`);
+  return note(
+    `There is no leader, and ${list(sides)} hold data of different groups. ` +
+      "Restart the nodes that do not belong with new, empty directories, and keep their old ones.",
+  );
+}
+
+function withLeader(plan: Recovery, flags: TlsFlags): Note | undefined {
+  const { leader, followers, followersLacking } = plan;
+  if (followersLacking === 0 || leader.status.ready) return undefined;
+  const again = leader.status.automaticFailover
+    ? " If it has stepped down by then, run kvnode status again."
+    : "";
+  return note(
+    `The leader has too few followers to accept writes: ${bringBack(plan, followersLacking)}.` +
+      `${again} If they are permanently lost, lower the write quorum:`,
+    quorumCommand({ ...flags, node: leader.url }, followers, true),
+  );
+}
+
+function withoutLeader(problem: string, plan: Recovery, flags: TlsFlags): Note {
+  const { leader, silent, votesLacking, needsForce, followers, followersLacking } = plan;
+  const { automaticFailover, leader: last, durable } = leader.status;
+  const target = { ...flags, node: leader.url };
+  const commands = [
+    promoteCommand(target, needsForce),
+    ...(followersLacking > 0 ? [quorumCommand(target, followers, true)] : []),
+  ];
+  const advise = (rest: string) => note(`${problem}${rest}:`, ...commands);
+  const bring = bringBack(plan, Math.max(votesLacking, followersLacking));
+  if (needsForce) {
+    return advise(
+      durable
+        ? `, and a safe election needs more nodes: ${bring}. If that is impossible, ${ACCEPT_LOSS}`
+        : `, and a safe election needs more nodes: reconnect ${anyOf(silent, votesLacking)} if ` +
+            `still running. A stopped node has lost its data; in that case, ${ACCEPT_LOSS}`,
+    );
+  }
+  if (followersLacking > 0) {
+    return advise(
+      `, and writes need more nodes: ${bring}. If that is impossible, promote a node and lower ` +
+        "the write quorum",
+    );
+  }
+  if (automaticFailover) {
+    return advise(
+      ", but enough nodes are running to elect one. If there is none after FAILOVER_TIMEOUT, " +
+        "check the network between them, or promote one",
+    );
+  }
+  if (votesLacking > 0) {
+    return advise(`, and too many nodes have lost their data. To go on, ${ACCEPT_LOSS}`);
+  }
+  const canReturn = durable && last !== null && silent.includes(last);
+  return advise(canReturn ? `. Start ${last} again, or promote a node` : ". Promote a node");
+}
+
+/** Says how to get this many more working nodes. */
+function bringBack({ leader, silent }: Recovery, needed: number): string {
+  // A node without a disk returns empty, and admitting it may take a reply from every member.
+  const start = `start ${leader.status.durable ? anyOf(silent, needed) : list(silent)}`;
+  if (silent.length >= needed) return start;
+  const restore = "restore the disks of the nodes that are empty or failing";
+  return silent.length === 0 ? restore : `${start}, and ${restore}`;
+}
+
+/** A warning if the leader's quorum rules out a safe failover, with a fix if one would work now. */
+export function quorumWarning({ leader }: Group, flags: TlsFlags): Note | undefined {
+  if (leader?.status === undefined) return undefined;
+  const { members, followers, writeQuorum, automaticFailover = false, ready } = leader.status;
+  const setup = { nodes: members.length, writeQuorum: writeQuorum ?? 0, automaticFailover };
+  const risk = quorumRisk(setup);
+  if (risk === undefined) return undefined;
+  const safest = safestQuorum(setup);
+  if (safest === undefined) {
+    return note(`warning: ${risk} Automatic failover needs a group of at least three nodes.`);
+  }
+  // A higher quorum would stop writes, and a lower one would be refused.
+  const synced = followers.filter((one) => one.connected && one.synced).length;
+  if (synced < Math.max(safest, setup.writeQuorum) || ready === false) {
+    return note(`warning: ${risk} Change it to ${safest} when enough followers are back.`);
+  }
+  const command = quorumCommand({ ...flags, node: leader.url }, safest, false);
+  return note(`warning: ${risk} To change that:`, command);
+}
+
+/** Names the members that an incomplete upgrade waits for. Earlier releases omit `upgraded`. */
+export function upgradeNote({ members }: Group): Note | undefined {
+  const reports = members.map(({ status }) => status?.upgraded);
+  if (reports.includes(true) || !reports.includes(false)) return undefined;
+  const awaited = members.filter(({ status, follower }) =>
+    status === undefined
+      ? follower?.connected !== true
+      : status.upgraded === undefined || follower?.connected === false,
+  );
+  return note(incompleteUpgrade(awaited.map(({ address }) => address)));
+}
+
+/** The message for a group or cluster whose nodes are not all known to be upgraded. */
+export function incompleteUpgrade(awaited: readonly string[]): string {
+  const who = awaited.length === 0 ? "" : `: upgrade or start ${list(awaited)}`;
+  return (
+    `Not all nodes have connected with this release yet${who}. Until then, the nodes keep the ` +
+    "old file format and can be downgraded."
+  );
+}

@@ -1,0 +1,137 @@
+/** The output of `kvnode status` for a group. */
+import type { FollowerStatus, StatusAnswer } from "../../api/status.ts";
+import { duration } from "../../base/words.ts";
+import type { ClientOptions } from "../client-options.ts";
+import { type Group, type Member, nameOf } from "../group.ts";
+import { colors, printJson, printLine, printTable } from "../output.ts";
+import { quorumWarning, recoveryAdvice, upgradeNote } from "./advice.ts";
+import { type Note, printNotes, reportsOf } from "./notes.ts";
+import { votersOf } from "./recovery.ts";
+
+const HEADINGS = ["NODE", "ADDRESS", "ROLE", "EPOCH", "KEYS", "WATERMARK", "LAG", "STATE"];
+
+/** Prints the members, and then what needs attention. */
+export function showGroup(group: Group, options: ClientOptions): void {
+  const notes = notesOf(group, options);
+  if (options.json) {
+    const leader = group.leader?.address ?? group.reportedLeader;
+    printJson({ leader, nodes: group.members.map((member) => toJson(member, group)), notes });
+    return;
+  }
+  const leader = group.leader?.status;
+  if (leader) {
+    printLine(
+      `write quorum ${leader.writeQuorum} of ${leader.followers.length}, ` +
+        `delay ${asDelay(leader.minDelay)}–${asDelay(leader.maxDelay)}, ` +
+        `epoch ${leader.epoch}, committed up to ${leader.commitWatermark}\n`,
+    );
+  }
+  printTable(
+    HEADINGS,
+    group.members.map((member) => rowOf(member, group)),
+  );
+  printNotes(notes);
+}
+
+/** The next step comes last, where the eye ends up. */
+function notesOf(group: Group, options: ClientOptions): Note[] {
+  const nodes = group.members.flatMap(({ status }) => status ?? []);
+  return [
+    ...reportsOf(nodes, notReady),
+    upgradeNote(group),
+    ...reportsOf(nodes, ({ possibleLoss }) => possibleLoss.map((loss) => `warning: ${loss}`)),
+    quorumWarning(group, options),
+    recoveryAdvice(group, options),
+  ].filter((note) => note !== undefined);
+}
+
+/** Older nodes do not report `ready`. */
+function notReady({ ready, reason }: StatusAnswer): readonly string[] {
+  return ready === false && typeof reason === "string" ? [`not ready: ${reason}`] : [];
+}
+
+function rowOf(member: Member, group: Group): string[] {
+  const { address, status: own, follower } = member;
+  const known = lastLeaderEpoch(member, group);
+  const isLeaderKnown = (group.leader ?? witnessOf(group)) !== undefined;
+  const role = own?.role ?? (known !== undefined ? "leader" : isLeaderKnown ? "follower" : "?");
+  const watermark = own?.watermark ?? (follower?.connected ? follower.watermark : "");
+  const lag = follower === undefined ? "" : lagOf(follower);
+  const state = own === undefined ? stateByLeader(member) : stateOf(member, own, group);
+  const texts = [role, own?.epoch ?? known ?? "", own?.keys ?? "", watermark].map(String);
+  return [nameOf(member), address, ...texts, lag, state];
+}
+
+/** If the member is unreachable and was the last leader, returns the epoch that it led. */
+function lastLeaderEpoch({ address, status }: Member, group: Group): number | undefined {
+  if (status !== undefined || group.leader !== undefined) return undefined;
+  const witness = witnessOf(group);
+  return witness?.leader === address ? witness.epoch : undefined;
+}
+
+/** The most up-to-date member that remembers a leader. */
+function witnessOf({ members }: Group): StatusAnswer | undefined {
+  return votersOf(members).find(({ status }) => status.leader !== null)?.status;
+}
+
+/** Formats a follower's lag, which is unknown while it is disconnected. */
+function lagOf({ connected, lagEntries, lagMs }: FollowerStatus): string {
+  if (!connected) return "unknown";
+  return lagEntries === 0 ? "none" : `${lagEntries} (${duration(lagMs)})`;
+}
+
+/** The state of a node that is unreachable from here, as far as its leader knows it. */
+function stateByLeader({ follower, isHostUnknown }: Member): string {
+  const answer = isHostUnknown ? "host not found" : "unreachable";
+  if (!follower?.connected) return colors.red(answer);
+  const state = follower.synced ? "synced" : "catching up";
+  return colors.yellow(`${state} according to its leader; ${answer} from here`);
+}
+
+function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
+  const { follower } = member;
+  if (own.storageFailed) return colors.red("disk failed");
+  if (member === leader) {
+    return own.ready === false ? colors.red("rejects writes") : colors.green("leading");
+  }
+  if (own.role === "leader") return colors.yellow("in an older epoch");
+  if (own.role === "candidate") return colors.yellow("requesting votes");
+  if (own.blank) return colors.yellow("empty: no data yet");
+  if (leader === undefined) {
+    return own.ready
+      ? colors.green(`following ${own.leader}`)
+      : colors.yellow("waiting for a leader");
+  }
+  if (!follower) return colors.yellow("unknown to leader");
+  if (!follower.connected) return colors.yellow("not connected");
+  return follower.synced && own.ready !== false
+    ? colors.green("synced")
+    : colors.yellow("catching up");
+}
+
+/** The status fields that `--json` includes. They are null for an unreachable node. */
+const JSON_FIELDS = [
+  ...(["leader", "epoch", "synced", "ready", "reason", "blank"] as const),
+  ...(["keys", "watermark", "commitWatermark", "upgraded"] as const),
+];
+
+function toJson(member: Member, group: Group): unknown {
+  const { address, status: own, problem, follower, lastName } = member;
+  const { node, address: _address, ...asSeenByLeader } = follower ?? { node: null, address };
+  const ledEpoch = lastLeaderEpoch(member, group);
+  return {
+    node: own?.node ?? node ?? lastName ?? null,
+    address,
+    reachable: own !== undefined,
+    role: own?.role ?? (follower ? "follower" : null),
+    ...Object.fromEntries(JSON_FIELDS.map((field) => [field, own?.[field] ?? null])),
+    possibleLoss: own?.possibleLoss ?? [],
+    ...(ledEpoch === undefined ? {} : { ledEpoch }),
+    ...(follower ? { asSeenByLeader } : {}),
+    ...(problem === undefined ? {} : { problem }),
+  };
+}
+
+function asDelay(delay: number | string): string {
+  return typeof delay === "number" ? `${delay}ms` : delay;
+}
