@@ -84,7 +84,7 @@ spec:
           # With TLS all probes need `scheme: HTTPS`; they need no token.
           livenessProbe: { httpGet: { path: /health, port: http }, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /ready, port: http }, periodSeconds: 2 }
-          # Time for WARM_UP and for reading a large DATA_DIR.
+          # Time for WARM_UP. /health answers while a large DATA_DIR loads.
           startupProbe: { httpGet: { path: /health, port: http }, periodSeconds: 2, failureThreshold: 90 }
           volumeMounts: [{ name: data, mountPath: /data }]
   volumeClaimTemplates:

@@ -67,6 +67,9 @@ const OF_NODES_AND_WORKERS = {
   "node.warming":
     "The node is writing to a scratch group for WARM_UP, and opens its ports afterward.",
   "node.warmed": "The warm-up finished after this many `writes`.",
+  "node.loading":
+    "The node is loading a large data directory of this many `bytes`, and answers only " +
+    "`/health` until it has started.",
   "group.founded": "This node created a new, empty group.",
   "takeover.waits":
     "The node is a candidate but can't win the election yet. `reason` says which nodes must " +

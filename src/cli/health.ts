@@ -68,7 +68,8 @@ async function health(options: HealthOptions): Promise<void> {
         EXIT.no,
       );
     }
-    if (!options.json) printLine(`${node} is ${options.ready ? "ready" : "healthy"}`);
+    const loading = body.loading === true ? " and is loading its data" : "";
+    if (!options.json) printLine(`${node} is ${options.ready ? "ready" : "healthy"}${loading}`);
   } catch (error) {
     // An unreachable node is unhealthy too. Docker expects exit code 1 for that and reserves 2.
     if (!(error instanceof CommandError)) throw error;

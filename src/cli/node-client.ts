@@ -210,6 +210,8 @@ export function refusal(reply: Reply): CommandError {
             "contains it.",
     );
   }
+  // Commands treat a node that is loading its data like one that has not started.
+  if (reply.body.loading === true) return new CommandError(sentence, EXIT.unreachable);
   if (outcome === "indeterminate") return new CommandError(sentence, EXIT.indeterminate);
   return new CommandError(sentence, error === "invalid_request" ? EXIT.usage : EXIT.no);
 }

@@ -16,7 +16,7 @@ import { type Random, randomId } from "../base/random.ts";
 import { GroupClock } from "../entries/group-clock.ts";
 import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
 import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
-import { Replica } from "../entries/replica.ts";
+import type { Replica } from "../entries/replica.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 import type { VoteState } from "./election/vote-count.ts";
 import { withIncarnationRecords } from "./election/votes.ts";
@@ -32,6 +32,7 @@ import type { HelloMessage } from "./messages.ts";
 import type { Pace } from "./pace.ts";
 import { PossibleLosses } from "./possible-losses.ts";
 import { type Change, RecordKeeper } from "./record-keeper.ts";
+import { replicaOf } from "./stored-replica.ts";
 
 export interface GroupOptions {
   readonly group: number;
@@ -307,10 +308,7 @@ export class GroupState {
 }
 
 function holdingOf({ record, entries }: StoredGroup): Holding {
-  const replica = new Replica();
-  for (const entry of entries) {
-    replica.apply(entry);
-  }
+  const replica = replicaOf(entries);
   const { synced: epoch, watermark, commitWatermark, half = false } = record;
   replica.mayLack(watermark);
   return { epoch, replica, watermark, commitWatermark, half };

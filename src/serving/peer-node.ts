@@ -12,6 +12,7 @@ import {
 } from "../base/young-garbage.ts";
 import { withListeningPort } from "../config/read-settings.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
+import { answerWhileLoading } from "../http/admin/loading.ts";
 import { createApp } from "../http/app.ts";
 import { createMetrics } from "../http/metrics/metrics.ts";
 import { measureStorage } from "../http/metrics/storage-metrics.ts";
@@ -19,16 +20,15 @@ import { RedisListener } from "../redis/listener.ts";
 import type { Network } from "../replication/links/network.ts";
 import type { Node } from "../replication/node.ts";
 import { Callee } from "../routing/calls/callee.ts";
-import { createMemoryStorage } from "../storage/memory.ts";
-import { openSqliteStorage } from "../storage/sqlite.ts";
 import {
   createPeerSockets,
   createWebSocketNetwork,
   type LinkMeter,
 } from "../transport/web-socket-network.ts";
 import { injectFaults } from "./faults.ts";
+import { loadStorage } from "./load-storage.ts";
 import { type ServeInput, serveProcess } from "./process.ts";
-import { startupStep } from "./start-failure.ts";
+import { failStartup, startupStep } from "./start-failure.ts";
 
 /** How long a stopping node waits for requests in progress. */
 export const DRAIN_MS = 1_500;
@@ -67,23 +67,35 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   const { configured, described, logger, owner, requestMsMax, create, onLinkRules } = options;
   sharpenSleeps();
   const { redisPort } = configured;
-  let served: Served;
+  let served: Served | undefined;
+  let progress = "";
   const metrics = createMetrics({ ...configured, events: logger.counts });
   const garbage = new YoungGarbage(systemClock);
   const meter = collecting(garbage, metrics.links);
   const faults = injectFaults(onLinkRules);
-  const peers = createPeerSockets((link) => served.node.accept(link), meter, faults);
+  const sockets = createPeerSockets((link) => (served as Served).node.accept(link), meter, faults);
+  const { nodeId, dataDirectory: directory } = configured;
+  const role = configured.role === "worker" ? "worker" : "follower";
   return serveProcess({
     ...{ configured, described, logger, owner, requestMsMax },
-    peers,
-    start({ port, connections, security, closeLast }) {
-      const storage = startupStep(() => openStorage(configured));
+    peers: {
+      handlers: sockets.handlers,
+      // A loading node accepts no links, so the others consider it down.
+      upgrade: (request, server) => served !== undefined && sockets.upgrade(request, server),
+    },
+    whileStarting: (request) => answerWhileLoading(request, { node: nodeId, role, progress }),
+    async start({ port, connections, security, stopping: signal, closeLast }) {
+      const report = (phrase: string) => {
+        progress = phrase;
+      };
+      const loading = loadStorage({ directory, nodeId, logger, garbage, signal, report });
+      const storage = await loading.catch(failStartup);
       closeLast(storage);
       const settings = withListeningPort(configured, port);
       const measured = measureStorage(storage, metrics.storage);
       const network = createWebSocketNetwork(meter, faults);
       served = startupStep(() => create({ settings, network, storage: measured }));
-      const { node, here } = served;
+      const { node, here, anyKey, end } = served;
       const callee = new Callee({ ...settings, node, service: here, clock: systemClock, logger });
       connections.callLinks = () => callee.links;
       const app = createApp({
@@ -103,7 +115,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
         new RedisListener({
           ...{ ...settings, ...security, port, logger, version },
           ...{
-            service: served.anyKey,
+            service: anyKey,
             meter: metrics,
             durable: configured.dataDirectory !== undefined,
           },
@@ -115,17 +127,14 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
         metrics.addRedis(() => redis.counts());
       }
       served.start();
-      owner?.started({ service: served.anyKey, port, redisPort: redis?.port });
+      owner?.started({ service: anyKey, port, redisPort: redis?.port });
       return {
         fetch(request) {
           garbage.made(REQUEST_GARBAGE_BYTES);
           return app.fetch(request);
         },
         async end() {
-          await Promise.all([
-            redis?.drain(),
-            served.end().then(() => callee.stop(LAST_REPLIES_MS)),
-          ]);
+          await Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]);
         },
       };
     },
@@ -144,12 +153,4 @@ function collecting(garbage: YoungGarbage, meter: LinkMeter): LinkMeter {
       meter.received(bytes);
     },
   };
-}
-
-/** Uses memory storage unless a data directory is set. */
-function openStorage({
-  dataDirectory: directory,
-  nodeId,
-}: Pick<GroupNodeSettings, "dataDirectory" | "nodeId">): Storage {
-  return directory === undefined ? createMemoryStorage() : openSqliteStorage({ directory, nodeId });
 }

@@ -51,41 +51,52 @@ export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
   readonly requestMsMax: number;
   /** Undefined if the process accepts no links. */
   readonly peers?: PeerSockets<Link>;
+  /** Answers requests until `start` has resolved. Needed only if `start` is asynchronous. */
+  readonly whileStarting?: Application["fetch"];
   /** Called once the port is bound. */
   start(parts: {
     readonly port: number;
     readonly connections: Connections;
     readonly security: Security;
+    /** Aborts when the process is asked to stop. `start` may then reject with its reason. */
+    readonly stopping: AbortSignal;
     /** Registers something to close after the server stops, even on an error. */
     closeLast(store: { close(): void }): void;
-  }): Application;
+  }): Application | Promise<Application>;
 }
 
 /** Serves until the process is asked to stop. Throws CommandError if the port is unusable. */
 export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<void> {
-  const { configured, described, logger, owner, start, ...others } = options;
+  const { configured, described, logger, owner, start, whileStarting, ...others } = options;
   const { host, port, idleTimeoutMs, maxConnections } = configured;
   const connections = new Connections({ connectionsMax: maxConnections, logger });
-  let application: Application;
-  const fetch = (request: Request) => application.fetch(request);
+  let answer = whileStarting as Application["fetch"];
+  const fetch = (request: Request) => answer(request);
   using security = startupStep(() => startSecurity(configured, logger, (): number => server.port));
   const { certificates, access } = security;
   const server = startupStep(() =>
     listen({ ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch }),
   );
   const stores: { close(): void }[] = [];
+  const stopping = new AbortController();
+  const stopSignal = owner?.stops ?? nextStopSignal();
+  void stopSignal.then(() => stopping.abort());
   try {
-    application = start({
+    const application = await start({
       port: server.port,
       security,
       connections,
+      stopping: stopping.signal,
       closeLast: (store) => stores.push(store),
     });
+    answer = (request) => application.fetch(request);
     logger.info("node.started", { version, url: server.newest.url.href, ...described });
     security.warn();
-    const signal = await (owner?.stops ?? nextStopSignal());
-    logger.info("node.stopping", { signal });
+    logger.info("node.stopping", { signal: await stopSignal });
     await application.end();
+  } catch (error) {
+    if (!stopping.signal.aborted || error !== stopping.signal.reason) throw error;
+    logger.info("node.stopping", { signal: await stopSignal });
   } finally {
     await endServer(server, connections);
     for (const store of stores) store.close();

@@ -29,9 +29,14 @@ export function startupStep<T>(start: () => T): T {
   try {
     return start();
   } catch (error) {
-    if (!(error instanceof Error) || !EXPECTED.some((kind) => error instanceof kind)) throw error;
-    throw new CommandError(error.message, isTemporary(error) ? EXIT.temporary : EXIT.usage);
+    return failStartup(error);
   }
+}
+
+/** Throws the error of a startup step, as a CommandError if it is an expected one. */
+export function failStartup(error: unknown): never {
+  if (!(error instanceof Error) || !EXPECTED.some((kind) => error instanceof kind)) throw error;
+  throw new CommandError(error.message, isTemporary(error) ? EXIT.temporary : EXIT.usage);
 }
 
 function isTemporary(error: Error): boolean {

@@ -21,6 +21,14 @@ export function logPathsOf(databasePath: string): string[] {
   return [0, 1].map((half) => databasePath.replace(/\.db$/, `.log-${half}`));
 }
 
+/** The size of the database with its WAL and log. Files that can't be read count as empty. */
+export function storedBytes(directory: string): number {
+  const path = join(directory, DATABASE_FILE);
+  return [path, `${path}-wal`, ...logPathsOf(path)].reduce((sum, file) => {
+    return sum + (existsSync(file) ? statSync(file).size : 0);
+  }, 0);
+}
+
 export interface DataDirectory {
   readonly lock: DirectoryLock;
   /** The path of the database, which exists. */

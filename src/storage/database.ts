@@ -19,8 +19,8 @@ export interface DatabaseOptions {
   readonly pagesMax?: number;
   /** Overrides CHECKPOINT_PAGES in tests. */
   readonly checkpointPages?: number;
-  /** Whether this process is reopening the file. If so, the slow integrity check is skipped. */
-  readonly again?: boolean;
+  /** Whether this process has already checked the file. If so, the slow check is skipped. */
+  readonly checked?: boolean;
 }
 
 /**
@@ -28,7 +28,7 @@ export interface DatabaseOptions {
  * return, the database's contents are durable, even after an earlier failure.
  */
 export function openDatabase(path: string, options: DatabaseOptions = {}): Database {
-  const { pagesMax, schema = NODE_SCHEMA, again = false } = options;
+  const { pagesMax, schema = NODE_SCHEMA, checked = false } = options;
   let database: Database | undefined;
   try {
     rewriteWal(path);
@@ -37,7 +37,7 @@ export function openDatabase(path: string, options: DatabaseOptions = {}): Datab
     // needs no lock per transaction, and no other process can write to the file.
     database.run("PRAGMA locking_mode = EXCLUSIVE");
     checkOwner(database, path, schema);
-    if (!again) checkIntegrity(database, path, schema);
+    if (!checked) checkIntegrity(database, path, schema);
     database.run("PRAGMA journal_mode = WAL");
     // Sync every commit. Otherwise a power failure could lose the last ones.
     database.run("PRAGMA synchronous = FULL");

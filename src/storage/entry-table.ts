@@ -3,8 +3,9 @@ import type { Database, Statement } from "bun:sqlite";
 import type { Entry } from "../entries/entry.ts";
 import { DamagedRow } from "./disk-error.ts";
 
-/** How many entries are read at once: few queries, but no second copy of everything in memory. */
+/** How much is read at once: few queries, but no second copy of everything in memory. */
 const PAGE_ENTRIES = 1_000;
+const PAGE_BYTES = 1024 * 1024;
 
 /** The entries of a node file, by side and key. */
 export interface EntryRows {
@@ -32,6 +33,14 @@ export type Row<Stored> = [
   checksum: number,
 ];
 
+interface NamedRow<Stored> {
+  readonly key: string;
+  readonly content: Stored;
+  readonly epoch: number;
+  readonly sequence: number;
+  readonly checksum: number;
+}
+
 /** How a table holds its entries. */
 export interface RowFormat<Stored extends Content> {
   readonly table: string;
@@ -49,7 +58,7 @@ export class EntryTable<Stored extends Content> implements EntryRows {
   readonly #put: Statement<void, [number, ...Row<Content>]>;
   readonly #putUnlessNewer: Statement<void, [number, ...Row<Content>]>;
   readonly #remove: Statement<void, [number, string]>;
-  readonly #page: Statement<unknown, [number, string, number]>;
+  readonly #page: Statement<NamedRow<Stored>, [number, string, number]>;
   readonly #keyAt: Statement<{ key: string }, [number, number]>;
   readonly #sweepTo: Statement<void, [number, string]>;
   readonly #sweepAll: Statement<void, [number]>;
@@ -71,7 +80,8 @@ export class EntryTable<Stored extends Content> implements EntryRows {
     const onSide = `FROM ${table} WHERE side = ?1`;
     this.#remove = database.query(`DELETE ${onSide} AND key = ?2`);
     this.#page = database.query(
-      `SELECT ${columns} ${onSide} AND key >= ?2 ORDER BY key LIMIT ${PAGE_ENTRIES} OFFSET ?3`,
+      `SELECT key, ${column} AS content, epoch, sequence, checksum ${onSide} AND key >= ?2
+       ORDER BY key LIMIT -1 OFFSET ?3`,
     );
     this.#keyAt = database.query(`SELECT key ${onSide} ORDER BY key LIMIT 1 OFFSET ?2`);
     this.#sweepTo = database.query(`DELETE ${onSide} AND key <= ?2`);
@@ -99,7 +109,7 @@ export class EntryTable<Stored extends Content> implements EntryRows {
     let after = "";
     let skipped = 0;
     for (;;) {
-      const page = this.#page.values(side, after, skipped) as Row<Stored>[];
+      const page = this.#readPage(side, after, skipped);
       for (const row of page) {
         after = row[0];
         const entry = this.#format.decode(side, row);
@@ -108,9 +118,21 @@ export class EntryTable<Stored extends Content> implements EntryRows {
         }
         yield entry;
       }
-      if (page.length < PAGE_ENTRIES) return;
+      if (page.length === 0) return;
       skipped = 1;
     }
+  }
+
+  /** The statement is finished on return, so that the caller may commit between two entries. */
+  #readPage(side: number, from: string, skipped: number): Row<Stored>[] {
+    const page: Row<Stored>[] = [];
+    let bytes = 0;
+    for (const row of this.#page.iterate(side, from, skipped)) {
+      page.push([row.key, row.content, row.epoch, row.sequence, row.checksum]);
+      bytes += row.content?.length ?? 0;
+      if (page.length === PAGE_ENTRIES || bytes >= PAGE_BYTES) break;
+    }
+    return page;
   }
 
   sweep(side: number, entriesMax: number): boolean {

@@ -54,20 +54,34 @@ export class LoggedCommits {
    */
   #failed = false;
 
-  /** Replays into the tables whatever a crash left in the log. */
   constructor(options: LoggedCommitsOptions) {
     this.#options = options;
     this.#tables = options.tables;
-    const { tables, databasePath } = options;
+  }
+
+  /**
+   * Replays into the tables whatever a crash left in the log, in short steps. Like a checkpoint, it
+   * counts only once its last transaction is synced, so it may be interrupted anywhere.
+   */
+  *replay(): Generator<undefined> {
+    const tables = this.#tables;
+    const { databasePath } = this.#options;
     const start = tables.log;
     if (start !== undefined) {
       const found = new CheckpointBacklog();
-      for (const change of readLog(databasePath, start)) found.add(change);
-      const all = () => {
-        this.#checkpoint(found);
+      for (const change of readLog(databasePath, start)) {
+        found.add(change);
+        yield;
+      }
+      for (const step of checkpointSteps(found)) {
+        this.#checkpointStep(found, step);
+        yield;
+      }
+      const rest = () => {
+        for (const [group, text] of found.records) tables.putRecord(group, text);
         tables.log = undefined;
       };
-      tables.transaction(all, { synced: true });
+      tables.transaction(rest, { synced: true });
     }
     removeLog(databasePath);
   }

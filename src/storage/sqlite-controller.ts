@@ -37,7 +37,10 @@ export function openControllerStore(options: ControllerStoreOptions): Controller
   try {
     const connection = new Reconnecting<Records>((before) => {
       const again = before !== undefined;
-      return new Records(openDatabase(path, { ...databaseOptions, again }), rest.checkpointPages);
+      return new Records(
+        openDatabase(path, { ...databaseOptions, checked: again }),
+        rest.checkpointPages,
+      );
     });
     return new SqliteControllerStore(connection, path, lock);
   } catch (error) {

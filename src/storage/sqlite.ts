@@ -10,8 +10,10 @@ import {
   type StoredGroup,
   UPGRADE_MARKER,
 } from "../api/storage.ts";
+import { runAtOnce } from "../base/time-slice.ts";
 import { BATCH_VERSION, needsBatchFormat } from "../compat/batch-format.ts";
 import type { Entry } from "../entries/entry.ts";
+import { passesCheck } from "./check-thread.ts";
 import { openDataDirectory } from "./data-directory.ts";
 import { type DatabaseOptions, openDatabase } from "./database.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
@@ -44,10 +46,41 @@ export interface SqliteOptions extends DatabaseOptions {
  */
 export function openSqliteStorage({ directory, nodeId, ...options }: SqliteOptions): Storage {
   const { lock, path } = openDataDirectory(directory, nodeId);
+  let storage: SqliteStorage | undefined;
   try {
-    return new SqliteStorage({ path, lock, options });
+    storage = new SqliteStorage({ path, lock, options });
+    runAtOnce(storage.replay());
+    return storage;
   } catch (error) {
-    lock.release();
+    if (storage === undefined) lock.release();
+    else storage.close();
+    throw toOpeningError(error, path);
+  }
+}
+
+/** Controls the slow parts of opening a storage. */
+export interface Opening {
+  /** Ends the integrity check. */
+  readonly signal: AbortSignal;
+  /** Runs the steps that replay the log. If it rejects, the storage is closed. */
+  replay(steps: Iterable<unknown>): Promise<void>;
+}
+
+/** Like `openSqliteStorage`, without blocking the event loop for long. */
+export async function openSqliteStorageInSteps(
+  { directory, nodeId, ...options }: SqliteOptions,
+  opening: Opening,
+): Promise<Storage> {
+  const { lock, path } = openDataDirectory(directory, nodeId);
+  let storage: SqliteStorage | undefined;
+  try {
+    const checked = await passesCheck(path, opening.signal);
+    storage = new SqliteStorage({ path, lock, options: { ...options, checked } });
+    await opening.replay(storage.replay());
+    return storage;
+  } catch (error) {
+    if (storage === undefined) lock.release();
+    else storage.close();
     throw toOpeningError(error, path);
   }
 }
@@ -76,13 +109,13 @@ class SqliteStorage implements Storage {
     const { spanBytesMax = FLUSHES_DRIVE ? 0 : SPAN_BYTES_MAX } = options;
     this.#opened = opened;
     this.#connection = new Reconnecting((before) => connect(opened, before));
-    try {
-      const { tables } = this.#connection.get();
-      this.#logged = new LoggedCommits({ tables, databasePath, spanBytesMax });
-    } catch (error) {
-      this.#connection.close();
-      throw error;
-    }
+    const { tables } = this.#connection.get();
+    this.#logged = new LoggedCommits({ tables, databasePath, spanBytesMax });
+  }
+
+  /** Must run to its end before any other call. */
+  replay(): Generator<undefined> {
+    return this.#logged.replay();
   }
 
   *load(): Generator<StoredGroup> {
@@ -175,7 +208,8 @@ class SqliteStorage implements Storage {
 
 /** `before` holds the objects of the failed connection, if this is a reconnect. */
 function connect({ path, options }: Opened, before?: NodeTables): NodeTables {
-  const database = openDatabase(path, { ...options, again: before !== undefined });
+  const checked = options.checked === true || before !== undefined;
+  const database = openDatabase(path, { ...options, checked });
   try {
     const tables = new Tables(database, options.checkpointPages);
     const sides = new Sides(database, tables, before?.sides);

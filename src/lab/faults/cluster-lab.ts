@@ -92,14 +92,15 @@ export class ClusterLab implements LocalLab {
 
 async function untilItAnswers(node: ChildNode): Promise<void> {
   const { id, address } = node.plan;
-  const deadline = performance.now() + ANSWER_TIMEOUT_MS;
+  let deadline = performance.now() + ANSWER_TIMEOUT_MS;
   while (node.running && !node.frozen && performance.now() < deadline) {
     const signal = AbortSignal.timeout(ANSWER_TIMEOUT_MS);
-    const answers = await fetch(`${address}/health`, { signal }).then(
-      () => true,
-      () => false,
+    const health = await fetch(`${address}/health`, { signal }).then(
+      (response) => response.json() as Promise<{ readonly loading?: boolean }>,
+      () => undefined,
     );
-    if (answers) return;
+    if (health?.loading) deadline = performance.now() + ANSWER_TIMEOUT_MS;
+    else if (health !== undefined) return;
     await Bun.sleep(ANSWER_POLL_MS);
   }
   throw new CommandError(`${id} is not responding. Check the output of kvnode cluster.`, EXIT.no);

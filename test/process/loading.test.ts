@@ -1,0 +1,118 @@
+/** A node answers `/health` while it loads a large data directory. */
+import { beforeAll, expect, test } from "bun:test";
+import { closeSync, cpSync, openSync, writeSync } from "node:fs";
+import { join } from "node:path";
+import { dial, redisNodes } from "../redis/nodes.ts";
+import { OK, times } from "../redis/wire.ts";
+import type { Answer } from "../support/call.ts";
+import { freePort } from "../support/free-port.ts";
+import { logged } from "../support/guarded-nodes.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+const { nodes, directory } = redisNodes();
+const KEYS = 60_000;
+const AT_ONCE = 5_000;
+/** A directory as `kill -9` left it, with entries in the tables and in the log. */
+const crashed = directory();
+
+const valueAt = (index: number) => String(index).padEnd(150, "v");
+
+async function fill(node: GroupNode): Promise<void> {
+  using wire = dial(node);
+  for (let from = 0; from < KEYS; from += AT_ONCE) {
+    const pairs = times(AT_ONCE, (index) => [`{k}${from + index}`, valueAt(from + index)]);
+    expect(await wire.ask(["MSET", ...pairs.flat()])).toBe(OK);
+  }
+}
+
+async function expectAllKeys(node: GroupNode): Promise<void> {
+  const { store } = (await nodes.ask(node, "GET /admin/store")).body;
+  const isStored = (index: number) => store[`{k}${index}`] === valueAt(index);
+  expect(times(KEYS, isStored).indexOf(false)).toBe(-1);
+}
+
+beforeAll(async () => {
+  const node = await nodes.alone({ DATA_DIR: crashed });
+  await fill(node);
+  node.kill("SIGKILL");
+  await node.finished;
+});
+
+function copy(): string {
+  const DATA_DIR = directory();
+  cpSync(crashed, DATA_DIR, { recursive: true });
+  return DATA_DIR;
+}
+
+/** Repeats the calls until the node has started, and returns the answers from before that. */
+async function askWhileLoading(node: GroupNode, calls: readonly string[]) {
+  const seen = new Map(calls.map((call): [string, Answer[]] => [call, []]));
+  await waitUntil(() => fetch(`${node.url}/health`), { what: "the port to open" });
+  await Promise.all(
+    [...seen].map(async ([call, answers]) => {
+      for (let answer = await nodes.ask(node, call); answer.body.loading; ) {
+        answers.push(answer);
+        answer = await nodes.ask(node, call);
+      }
+    }),
+  );
+  return (call: string) => seen.get(call) ?? [];
+}
+
+test("a loading node is healthy but not ready, and refuses requests", async () => {
+  const node = nodes.start({ DATA_DIR: copy(), WRITE_QUORUM: "0" });
+  const calls = ["GET /health", "GET /ready", "GET /kv/a", "DELETE /kv/a"];
+  const answersTo = await askWhileLoading(node, calls);
+  expect(answersTo("GET /health")[0]).toMatchObject({ status: 200, body: { status: "ok" } });
+  expect(answersTo("GET /kv/a")[0]).toMatchObject({ status: 503, body: { error: "recovering" } });
+  expect(answersTo("DELETE /kv/a")[0]).toMatchObject({ status: 503, body: { outcome: "refused" } });
+  expect(answersTo("GET /ready")[0]).toMatchObject({ status: 503, body: { ready: false } });
+  const reasons = answersTo("GET /ready").map(({ body }) => body.reason);
+  expect(reasons.join()).toMatch(/replaying the commit log.*\d+ entries so far/);
+  await nodes.ready(node);
+  await expectAllKeys(node);
+});
+
+test("SIGTERM ends the load, and loses nothing", async () => {
+  const env = { DATA_DIR: copy(), WRITE_QUORUM: "0" };
+  for (const phase of ["loading its data directory", "replaying the commit log"]) {
+    const node = nodes.start(env);
+    const isInPhase = async () => (await nodes.ask(node, "GET /ready")).text.includes(phase);
+    await waitUntil(isInPhase, { what: phase, intervalMs: 1 });
+    node.kill("SIGTERM");
+    expect(await node.finished).toMatchObject({ code: 0, stderr: "" });
+    expect(logged(node, "node.started")).toEqual([]);
+    expect(logged(node, "node.stopped")).toHaveLength(1);
+  }
+  await expectAllKeys(await nodes.alone(env));
+});
+
+test("a large damaged database ends the process with the usual advice", async () => {
+  const DATA_DIR = copy();
+  const file = openSync(join(DATA_DIR, "kvnode.db"), "r+");
+  writeSync(file, Buffer.alloc(64 * 4_096), 0, undefined, 64 * 4_096);
+  closeSync(file);
+  const { code, stderr } = await nodes.start({ DATA_DIR, WRITE_QUORUM: "0" }).finished;
+  expect(code).toBe(2);
+  expect(stderr).toMatch(/kvnode\.db is damaged \(.*\); move the directory away/);
+});
+
+test("a worker answers while it loads its partitions", async () => {
+  const shared = { PARTITIONS: "4", REPLICAS: "1", HEARTBEAT_INTERVAL: "100ms" };
+  const PORT = String(freePort());
+  const { url: CONTROLLER } = nodes.start({
+    ...{ ...shared, ROLE: "controller", DATA_DIR: directory(), WORKERS: `127.0.0.1:${PORT}` },
+  });
+  const first = nodes.start({ ...shared, NODE_ID: "w1", PORT, CONTROLLER, DATA_DIR: directory() });
+  await nodes.ready(first);
+  await fill(first);
+  first.kill("SIGKILL");
+  await first.finished;
+
+  const again = nodes.start(first.env);
+  const [health] = (await askWhileLoading(again, ["GET /health"]))("GET /health");
+  expect(health).toMatchObject({ status: 200, body: { node: "w1", role: "worker" } });
+  await nodes.ready(again);
+  await expectAllKeys(again);
+});
