@@ -42,7 +42,7 @@ const PURE_REPLICATION =
   "^src/replication/(" +
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
   "follower/(follower|before|incoming|watermark|holding)|" +
-  "election/(vote-count|votes|state-merge))\\.ts$";
+  "election/(preference|vote-count|votes|state-merge))\\.ts$";
 
 const OUTSIDE = ["^node_modules/", "^node:", "^bun(:|$)", "^[a-z_/]+$"];
 

@@ -27,6 +27,7 @@ const GROUP_BUGS = {
   "by-address": "a node that moves to a new address counts as two nodes",
   "read-unconfirmed": "a linearizable read does not confirm that the node is still the leader",
   "stands-unasked": "a node starts an election although other nodes still have a leader",
+  "laggard-leads": "a node that lags far behind campaigns although an up-to-date one could",
 } as const;
 
 /** Bugs in preconditions, batches, TTLs, idempotency keys and watches. */

@@ -10,7 +10,7 @@
  */
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
 import type { DiskStatus } from "../api/disk.ts";
-import type { LeadReport, ReplicaReport } from "../api/heartbeat.ts";
+import type { FollowerReport, LeadReport, ReplicaReport } from "../api/heartbeat.ts";
 import type { Ideals } from "./ideals.ts";
 import type { MapLog } from "./map-log.ts";
 import type { ClusterChange } from "./plan-events.ts";
@@ -111,8 +111,8 @@ export interface Partition {
   /** How many primaries in a row were replaced because they were up but failed to lead. */
   attempts: number;
   avoided: readonly Avoided[];
-  /** The IDs of the workers that the last leader reported as synced. */
-  lastSynced: readonly string[];
+  /** The followers as the last leader reported them. */
+  lastFollowers: readonly FollowerReport[];
   /** Whether a `lost` event was emitted for it. */
   lossReported: boolean;
   /** The epoch in which it was last bootstrapped, or 0 if the controller does not know. */

@@ -82,7 +82,7 @@ function emptyPartition(partition: number, nowMs: number): Partition {
     starvedSinceMs: undefined,
     attempts: 0,
     avoided: [],
-    lastSynced: [],
+    lastFollowers: [],
     lossReported: false,
     bootstrapEpoch: 0,
     possibleLosses: new Map(),

@@ -1,6 +1,7 @@
-/** Replaces a partition's primary when it fails, and restores the ideal one when possible. */
+/** Replaces a partition's primary when it fails or is slow, and restores the ideal one later. */
 
 import { type AssignedReplica, isFirst } from "../api/assignment.ts";
+import { isMuchFaster } from "../api/disk.ts";
 import type { Want } from "../base/words.ts";
 import { nextGeneration, type Step } from "./step.ts";
 import { isOverdue } from "./timeouts.ts";
@@ -9,10 +10,14 @@ import {
   hasEnoughVotes,
   inIdealOrder,
   isFit,
+  isSlow,
   isSynced,
+  isUpToDate,
+  lagOf,
   missingVotes,
   nextEarlier,
   reportsEmpty,
+  syncedGenerationOf,
   type View,
   workerOf,
 } from "./view.ts";
@@ -51,6 +56,23 @@ export function replacePrimary(view: View): Step | "lost" | undefined {
   };
 }
 
+/**
+ * Hands the partition over if its primary's disk is slow and an up-to-date member's is much faster.
+ * It does not wait for move budget, because all of the partition's writes are held up.
+ */
+export function relieveSlowPrimary(view: View): Step | undefined {
+  const { assignment, lead, primary } = view;
+  const { disk } = primary;
+  if (disk?.slow !== true || lead?.open !== true) {
+    return undefined;
+  }
+  const wanted = inIdealOrder(view, assignment.members).find((copy) => {
+    const isFaster = isMuchFaster(workerOf(view, copy).disk, disk);
+    return isFaster && isFit(view, copy) && isUpToDate(view, copy);
+  });
+  return wanted === undefined || !canElect(view) ? undefined : handOver(view, wanted);
+}
+
 /** Hands the partition over to its ideal primary, once no membership change is in progress. */
 export function restoreIdealPrimary(view: View): Step | undefined {
   const { assignment, lead, primary, ideal } = view;
@@ -58,14 +80,20 @@ export function restoreIdealPrimary(view: View): Step | undefined {
     return undefined;
   }
   const fit = inIdealOrder(view, assignment.members).filter((copy) => {
-    return isFit(view, copy) && isSynced(view, copy);
+    return copy.slot !== primary.record.slot && isFit(view, copy) && isUpToDate(view, copy);
   });
+  const fast = fit.filter((copy) => !isSlow(view, copy));
   const wanted = primary.record.draining
-    ? fit[0]
-    : fit.find((copy) => copy.slot === ideal[0] && copy.slot !== primary.record.slot);
+    ? (fast[0] ?? fit[0])
+    : fast.find((copy) => copy.slot === ideal[0]);
   if (wanted === undefined || !canElect(view)) {
     return undefined;
   }
+  return { ...handOver(view, wanted), moveKind: "handover" };
+}
+
+function handOver(view: View, wanted: AssignedReplica): Step {
+  const { assignment } = view;
   return {
     assignment: nextGeneration(view, { primary: wanted.worker }),
     change: {
@@ -74,7 +102,6 @@ export function restoreIdealPrimary(view: View): Step | undefined {
       partition: assignment.partition,
       detail: assignment.primary,
     },
-    moveKind: "handover",
   };
 }
 
@@ -110,23 +137,35 @@ function troubleOf(view: View): Trouble | undefined {
 }
 
 /**
- * Picks the best other member, by fitness, then by whether the last leader saw it synced, then by
- * ideal order. A primary that is still leading hands over only to a synced member.
+ * Picks the best other member: by fitness, then by how little it has to fetch, then by the speed of
+ * its disk, then by ideal order. A primary that is still leading hands over only to a synced one.
  */
 function successorOf(view: View, trouble: Trouble): AssignedReplica | undefined {
-  const { assignment, partition } = view;
+  const { assignment } = view;
   const others = inIdealOrder(view, assignment.members).filter((copy) => {
     return copy.worker !== assignment.primary && hasData(view, copy);
   });
-  if (trouble === "leaving") {
-    return others.find((copy) => isFit(view, copy) && isSynced(view, copy));
-  }
-  const worth = (copy: AssignedReplica) => {
-    const synced = partition.lastSynced.includes(copy.worker);
-    return (isFit(view, copy) ? 2 : 0) + (synced ? 1 : 0);
-  };
+  const candidates =
+    trouble === "leaving"
+      ? others.filter((copy) => isFit(view, copy) && isSynced(view, copy))
+      : others;
   // The sort is stable, so ties keep the ideal order.
-  return others.sort((one, other) => worth(other) - worth(one))[0];
+  return candidates.sort((one, other) => {
+    return compareCosts(costsOf(view, one), costsOf(view, other));
+  })[0];
+}
+
+/** What speaks against this member as primary, most important first. Lower is better. */
+function costsOf(view: View, copy: AssignedReplica): readonly number[] {
+  const lag = lagOf(view, copy);
+  // A member's own report may be older than its primary's, so it decides only if that says nothing.
+  const age = Number.isFinite(lag) ? 0 : -syncedGenerationOf(view, copy);
+  return [Number(!isFit(view, copy)), lag, age, Number(isSlow(view, copy))];
+}
+
+function compareCosts(one: readonly number[], other: readonly number[]): number {
+  const at = one.findIndex((cost, index) => cost !== other[index]);
+  return at < 0 ? 0 : Math.sign((one[at] ?? 0) - (other[at] ?? 0));
 }
 
 /** Whether another primary could do better than the assigned one. */

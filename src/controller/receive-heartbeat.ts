@@ -337,7 +337,7 @@ function setLead(state: ClusterState, partition: Partition, reportedLead: LeadRe
   }
   reportLosses(state, partition, lead);
   partition.led = true;
-  partition.lastSynced = lead.followers.flatMap((one) => (one.synced ? [one.worker] : []));
+  partition.lastFollowers = lead.followers;
   const starved = reachedMembers(partition, lead) < state.identity.writeQuorum;
   partition.starvedSinceMs = starved ? (partition.starvedSinceMs ?? state.nowMs) : undefined;
   setPresence(state.unserved, partition.partition, starved || !lead.open);
@@ -351,12 +351,12 @@ function setLead(state: ClusterState, partition: Partition, reportedLead: LeadRe
 
 /** Emits events when a partition continues although acknowledged writes may be lost. */
 function reportLosses(state: ClusterState, partition: Partition, lead: LeadReport): void {
-  const { assignment, bootstrapEpoch, possibleLosses, lastSynced } = partition;
+  const { assignment, bootstrapEpoch, possibleLosses, lastFollowers } = partition;
   const worker = assignment?.primary;
   const slot = assignment?.members.find((copy) => copy.worker === worker)?.slot ?? -1;
   if (lead.founded && lead.epoch !== bootstrapEpoch) {
     // If no follower was ever synced, there was nothing to lose.
-    if (bootstrapEpoch > 0 || lastSynced.length > 0) {
+    if (bootstrapEpoch > 0 || lastFollowers.some(({ synced }) => synced)) {
       state.clusterChanges.push({ type: "began_anew", worker, partition: partition.partition });
     }
     partition.bootstrapEpoch = lead.epoch;
@@ -398,13 +398,13 @@ export function isCopy(
   return one.worker === other.worker && one.copy === other.copy;
 }
 
-/** The part of a leader's report that decisions depend on: everything except follower lag. */
+/** The part of a leader's report that decisions depend on: all but the size of a lag. */
 function fingerprintOf(lead: LeadReport | undefined): string {
   if (lead === undefined) {
     return "";
   }
-  const followers = lead.followers.map(({ worker, copy, connected, synced }) => {
-    return `${worker} ${copy} ${connected} ${synced}`;
+  const followers = lead.followers.map(({ worker, copy, connected, synced, lagging }) => {
+    return `${worker} ${copy} ${connected} ${synced} ${lagging}`;
   });
   return `${lead.generation} ${lead.epoch} ${lead.open} ${followers.join()}`;
 }

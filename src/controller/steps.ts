@@ -5,7 +5,7 @@
 import type { AssignedReplica } from "../api/assignment.ts";
 import type { ClusterState, Partition } from "./cluster-state.ts";
 import { addLearner, promote, withoutLearners } from "./membership.ts";
-import { canElect, replacePrimary, restoreIdealPrimary } from "./primaries.ts";
+import { canElect, relieveSlowPrimary, replacePrimary, restoreIdealPrimary } from "./primaries.ts";
 import { isWorthKeeping, nextGeneration, revise, type Step } from "./step.ts";
 import { isRetainedTooLong } from "./timeouts.ts";
 import { type View, viewOf, workerOf } from "./view.ts";
@@ -23,6 +23,7 @@ export function nextStep(state: ClusterState, partition: Partition): Step | "los
     updateAddresses(view) ??
     replacePrimary(view) ??
     dropEarlier(view) ??
+    relieveSlowPrimary(view) ??
     withoutLearners(view) ??
     withoutRetained(view) ??
     promote(view) ??

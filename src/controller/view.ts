@@ -59,6 +59,35 @@ export function isSynced(view: View, copy: AssignedReplica): boolean {
   );
 }
 
+/** Whether the primary reports that this replica has everything except the writes in flight. */
+export function isUpToDate(view: View, copy: AssignedReplica): boolean {
+  return isSynced(view, copy) && lagOf(view, copy) === 0;
+}
+
+/**
+ * How many writes this replica would have to fetch as primary, according to the last primary. Those
+ * in flight do not count. Infinity means that it may have to fetch everything.
+ */
+export function lagOf({ partition }: View, copy: AssignedReplica): number {
+  const report = partition.lastFollowers.find((one) => {
+    return one.worker === copy.worker && one.copy === copy.copy;
+  });
+  if (report?.synced !== true) {
+    return Number.POSITIVE_INFINITY;
+  }
+  return report.connected && report.lagging !== true ? 0 : report.lagEntries;
+}
+
+/** The generation that this replica's state comes from, according to its own worker. */
+export function syncedGenerationOf({ partition }: View, copy: AssignedReplica): number {
+  return partition.copies.find(({ slot }) => slot === copy.slot)?.report.synced ?? 0;
+}
+
+/** Whether this replica's worker reports a slow disk. */
+export function isSlow(view: View, copy: AssignedReplica): boolean {
+  return workerOf(view, copy).disk?.slow === true;
+}
+
 /**
  * The generations that may hold acknowledged writes that the next one lacks. Generations with the
  * same members count only once.

@@ -294,7 +294,7 @@ export class Group implements Participant {
       }
       const { worker, copy } = known;
       const { connected, synced, lagEntries } = leader.followerView(index);
-      return [{ worker, copy, connected, synced, lagEntries }];
+      return [{ worker, copy, connected, synced, lagEntries, lagging: !leader.isUpToDate(index) }];
     });
     const { epoch, open, leadership } = leader;
     const { bootstrapped: founded } = leadership;

@@ -3,6 +3,7 @@
  * worker. The clock, random source, network and storage are injected, so that tests can run the
  * same code on simulated ones.
  */
+import { isMuchFaster } from "../api/disk.ts";
 import type { CreateEngine } from "../api/engine.ts";
 import { blankRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
@@ -203,6 +204,24 @@ export class Node {
   /** Why this follower's data may be stale, if it may be. */
   get warning(): string | undefined {
     return this.notMember ?? this.#leaderless.warning;
+  }
+
+  /**
+   * Why clients should avoid this node, if its disk is slow, it leads nothing, and a leader that it
+   * follows is much faster. Each commit blocks every request here, also the forwarded ones.
+   */
+  get tooSlow(): string | undefined {
+    const own = this.disk.status;
+    const groups = own.slow ? [...this.#groups.values()] : [];
+    const isOutpaced = groups.some(({ follower: { leadership } }) => {
+      return (
+        leadership !== undefined && isMuchFaster(this.#inbound.diskOf(leadership.address), own)
+      );
+    });
+    return isOutpaced && groups.every(({ leader }) => leader === undefined)
+      ? `This node's disk is slow (${Math.round(own.commitMs)} ms per commit), which delays ` +
+          "every request here; use another node, and check or replace the disk."
+      : undefined;
   }
 
   /** All groups of which this node has a replica, by number. */

@@ -22,6 +22,8 @@ export function readinessOf({ node, map, controller, contact }: ReadinessOptions
   if (node.journal.failure !== undefined) {
     return { ready: false, reason: node.journal.failure.message, error: "storage_failed" };
   }
+  const { tooSlow } = node;
+  if (tooSlow !== undefined) return { ready: false, reason: tooSlow, error: "overloaded" };
   const how = contact();
   if (how.state === "refused") {
     return { ready: false, reason: how.reason, error: "recovering" };

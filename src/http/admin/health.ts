@@ -20,8 +20,8 @@ export function health({ service }: HttpParts) {
       description:
         "A leader is ready if it has enough synced followers for its quorum and capacity " +
         "for more writes. A follower is ready if it is connected and synced. A node with a " +
-        "failing disk is never ready. On a leader, `error` is the code that a write would " +
-        "fail with.",
+        "failing disk is never ready, nor is a follower whose disk is slow while its leader's " +
+        "is much faster. On a leader, `error` is the code that a write would fail with.",
       node: "leader",
       not: { reason: exampleOf("not_enough_replicas").message, error: "not_enough_replicas" },
     },

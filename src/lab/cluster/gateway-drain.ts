@@ -38,9 +38,12 @@ export async function drainNode(request: Request, group: DrainedGroup): Promise<
 }
 
 async function moveLead({ seen, draining, promote }: DrainedGroup): Promise<void> {
-  const next = seen.find(({ node, status }) => {
-    return status?.role === "follower" && status.synced && !draining.has(node.plan.id);
-  });
+  // The most advanced follower has the least to fetch.
+  const [next] = seen
+    .filter(({ node, status }) => {
+      return status?.role === "follower" && status.synced && !draining.has(node.plan.id);
+    })
+    .sort((one, other) => (other.status?.watermark ?? 0) - (one.status?.watermark ?? 0));
   if (next === undefined) {
     throw refusal("unsafe", "No other node can become leader. Start one, or undo another drain.");
   }

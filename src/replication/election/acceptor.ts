@@ -99,10 +99,19 @@ export class Acceptor {
     }
   }
 
-  #onPreVote(link: Link, { generation }: PreVoteMessage): void {
+  #onPreVote(link: Link, { generation, defers }: PreVoteMessage): void {
+    if (defers === true) {
+      this.#roles.campaignEarly();
+    }
     // Generations exist only in a partitioned cluster; otherwise the peer's value is ignored.
     this.#roles.handOverBefore(this.#state.record.copy > 0 ? generation : 0, () => {
-      this.#state.afterwards(() => this.#sendState(link, 0));
+      const { leader, options } = this.#state;
+      if (leader?.handsOver === true && options.disk.status.slow) {
+        // The successor waits only for this reply, which promises nothing, so it skips the disk.
+        this.#sendState(link, 0);
+      } else {
+        this.#state.afterwards(() => this.#sendState(link, 0));
+      }
     });
   }
 

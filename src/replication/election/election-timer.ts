@@ -44,6 +44,11 @@ export class ElectionTimer {
     this.#dueAtMs = Math.max(nowMs, lastHeardMs + this.#timeoutMs) + spreadMs;
   }
 
+  /** Lets the timer expire now. */
+  expire(): void {
+    this.#dueAtMs = this.#clock.nowMs();
+  }
+
   /** Time left until this node may campaign; 0 once the timer has expired. */
   get leftMs(): number {
     return Math.max(0, this.#dueAtMs - this.#clock.nowMs());

@@ -2,12 +2,21 @@
  * A planned change of leader, to another node or to the same node in a later generation. The leader
  * rejects new writes and waits for the pending ones to commit.
  */
+import type { DiskStatus } from "../../api/disk.ts";
 import type { Clock } from "../../base/clock.ts";
 
 /** How long a leader waits for its pending writes to commit. */
 export const HANDOVER_MS = 750;
 /** How long writes are rejected. If there is no new leader by then, they are accepted again. */
 const RESUME_AFTER_MS = 2_000;
+/** How many of the leader's commits a handover may have to wait for, and the limit in total. */
+const COMMITS = 4;
+const ALLOWANCE_MS_MAX = 4_000;
+
+/** How much longer a handover may take because every commit blocks the leader's event loop. */
+export function slowDiskAllowanceMs(disk: DiskStatus | undefined): number {
+  return disk?.slow === true ? Math.min(ALLOWANCE_MS_MAX, COMMITS * disk.commitMs) : 0;
+}
 
 export class Handover {
   readonly #clock: Clock;
@@ -27,12 +36,13 @@ export class Handover {
     return !never && this.#clock.nowMs() < this.#resumesAtMs;
   }
 
-  /** Calls back when all accepted writes are committed, or after HANDOVER_MS. */
-  begin(drained: () => void): void {
-    this.#resumesAtMs = this.#clock.nowMs() + RESUME_AFTER_MS;
+  /** Calls back when all accepted writes are committed, or when the time is up. */
+  begin(drained: () => void, disk?: DiskStatus): void {
+    const allowanceMs = slowDiskAllowanceMs(disk);
+    this.#resumesAtMs = this.#clock.nowMs() + RESUME_AFTER_MS + allowanceMs;
     this.#waiting.push(drained);
     if (this.#busy()) {
-      this.#clock.after(HANDOVER_MS, () => this.#notify());
+      this.#clock.after(HANDOVER_MS + allowanceMs, () => this.#notify());
     } else {
       this.#notify();
     }

@@ -8,6 +8,7 @@ import { GroupLeader } from "../leader/group-leader.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import { inPlace, type Member } from "../members.ts";
 import type { ElectionTimer } from "./election-timer.ts";
+import { SlowLeader } from "./slow-leader.ts";
 import type { Inherited } from "./state-merge.ts";
 import { see } from "./votes.ts";
 
@@ -36,6 +37,8 @@ export interface LeaderRoleParts {
 export class LeaderRole {
   readonly #parts: LeaderRoleParts;
   readonly #state: GroupState;
+  /** Undefined if automatic failover is off. */
+  readonly #slowLeader: SlowLeader | undefined;
   #links: PeerLinks | undefined;
   /** Set from a manual election until the leader first has a quorum. It does not give up before. */
   #manual = false;
@@ -47,6 +50,9 @@ export class LeaderRole {
   constructor(parts: LeaderRoleParts) {
     this.#parts = parts;
     this.#state = parts.state;
+    const { failoverMs, copy } = parts.state.options;
+    const isAutomatic = failoverMs !== undefined && copy === 0;
+    this.#slowLeader = isAutomatic ? new SlowLeader(parts.state, failoverMs) : undefined;
   }
 
   /** Set while this node is the leader. */
@@ -123,6 +129,14 @@ export class LeaderRole {
     if (electionTimer.shouldStepDown(works || this.#manual)) {
       options.logger.warn("leader.gave_up", { epoch: generationOf(leader.epoch) });
       this.stepDown();
+    }
+  }
+
+  /** With automatic failover, a leader with a slow disk makes way for a much faster follower. */
+  checkDisk(): void {
+    const { leader } = this.#state;
+    if (leader && this.#links && this.#slowLeader?.shouldHandOver(leader, this.#links)) {
+      this.handOver();
     }
   }
 

@@ -13,7 +13,8 @@ import { notEnoughReplicas } from "../leader/refusals.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import type { StateMessage } from "../messages.ts";
 import { type AssignedElection, type Campaign, copyOf } from "./campaign.ts";
-import { HANDOVER_MS } from "./handover.ts";
+import { Deferral } from "./deferral.ts";
+import { HANDOVER_MS, slowDiskAllowanceMs } from "./handover.ts";
 import {
   anotherLeads,
   conflict,
@@ -60,10 +61,13 @@ export class PreVote {
   readonly #options: PreVoteOptions;
   readonly #startedMs: number;
   readonly #answers = new Map<number, StateMessage>();
+  readonly #deferral: Deferral;
 
   constructor(options: PreVoteOptions) {
     this.#options = options;
     this.#startedMs = options.state.options.clock.nowMs();
+    const onPreferred = (slot: number) => this.query(options.links.indexOf(slot));
+    this.#deferral = new Deferral({ ...options, onPreferred });
   }
 
   /** The highest epoch in which a member has voted; 0 if none has replied. */
@@ -78,9 +82,11 @@ export class PreVote {
   query(index: number): void {
     const { campaign, state, links } = this.#options;
     const { group } = state.options;
-    const copy = copyOf(campaign, links.slotOf(index));
+    const slot = links.slotOf(index);
+    const copy = copyOf(campaign, slot);
     const generation = campaign.assigned?.generation ?? 0;
-    links.peers[index]?.send({ type: "preVote", group, copy, generation });
+    const defers = slot === this.#deferral.preferred;
+    links.peers[index]?.send({ type: "preVote", group, copy, generation, defers });
   }
 
   /** Records a reply. Returns false if it describes a different replica than the expected one. */
@@ -99,6 +105,19 @@ export class PreVote {
 
   /** Returns undefined if it is too early to decide. */
   decide(): PreVoteResult | undefined {
+    const { campaign, state } = this.#options;
+    const result = this.#decideAlone();
+    if (result?.step !== "vote" || campaign.automatic !== true) {
+      this.#deferral.end();
+      return result;
+    }
+    // Other candidates need not wait: any quorum that replies includes an up-to-date member.
+    const mayFindFaster = state.options.disk.status.slow && this.#waitsForMore;
+    return this.#deferral.waits(this.#answers) || mayFindFaster ? undefined : result;
+  }
+
+  /** Decides without regard to whether another member would make a better leader. */
+  #decideAlone(): PreVoteResult | undefined {
     const { campaign, state } = this.#options;
     const { manual, assigned } = campaign;
     if (assigned !== undefined && !state.blank) {
@@ -169,7 +188,9 @@ export class PreVote {
   #waitsForLastLeader({ lastLeader }: AssignedElection): boolean {
     const { members } = this.#options.campaign;
     const slot = members.find(({ address }) => address === lastLeader)?.slot;
-    return slot !== undefined && !this.#answers.has(slot) && this.#elapsedMs < LAST_LEADER_MS;
+    const disk = this.#options.state.options.dialerDisk(lastLeader ?? "");
+    const waitMs = LAST_LEADER_MS + slowDiskAllowanceMs(disk);
+    return slot !== undefined && !this.#answers.has(slot) && this.#elapsedMs < waitMs;
   }
 
   /** Decides for an empty node, based on what the other members have stored. */

@@ -90,6 +90,7 @@ export class Roles {
     leader?.tick();
     this.candidate?.tick();
     this.#leaderRole.checkQuorum();
+    this.#leaderRole.checkDisk();
     this.#settingsCheck.run();
     this.#considerCampaign();
   }
@@ -144,6 +145,15 @@ export class Roles {
   leaderLost(lastHeardMs: number): void {
     this.#electionTimer?.lost(lastHeardMs);
     this.#electionTimer?.whenDue(() => this.#considerCampaign());
+  }
+
+  /** Campaigns without waiting for the timer, because a candidate defers to this node. */
+  campaignEarly(): void {
+    if (this.#electionTimer !== undefined) {
+      this.#electionTimer.expire();
+      this.#backOffUntilMs = 0;
+      this.#considerCampaign();
+    }
   }
 
   /** See CandidateRole. */

@@ -161,7 +161,7 @@ export class Clients implements Proposer {
 
   /** Rejects new writes for a while, and calls back when the pending ones commit or time out. */
   handOver(drained: () => void): void {
-    this.#handover.begin(drained);
+    this.#handover.begin(drained, this.#parts.disk.status);
   }
 
   /** Completes the writes that an acknowledgement or the leader's own disk has just committed. */

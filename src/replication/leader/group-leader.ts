@@ -112,6 +112,12 @@ export class GroupLeader {
     };
   }
 
+  /** Whether this follower has everything except the entries in flight. */
+  isUpToDate(follower: number): boolean {
+    const progress = this.#leader.followers[follower];
+    return progress?.synced === true && progress.streaming;
+  }
+
   get replica(): Replica {
     return this.leadership.replica;
   }

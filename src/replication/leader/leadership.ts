@@ -7,6 +7,7 @@ import type { Logger } from "../../base/log.ts";
 import type { Random } from "../../base/random.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
+import type { DiskMonitor } from "../disk-monitor.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import type { Pace } from "../pace.ts";
 import type { Leader } from "./leader.ts";
@@ -83,6 +84,7 @@ export interface GroupLeaderOptions {
   readonly pendingBytes: number;
   /** The rate limit for catching up learners. */
   readonly pace: Pace;
+  readonly disk: Pick<DiskMonitor, "status">;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -50,6 +50,8 @@ export function readinessOf(node: Node): Readiness {
   if (journal.failure !== undefined) {
     return { ready: false, reason: journal.failure.message, error: "storage_failed" };
   }
+  const { tooSlow } = node;
+  if (tooSlow !== undefined) return { ready: false, reason: tooSlow, error: "overloaded" };
   if (group.leader !== undefined) {
     const { refusal } = group.leader;
     return refusal === undefined

@@ -120,6 +120,8 @@ export class Faults {
       promoteTwo: () => this.#operators.promoteTwo(),
       lostVote: () => this.#scenarios.loseVote(),
       isolateLeader: () => this.#scenarios.isolateLeader(),
+      laggingFailover: () => this.#scenarios.laggingFailover(),
+      slowLeader: () => this.#scenarios.slowLeader(),
       wrongAddress: () => this.#scenarios.wrongAddress(),
       changeQuorum: () => this.#operators.changeQuorum(),
       changeDelay: () => this.#operators.changeDelay(),

@@ -47,6 +47,8 @@ export const FAULTS = {
   /** See scenarios.ts. */
   lostVote: { needs: ["election"], perSecond: 1 },
   isolateLeader: { needs: ["election"], perSecond: 1 },
+  laggingFailover: { needs: ["election"], perSecond: 0.5 },
+  slowLeader: { needs: ["election", "durable"], perSecond: 0.3 },
   wrongAddress: { needs: [], perSecond: 1 },
   changeQuorum: { needs: ["quorumEntry"], perSecond: 1 },
   changeDelay: { needs: [], perSecond: 0.5 },

@@ -8,6 +8,9 @@
  *   again and continue writing. Later voters also vote, without the leader's knowledge.
  * - *Isolated leader*: the leader and a few followers are cut off, and the rest elect a new leader.
  *   Meanwhile, the old leader restarts on its side of the cut.
+ * - *Lagging failover*: a follower is cut off from the leader and misses writes. The leader then
+ *   dies, so the follower may be the first to campaign.
+ * - *Slow leader*: the leader's disk is slow for long enough that it may hand over.
  * - *Wrong address*: one node's hostname resolves to another node, which may be unreachable under
  *   its own name, as when an IP address is reused. Before this is fixed, the leader may lose other
  *   followers, so that writes have to wait.
@@ -97,6 +100,39 @@ export class Scenarios {
         die(member, "process");
       }
     });
+  }
+
+  laggingFailover(): void {
+    const { world, random, victims, cut, die } = this.#parts;
+    const leader = this.#leader();
+    if (leader === undefined) {
+      return;
+    }
+    const others = world.members.filter(({ slot }) => slot !== leader);
+    const { slot: laggard } = pick(random, others);
+    const forMs = logUniform(random, 1_000, 6_000);
+    cut(routesBetween([laggard], [leader]), "follower left behind", forMs);
+    world.clock.after(forMs * 0.9, () => {
+      const member = world.member(leader);
+      // No node may be killed after the faults have healed.
+      const lasts = world.network.cuts.isCut(leader, laggard);
+      if (lasts && world.violation === undefined && victims.mayDie(member)) {
+        die(member, "process");
+      }
+    });
+  }
+
+  slowLeader(): void {
+    const { world, random, lasting } = this.#parts;
+    const leader = this.#leader();
+    const conditions = leader === undefined ? undefined : world.member(leader).disk?.conditions;
+    if (conditions !== undefined) {
+      conditions.syncMs = logUniform(random, 100, 1_000);
+      world.trace.log(`the leader's disk takes ${conditions.syncMs.toFixed(0)} ms per commit`);
+      lasting(logUniform(random, 4_000, 8_000), () => {
+        conditions.syncMs = 0;
+      });
+    }
   }
 
   wrongAddress(): void {

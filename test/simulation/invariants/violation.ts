@@ -28,6 +28,8 @@ export const RULES = {
   equal: "all replicas converge after the faults heal",
   progress: "writes succeed after the faults heal",
   calm: "a node that reconnects does not depose a leader that has its quorum",
+  prefers: "an election prefers an up-to-date node to one that lags far behind",
+  slow: "leadership leaves a slow disk for a much faster one, and otherwise stays",
   generation: "no generation is assigned twice or announced before it is stored",
   dropped: "a dropped replica is deleted in the transaction that records the drop",
   placement: "after the faults heal, every partition is on its preferred workers and no others",

@@ -4,6 +4,7 @@
  * course of events long before it causes a violation.
  */
 import type { Route } from "../world/cuts.ts";
+import type { Disk } from "../world/disk.ts";
 import type { FaultyNetwork } from "../world/faulty-network.ts";
 import { NOWHERE } from "../world/names.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
@@ -68,6 +69,16 @@ export abstract class PlayStage<
     const heal = this.world.network.cuts.cut(routes);
     this.heals.push(heal);
     this.world.trace.log(`cut: ${routes.map(({ from, to }) => `${from}→${to}`).join(" ")}`);
+    return heal;
+  }
+
+  /** Makes each commit of this disk take this long. */
+  protected slowDown(name: string, disk: Disk | undefined, syncMs: number): Heal {
+    const set = (ms: number) => disk && Object.assign(disk.conditions, { syncMs: ms });
+    const heal = () => void set(0);
+    set(syncMs);
+    this.heals.push(heal);
+    this.world.trace.log(`the disk of ${name} takes ${syncMs} ms per commit`);
     return heal;
   }
 

@@ -5,6 +5,7 @@
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import type { Parameters } from "../parameters.ts";
 import * as elections from "./elections.ts";
+import * as gray from "./gray-failures.ts";
 import * as replicas from "./replicas.ts";
 import type { Stage } from "./stage.ts";
 import * as transactions from "./transactions.ts";
@@ -27,6 +28,8 @@ const WITH_TRANSACTIONS = { ...THREE, transactions: { clients: 1, thinkMs: 100 }
 const SLOW_REPLICATION = { minDelayMs: 40, maxDelayMs: 60 };
 /** Three of these values fill a catch-up page. */
 const LARGE_VALUES = { ...CLIENTS, valueLength: 100_000 };
+const AUTOMATIC = { ...THREE, failoverMs: 2_000 };
+const FIVE_AUTOMATIC = { ...AUTOMATIC, nodes: 5, writeQuorum: 2 };
 
 export const SCHEDULES = {
   "own-promise-alone": { finds: "r-minus-1", needs: THREE, play: elections.ownVoteOnly },
@@ -100,6 +103,15 @@ export const SCHEDULES = {
     needs: { ...THREE, failoverMs: 1_000 },
     play: elections.allAtOnce,
   },
+  "laggard-first": { finds: "laggard-leads", needs: FIVE_AUTOMATIC, play: gray.laggardFirst },
+  "slow-leader": { finds: undefined, needs: AUTOMATIC, play: gray.slowLeader },
+  "slow-stays-follower": {
+    finds: undefined,
+    needs: FIVE_AUTOMATIC,
+    play: gray.slowNodeStaysFollower,
+  },
+  "slow-follower": { finds: undefined, needs: AUTOMATIC, play: gray.slowFollower },
+  "all-disks-slow": { finds: undefined, needs: AUTOMATIC, play: gray.allDisksSlow },
   "decided-too-early": {
     finds: "decided-on-uncommitted",
     needs: { ...WITH_TRANSACTIONS, ...SLOW_REPLICATION },

@@ -132,6 +132,10 @@ export class Stage extends PlayStage<World> {
     }
   }
 
+  slowDisk(slot: number, syncMs: number): Heal {
+    return this.slowDown(`node${slot}`, this.world.member(slot).disk, syncMs);
+  }
+
   leads(slot: number): boolean {
     return this.world.member(slot).process?.service.status().role === "leader";
   }

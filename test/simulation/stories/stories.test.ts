@@ -7,8 +7,8 @@ import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";
 import { gatherStories, STORIES_FILE, textOf } from "./gather.ts";
 
-/** This bug loses no write, and without it nothing happens at all, so it has no story. */
-const UNTOLD = ["stands-unasked"];
+/** These bugs only disturb or delay a group, and lose no write, so they have no story. */
+const UNTOLD = ["stands-unasked", "laggard-leads"];
 
 /** Readers do not finish longer stories. */
 const STEPS_MAX = 15;

@@ -18,6 +18,8 @@ export interface Host {
   machineUp: boolean;
   /** When the process died, on the shared clock. */
   diedAtMs: number;
+  /** Called right before the process handles a message. */
+  received?(message: PeerMessage): void;
 }
 
 /** What travels on a wire. */
@@ -85,10 +87,13 @@ export class LinkEnd implements Link {
       return;
     }
     switch (packet.kind) {
-      case "frame":
+      case "frame": {
+        const message = decodeFrame(packet.bytes);
         this.receivedBytes += packet.bytes.length;
-        this.events?.message(decodeFrame(packet.bytes));
+        this.host.received?.(message);
+        this.events?.message(message);
         return;
+      }
       case "close":
         this.gone(packet.reason);
         return;

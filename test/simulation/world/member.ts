@@ -9,6 +9,7 @@ import { FrameEncoder } from "../../../src/transport/frames.ts";
 import { type GroupService, groupServiceOf } from "../../support/group-service.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
 import { createStream } from "../draw.ts";
+import type { Candidates } from "../invariants/candidates.ts";
 import type { Proposals } from "../invariants/proposals.ts";
 import type { Parameters } from "../parameters.ts";
 import type { Trace } from "../trace.ts";
@@ -39,6 +40,7 @@ export interface Surroundings {
   readonly trace: Trace;
   readonly network: FaultyNetwork;
   readonly proposals: Proposals;
+  readonly candidates: Candidates;
   stepped(process: SimulatedProcess): void;
   died(member: Member): void;
   /** Reports an exception in a node that no client request can legitimately cause. */
@@ -105,6 +107,7 @@ export class Member {
       logger: createTraceLogger(world.trace, name),
     });
     Object.assign(started, { node, service: groupServiceOf(node) });
+    started.received = (message) => world.candidates.received(started, message);
     this.#process = started;
     world.trace.log(`${name} starts`);
     world.network.listen(this.address, started, node.accept);

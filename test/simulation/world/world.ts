@@ -8,6 +8,7 @@ import type { GroupService } from "../../support/group-service.ts";
 import { createStream } from "../draw.ts";
 import { Acknowledgements } from "../invariants/acknowledgements.ts";
 import { Bounds } from "../invariants/bounds.ts";
+import { Candidates } from "../invariants/candidates.ts";
 import { Proposals } from "../invariants/proposals.ts";
 import { StateWatch } from "../invariants/state-watch.ts";
 import type { Rule } from "../invariants/violation.ts";
@@ -50,6 +51,7 @@ export class World extends SimulatedWorld {
   readonly acknowledgements: Acknowledgements;
   readonly bounds: Bounds;
   readonly proposals: Proposals;
+  readonly candidates: Candidates;
   /** Called after each step of any process. */
   readonly observers: ((process: SimulatedProcess) => void)[] = [];
   /** The lowest write quorum that was ever requested. */
@@ -76,6 +78,9 @@ export class World extends SimulatedWorld {
     this.acknowledgements = new Acknowledgements({ nodes, heldAt, broken });
     this.bounds = new Bounds(parameters, broken);
     this.proposals = new Proposals(broken);
+    this.candidates = new Candidates(broken);
+    this.listeners.push((message, from) => this.candidates.sent(message, from));
+    this.observers.push((process) => this.candidates.stepped(process));
     this.members = Array.from({ length: nodes }, (_, slot) => new Member(this, slot));
   }
 

@@ -6,6 +6,7 @@
  * and a write needs enough members to hold it.
  */
 import type { AssignedReplica, Assignment } from "../../../src/api/assignment.ts";
+import type { DiskStatus } from "../../../src/api/disk.ts";
 import type { FollowerReport, Heartbeat, ReplicaReport } from "../../../src/api/heartbeat.ts";
 
 export interface ModelCopy {
@@ -27,6 +28,9 @@ export interface ModelWorker {
   stopping: boolean;
   cutFromController: boolean;
   cutFromPeers: boolean;
+  disk?: DiskStatus;
+  /** The lag that primaries report for it. */
+  lagEntries?: number;
   mapVersion: number;
   readonly map: Map<number, Assignment>;
   readonly copies: Map<number, ModelCopy>;
@@ -81,6 +85,7 @@ export class ModelWorkers {
       settings: { partitions: 1, replicas: 1, writeQuorum: 1 },
       mapVersion: worker.mapVersion,
       stopping: worker.stopping,
+      disk: worker.disk,
       copies,
       complete: true,
     };
@@ -307,7 +312,9 @@ export class ModelWorkers {
         ? []
         : this.#reach(worker, assignment).map(({ copy, state }): FollowerReport => {
             const synced = state.synced === own.leads && !state.blank;
-            return { worker: copy.worker, copy: copy.copy, connected: true, synced, lagEntries: 0 };
+            const lagEntries = this.all.find(({ id }) => id === copy.worker)?.lagEntries ?? 0;
+            const lag = { lagEntries, lagging: lagEntries > 0 };
+            return { worker: copy.worker, copy: copy.copy, connected: true, synced, ...lag };
           });
     const open = this.#isOpen(partition, own.leads);
     const reported = { open, founded: false, possibleLosses: 0 };

@@ -4,6 +4,7 @@
  */
 import type { InjectedBug } from "../../../../src/api/injected-bug.ts";
 import type { ClusterParameters } from "../parameters.ts";
+import * as gray from "./gray-failures.ts";
 import * as plays from "./plays.ts";
 import type { ClusterStage } from "./stage.ts";
 
@@ -17,6 +18,14 @@ export interface ClusterSchedule {
 }
 
 const FOUR = { workers: 4, replicas: 3, writeQuorum: 2 };
+/** The default timeouts, which a worker can meet although its commits are slow. */
+const PATIENT = {
+  ...{ workers: 3, replicas: 3, writeQuorum: 2 },
+  calls: {
+    ...{ heartbeatTimeoutMs: 6_000, heartbeatIntervalMs: 1_000, checkIntervalMs: 2_000 },
+    ...{ heartbeatCallTimeoutMs: 2_000, forwardTimeoutMs: 5_000, loss: 0, late: 0, duplication: 0 },
+  },
+};
 
 export const CLUSTER_SCHEDULES = {
   "takes-over-in-the-middle": {
@@ -49,6 +58,8 @@ export const CLUSTER_SCHEDULES = {
   },
   "moves-in-peace": { finds: undefined, needs: FOUR, play: plays.plannedMove },
   "leaves-in-peace": { finds: undefined, needs: FOUR, play: plays.gracefulShutdown },
+  "laggard-next-in-line": { finds: undefined, needs: FOUR, play: gray.laggardNextInLine },
+  "slow-primary": { finds: undefined, needs: PATIENT, play: gray.slowPrimary },
   "dies-deciding": { finds: "generation-reissued", needs: FOUR, play: plays.diesDeciding },
 } as const satisfies Record<string, ClusterSchedule>;
 

@@ -143,6 +143,10 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
     this.#machineOf(letter).start();
   }
 
+  slowDisk(letter: string, syncMs: number): Heal {
+    return this.slowDown(letter, this.at(letter).disk, syncMs);
+  }
+
   /** Starts or cancels draining this worker. */
   drain(letter: string, draining = true): void {
     drain(this.world, this.at(letter).id, draining);
@@ -158,7 +162,7 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
   }
 
   /** Runs `act` while clients write continuously to these workers. No write may fail. */
-  whileWriting(letters: string, act: () => void): void {
+  whileWriting(letters: string, act: () => void, everyMs = WRITE_EVERY_MS): void {
     const { world } = this;
     const client = world.parameters.clients.count;
     let going = true;
@@ -174,7 +178,7 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
       if (going) {
         const { slot } = this.at(letters[asked++ % letters.length] as string);
         this.#clients.ask({ client, slot, kind: "write", key: this.key, done });
-        world.clock.after(WRITE_EVERY_MS, next);
+        world.clock.after(everyMs, next);
       }
     };
     next();

@@ -440,6 +440,7 @@ describe("a worker that answers at another worker's address", () => {
       ...{ linkQueueBytes: 1_000, pendingBytes: 1_000, replicationTimeoutMs: 1_000, fenced() {} },
       ...{ random: createSeededRandom(1), logger: silentLogger, pace: new Pace(clock, 1_000) },
       createEngine,
+      disk: { status: { commitMs: 0, slow: false } },
       host: {
         ...{ incarnationRecords: [], storageFailure: undefined, stored: () => Promise.resolve() },
         ...{ schedule() {}, gather() {}, recordIncarnation() {}, possibleLoss() {}, changed() {} },

@@ -1,0 +1,195 @@
+/** Leadership avoids a node that lags far behind, and leaves one whose disk is slow. */
+import { afterEach, describe, expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { ControllerStatus, StatusAnswer } from "../../src/api/status.ts";
+import { call } from "../support/call.ts";
+import { freePort, freePorts } from "../support/free-port.ts";
+import {
+  type GroupNode,
+  startKvnode,
+  startNode,
+  waitUntilReady,
+} from "../support/kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { FULL_SUITE } from "../support/tier.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+type Env = Readonly<Record<string, string>>;
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+const COMMON = { HOST: "127.0.0.1", LOG_FORMAT: "json" };
+const CAN_SLOW_DISKS = FULL_SUITE && process.platform === "linux";
+const SLOW_MS = 200;
+/** More than the lag that an election tolerates. */
+const MISSED_WRITES = 40;
+
+let running: GroupNode[] = [];
+
+afterEach(async () => {
+  for (const node of running) node.kill("SIGKILL");
+  await Promise.all(running.map(({ finished }) => finished));
+  running = [];
+});
+
+function start(env: Env): GroupNode {
+  const node = env.SLOW_FILE === undefined ? startNode(env) : startWithSlowDisk(env);
+  running.push(node);
+  return node;
+}
+
+function startWithSlowDisk(env: Env): GroupNode {
+  const command = [process.execPath, join(import.meta.dir, "../support/slow-disk-main.ts")];
+  const url = `http://127.0.0.1:${env.PORT}`;
+  return { ...startKvnode(["serve"], { command, env }), id: env.NODE_ID ?? "", url, env };
+}
+
+/** Starts a group of three, whose first node leads. Each node also gets its own settings. */
+async function startThree(...own: [Env, Env, Env]): Promise<[GroupNode, GroupNode, GroupNode]> {
+  const ports = freePorts(3);
+  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
+  const nodes = own.map((env, index) => {
+    const place = { NODE_ID: `node${index + 1}`, PORT: String(ports[index]) };
+    return start({ ...COMMON, ...place, MEMBERS, FAILOVER_TIMEOUT: "1s", ...env });
+  });
+  await Promise.all(nodes.map(waitUntilReady));
+  return nodes as [GroupNode, GroupNode, GroupNode];
+}
+
+/** Starts a controller and three workers, each of which has a replica of every partition. */
+async function startCluster(partitions: number, envOf: (id: string) => Env) {
+  const timers = { HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "2s" };
+  const shared = { ...COMMON, ...timers, PARTITIONS: String(partitions) };
+  const controller = start({
+    ...{ ...shared, ROLE: "controller", NODE_ID: "controller", CHECK_INTERVAL: "100ms" },
+    ...{ PORT: String(freePort()), DATA_DIR: newDirectory() },
+  });
+  const workers = ["w1", "w2", "w3"].map((id) => {
+    const place = { ROLE: "worker", NODE_ID: id, PORT: String(freePort()) };
+    return start({ ...shared, ...place, CONTROLLER: controller.url, ...envOf(id) });
+  });
+  const status = async () =>
+    (await call("GET", `${controller.url}/status`)).body as ControllerStatus;
+  await waitUntil(
+    async () =>
+      (await status()).partitions.filter(({ state }) => state === "ok").length === partitions,
+    { what: "the cluster to form" },
+  );
+  return { workers, status };
+}
+
+async function statusOf({ url }: GroupNode): Promise<StatusAnswer> {
+  return (await call("GET", `${url}/status?data=false`)).body as StatusAnswer;
+}
+
+function untilOneLeads(nodes: readonly GroupNode[]): Promise<GroupNode> {
+  const find = async () => {
+    const statuses = await Promise.all(nodes.map(statusOf));
+    return nodes[statuses.findIndex(({ role }) => role === "leader")];
+  };
+  return waitUntil(find, { what: "a new leader" });
+}
+
+/** Writes at this node until `done` resolves. Returns the status codes that it got. */
+async function writeUntil({ url }: GroupNode, done: Promise<unknown>): Promise<number[]> {
+  let isDone = false;
+  const ended = done.finally(() => {
+    isDone = true;
+  });
+  const codes = new Set<number>();
+  const write = async (client: number) => {
+    for (let count = 0; !isDone; count++) {
+      codes.add((await call("PUT", `${url}/kv/${client}-${count % 16}`, { value: count })).status);
+    }
+  };
+  await Promise.all([ended, write(1), write(2)]);
+  return [...codes];
+}
+
+async function kill(node: GroupNode): Promise<void> {
+  node.kill("SIGKILL");
+  await node.finished;
+}
+
+describe("a follower that lags", () => {
+  test("lets an up-to-date one win, although its own timer expires first", async () => {
+    const [leader, current, laggard] = await startThree(
+      { FAILOVER_TIMEOUT: "10m" },
+      { FAILOVER_TIMEOUT: "10m" },
+      { DATA_DIR: newDirectory() },
+    );
+    await kill(laggard);
+    for (let key = 0; key < MISSED_WRITES; key++) {
+      expect((await call("PUT", `${leader.url}/kv/${key}`, { value: key })).status).toBe(200);
+    }
+    await kill(leader);
+    const returned = start(laggard.env);
+    expect((await untilOneLeads([current, returned])).id).toBe(current.id);
+    expect(returned.stdout()).toContain(`${current.url} has newer data`);
+  });
+
+  test.if(FULL_SUITE)("is not chosen as primary, although it is next in line", async () => {
+    const { workers, status } = await startCluster(1, () => ({ DATA_DIR: newDirectory() }));
+    const members = (await status()).partitions[0]?.members ?? [];
+    const [primary, laggard, current] = members.map(({ id }) => {
+      return workers.find((worker) => worker.id === id);
+    }) as [GroupNode, GroupNode, GroupNode];
+    await kill(laggard);
+    for (let key = 0; key < MISSED_WRITES; key++) {
+      expect((await call("PUT", `${primary.url}/kv/${key}`, { value: key })).status).toBe(200);
+    }
+    const lagAtController = async () =>
+      (await status()).partitions[0]?.members.find(({ id }) => id === laggard.id)?.lagEntries;
+    await waitUntil(lagAtController, { what: "the primary to report the lag" });
+    await kill(primary);
+    start(laggard.env);
+    const takeover = async () => (await status()).events.find(({ type }) => type === "takeover");
+    expect((await waitUntil(takeover, { what: "a takeover" })).worker).toBe(current.id);
+  });
+});
+
+describe("a slow disk", () => {
+  const slowDisk = () => ({ DATA_DIR: newDirectory(), SLOW_FILE: join(newDirectory(), "slow") });
+  const slowDown = ({ env }: GroupNode) => writeFileSync(env.SLOW_FILE ?? "", String(SLOW_MS));
+  const failsReadiness = (node: GroupNode) =>
+    waitUntil(async () => (await statusOf(node)).reason?.includes("disk is slow"), {
+      what: `${node.id} to report its slow disk`,
+    });
+
+  test.if(CAN_SLOW_DISKS)("makes a leader hand over without failing a write", async () => {
+    const [slow, ...others] = await startThree(slowDisk(), {}, {});
+    slowDown(slow);
+    const handedOver = untilOneLeads(others);
+    expect(
+      await writeUntil(
+        others[0],
+        handedOver.then(() => failsReadiness(slow)),
+      ),
+    ).toEqual([200]);
+    expect(slow.stdout()).toMatch(/storage\.slow.*leader\.slow.*leader\.handed_over/s);
+    const { followers, disk } = await statusOf(await handedOver);
+    expect(disk?.slow).toBe(false);
+    expect(followers.find(({ node }) => node === slow.id)?.disk?.slow).toBe(true);
+  });
+
+  test.if(CAN_SLOW_DISKS)("costs a worker its primaries without failing a write", async () => {
+    const { workers, status } = await startCluster(8, (id) => (id === "w1" ? slowDisk() : {}));
+    const [slow, fast] = workers as [GroupNode, GroupNode];
+    expect((await status()).workers.find(({ id }) => id === slow.id)?.primaries).toBeGreaterThan(0);
+    slowDown(slow);
+    const hasMoved = async () =>
+      (await status()).partitions.every(
+        ({ primary, state }) => primary !== slow.id && state === "ok",
+      );
+    const moved = waitUntil(hasMoved, { what: "the primaries to move" });
+    expect(
+      await writeUntil(
+        fast,
+        moved.then(() => failsReadiness(slow)),
+      ),
+    ).toEqual([200]);
+    const types = (await status()).events.map(({ type }) => type);
+    expect(types).toContain("worker_slow");
+    expect(types).not.toContain("takeover");
+  });
+});

@@ -1,0 +1,37 @@
+/** Schedules in which a worker works, but lags far behind or has a slow disk. */
+import type { ClusterStage } from "./stage.ts";
+
+/** The successor has no link to A yet. Opening one takes several commits, while writes wait. */
+const SLOW_MS = 400;
+/** Long enough to detect that a disk has become slow or fast, and to hand over. */
+const DETECTION_MS = 14_000;
+const WRITE_EVERY_MS = 50;
+
+/** B, which is next in the ideal order, misses many writes. When A dies, C must take over. */
+export function laggardNextInLine(stage: ClusterStage): void {
+  stage.cut("A", "B");
+  stage.whileWriting("C", () => stage.pass(4_000), WRITE_EVERY_MS);
+  const { generation } = stage.decided;
+  stage.kill("A");
+  stage.until("A is replaced", () => stage.decided.generation > generation);
+  if (stage.decided.primary !== stage.at("C").id) {
+    stage.world.broken("prefers", "the controller chose B, although it lags and C does not");
+  }
+}
+
+/** A's disk is slow for a while. B must lead during that time only, and no write may fail. */
+export function slowPrimary(stage: ClusterStage): void {
+  const { world } = stage;
+  const { generation } = stage.decided;
+  const expectPrimary = (letter: string, handovers: number) => {
+    if (!stage.leads(letter) || stage.decided.generation !== generation + handovers) {
+      world.broken("slow", `${letter} is not the primary after exactly ${handovers} handovers`);
+    }
+  };
+  const heal = stage.slowDisk("A", SLOW_MS);
+  stage.whileWriting("BC", () => stage.pass(2 * DETECTION_MS), WRITE_EVERY_MS);
+  expectPrimary("B", 1);
+  heal();
+  stage.whileWriting("BC", () => stage.pass(DETECTION_MS), WRITE_EVERY_MS);
+  expectPrimary("A", 2);
+}
