@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { FollowerStatus, NodeStatus } from "../../src/api/status.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { freePorts, HOST, startNode } from "./node-process.ts";
-import { Processes } from "./processes.ts";
+import { Processes, type WaitOptions } from "./processes.ts";
 import { fetchOptions, type Security } from "./security.ts";
 
 const READY_MS_MAX = 120_000;
@@ -20,6 +20,8 @@ export interface GroupOptions {
   readonly logDirectory: string;
   /** Names the nodes node0, node1, and so on, which suits groups whose leader changes. */
   readonly numbered?: boolean;
+  /** Starts equal members with this FAILOVER_TIMEOUT, so any of them may be the first leader. */
+  readonly failoverTimeout?: string;
   /** The parent of the nodes' data directories; undefined for in-memory nodes. */
   readonly dataDirectory?: string | undefined;
   /** Default: the result of `nodeCommand`. */
@@ -31,7 +33,7 @@ export interface GroupOptions {
   readonly leaderSettings?: Readonly<Record<string, string>>;
 }
 
-/** Nodes are identified by slot. Slot 0 is the first leader. */
+/** Nodes are identified by slot. Without `failoverTimeout`, slot 0 is the first leader. */
 export class Group {
   /** URLs, by slot. */
   readonly addresses: readonly string[];
@@ -86,16 +88,50 @@ export class Group {
 
   /** The IDs of the running processes, in slot order. */
   get processIds(): readonly number[] {
-    return this.running.map((slot) => this.#processes.idOf(this.#nameOf(slot)));
+    return this.running.map((slot) => this.processIdOf(slot));
+  }
+
+  processIdOf(slot: number): number {
+    return this.#processes.idOf(this.#nameOf(slot));
+  }
+
+  /** Undefined for in-memory nodes. */
+  directoryOf(slot: number): string | undefined {
+    const { dataDirectory } = this.#options;
+    return dataDirectory === undefined ? undefined : join(dataDirectory, this.#nameOf(slot));
+  }
+
+  /** Undefined if the node does not respond. */
+  async statusOf(slot: number): Promise<NodeStatus | undefined> {
+    return (await this.#get(this.addressOf(slot), "/status?data=false")) as NodeStatus | undefined;
+  }
+
+  /** Waits until an active node leads, and returns the one with the highest epoch. */
+  async findLeader(): Promise<NodeStatus & { readonly slot: number }> {
+    let found: (NodeStatus & { slot: number }) | undefined;
+    await this.until("a leader", async () => {
+      for (const slot of this.running.filter((each) => !this.#paused.has(each))) {
+        const status = await this.statusOf(slot);
+        if (status?.role !== "leader" || status.epoch <= (found?.epoch ?? 0)) continue;
+        found = { ...status, slot };
+      }
+      return found !== undefined;
+    });
+    return found as NodeStatus & { slot: number };
+  }
+
+  /** Polls until the condition holds; throws BenchError on timeout or if a node exits. */
+  until(what: string, condition: () => Promise<boolean>, options?: WaitOptions): Promise<void> {
+    return this.#processes.until(what, condition, { msMax: READY_MS_MAX, ...options });
   }
 
   async ready(slot: number): Promise<void> {
-    await this.#until("a node to be ready", async () => {
+    await this.until("a node to be ready", async () => {
       return (await this.#get(this.addressOf(slot), "/ready")) !== undefined;
     });
   }
 
-  /** Resolves when every follower is synced with the leader in slot 0. */
+  /** Resolves when every follower is synced with the leader. */
   async synced(): Promise<void> {
     await this.#untilFollowers("to be synced", ({ connected, synced }) => connected && synced);
   }
@@ -143,17 +179,15 @@ export class Group {
 
   /** Removes the data directories of these nodes, which must not be running. */
   async removeDisks(slots: readonly number[]): Promise<void> {
-    const { dataDirectory } = this.#options;
-    if (dataDirectory === undefined) return;
-    for (const slot of slots) {
-      await rm(join(dataDirectory, this.#nameOf(slot)), { recursive: true, force: true });
+    for (const directory of slots.flatMap((slot) => this.directoryOf(slot) ?? [])) {
+      await rm(directory, { recursive: true, force: true });
     }
   }
 
   /** Starts these nodes and resolves when all of them respond. */
   async run(slots: readonly number[]): Promise<void> {
     this.launch(slots);
-    await this.#until("all nodes to respond", async () => {
+    await this.until("all nodes to respond", async () => {
       const answers = await Promise.all(
         slots.map((slot) => this.#get(this.addressOf(slot), "/health")),
       );
@@ -182,30 +216,30 @@ export class Group {
   }
 
   #settings(slot: number): Record<string, string> {
-    const { writeQuorum, minDelayMs = 0, maxDelayMs = 0, dataDirectory } = this.#options;
+    const { writeQuorum, minDelayMs = 0, maxDelayMs = 0, failoverTimeout } = this.#options;
     const leads = { ROLE: "leader", FOLLOWERS: this.followers.join(",") };
+    const role = slot === 0 ? { ...leads, ...this.#options.leaderSettings } : { ROLE: "follower" };
+    const directory = this.directoryOf(slot);
     return {
       ...this.#options.security?.settings,
       PORT: String(this.#ports[slot]),
       WRITE_QUORUM: String(writeQuorum),
       MIN_DELAY: `${minDelayMs}ms`,
       MAX_DELAY: `${maxDelayMs}ms`,
-      ...(dataDirectory === undefined ? {} : { DATA_DIR: join(dataDirectory, this.#nameOf(slot)) }),
+      ...(directory === undefined ? {} : { DATA_DIR: directory }),
       ...this.#options.settingsOf?.(slot),
-      ...(slot === 0 ? { ...leads, ...this.#options.leaderSettings } : { ROLE: "follower" }),
+      ...(failoverTimeout === undefined
+        ? role
+        : { FAILOVER_TIMEOUT: failoverTimeout, MEMBERS: this.addresses.join(",") }),
     };
   }
 
   #untilFollowers(what: string, condition: (follower: FollowerStatus) => boolean): Promise<void> {
-    return this.#until(`the followers ${what}`, async () => {
-      const status = await this.#get(this.leader, "/status?data=false");
-      const { followers = [] } = (status ?? {}) as Partial<NodeStatus>;
+    return this.until(`the followers ${what}`, async () => {
+      const elected = this.#options.failoverTimeout !== undefined;
+      const { followers = [] } = (await (elected ? this.findLeader() : this.statusOf(0))) ?? {};
       return followers.filter(condition).length === this.#options.followers;
     });
-  }
-
-  #until(what: string, condition: () => Promise<boolean>): Promise<void> {
-    return this.#processes.until(what, condition, { msMax: READY_MS_MAX });
   }
 
   /** Returns the JSON of a successful response, and otherwise undefined. */

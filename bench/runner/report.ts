@@ -52,7 +52,16 @@ export function defineSuite<Of extends WithOut>(suite: Suite<Of>) {
 }
 
 export function emptyResults(environment = new Map<string, string>()): Results {
-  return { environment, samples: [], order: [], figures: [], csv: {}, plots: [], errors: [] };
+  return {
+    environment,
+    samples: [],
+    order: [],
+    figures: [],
+    tables: [],
+    csv: {},
+    plots: [],
+    errors: [],
+  };
 }
 
 export function toReport(
@@ -64,7 +73,9 @@ export function toReport(
   const figures = [...results.figures, ...(analysis.figures ?? [])];
   const errors = [...results.errors, ...(analysis.errors ?? [])];
   const parts = analysis.tables ?? tablesOf(series);
-  const tables = [...parts, figuresTable(figures)].filter(({ rows }) => rows.length > 0);
+  const tables = [...parts, ...results.tables, figuresTable(figures)].filter(
+    ({ rows }) => rows.length > 0,
+  );
   return {
     csv: {
       measurements: toRows(results.samples),

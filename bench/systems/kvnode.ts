@@ -5,16 +5,26 @@ import { Metrics } from "../cluster/metrics.ts";
 import { freePorts, nodeCommand } from "../cluster/node-process.ts";
 import type { Security } from "../cluster/security.ts";
 import { toTarget } from "../load/load.ts";
+import type { Target } from "../load/load-spec.ts";
 import { PartitionedCluster } from "../partitioned/cluster.ts";
 import { type Deployment, type DeployOptions, localTarget } from "./deployment.ts";
 
 export interface KvnodeOptions
-  extends Pick<GroupOptions, "executable" | "security" | "leaderSettings" | "settingsOf"> {
+  extends Pick<
+    GroupOptions,
+    "executable" | "security" | "leaderSettings" | "settingsOf" | "failoverTimeout" | "numbered"
+  > {
   /** Clients use the Redis protocol instead of HTTP. */
   readonly resp?: boolean;
   readonly onDisk?: boolean;
   /** Enables automatic failover. Without it, followers reject HTTP writes. */
   readonly failover?: boolean;
+}
+
+export interface KvnodeDeployment extends Deployment {
+  readonly group: Group;
+  /** Where clients connect, by slot. */
+  readonly targets: readonly Target[];
 }
 
 /** Long enough that a busy machine does not cause an election. */
@@ -23,7 +33,7 @@ const FAILOVER = { FAILOVER_TIMEOUT: "30s" };
 /** Resolves when every node is ready. */
 export async function startKvnode(
   options: DeployOptions & KvnodeOptions,
-): Promise<Deployment & { readonly group: Group }> {
+): Promise<KvnodeDeployment> {
   const { followers, resp, onDisk, security } = options;
   const redisPorts = resp ? freePorts(followers + 1) : undefined;
   await using onError = new AsyncDisposableStack();
@@ -45,6 +55,7 @@ export async function startKvnode(
   let writeQuorum = options.quorum;
   return {
     group,
+    targets,
     description:
       `kvnode ${onDisk ? "on disk" : "in memory"} over ${resp ? "RESP" : "HTTP"}, ` +
       `followers: ${followers}, write quorum: ${writeQuorum}`,

@@ -76,6 +76,11 @@ export class VirtualClock implements Clock {
     return this.runUntilNow(holds, timeoutMs);
   }
 
+  /** Jumps ahead as if every process had been frozen. Callbacks that are overdue then run once. */
+  skip(ms: number): void {
+    this.#nowMs += ms;
+  }
+
   /** The synchronous form of `advance`. */
   advanceNow(ms: number): void {
     const endMs = this.#nowMs + ms;
@@ -98,7 +103,7 @@ export class VirtualClock implements Clock {
       if (!next.repeating) {
         this.#waiting -= 1;
       }
-      this.#nowMs = next.atMs;
+      this.#nowMs = Math.max(this.#nowMs, next.atMs);
       next.done = true;
       next.run();
       drainMicrotasks();
