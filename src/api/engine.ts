@@ -2,6 +2,7 @@
 
 import type { KvError } from "../base/errors.ts";
 import type { ReadEntry } from "../entries/reading.ts";
+import type { Evictor } from "./memory.ts";
 import type { Proposer } from "./proposer.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 
@@ -29,6 +30,8 @@ export interface Engine {
 
   // Called by the leader.
 
+  /** Lets the other groups of the process evict keys from this one. */
+  readonly evictor: Evictor;
   /** Whether any request is waiting for earlier writes to commit. */
   readonly busy: boolean;
   /** More writes are committed. */

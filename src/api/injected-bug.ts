@@ -62,6 +62,7 @@ const ENGINE_BUGS = {
   "clock-uncommitted": "a TTL rests on a clock that is not committed yet",
   "clock-old": "a TTL rests on a clock that was committed long ago",
   "cutoff-apart": "request records are deleted in a different batch than their cutoff",
+  "evicted-uncommitted": "a key is evicted because of a TTL that is not committed yet",
   "added-in-doubles": "a 64-bit counter is added in floating point",
 } as const;
 

@@ -5,6 +5,7 @@ import type { Cancel } from "../base/clock.ts";
 import type { KvError } from "../base/errors.ts";
 import type { Entry, Write } from "../entries/entry.ts";
 import type { Replica } from "../entries/replica.ts";
+import type { MemoryPressure } from "./memory.ts";
 
 /** Receives the outcome of a proposed batch, exactly once and never from within `propose`. */
 export interface Waiter {
@@ -27,6 +28,8 @@ export interface Proposer {
   readonly partitioned: boolean;
   /** The reason why writes are rejected right now, if they are. */
   readonly refusal: KvError | undefined;
+  /** Not part of `refusal`, because a full group still accepts deletes. */
+  readonly memory: MemoryPressure;
   /**
    * Applies writes to different keys under the next sequence number, which it returns, and
    * replicates them atomically. The caller has checked `refusal`.

@@ -38,3 +38,8 @@ export function formatBytes(bytes: number): string {
   }
   return `${bytes}B`;
 }
+
+/** Formats bytes for a message, rounded up to whole MiB: 300000000 → `287MiB`. */
+export function roundBytes(bytes: number): string {
+  return formatBytes(Math.ceil(bytes / 1024 ** 2) * 1024 ** 2);
+}

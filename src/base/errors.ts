@@ -34,6 +34,7 @@ export const ERROR_STATUS = {
   overloaded: 503,
   storage_failed: 503,
   stopping: 503,
+  out_of_memory: 507,
   quorum_timeout: 504,
   quorum_unreachable: 504,
   leader_changed: 504,

@@ -70,6 +70,14 @@ const OF_NODES_AND_WORKERS = {
   "node.loading":
     "The node is loading a large data directory of this many `bytes`, and answers only " +
     "`/health` until it has started.",
+  "memory.full":
+    "The node has reached MAX_MEMORY, or has started with more data than fits. Delete keys or " +
+    "raise the limit.",
+  "memory.available": "The node is well below MAX_MEMORY again.",
+  "memory.differs": "Another node has a different MAX_MEMORY. Use the same value on all nodes.",
+  "replication.paused":
+    "The leader sends this node no data, because it would exceed MAX_MEMORY. `reason` says how " +
+    "much it needs.",
   "group.founded": "This node created a new, empty group.",
   "takeover.waits":
     "The node is a candidate but can't win the election yet. `reason` says which nodes must " +
@@ -99,6 +107,10 @@ const OF_NODES_AND_WORKERS = {
   "follower.unreachable": "A follower is unreachable. Start it, or check its address.",
   "follower.behind":
     "The data in flight to a follower exceeded LINK_QUEUE_BYTES, so it switched to catch-up.",
+  "follower.paused":
+    "A follower is sent no data, because it would exceed its MAX_MEMORY. Raise that to at least " +
+    "`neededBytes`, or delete keys.",
+  "follower.resumed": "The data fits in a paused follower again, and it is catching up.",
   "follower.admitted": "An empty follower was admitted and is being brought up to date.",
   "follower.rejected": "A follower does not belong to this group. `reason` says why.",
 } as const;

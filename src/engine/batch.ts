@@ -11,6 +11,7 @@ import type { Proposer, Waiter } from "../api/proposer.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import type { Write } from "../entries/entry.ts";
 import type { ByKey } from "./by-key.ts";
+import type { MemoryGuard } from "./memory-guard.ts";
 import type { KeyTest, Outcome, Request } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
 import { View } from "./view.ts";
@@ -32,6 +33,7 @@ interface Member {
 export class Batch implements Waiter, KeyTest {
   readonly #leader: Proposer;
   readonly #clock: StoredClock;
+  readonly #guard: MemoryGuard;
   readonly #members: Member[] = [];
   /** Undefined until a request has written something. */
   #writes: ByKey<Write> | undefined;
@@ -40,11 +42,14 @@ export class Batch implements Waiter, KeyTest {
   #isPlain = true;
   /** The work done so far. It is infinite once a request has learned the batch's version. */
   #bytes = 0;
+  /** How many bytes must be evicted to make room for its writes. */
+  #evictBytes = 0;
   #sequence = 0;
 
-  constructor(leader: Proposer, clock: StoredClock) {
+  constructor(leader: Proposer, clock: StoredClock, guard: MemoryGuard) {
     this.#leader = leader;
     this.#clock = clock;
+    this.#guard = guard;
   }
 
   /**
@@ -80,7 +85,7 @@ export class Batch implements Waiter, KeyTest {
     }
     const wrote = error === undefined && view.writes.items.length > 0;
     if (INJECTED_BUG === "round-split" && wrote) {
-      const earlier = new Batch(this.#leader, this.#clock);
+      const earlier = new Batch(this.#leader, this.#clock, this.#guard);
       for (const member of this.#members.splice(0)) earlier.#members.push(member);
       [earlier.#writes, earlier.#needsClock] = [this.#writes, this.#needsClock];
       earlier.propose();
@@ -106,6 +111,7 @@ export class Batch implements Waiter, KeyTest {
     this.#sequence = this.#leader.propose(writes.items, this);
     // A batch lives until it commits, but its values are in the replica now.
     this.#writes = undefined;
+    if (this.#evictBytes > 0) this.#guard.charge(this.#evictBytes);
   }
 
   committed(acks: number, required: number): void {
@@ -125,6 +131,9 @@ export class Batch implements Waiter, KeyTest {
 
   #take(request: Request, view: View): void {
     const leader = this.#leader;
+    const evictBytes = leader.memory.tight
+      ? this.#guard.admit(request, view.writes.items, this.#writes)
+      : 0;
     const refused = leader.refusal;
     if (refused !== undefined) throw refused;
     if (!request.isPlain()) {
@@ -132,6 +141,7 @@ export class Batch implements Waiter, KeyTest {
       this.#isPlain = false;
       this.#needsClock ||= !this.#clock.isCommitted(view.clockMs);
     }
+    this.#evictBytes += evictBytes;
     if (this.#writes === undefined) {
       this.#writes = view.writes;
     } else {

@@ -16,8 +16,10 @@ import { type KvError, refusal } from "../base/errors.ts";
 import { InvariantError } from "../base/invariant.ts";
 import { type ReadEntry, readAt } from "../entries/reading.ts";
 import { Batch } from "./batch.ts";
+import { Eviction } from "./eviction.ts";
 import { Expiry } from "./expiry.ts";
 import { KeyQueues, type Ticket } from "./key-queues.ts";
+import { MemoryGuard } from "./memory-guard.ts";
 import type { Request } from "./request.ts";
 import { SettleRequest } from "./settle-request.ts";
 import { StoredClock } from "./stored-clock.ts";
@@ -29,7 +31,9 @@ export function createEngine(leader: Proposer): Engine {
 }
 
 class LeaderEngine implements Engine {
+  readonly evictor: Eviction;
   readonly #leader: Proposer;
+  readonly #guard: MemoryGuard;
   readonly #clock: StoredClock;
   readonly #expiry: Expiry;
   readonly #queues = new KeyQueues();
@@ -42,6 +46,8 @@ class LeaderEngine implements Engine {
     this.#leader = leader;
     this.#clock = new StoredClock(leader);
     this.#expiry = new Expiry({ leader, clock: this.#clock, queues: this.#queues });
+    this.evictor = new Eviction(leader, this.#queues);
+    this.#guard = new MemoryGuard(leader, this.evictor);
   }
 
   get busy(): boolean {
@@ -71,10 +77,12 @@ class LeaderEngine implements Engine {
 
   committed(): void {
     if (this.#blocked.length > 0) this.#advance();
+    this.#guard.retry();
   }
 
   tick(): void {
     this.#expiry.sweep();
+    this.#guard.retry();
   }
 
   expire(nowMs: number): void {
@@ -90,7 +98,7 @@ class LeaderEngine implements Engine {
 
   #submit(request: Request): void {
     const queues = this.#queues;
-    const batch = new Batch(this.#leader, this.#clock);
+    const batch = new Batch(this.#leader, this.#clock, this.#guard);
     const isFirst = queues.empty || !request.keys().some((key) => queues.has(key));
     const overtakes =
       INJECTED_BUG === "blind-overtakes" && request.readsOnly({ passes: () => false });
@@ -114,14 +122,14 @@ class LeaderEngine implements Engine {
 
   /** Runs a ticket if it is ready, and then those that were waiting behind it. */
   #run(head: Ticket): void {
-    let batch = new Batch(this.#leader, this.#clock);
+    let batch = new Batch(this.#leader, this.#clock, this.#guard);
     // The list grows during the loop.
     const first = [head];
     for (const ticket of first) {
       const { request, deadlineMs } = ticket;
       if (!batch.accepts(request)) {
         batch.propose();
-        batch = new Batch(this.#leader, this.#clock);
+        batch = new Batch(this.#leader, this.#clock, this.#guard);
       }
       if (request.readsOnly(batch)) {
         addOrReject(batch, request);

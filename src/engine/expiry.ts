@@ -74,10 +74,11 @@ export class Expiry {
 
   /**
    * Returns the expiry time up to which request records are deleted. It is in the future if there
-   * are too many.
+   * are too many, or if memory is full.
    */
   #forgetUpTo(clockMs: number): number {
-    const isFull = this.#parts.leader.replica.internalKeys > FULL * REMEMBERED_MAX;
+    const { replica, memory } = this.#parts.leader;
+    const isFull = memory.tight || replica.internalKeys > FULL * REMEMBERED_MAX;
     return isFull ? clockMs + REMEMBERED_MS - REMEMBERED_MS_MIN : clockMs;
   }
 

@@ -107,6 +107,12 @@ export class Replica {
     return this.#expiries.size + this.#internalExpiries.size > 0;
   }
 
+  /** How many client keys have a TTL. */
+  get expiringKeys(): number {
+    this.flush();
+    return this.#expiries.size;
+  }
+
   /** TTL statistics for client keys. `nowMs` reads the group clock. */
   expiryStats(nowMs: () => number): ExpiryStats {
     this.flush();
@@ -414,6 +420,8 @@ export class Replica {
 /** What the indexes take for each entry on average, and in addition for one with a TTL. */
 const INDEX_BYTES = 36;
 const EXPIRY_INDEX_BYTES = 20;
+/** What an entry adds to `bytes` besides its key and body: header, padding and indexes. */
+export const ENTRY_BYTES = 28 + INDEX_BYTES;
 /** The size counted for an entry on top of its strings, which limits pages of tiny entries. */
 const ENTRY_OVERHEAD = 24;
 /** How many tombstones one call may drop, in about 25 ms. It is called at least twice a second. */

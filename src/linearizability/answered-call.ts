@@ -34,5 +34,7 @@ export function toOperation(
 function outcomeOf(kind: Operation["kind"], { status, neverSent }: Answer): OperationOutcome {
   if (status === 200 || (kind === "read" && status === 404)) return "ok";
   if (neverSent) return "refused";
-  return status === 503 || (status >= 400 && status < 500) ? "refused" : "unknown";
+  return status === 503 || status === 507 || (status >= 400 && status < 500)
+    ? "refused"
+    : "unknown";
 }

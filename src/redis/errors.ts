@@ -8,6 +8,7 @@ const CODES: Partial<Record<ErrorCode, string>> = {
   forbidden: "NOPERM",
   not_enough_replicas: "NOREPLICAS",
   not_leader: "TRYAGAIN",
+  out_of_memory: "OOM",
 };
 
 /** Formats an error reply. Rethrows internal errors. */

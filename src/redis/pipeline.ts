@@ -52,8 +52,10 @@ export class Pipeline implements Plan {
 
   async replyToError(error: unknown): Promise<Reply> {
     const client = this.#client;
-    // A group with older nodes rejects transactions, but still accepts plain writes.
-    const mayPassAlone = error instanceof KvError && error.status < 500;
+    // A group with older nodes rejects transactions, but still accepts plain writes. A full one
+    // still accepts reads and deletes.
+    const mayPassAlone =
+      error instanceof KvError && (error.status < 500 || error.code === "out_of_memory");
     const replies: Reply[] = [];
     for (const plan of this.#plans) {
       const alone = async () => plan.reply(await client.keyspace.run(plan.operations), client);

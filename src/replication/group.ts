@@ -22,6 +22,7 @@ import type { Version } from "../entries/version.ts";
 import { Acceptor } from "./election/acceptor.ts";
 import { Roles } from "./election/roles.ts";
 import type { GroupFollower } from "./follower/group-follower.ts";
+import { MemoryReports } from "./follower/memory-reports.ts";
 import { ReadBarriers } from "./follower/read-barriers.ts";
 import { type GroupOptions, GroupState } from "./group-state.ts";
 import type { Participant } from "./journal.ts";
@@ -41,6 +42,7 @@ export class Group implements Participant {
   readonly #roles: Roles;
   readonly #acceptor: Acceptor;
   readonly #waiters: Waiters;
+  readonly #memoryReports: MemoryReports;
   readonly #contact: Contact;
   /** Notifies watchers. Created for the first watch. */
   #feed: Feed | undefined;
@@ -54,6 +56,7 @@ export class Group implements Participant {
     this.#waiters = new Waiters(options.clock);
     this.#contact = new Contact(this.#state);
     this.barriers = new ReadBarriers(this.#state);
+    this.#memoryReports = new MemoryReports(this.#state);
     this.#roles = new Roles(this.#state);
     this.#acceptor = new Acceptor(this.#state, this.#roles);
     this.#countMemory();
@@ -186,6 +189,11 @@ export class Group implements Participant {
 
   readonly #clockMs = (): number => this.barriers.clockMs();
 
+  /** Why the leader sends this replica no data, if it has paused replication. */
+  get pauseReason(): string | undefined {
+    return this.#memoryReports.pauseReason;
+  }
+
   /** The warnings about possible data loss. */
   get possibleLoss(): readonly string[] {
     return this.#state.losses.warnings;
@@ -258,6 +266,7 @@ export class Group implements Participant {
   tick(): void {
     this.#state.syncClock();
     this.#countMemory();
+    this.#memoryReports.send(this.#countedBytes, true);
     this.#roles.tick();
     this.#contact.check();
     if (this.cutOff) {
@@ -308,6 +317,10 @@ export class Group implements Participant {
 
   /** Inserts an entry manually, below all of the group's versions. Resolves when it is stored. */
   putManually(item: { key: string; value: string; version?: number }): Promise<void> {
+    const { memory, hello } = this.#state.options;
+    if (memory.full) {
+      return Promise.reject(memory.refuse(hello.node));
+    }
     const current = this.replica.get(item.key);
     const next = current?.epoch === 0 ? current.sequence + 1 : 1;
     const { key, value, version: sequence = next } = item;
@@ -323,6 +336,8 @@ export class Group implements Participant {
     }
     if (message.type === "barrier") {
       this.barriers.answered(link, message);
+    } else if (message.type === "pause") {
+      this.#memoryReports.onPause(link, message);
     } else {
       this.#acceptor.message(link, address, message);
     }
@@ -359,6 +374,8 @@ export class Group implements Participant {
   turnEnded(): void {
     this.#state.replica.flush();
     this.#countMemory();
+    this.#memoryReports.send(this.#countedBytes, false);
+    this.leader?.turnEnded();
     this.barriers.turnEnded();
   }
 

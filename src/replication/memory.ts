@@ -4,13 +4,20 @@
  * Decisions rest on an estimate from the live entries, never on resident memory. That falls long
  * after a delete, so a full node would stay full, and it would make the simulator nondeterministic.
  */
-import type { Eviction, MemoryStatus } from "../api/memory.ts";
+import type { Eviction, Evictor, MemoryStatus } from "../api/memory.ts";
+import { roundBytes } from "../base/bytes.ts";
+import { type KvError, refusal } from "../base/errors.ts";
+import type { Logger } from "../base/log.ts";
 
 const MIB = 1024 ** 2;
 /** The runtime, the code and the buffers of a busy process without data. */
 const PROCESS_BYTES = 112 * MIB;
 /** The memory that one byte of `Replica.bytes` takes, with its garbage and allocator slack. */
 const DATA_FACTOR = 1.2;
+/** The share of the data limit by which a node may exceed it before it counts as overfull. */
+const MARGIN_SHARE = 1 / 16;
+/** Limits this close count as equal, because the defaults of similar machines differ a little. */
+const SIMILAR_SHARE = 1 / 20;
 
 export interface MemorySettings {
   /** MAX_MEMORY; unlimited by default. */
@@ -18,22 +25,48 @@ export interface MemorySettings {
   readonly eviction?: Eviction | undefined;
 }
 
+/** How many `Replica.bytes` fit within this MAX_MEMORY. */
+export function dataLimitOf(limitBytes: number): number {
+  return Math.floor((limitBytes - PROCESS_BYTES) / DATA_FACTOR);
+}
+
+/** The MAX_MEMORY that this many `Replica.bytes` need. */
+export function limitFor(dataBytes: number): number {
+  return Math.ceil(PROCESS_BYTES + DATA_FACTOR * dataBytes);
+}
+
+/** By how many `Replica.bytes` a node with this MAX_MEMORY may exceed it in normal operation. */
+export function marginOf(limitBytes: number): number {
+  return MARGIN_SHARE * dataLimitOf(limitBytes);
+}
+
 export class Memory {
+  readonly limited: boolean;
   readonly limitBytes: number;
   /** How many `Replica.bytes` fit within the limit. */
   readonly dataLimitBytes: number;
   readonly eviction: Eviction;
+  /** The groups that this process leads. */
+  readonly evictors = new Set<Evictor>();
   /** See MemoryStatus. */
+  full = false;
   evictedKeys = 0;
   refusedWrites = 0;
+  readonly #logger: Logger;
   readonly #residentBytes: () => number;
   #dataBytes = 0;
+  /** Whether `memory.full` was logged, and `memory.available` not yet. */
+  #warned = false;
+  /** By node, the last differing limit that was logged. */
+  readonly #otherLimits = new Map<string, number>();
 
   /** `residentBytes` is only reported. */
-  constructor(settings: MemorySettings, residentBytes: () => number = () => 0) {
+  constructor(settings: MemorySettings, logger: Logger, residentBytes: () => number = () => 0) {
+    this.limited = settings.maxMemoryBytes !== undefined;
     this.limitBytes = settings.maxMemoryBytes ?? Number.MAX_SAFE_INTEGER;
-    this.dataLimitBytes = Math.floor((this.limitBytes - PROCESS_BYTES) / DATA_FACTOR);
+    this.dataLimitBytes = dataLimitOf(this.limitBytes);
     this.eviction = settings.eviction ?? "none";
+    this.#logger = logger;
     this.#residentBytes = residentBytes;
   }
 
@@ -42,13 +75,14 @@ export class Memory {
     return this.#dataBytes;
   }
 
-  /** The estimate of the whole process's memory. */
-  get usedBytes(): number {
-    return Math.ceil(PROCESS_BYTES + DATA_FACTOR * this.#dataBytes);
+  /** How many more `Replica.bytes` fit. It is negative above the limit. */
+  get roomBytes(): number {
+    return this.dataLimitBytes - this.#dataBytes;
   }
 
-  get full(): boolean {
-    return this.#dataBytes >= this.dataLimitBytes;
+  /** The estimate of the whole process's memory. */
+  get usedBytes(): number {
+    return limitFor(this.#dataBytes);
   }
 
   get status(): MemoryStatus {
@@ -60,5 +94,56 @@ export class Memory {
   /** Records that a group's replicas have grown, or shrunk if `bytes` is negative. */
   add(bytes: number): void {
     this.#dataBytes += bytes;
+    this.full = this.#dataBytes >= this.dataLimitBytes;
+  }
+
+  /** Counts a refusal and returns its error. `node` names this node, or else the `follower`. */
+  refuse(node: string, follower?: { readonly limitBytes: number }): KvError {
+    this.refusedWrites += 1;
+    const { limitBytes } = follower ?? this;
+    const who = follower === undefined ? node : `${node}, which the write quorum needs,`;
+    const why = this.eviction === "none" ? "" : " and no key with a TTL can be evicted";
+    return refusal(
+      "out_of_memory",
+      `The node ${who} has reached its MAX_MEMORY of ${roundBytes(limitBytes)}${why}; delete ` +
+        "keys or raise MAX_MEMORY.",
+      { node, limitBytes },
+    );
+  }
+
+  /** Called periodically. A node that hovers around its limit logs only once. */
+  tick(): void {
+    if (this.full && !this.#warned) {
+      this.#warned = true;
+      this.#logger.warn("memory.full", { reason: this.#whyFull() });
+    } else if (this.#warned && this.roomBytes > marginOf(this.limitBytes)) {
+      this.#warned = false;
+      this.#logger.info("memory.available");
+    }
+  }
+
+  /** Warns once if another node's limit differs from this one's. */
+  compare(node: string, limitBytes: number): void {
+    const differs = Math.abs(limitBytes - this.limitBytes) > SIMILAR_SHARE * this.limitBytes;
+    if (!this.limited || !differs || this.#otherLimits.get(node) === limitBytes) {
+      return;
+    }
+    this.#otherLimits.set(node, limitBytes);
+    this.#logger.warn("memory.differs", {
+      reason:
+        `MAX_MEMORY is ${roundBytes(limitBytes)} on ${node} but ${roundBytes(this.limitBytes)} ` +
+        "on this node, so one of them may not fit the data; use the same value on all nodes.",
+    });
+  }
+
+  #whyFull(): string {
+    const effect =
+      this.eviction === "none"
+        ? "writes that add data are refused"
+        : "writes that add data evict keys with a TTL, and are refused if there are none";
+    return (
+      `This node needs ${roundBytes(this.usedBytes)} for its data and MAX_MEMORY is ` +
+      `${roundBytes(this.limitBytes)}, so ${effect}; delete keys or raise MAX_MEMORY.`
+    );
   }
 }

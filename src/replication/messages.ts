@@ -250,6 +250,23 @@ export interface BarrierMessage extends OfEpoch {
   readonly clockMs: number;
 }
 
+/** A follower's memory, sent when it joins and after changes. Protocol 4 only. */
+export interface MemoryMessage extends OfEpoch {
+  readonly type: "memory";
+  /** Its MAX_MEMORY. */
+  readonly limitBytes: number;
+  /** The `Replica.bytes` of all its groups, and of this one. */
+  readonly dataBytes: number;
+  readonly replicaBytes: number;
+}
+
+/** Replication to the receiver pauses because of its memory, or resumes. Protocol 4 only. */
+export interface PauseMessage extends OfEpoch {
+  readonly type: "pause";
+  /** The MAX_MEMORY with which it could catch up, or 0 if replication resumes. */
+  readonly neededBytes: number;
+}
+
 /** A message from a leader or candidate. */
 export type DialerMessage =
   | PreVoteMessage
@@ -262,6 +279,7 @@ export type DialerMessage =
   | PageMessage
   | ComparedMessage
   | HeartbeatMessage
+  | PauseMessage
   | BarrierMessage;
 
 /** A message to a leader or candidate. */
@@ -273,6 +291,7 @@ export type AnswerMessage =
   | IncarnationRecordedMessage
   | CompareMessage
   | AcknowledgeMessage
+  | MemoryMessage
   | RequestBarrierMessage;
 
 /** A message for one group. */
@@ -293,6 +312,7 @@ export function isAnswer(message: GroupMessage): message is AnswerMessage {
     case "incarnationRecorded":
     case "compare":
     case "acknowledge":
+    case "memory":
     case "requestBarrier":
       return true;
     default:

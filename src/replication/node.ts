@@ -123,7 +123,7 @@ export class Node {
     this.settings = settings;
     this.lab = { minDelayMs: settings.minDelayMs, maxDelayMs: settings.maxDelayMs };
     this.durable = storage.durable;
-    this.memory = new Memory(settings, parts.residentBytes);
+    this.memory = new Memory(settings, parts.logger, parts.residentBytes);
     const instance = instanceOf(randomId(parts.random));
     this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
     const builds = new Builds({
@@ -388,6 +388,7 @@ export class Node {
     for (const group of this.#groups.values()) {
       group.tick();
     }
+    this.memory.tick();
     this.#pool.tick();
     this.#lookForLeader();
     this.#inbound.tick();

@@ -198,6 +198,8 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   barrier: inEpoch("barrier", { number: COUNT, sequence: COUNT, clockMs: COUNT }),
   calls: plain("calls", { offset: COUNT, confirmed: COUNT, last: FLAG, bytes: BYTES }),
   upgraded: inEpoch("upgraded", {}),
+  memory: inEpoch("memory", { limitBytes: COUNT, dataBytes: COUNT, replicaBytes: COUNT }),
+  pause: inEpoch("pause", { neededBytes: COUNT }),
 };
 
 const KINDS = Object.keys(MESSAGES) as readonly Kind[];

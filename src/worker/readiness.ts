@@ -35,6 +35,10 @@ export function readinessOf({ node, map, controller, contact }: ReadinessOptions
     );
     return { ready: false, reason, error };
   }
+  const paused = node.groups.values().find(({ pauseReason }) => pauseReason !== undefined);
+  if (paused?.pauseReason !== undefined) {
+    return { ready: false, reason: paused.pauseReason, error: "recovering" };
+  }
   const behind = partitionsBehind(node, map);
   if (behind.length === 0) {
     return { ready: true };

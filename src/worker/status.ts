@@ -26,7 +26,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
       commitWatermark: commitWatermark ?? core.commitWatermark,
       keys: group.replica.keys,
       followers: (leads?.followers ?? []).map(({ worker, connected, synced, lagEntries }) => {
-        return { worker, connected, synced, lagEntries };
+        return { worker, connected, synced, lagEntries, full: isFull(group, worker) };
       }),
     };
   });
@@ -48,6 +48,11 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
     upgraded: node.upgraded,
     memory: node.memory.status,
   };
+}
+
+function isFull({ leader, links }: Group, worker: string): boolean {
+  const index = links?.peers.findLastIndex(({ peer }) => peer?.node === worker) ?? -1;
+  return index >= 0 && leader?.followerView(index).full === true;
 }
 
 function roleOf(

@@ -110,6 +110,14 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     leader: name,
     upgraded: fc.boolean(),
   }),
+  memory: fc.record({
+    type: fc.constant("memory"),
+    ...scope,
+    limitBytes: count,
+    dataBytes: count,
+    replicaBytes: count,
+  }),
+  pause: fc.record({ type: fc.constant("pause"), ...scope, neededBytes: count }),
   upgraded: fc.record({ type: fc.constant("upgraded"), ...scope }),
   requestVote: fc.record({
     type: fc.constant("requestVote"),

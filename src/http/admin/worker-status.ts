@@ -44,7 +44,7 @@ const REPLICA = {
   watermark: 42,
   commitWatermark: 42,
   keys: 1,
-  followers: [{ worker: "w2", connected: true, synced: true, lagEntries: 0 }],
+  followers: [{ worker: "w2", connected: true, synced: true, lagEntries: 0, full: false }],
 };
 
 const REPLICA_SCHEMA = schemaOf(

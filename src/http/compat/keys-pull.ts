@@ -117,6 +117,7 @@ const REPLICATE_KEY_DOC = describeRoute({
       not_follower: "This node is the key's primary.",
       not_member: "This worker has no replica of the key's partition.",
       too_large: "The value is too large.",
+      out_of_memory: "The memory limit is reached.",
     }),
   },
 });

@@ -70,6 +70,7 @@ const REPLICATE_DOC = describeRoute({
       invalid_request: "Invalid request.",
       not_follower: "This node is the leader.",
       too_large: "The value is too large.",
+      out_of_memory: "The memory limit is reached.",
     }),
   },
 });

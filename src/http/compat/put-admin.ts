@@ -102,6 +102,7 @@ const PUT_DOC = describeRoute({
       invalid_request: "Invalid request.",
       not_leader: "This node is not the leader.",
       too_large: "The value is too large.",
+      out_of_memory: "The memory limit is reached.",
       quorum_timeout: "The quorum was not reached.",
       stopping: "The node is not ready.",
     }),

@@ -92,6 +92,7 @@ const SET_DOC = describeRoute({
       invalid_request: "Invalid request.",
       not_leader: "This node is not the leader.",
       too_large: "The value is too large.",
+      out_of_memory: "The memory limit is reached.",
       quorum_timeout: "The quorum was not reached.",
       stopping: "The node is not ready.",
     }),

@@ -93,6 +93,7 @@ function docOf(summary: string, body?: typeof BODY) {
       "not_found",
       "method_not_allowed",
       "worker_unreachable",
+      "out_of_memory",
       ...UNAVAILABLE,
       ...INDETERMINATE,
     ],

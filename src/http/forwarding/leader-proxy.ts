@@ -59,6 +59,7 @@ function docOf(summary: string, body?: typeof PUT_BODY) {
       "not_leader",
       "too_large",
       "leader_unreachable",
+      "out_of_memory",
       ...UNAVAILABLE,
       ...INDETERMINATE,
     ],

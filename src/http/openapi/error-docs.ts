@@ -136,6 +136,11 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     "This node is stopping and accepts no more writes; try again when it is back.",
     "refused",
   ],
+  out_of_memory: [
+    "The node leader has reached its MAX_MEMORY of 2GiB; delete keys or raise MAX_MEMORY.",
+    "refused",
+    { node: "leader", limitBytes: 2_147_483_648 },
+  ],
   quorum_timeout: [
     "2 of 3 followers confirmed within 2000 ms; the write may still be applied, so read the " +
       "key before you retry.",

@@ -46,9 +46,9 @@ export const PUT_DOC = describeRoute({
   tag: "keys",
   summary: "Write a value",
   description:
-    "Responds once the write quorum has acknowledged the write. 400, 403, 413 and 503 mean " +
-    "that nothing was applied; 504 means that the write may have been applied. Send it to " +
-    "the leader. In a partitioned cluster, any worker accepts it and forwards it to the " +
+    "Responds once the write quorum has acknowledged the write. 400, 403, 413, 503 and 507 " +
+    "mean that nothing was applied; 504 means that the write may have been applied. Send it " +
+    "to the leader. In a partitioned cluster, any worker accepts it and forwards it to the " +
     "key's primary. If a field appears twice, the last one is used. The body may be " +
     "compressed with gzip, deflate, br or zstd. With `?raw`, the body itself is stored as " +
     "the value, byte for byte.",
@@ -62,7 +62,7 @@ export const PUT_DOC = describeRoute({
     },
   },
   errors: [
-    ...(["invalid_request", "not_leader", "too_large"] as const),
+    ...(["invalid_request", "not_leader", "too_large", "out_of_memory"] as const),
     ...PRECONDITION_ERRORS,
     ...UNAVAILABLE,
     ...INDETERMINATE,

@@ -11,7 +11,7 @@ import {
 } from "./precondition-docs.ts";
 
 const ERRORS = [
-  ...(["invalid_request", "not_leader", "too_large"] as const),
+  ...(["invalid_request", "not_leader", "too_large", "out_of_memory"] as const),
   ...PRECONDITION_ERRORS,
   ...UNAVAILABLE,
   ...INDETERMINATE,

@@ -28,9 +28,11 @@ function info(args: Args, client: Client): Reply {
 }
 
 function config(args: Args, { server, protocol }: Client): Reply {
+  const { memory } = server.service.status();
+  const policy = memory?.eviction === "expiring" ? "volatile-ttl" : "noeviction";
   const settings = {
     ...{ save: "", appendonly: server.durable ? "yes" : "no", appendfsync: "always" },
-    ...{ databases: 1, timeout: 0, maxmemory: 0, "maxmemory-policy": "noeviction" },
+    ...{ databases: 1, timeout: 0, maxmemory: memory?.limitBytes ?? 0, "maxmemory-policy": policy },
     ...{ maxclients: server.maxConnections, "proto-max-bulk-len": server.maxValueBytes },
     ...{ port: server.port, "cluster-enabled": "no", "notify-keyspace-events": "" },
   };

@@ -16,6 +16,7 @@ import type {
   DialerMessage,
   FetchMessage,
   LeadMessage,
+  PauseMessage,
   PreVoteMessage,
   RecordIncarnationMessage,
   RequestVoteMessage,
@@ -48,7 +49,11 @@ export class Acceptor {
     return this.#leaderAddress;
   }
 
-  message(link: Link, address: string, message: Exclude<DialerMessage, BarrierMessage>): void {
+  message(
+    link: Link,
+    address: string,
+    message: Exclude<DialerMessage, BarrierMessage | PauseMessage>,
+  ): void {
     switch (message.type) {
       case "preVote":
         this.#onPreVote(link, message);

@@ -12,6 +12,7 @@ import type { Entry, Write } from "../../entries/entry.ts";
 import { isStable } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { Handover } from "../election/handover.ts";
+import { GroupMemory } from "./group-memory.ts";
 import { type IndeterminateReason, indeterminate } from "./indeterminate.ts";
 import type { PendingWrite, ReleasedWrite } from "./pending-writes.ts";
 import { QuorumChange } from "./quorum-change.ts";
@@ -35,6 +36,7 @@ export class Clients implements Proposer {
   readonly epoch: number;
   readonly partitioned: boolean;
   readonly reads: Reads;
+  readonly memory: GroupMemory;
   readonly engine: Engine;
   readonly #parts: SendingParts;
   readonly #quorumChange: QuorumChange;
@@ -53,7 +55,9 @@ export class Clients implements Proposer {
     this.reads = new Reads(parts);
     this.#quorumChange = new QuorumChange(parts);
     this.#handover = new Handover({ clock, busy: () => leader.pendingCount > 0 });
+    this.memory = new GroupMemory(parts);
     this.engine = parts.createEngine(this);
+    this.memory.start(this.engine.evictor);
   }
 
   /** Whether any write or linearizable read is waiting for its outcome. */
@@ -151,7 +155,7 @@ export class Clients implements Proposer {
       return handingOver();
     }
     if (leader.availableCount < leader.writeQuorum) {
-      return tooFewForWrites({ leader, links });
+      return this.memory.pausedRefusal ?? tooFewForWrites({ leader, links });
     }
     if (leader.pendingBytes >= pendingBytes) {
       return overloaded("Too many writes are waiting for followers", "PENDING_BYTES");
@@ -197,6 +201,7 @@ export class Clients implements Proposer {
   /** Fails all waiting requests because this node is stopping or is no longer leader. */
   end(why: "stops" | "deposed"): void {
     this.#cancelSweep();
+    this.memory.end();
     this.reads.fail(why === "stops" ? stopping : leaderChanged);
     this.engine.end(handingOver);
     this.#quorumChange.end();

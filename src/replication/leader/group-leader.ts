@@ -108,7 +108,7 @@ export class GroupLeader {
       lagEntries: this.sequence - watermark,
       lagMs: this.#sender.lagMs(watermark),
       queueBytes: this.#sender.queueBytes(follower),
-      full: false,
+      full: this.#clients.memory.isFull(follower),
     };
   }
 
@@ -219,6 +219,7 @@ export class GroupLeader {
    * current.
    */
   tick(): void {
+    this.#clients.memory.review();
     this.engine.tick();
     if (!this.#sender.quiet) {
       this.#sender.requestHeartbeat();
@@ -256,6 +257,7 @@ export class GroupLeader {
   peerDown(index: number): void {
     this.#sender.connectionLost(index);
     this.#joining.peerDown(index);
+    this.#clients.memory.peerDown(index);
     this.#options.host.changed();
     this.#clients.unreachable(this.#leader.left(index));
   }
@@ -270,6 +272,9 @@ export class GroupLeader {
         break;
       case "requestBarrier":
         this.#barriers.requested(index, message);
+        break;
+      case "memory":
+        this.#clients.memory.reported(index, message);
         break;
       case "state":
         this.#joining.onState(index, message);
@@ -306,7 +311,7 @@ export class GroupLeader {
       this.#joining.synced(index);
       this.#options.host.changed();
     }
-    if (follower?.streaming === false) {
+    if (follower?.streaming === false && this.#clients.memory.allowsPage(index)) {
       this.#pages.advance(index);
     }
     this.#clients.reads.confirm();
@@ -345,6 +350,11 @@ export class GroupLeader {
       tracer.stored(givenOut, committed, this.#options.clock.nowMs());
     }
     this.#clients.committed(committed);
+  }
+
+  /** Called after the turn's messages are sent. */
+  turnEnded(): void {
+    this.#clients.memory.review();
   }
 
   /** Fails all waiting writes as indeterminate because the disk has failed. */

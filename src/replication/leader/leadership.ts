@@ -9,6 +9,8 @@ import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { DiskMonitor } from "../disk-monitor.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
+import type { Memory } from "../memory.ts";
+import type { HelloMessage } from "../messages.ts";
 import type { Pace } from "../pace.ts";
 import type { Leader } from "./leader.ts";
 
@@ -85,6 +87,8 @@ export interface GroupLeaderOptions {
   /** The rate limit for catching up learners. */
   readonly pace: Pace;
   readonly disk: Pick<DiskMonitor, "status">;
+  readonly memory: Memory;
+  readonly hello: HelloMessage;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

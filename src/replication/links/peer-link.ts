@@ -226,5 +226,5 @@ export class PeerLink implements Subscriber {
 function expectsAnswer(message: DialerMessage): boolean {
   return message.type === "heartbeat"
     ? message.round > 0
-    : message.type !== "barrier" && message.type !== "upgraded";
+    : message.type !== "barrier" && message.type !== "pause" && message.type !== "upgraded";
 }

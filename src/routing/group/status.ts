@@ -58,6 +58,9 @@ export function readinessOf(node: Node): Readiness {
       ? { ready: true }
       : { ready: false, reason: refusal.message, error: refusal.code };
   }
+  if (group.pauseReason !== undefined) {
+    return { ready: false, reason: group.pauseReason, error: "recovering" };
+  }
   if (group.follower.leadership === undefined) {
     const reason = node.notMember ?? group.waitsFor?.message ?? whyLeaderless(node.asFollower());
     return { ready: false, reason, error: "recovering" };

@@ -1,8 +1,9 @@
 /** The real engine and leader, with a follower whose acknowledgements the test sends. */
 import type { Engine } from "../../../src/api/engine.ts";
+import type { MemoryPressure } from "../../../src/api/memory.ts";
 import type { Proposer, Waiter } from "../../../src/api/proposer.ts";
 import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
-import { KvError } from "../../../src/base/errors.ts";
+import { KvError, refusal } from "../../../src/base/errors.ts";
 import { createEngine } from "../../../src/engine/engine.ts";
 import type { Operation } from "../../../src/engine/types/operations.ts";
 import type { Entry, Write } from "../../../src/entries/entry.ts";
@@ -21,6 +22,13 @@ export class ManualLeader implements Proposer {
   /** The entries of each proposal, in order. */
   readonly batches: (readonly Entry[])[] = [];
   refusal: KvError | undefined;
+  /** Tests set these fields to make the group full. */
+  readonly memory: { -readonly [Name in keyof MemoryPressure]: MemoryPressure[Name] } = {
+    ...{ tight: false, full: false, overfull: false, eviction: "none" },
+    refuse: () => refusal("out_of_memory", "The group is full."),
+    evicted: () => {},
+    otherEvictors: () => [],
+  };
   nowMs = 1;
   readonly #leader: Leader<Waiter>;
 

@@ -1,0 +1,93 @@
+/**
+ * Decides which requests a full group accepts, and how much it evicts for them.
+ *
+ * Without eviction, a request is refused if it adds data. With eviction, it is accepted on credit,
+ * and keys of the same size are evicted right after its batch is proposed. Eviction thus follows
+ * the writes and not the memory, which tombstones and lagging followers keep high for a while. So
+ * it can never run away, and an idle group evicts nothing.
+ */
+import type { Proposer } from "../api/proposer.ts";
+import type { Write } from "../entries/entry.ts";
+import type { ByKey } from "./by-key.ts";
+import type { Eviction } from "./eviction.ts";
+import { type Growth, growthOf } from "./growth.ts";
+import type { Request } from "./request.ts";
+
+/** The size of an idempotency record without values, for each key of its request. */
+const RECORD_BYTES_PER_KEY = 256;
+/** Small writes share one eviction of this share of the replica, up to CHUNK_BYTES_MAX. */
+const CHUNK_SHARE = 1 / 1_024;
+const CHUNK_BYTES_MAX = 64 * 1024;
+/** Well above the limit, each write evicts this many times its size, so that memory falls. */
+const OVERFULL_FACTOR = 2;
+
+export class MemoryGuard {
+  readonly #leader: Proposer;
+  readonly #eviction: Eviction;
+  /** The bytes that were accepted but not evicted yet. It is negative after evicting ahead. */
+  #owedBytes = 0;
+  /** Set if the last eviction fell short. Until more is committed, another one would too. */
+  #fellShort = false;
+
+  constructor(leader: Proposer, eviction: Eviction) {
+    this.#leader = leader;
+    this.#eviction = eviction;
+  }
+
+  /**
+   * Called for a request's writes while memory is tight. Throws `out_of_memory`, or returns how
+   * many bytes to pass to `charge`. `earlier` holds the other writes of its batch.
+   */
+  admit(request: Request, writes: readonly Write[], earlier: ByKey<Write> | undefined): number {
+    const { memory, replica } = this.#leader;
+    const growth = growthOf(writes, replica, earlier);
+    if (memory.full && this.#addsData(request, growth) && !this.#mayOwe()) throw memory.refuse();
+    const evicts = memory.eviction !== "none" && growth.stores;
+    return evicts ? Math.max(0, growth.dataBytes + growth.recordBytes) : 0;
+  }
+
+  /** Evicts for a batch that has just been proposed. */
+  charge(bytes: number): void {
+    this.#owedBytes += this.#leader.memory.overfull ? OVERFULL_FACTOR * bytes : bytes;
+    if (!this.#fellShort) this.#evict();
+  }
+
+  /** Continues an eviction that fell short. Called periodically and when writes are committed. */
+  retry(): void {
+    if (!this.#fellShort) return;
+    this.#fellShort = false;
+    if (this.#leader.memory.tight) this.#evict();
+    else this.#owedBytes = 0;
+  }
+
+  /** Idempotency records are temporary, so they count only well above the limit. */
+  #addsData(request: Request, { dataBytes, recordBytes, stores }: Growth): boolean {
+    if (dataBytes > 0) return true;
+    if (recordBytes === 0 || !this.#leader.memory.overfull) return false;
+    const freeBytes = stores
+      ? 0
+      : request.keys().reduce((sum, key) => sum + RECORD_BYTES_PER_KEY + key.length, 0);
+    return dataBytes + recordBytes > freeBytes;
+  }
+
+  /** Whether eviction is likely to make room for another write. */
+  #mayOwe(): boolean {
+    const { memory } = this.#leader;
+    if (memory.eviction === "none") return false;
+    if (this.#eviction.canEvict) return !this.#fellShort || !memory.overfull;
+    // Other partitions may have other followers, so evicting there may not help this one's.
+    return !memory.overfull && Iterator.from(memory.otherEvictors()).some((it) => it.canEvict);
+  }
+
+  #evict(): void {
+    const { memory, replica } = this.#leader;
+    if (this.#owedBytes <= 0) return;
+    const chunkBytes = Math.min(CHUNK_BYTES_MAX, CHUNK_SHARE * replica.bytes);
+    this.#owedBytes -= this.#eviction.evict(Math.max(this.#owedBytes, chunkBytes));
+    for (const other of memory.otherEvictors()) {
+      if (this.#owedBytes <= 0) break;
+      this.#owedBytes -= other.evict(this.#owedBytes);
+    }
+    this.#fellShort = this.#owedBytes > 0;
+  }
+}
