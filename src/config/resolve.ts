@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { formatDuration } from "../base/duration.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import { defaultAddress } from "./address.ts";
-import { resolveMaxMemory } from "./max-memory.ts";
+import { PENDING_BYTES, resolveMemory } from "./max-memory.ts";
 import { resolveSecurity } from "./security.ts";
 import { SettingError } from "./setting.ts";
 import type {
@@ -54,7 +54,7 @@ function resolveCommon(role: Role, parsed: Parsed, terminal: boolean): CommonSet
     replicationTimeoutMs: parsed.REPLICATION_TIMEOUT ?? 2_000,
     cluster: parsed.CLUSTER ?? "kvnode",
     maxValueBytes: parsed.MAX_VALUE_BYTES ?? MIB,
-    pendingBytes: parsed.PENDING_BYTES ?? 64 * MIB,
+    pendingBytes: parsed.PENDING_BYTES ?? PENDING_BYTES,
     maxConnections: parsed.MAX_CONNECTIONS ?? 4_096,
     idleTimeoutMs: parsed.IDLE_TIMEOUT ?? 30_000,
     logLevel: parsed.LOG_LEVEL ?? "info",
@@ -201,19 +201,17 @@ function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
     );
   }
   const delay = resolveDelay(parsed.MIN_DELAY, parsed.MAX_DELAY);
-  const maxMemory = resolveMaxMemory(parsed.MAX_MEMORY);
+  const memory = resolveMemory(parsed);
   return {
     settings: {
       minDelayMs: delay.minMs,
       maxDelayMs: delay.maxMs,
       dataDirectory: parsed.DATA_DIR,
-      linkQueueBytes: parsed.LINK_QUEUE_BYTES ?? 16 * MIB,
-      maxMemoryBytes: maxMemory.bytes,
-      eviction: parsed.EVICTION ?? "none",
+      ...memory.settings,
       warmUpMs: parsed.WARM_UP,
       redisPort: parsed.REDIS_PORT,
     },
-    notes: { MAX_DELAY: delay.note, MAX_MEMORY: maxMemory.note },
+    notes: { MAX_DELAY: delay.note, ...memory.notes },
   };
 }
 

@@ -59,6 +59,8 @@ export interface ReplicaSettings {
   /** Undefined if the data is kept in memory only. */
   readonly dataDirectory: string | undefined;
   readonly linkQueueBytes: number;
+  /** See CommonSettings. On these nodes, its default depends on `maxMemoryBytes`. */
+  readonly pendingBytes: number;
   readonly maxMemoryBytes: number;
   readonly eviction: "none" | "expiring";
   readonly warmUpMs?: number | undefined;

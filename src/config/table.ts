@@ -4,6 +4,7 @@
  * `--write-quorum`).
  */
 
+import { formatBytes, readBytes } from "../base/bytes.ts";
 import {
   FOLLOWERS_MAX,
   parseAddress,
@@ -15,6 +16,7 @@ import { parseDirectory } from "./directory.ts";
 import { parseFile, parseSecrets } from "./secret.ts";
 import {
   type Environment,
+  NotAllowed,
   parseChoice,
   parseDelay,
   parseName,
@@ -69,6 +71,17 @@ const MIB = 1024 ** 2;
 
 /** The lowest MAX_MEMORY: what a busy process needs without data, plus a little room for data. */
 export const MEMORY_BYTES_MIN = 128 * MIB;
+
+function parseMaxMemory(text: string): number {
+  const bytes = readBytes(text);
+  if (bytes !== undefined && bytes < MEMORY_BYTES_MIN) {
+    throw new NotAllowed(
+      `a node needs at least ${formatBytes(MEMORY_BYTES_MIN)}; write a size such as 2GiB (a bare ` +
+        "number is bytes), or leave it unset",
+    );
+  }
+  return parseSize(MEMORY_BYTES_MIN, 65_536 * 1024 * MIB)(text);
+}
 
 /** The longest simulated delay, in milliseconds. */
 export const DELAY_MS_MAX = 60_000;
@@ -346,7 +359,7 @@ export const SETTINGS = {
       "The limit on the memory of this process. At the limit, writes that add data are refused " +
       "(507 out_of_memory); reads and deletes continue. Use the same value on all nodes.",
     roles: REPLICA_ROLES,
-    parse: parseSize(MEMORY_BYTES_MIN, 65_536 * 1024 * MIB),
+    parse: parseMaxMemory,
   }),
   EVICTION: setting({
     placeholder: "policy",
@@ -365,7 +378,7 @@ export const SETTINGS = {
   }),
   LINK_QUEUE_BYTES: setting({
     placeholder: "size",
-    defaultText: "16MiB",
+    defaultText: "16MiB, at most MAX_MEMORY / 64",
     meaning:
       "The limit on unacknowledged bytes in flight to one follower. A follower that falls " +
       "further behind switches to catch-up. If too few others remain, writes are refused " +
@@ -375,7 +388,7 @@ export const SETTINGS = {
   }),
   PENDING_BYTES: setting({
     placeholder: "size",
-    defaultText: "64MiB",
+    defaultText: "64MiB, at most MAX_MEMORY / 16",
     meaning:
       "The limit on the total size of writes waiting for their quorum and large request " +
       "bodies being received. Above it, writes are refused immediately (503 overloaded).",

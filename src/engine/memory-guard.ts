@@ -75,8 +75,7 @@ export class MemoryGuard {
     const { memory } = this.#leader;
     if (memory.eviction === "none") return false;
     if (this.#eviction.canEvict) return !this.#fellShort || !memory.overfull;
-    // Other partitions may have other followers, so evicting there may not help this one's.
-    return !memory.overfull && Iterator.from(memory.otherEvictors()).some((it) => it.canEvict);
+    return Iterator.from(memory.otherEvictors()).some((it) => it.canEvict);
   }
 
   #evict(): void {

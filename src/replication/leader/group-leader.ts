@@ -257,9 +257,9 @@ export class GroupLeader {
   peerDown(index: number): void {
     this.#sender.connectionLost(index);
     this.#joining.peerDown(index);
-    this.#clients.memory.peerDown(index);
     this.#options.host.changed();
     this.#clients.unreachable(this.#leader.left(index));
+    this.#clients.memory.peerDown(index);
   }
 
   message(index: number, message: AnswerMessage): void {

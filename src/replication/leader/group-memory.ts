@@ -88,6 +88,10 @@ export class GroupMemory implements MemoryPressure {
   }
 
   otherEvictors(): Iterable<Evictor> {
+    // Other partitions may have other followers, so evicting there may not help this one's.
+    if (this.#needed !== undefined && isOverfull(this.#needed)) {
+      return [];
+    }
     return this.#own.evictors.values().filter((evictor) => evictor !== this.#evictor);
   }
 

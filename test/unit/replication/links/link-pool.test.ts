@@ -18,6 +18,7 @@ import { answerToProbe, isProbe } from "../../../../src/replication/links/mtu-pr
 import type { Link, LinkEvents } from "../../../../src/replication/links/network.ts";
 import { PeerLinks } from "../../../../src/replication/links/peer-links.ts";
 import type { Member } from "../../../../src/replication/members.ts";
+import { Memory } from "../../../../src/replication/memory.ts";
 import type {
   GroupMessage,
   HelloMessage,
@@ -441,6 +442,8 @@ describe("a worker that answers at another worker's address", () => {
       ...{ random: createSeededRandom(1), logger: silentLogger, pace: new Pace(clock, 1_000) },
       createEngine,
       disk: { status: { commitMs: 0, slow: false } },
+      memory: new Memory({}, silentLogger),
+      hello: { type: "hello", cluster: "test", node: "leader", instance: "", address: "" },
       host: {
         ...{ incarnationRecords: [], storageFailure: undefined, stored: () => Promise.resolve() },
         ...{ schedule() {}, gather() {}, recordIncarnation() {}, possibleLoss() {}, changed() {} },
