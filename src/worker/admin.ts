@@ -25,6 +25,7 @@ export function workerAdmin(parts: ReadinessOptions, topology: WorkerTopology): 
       keys: sumOver(node, ({ replica }) => replica.keys),
       blank: map.cluster === undefined,
       durable,
+      memory: node.memory.status,
       possibleLoss: [...node.groups.values()].flatMap(({ possibleLoss }) => possibleLoss),
       // These describe a single group.
       ...{ leader: null, epoch: 0, promised: 0, watermark: 0, commitWatermark: 0 },
