@@ -57,6 +57,8 @@ export interface GroupRecord {
   readonly commitWatermark: number;
   /** Catch-up was interrupted, so the replica may contain part of a batch. */
   readonly half?: boolean;
+  /** See Replica.horizon. Absent while it is 0. */
+  readonly horizon?: number;
   readonly incarnationRecords: readonly IncarnationRecord[];
   /**
    * The last epoch known to have been won by a forced election, or 0. That epoch may lack writes

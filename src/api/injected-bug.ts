@@ -17,7 +17,7 @@ const GROUP_BUGS = {
   "no-fence": "a node accepts messages from an epoch below its vote, and no leader steps down",
   "blank-votes": "the vote of a node that lost its data counts",
   "forget-promise": "a vote is sent before it is stored",
-  "tombstone-at-quorum": "a tombstone is removed as soon as a quorum has it",
+  "tombstone-at-quorum": "a tombstone is removed as soon as a quorum has it, without a horizon",
   "no-notes": "an empty node is admitted without recording its new incarnation",
   "notes-ignored": "an election ignores records of a voter's newer incarnation",
   "again-c-minus-1": "the previous leader is re-elected with C − 1 votes",
@@ -28,6 +28,15 @@ const GROUP_BUGS = {
   "read-unconfirmed": "a linearizable read does not confirm that the node is still the leader",
   "stands-unasked": "a node starts an election although other nodes still have a leader",
   "laggard-leads": "a node that lags far behind campaigns although an up-to-date one could",
+} as const;
+
+/** Bugs in the handling of a member that lacks purged tombstones. */
+const HORIZON_BUGS = {
+  "stale-caught-up": "a stale follower catches up without a snapshot",
+  "stale-merged": "a stale candidate keeps its entries below the horizon",
+  "stale-excluded": "a stale candidate drops its entries above the horizon",
+  "stale-wiped": "a stale follower drops its data before its snapshot is complete",
+  "horizon-forgotten": "a replica that was built from a snapshot does not inherit its horizon",
 } as const;
 
 /** Bugs in preconditions, batches, TTLs, idempotency keys and watches. */
@@ -79,6 +88,7 @@ export const CLUSTER_BUGS = {
 
 export const INJECTED_BUGS = {
   ...GROUP_BUGS,
+  ...HORIZON_BUGS,
   ...TRANSACTION_BUGS,
   ...BARRIER_BUGS,
   ...ENGINE_BUGS,

@@ -7,7 +7,7 @@ import type { DiskStatus } from "./disk.ts";
 import type { MemoryStatus } from "./memory.ts";
 
 /** The status of a group member. */
-export interface NodeStatus {
+export interface NodeStatus extends ReplicaUpkeep {
   readonly node: string;
   /** A candidate is requesting votes. A worker belongs to many groups. */
   readonly role: "leader" | "follower" | "candidate" | "worker";
@@ -102,6 +102,16 @@ export interface WorkerStatus {
   readonly memory?: MemoryStatus;
 }
 
+/** The state of one replica beyond its data. Earlier releases report none of this. */
+export interface ReplicaUpkeep {
+  readonly tombstones?: number;
+  readonly tombstoneBytes?: number;
+  /** It is a follower that lacks more than the writes in flight. */
+  readonly catchingUp?: boolean;
+  /** It is catching up by receiving a snapshot. */
+  readonly rebuilding?: boolean;
+}
+
 export interface PartitionGeneration {
   readonly partition: number;
   /** The generation known to the reporting worker. */
@@ -109,7 +119,7 @@ export interface PartitionGeneration {
 }
 
 /** A worker's replica of one partition. */
-export interface ReplicaStatus extends PartitionGeneration {
+export interface ReplicaStatus extends PartitionGeneration, ReplicaUpkeep {
   /** A candidate is becoming primary. An `away` replica was replaced, and may return. */
   readonly role: "primary" | "candidate" | "replica" | "learner" | "away";
   /** The primary's URL, as last assigned. */

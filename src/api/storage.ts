@@ -49,6 +49,11 @@ export interface Storage {
    * Throws StorageError if the disk fails; nothing is stored then, and the call may be retried.
    */
   commit(changes: readonly GroupChange[]): void;
+  /**
+   * Yields a group's staging state. Commits may run between two entries, and an entry may be
+   * yielded twice. Throws StorageError if the disk fails. Only a durable storage has this method.
+   */
+  staged?(group: number): Iterable<Entry>;
   close(): void;
 }
 

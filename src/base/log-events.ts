@@ -111,6 +111,8 @@ const OF_NODES_AND_WORKERS = {
     "A follower is sent no data, because it would exceed its MAX_MEMORY. Raise that to at least " +
     "`neededBytes`, or delete keys.",
   "follower.resumed": "The data fits in a paused follower again, and it is catching up.",
+  "follower.stale":
+    "This follower missed deletes whose tombstones are purged, so it is rebuilt from a snapshot.",
   "follower.admitted": "An empty follower was admitted and is being brought up to date.",
   "follower.rejected": "A follower does not belong to this group. `reason` says why.",
 } as const;

@@ -208,6 +208,8 @@ function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
       maxDelayMs: delay.maxMs,
       dataDirectory: parsed.DATA_DIR,
       ...memory.settings,
+      tombstoneMaxAgeMs: parsed.TOMBSTONE_MAX_AGE ?? 3_600_000,
+      tombstoneMaxBytes: parsed.TOMBSTONE_MAX_BYTES,
       warmUpMs: parsed.WARM_UP,
       redisPort: parsed.REDIS_PORT,
     },

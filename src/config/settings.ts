@@ -61,6 +61,9 @@ export interface ReplicaSettings {
   readonly linkQueueBytes: number;
   /** See CommonSettings. On these nodes, its default depends on `maxMemoryBytes`. */
   readonly pendingBytes: number;
+  readonly tombstoneMaxAgeMs: number;
+  /** Undefined if it follows the size of the data. */
+  readonly tombstoneMaxBytes: number | undefined;
   readonly maxMemoryBytes: number;
   readonly eviction: "none" | "expiring";
   readonly warmUpMs?: number | undefined;

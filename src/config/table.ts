@@ -386,6 +386,22 @@ export const SETTINGS = {
     roles: REPLICA_ROLES,
     parse: parseSize(64 * KIB, 1024 * MIB),
   }),
+  TOMBSTONE_MAX_AGE: setting({
+    placeholder: "duration",
+    defaultText: "1h",
+    meaning:
+      "How long a delete is remembered for a member that is away. A member that returns later " +
+      "is rebuilt from a snapshot. A bare number is seconds.",
+    roles: REPLICA_ROLES,
+    parse: parseTimeout(100, 365 * 86_400_000),
+  }),
+  TOMBSTONE_MAX_BYTES: setting({
+    placeholder: "size",
+    defaultText: "a sixteenth of the data; at least 16MiB if that fits",
+    meaning: "How much memory a node may use to remember deletes for members that are away.",
+    roles: REPLICA_ROLES,
+    parse: parseSize(KIB, 16_384 * MIB),
+  }),
   PENDING_BYTES: setting({
     placeholder: "size",
     defaultText: "64MiB, at most MAX_MEMORY / 16",

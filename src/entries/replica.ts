@@ -6,7 +6,7 @@
  * two writes to one key could leave replicas different forever.
  *
  * A delete leaves a tombstone, an entry without a value. Otherwise a delayed older entry would
- * resurrect the key. A tombstone can be dropped once every member of the group has it.
+ * resurrect the key. The leader decides when tombstones are dropped (replication/leader/purge.ts).
  */
 
 import type { BodyBytes } from "./body.ts";
@@ -37,8 +37,10 @@ export class Replica {
   readonly #store = new EntryStore();
   /** The replicated entries by sequence number. Injected entries (epoch 0) are excluded. */
   readonly #byVersion = new VersionIndex();
-  /** Tombstones by sequence, to be dropped once every member holds them. */
+  /** The tombstones by sequence number. */
   readonly #tombstones = new VersionIndex();
+  #tombstoneBytes = 0;
+  #horizon = 0;
   /** The keys that have a TTL. */
   readonly #expiries = new ExpiryIndex();
   /** The same for internal keys. */
@@ -99,6 +101,46 @@ export class Replica {
   get tombstones(): number {
     this.flush();
     return this.#tombstones.size;
+  }
+
+  /** The approximate part of `bytes` that tombstones take. */
+  get tombstoneBytes(): number {
+    this.flush();
+    return this.#tombstoneBytes;
+  }
+
+  /**
+   * Tombstones up to this sequence number may be missing, so a replica that ends below it cannot
+   * catch up from this one.
+   */
+  get horizon(): number {
+    return this.#horizon;
+  }
+
+  raiseHorizon(sequence: number): void {
+    this.#horizon = Math.max(this.#horizon, sequence);
+  }
+
+  /** Returns the sequence number of the last of the `count` oldest tombstones, or 0. */
+  oldestTombstonesEnd(count: number): number {
+    this.flush();
+    let left = count;
+    let last = NO_RECORD;
+    for (const number of this.#tombstones.above(0)) {
+      if (left <= 0) {
+        break;
+      }
+      left -= 1;
+      last = number;
+    }
+    return last === NO_RECORD ? 0 : this.#store.sequence(last);
+  }
+
+  /** The manually inserted entries; see Version. */
+  manualEntries(): Entry[] {
+    this.flush();
+    const hasAny = this.#store.size > this.#byVersion.size;
+    return hasAny ? [...this.all().filter(({ epoch }) => epoch === 0)] : [];
   }
 
   /** Whether any key has a TTL. */
@@ -295,28 +337,27 @@ export class Replica {
   }
 
   /**
-   * Drops the tombstones up to this sequence number, which every member must have, oldest first.
-   * Returns their keys. If there are very many, as when a member returns after a long absence, some
-   * are left for the next call.
+   * Drops up to DROPPED_AT_ONCE tombstones up to this sequence number, oldest first, and returns
+   * their keys. Unless `raisesHorizon` is set, every member must have them.
    */
-  dropTombstones(upTo: number): string[] {
+  dropTombstones(upTo: number, raisesHorizon = false): string[] {
     this.flush();
-    const { size } = this.#tombstones;
-    if (size === 0) {
-      return [];
-    }
-    const most = Math.max(DROPPED_AT_ONCE, Math.ceil(size * DROPPED_SHARE));
     const dropped: string[] = [];
+    let last = 0;
     for (const number of this.#tombstones.above(0)) {
-      if (dropped.length === most || this.#store.sequence(number) > upTo) {
+      if (dropped.length === DROPPED_AT_ONCE || this.#store.sequence(number) > upTo) {
         break;
       }
       const tombstone = this.#store.entry(number);
       dropped.push(tombstone.key);
+      last = tombstone.sequence;
       this.#removals.add(unpacked(tombstone));
     }
     for (const key of dropped) {
       this.forget(key);
+    }
+    if (raisesHorizon) {
+      this.raiseHorizon(last);
     }
     return dropped;
   }
@@ -383,6 +424,7 @@ export class Replica {
     const store = this.#store;
     if (store.isTombstone(number)) {
       this.#tombstones.add(sequence, number);
+      this.#tombstoneBytes += TOMBSTONE_BYTES + store.keyBytes(number);
       return;
     }
     const internal = store.isInternal(number);
@@ -405,6 +447,7 @@ export class Replica {
     }
     if (store.isTombstone(number)) {
       this.#tombstones.remove(store.sequence(number), number);
+      this.#tombstoneBytes -= TOMBSTONE_BYTES + store.keyBytes(number);
     } else if (store.isInternal(number)) {
       this.#internal -= 1;
       this.#internalExpiries.remove(number);
@@ -424,9 +467,9 @@ const EXPIRY_INDEX_BYTES = 20;
 export const ENTRY_BYTES = 28 + INDEX_BYTES;
 /** The size counted for an entry on top of its strings, which limits pages of tiny entries. */
 const ENTRY_OVERHEAD = 24;
-/** How many tombstones one call may drop, in about 25 ms. It is called at least twice a second. */
-const DROPPED_AT_ONCE = 16_384;
-/** A call may also drop this share of a large backlog, so that it always keeps up. */
-const DROPPED_SHARE = 1 / 16;
+/** The record header and the indexes of a tombstone. */
+const TOMBSTONE_BYTES = 76;
+/** How many tombstones one call drops. Their keys are short, so this takes a few milliseconds. */
+export const DROPPED_AT_ONCE = 2_048;
 /** How much is hashed in one step, in bytes. */
 const DIGEST_STEP = 262_144;

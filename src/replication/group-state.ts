@@ -9,7 +9,7 @@ import type { DiskStatus } from "../api/disk.ts";
 import type { CreateEngine } from "../api/engine.ts";
 import { blankRecord, type GroupRecord, type IncarnationRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { GroupChange, StoredGroup } from "../api/storage.ts";
+import type { GroupChange, Storage, StoredGroup } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { type Random, randomId } from "../base/random.ts";
@@ -23,6 +23,7 @@ import { withIncarnationRecords } from "./election/votes.ts";
 import type { Shown } from "./follower/before.ts";
 import { GroupFollower } from "./follower/group-follower.ts";
 import type { Holding } from "./follower/holding.ts";
+import { type Room, roomOf } from "./follower/room.ts";
 import type { Journal, Participant } from "./journal.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 import type { LabSettings } from "./leader/leadership.ts";
@@ -33,8 +34,9 @@ import type { Pace } from "./pace.ts";
 import { PossibleLosses } from "./possible-losses.ts";
 import { type Change, RecordKeeper } from "./record-keeper.ts";
 import { replicaOf } from "./stored-replica.ts";
+import { TombstoneLimits, type TombstoneLimitsOptions } from "./tombstone-limits.ts";
 
-export interface GroupOptions {
+export interface GroupOptions extends TombstoneLimitsOptions {
   readonly group: number;
   /** URL of this node. */
   readonly address: string;
@@ -59,6 +61,8 @@ export interface GroupOptions {
   readonly linkQueueBytes: number;
   /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
   readonly thriftAfterTurns?: number;
+  /** See RoomOptions. */
+  readonly catchUpBytes?: number | undefined;
   readonly pendingBytes: number;
   readonly hello: HelloMessage;
   readonly pool: LinkPool;
@@ -67,6 +71,7 @@ export interface GroupOptions {
   /** Called when this node becomes or stops being leader, and when a follower syncs or is lost. */
   changed(): void;
   readonly journal: Journal;
+  readonly storage: Pick<Storage, "staged">;
   readonly disk: DiskMonitor;
   /** The disk of a node that has opened a link to this one, if it reports it. */
   dialerDisk(address: string): DiskStatus | undefined;
@@ -89,7 +94,9 @@ export class GroupState {
   readonly options: GroupOptions;
   /** Set while this node is the leader. */
   leader: GroupLeader | undefined;
+  readonly tombstoneLimits: TombstoneLimits;
   readonly #participant: Participant;
+  readonly #room: Room;
   readonly #keeper: RecordKeeper;
   readonly #clock = new GroupClock();
   #follower: GroupFollower;
@@ -101,6 +108,8 @@ export class GroupState {
   constructor(options: GroupOptions, participant: Participant) {
     this.options = options;
     this.#participant = participant;
+    this.tombstoneLimits = new TombstoneLimits(options);
+    this.#room = roomOf({ ...options, stagesOnDisk: options.storage.staged !== undefined });
     const { stored, random, copy } = options;
     const blank = blankRecord(randomId(random), copy);
     const kept = stored === undefined ? blank : { ...blank, ...stored.record };
@@ -108,7 +117,7 @@ export class GroupState {
     const remembers = known.synced > 0 && known.copy === copy;
     this.#keeper = new RecordKeeper(remembers ? known : blank);
     const holding = remembers && stored ? holdingOf(stored) : undefined;
-    this.#follower = new GroupFollower(options.group, holding);
+    this.#follower = new GroupFollower(options.group, holding, this.#room);
     if (options.discards === true || (stored !== undefined && known.copy !== copy)) {
       this.#keeper.stage({ clearIncoming: true, adopt: true });
     }
@@ -177,6 +186,7 @@ export class GroupState {
       commitWatermark,
       sequence: Math.max(replica.newest, watermark),
       forcedEpoch,
+      horizon: replica.horizon,
       quorum: this.quorum,
       incarnationRecords,
     };
@@ -201,6 +211,18 @@ export class GroupState {
   update(record: GroupRecord): void {
     this.#keeper.update(record);
     this.losses.onIncarnationRecords(this.record.incarnationRecords);
+  }
+
+  /** Keeps the stored watermarks current on an idle follower, because its tombstones wait for them. */
+  refreshRecord(): void {
+    if (this.options.durable && this.replica.tombstones > 0) {
+      this.#keeper.refresh();
+    }
+  }
+
+  /** See Acknowledgement. */
+  get storedCommit(): number {
+    return this.options.durable ? this.#keeper.storedCommit : this.#follower.core.commitWatermark;
   }
 
   /** Adds a change to this turn's storage transaction. */
@@ -262,7 +284,7 @@ export class GroupState {
 
   /** Replaces the follower with one that has this state and no leader. */
   resetFollower(holding: Holding): void {
-    this.#follower = new GroupFollower(this.options.group, holding);
+    this.#follower = new GroupFollower(this.options.group, holding, this.#room);
   }
 
   /** Called when more entries may be held or committed. */
@@ -284,11 +306,13 @@ export class GroupState {
 
   /** Returns the changes to store at the end of a turn. */
   takeChanges(): readonly GroupChange[] {
-    const led = this.leader?.takeChange();
+    const { core } = this.#follower;
+    const change = this.leader?.takeChange() ?? core.takeChange();
     if (this.options.durable) {
-      this.stage(led ?? this.#follower.core.takeChange());
-    } else {
-      this.#follower.core.dropChange();
+      this.stage(change);
+    }
+    if (core.dropping) {
+      this.schedule();
     }
     this.#keeper.describe(this.holding);
     return this.#keeper.take(this.options.group, this.options.clock);
@@ -311,5 +335,6 @@ function holdingOf({ record, entries }: StoredGroup): Holding {
   const replica = replicaOf(entries);
   const { synced: epoch, watermark, commitWatermark, half = false } = record;
   replica.mayLack(watermark);
+  replica.raiseHorizon(record.horizon ?? 0);
   return { epoch, replica, watermark, commitWatermark, half };
 }

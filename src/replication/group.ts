@@ -7,6 +7,7 @@ import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
 import type { GroupRecord } from "../api/group-record.ts";
 import type { LeadReport, ReplicaReport } from "../api/heartbeat.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { ReplicaUpkeep } from "../api/status.ts";
 import type { GroupChange, StorageError } from "../api/storage.ts";
 import type { WatchOptions } from "../api/watch.ts";
 import type { KvError } from "../base/errors.ts";
@@ -24,6 +25,7 @@ import { Roles } from "./election/roles.ts";
 import type { GroupFollower } from "./follower/group-follower.ts";
 import { MemoryReports } from "./follower/memory-reports.ts";
 import { ReadBarriers } from "./follower/read-barriers.ts";
+import { SnapshotLoader } from "./follower/snapshot-loader.ts";
 import { type GroupOptions, GroupState } from "./group-state.ts";
 import type { Participant } from "./journal.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
@@ -44,6 +46,7 @@ export class Group implements Participant {
   readonly #waiters: Waiters;
   readonly #memoryReports: MemoryReports;
   readonly #contact: Contact;
+  readonly #loader: SnapshotLoader;
   /** Notifies watchers. Created for the first watch. */
   #feed: Feed | undefined;
   #stopped = false;
@@ -55,6 +58,7 @@ export class Group implements Participant {
     this.#state.committed = () => this.#notifyWaiters();
     this.#waiters = new Waiters(options.clock);
     this.#contact = new Contact(this.#state);
+    this.#loader = new SnapshotLoader(this.#state);
     this.barriers = new ReadBarriers(this.#state);
     this.#memoryReports = new MemoryReports(this.#state);
     this.#roles = new Roles(this.#state);
@@ -103,12 +107,17 @@ export class Group implements Participant {
     return this.record.identity === undefined ? undefined : this.#state.quorum;
   }
 
-  /** Whether a read could see a partial batch here until catch-up completes. */
+  /** Whether a read could see a partial batch or a partial state here until catch-up completes. */
   get showsHalf(): boolean {
     const { leader, follower, replica } = this;
-    return (
-      leader === undefined && follower.core.showsHalf && replica.get(METADATA_KEY) !== undefined
-    );
+    const { showsHalf, loading } = follower.core;
+    return leader === undefined && (loading || (showsHalf && replica.get(METADATA_KEY) !== undefined));
+  }
+
+  get upkeep(): Required<ReplicaUpkeep> {
+    const { tombstones, tombstoneBytes } = this.replica;
+    const { catchingUp, rebuilding } = this.follower.core;
+    return { tombstones, tombstoneBytes, catchingUp, rebuilding };
   }
 
   /** Reads a key from this replica. */
@@ -165,7 +174,7 @@ export class Group implements Participant {
       },
       get epoch() {
         const { epoch } = state.holding;
-        return epoch < state.record.forcedEpoch ? 0 : epoch;
+        return epoch < state.record.forcedEpoch || state.follower.core.loading ? 0 : epoch;
       },
       get committed() {
         const { replica, commitWatermark } = state.holding;
@@ -258,6 +267,7 @@ export class Group implements Participant {
   stop(): void {
     this.#stopped = true;
     this.#roles.stop();
+    this.#loader.stop();
     this.#feed?.end();
     this.#countMemory();
   }
@@ -267,6 +277,8 @@ export class Group implements Participant {
     this.#state.syncClock();
     this.#countMemory();
     this.#memoryReports.send(this.#countedBytes, true);
+    const { tombstoneLimits, options, holding } = this.#state;
+    tombstoneLimits.tick(options.clock.nowMs(), holding.commitWatermark);
     this.#roles.tick();
     this.#contact.check();
     if (this.cutOff) {
@@ -331,8 +343,12 @@ export class Group implements Participant {
   /** Handles a message from a leader or candidate, on a link that the sender opened. */
   message(link: Link, address: string, message: DialerMessage): void {
     // If the replica numbers differ, the sender or this node has an outdated assignment.
-    if ("copy" in message && message.copy !== this.#state.options.copy) {
-      return;
+    if ("copy" in message) {
+      const handle = () => this.message(link, address, message);
+      const isOutdated = message.copy !== this.#state.options.copy;
+      if (isOutdated || this.#loader.defers(link, message.type, handle)) {
+        return;
+      }
     }
     if (message.type === "barrier") {
       this.barriers.answered(link, message);
@@ -345,6 +361,7 @@ export class Group implements Participant {
 
   /** `lastHeardMs` is the time of the peer's last message; see ElectionTimer.lost. */
   linkClosed(link: Link, lastHeardMs: number): void {
+    this.#loader.linkClosed(link);
     if (this.follower.leadership?.link === link) {
       this.follower.unfollow();
       this.#roles.leaderLost(lastHeardMs);
@@ -367,7 +384,8 @@ export class Group implements Participant {
     }
     this.#state.persisted();
     this.leader?.persisted();
-    this.follower.sendReplies();
+    this.follower.sendReplies(this.#state.storedCommit);
+    this.#loader.persisted();
     this.#notifyWaiters();
   }
 

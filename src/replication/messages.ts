@@ -219,7 +219,10 @@ export interface HeartbeatMessage extends OfEpoch {
   readonly type: "heartbeat";
   readonly sequence: number;
   readonly commitWatermark: number;
+  /** Tombstones up to this sequence number may be dropped. */
   readonly stableWatermark: number;
+  /** Whether dropping them raises the horizon. Set once the group has the upgrade marker. */
+  readonly raisesHorizon?: boolean;
   readonly round: number;
 }
 

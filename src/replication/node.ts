@@ -33,13 +33,14 @@ import { moveMembers } from "./members.ts";
 import { Memory, type MemorySettings } from "./memory.ts";
 import type { HelloMessage } from "./messages.ts";
 import { Pace } from "./pace.ts";
+import type { TombstoneSettings } from "./tombstone-limits.ts";
 
 /** The group number in a cluster without partitions. */
 const ONLY_GROUP = 0;
 /** The interval of the periodic work on groups and links. */
 const TICK_EVERY_MS = 500;
 
-export interface NodeSettings extends MemorySettings {
+export interface NodeSettings extends MemorySettings, TombstoneSettings {
   readonly nodeId: string;
   /** The URL at which other nodes reach this one. */
   readonly address: string;
@@ -68,6 +69,8 @@ export interface NodeSettings extends MemorySettings {
   readonly linkQueueBytes: number;
   /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
   readonly thriftAfterTurns?: number;
+  /** See RoomOptions. */
+  readonly catchUpBytes?: number | undefined;
   readonly pendingBytes: number;
   /** A worker's total rate limit for catching up learners; unlimited by default. */
   readonly rebalanceBytesPerSecond?: number;
@@ -294,6 +297,7 @@ export class Node {
       pace: this.#pace,
       memory: this.memory,
       journal: this.journal,
+      replicaCount: () => Math.max(1, this.#groups.size),
       disk: this.disk,
       dialerDisk: (address) => this.#inbound.diskOf(address),
       changed: () => this.groupChanged(group),

@@ -25,6 +25,8 @@ export class RecordKeeper {
   #watermark: number;
   #commitWatermark: number;
   #changed = false;
+  #storedCommit: number;
+  #refreshes = false;
   #storedMs = Number.NEGATIVE_INFINITY;
   #staged: Change[] = [];
 
@@ -32,6 +34,17 @@ export class RecordKeeper {
     this.#record = record;
     this.#watermark = record.watermark;
     this.#commitWatermark = record.commitWatermark;
+    this.#storedCommit = record.commitWatermark;
+  }
+
+  /** The commit watermark in the last record that `take` has returned. */
+  get storedCommit(): number {
+    return this.#storedCommit;
+  }
+
+  /** Stores the watermarks with this turn if they are due, even if nothing else has changed. */
+  refresh(): void {
+    this.#refreshes = true;
   }
 
   get record(): GroupRecord {
@@ -64,6 +77,10 @@ export class RecordKeeper {
   /** Updates the record with the state's epoch and watermarks. */
   describe(holding: Holding): void {
     const { epoch, watermark, commitWatermark, half = false } = holding;
+    const { horizon } = holding.replica;
+    if ((this.#record.horizon ?? 0) !== horizon) {
+      this.update({ ...this.#record, horizon });
+    }
     const record = this.#record;
     if (record.synced !== epoch || (record.half ?? false) !== half) {
       // Having this leader's state implies following it, so older leaders are rejected from now on,
@@ -77,7 +94,7 @@ export class RecordKeeper {
 
   /** Returns this turn's changes, with the record last. */
   take(group: number, clock: Pick<Clock, "nowMs">): readonly GroupChange[] {
-    if (!this.#changed && this.#staged.length === 0) {
+    if (!this.#changed && this.#staged.length === 0 && !this.#refreshes) {
       return NO_CHANGES;
     }
     const nowMs = clock.nowMs();
@@ -90,10 +107,13 @@ export class RecordKeeper {
       bound ||= change.adopt === true || (change.forgotten?.length ?? 0) > 0;
     }
     this.#staged = [];
-    const due = changes.length > 0 && nowMs - this.#storedMs >= RECORD_EVERY_MS;
+    const isWanted = changes.length > 0 || this.#commitWatermark !== this.#storedCommit;
+    const due = isWanted && nowMs - this.#storedMs >= RECORD_EVERY_MS;
+    this.#refreshes = false;
     if (this.#changed || bound || due) {
       this.#changed = false;
       this.#storedMs = nowMs;
+      this.#storedCommit = this.#commitWatermark;
       changes.push({ group, record: stored(this.record) });
     }
     return changes;

@@ -61,6 +61,11 @@ export class Sides {
     return this.#now().groups.get(group)?.current;
   }
 
+  /** The group's incoming side, or a side without entries if it has none. */
+  knownIncoming(group: number): number {
+    return this.#now().groups.get(group)?.incoming ?? -1;
+  }
+
   /** The group's current side, created if needed. */
   current(group: number): number {
     const sides = this.#of(group);

@@ -149,6 +149,23 @@ class SqliteStorage implements Storage {
     }
   }
 
+  *staged(group: number): Generator<Entry> {
+    try {
+      for (let isDone = false; !isDone; ) {
+        const connected = this.#connected();
+        isDone = true;
+        for (const entry of connected.tables.rows.entries(connected.sides.knownIncoming(group))) {
+          yield entry;
+          // A failed commit has closed the connection and its statements, so start again.
+          isDone = this.#connected() === connected;
+          if (!isDone) break;
+        }
+      }
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
   close(): void {
     if (this.#closed) return;
     this.#closed = true;

@@ -121,7 +121,13 @@ export const INCARNATION_RECORDS = list(
   SMALLEST_INCARNATION_RECORD_BYTES,
 );
 
-export const VOTE_STATE = fields<VoteState>({
+/** A count that protocol 3 lacks. If it is absent, it is sent as 0. */
+export const NEW_COUNT: Codec<number | undefined> = {
+  write: (to, count) => to.count(count ?? 0),
+  read: COUNT.read,
+};
+
+const VOTE_FIELDS = {
   blank: FLAG,
   incarnation: NAME,
   before: EPOCH,
@@ -133,7 +139,10 @@ export const VOTE_STATE = fields<VoteState>({
   forcedEpoch: EPOCH,
   quorum: fields({ writes: UINT32, elections: UINT32, target: UINT32 }),
   incarnationRecords: INCARNATION_RECORDS,
-});
+};
+
+export const OLD_VOTE_STATE = fields<Omit<VoteState, "horizon">>(VOTE_FIELDS);
+export const VOTE_STATE = fields<VoteState>({ ...VOTE_FIELDS, horizon: NEW_COUNT });
 
 const DURATION: Codec<number> = {
   write: NUMBER.write,
@@ -152,20 +161,38 @@ export const BUILDING = optional(
   fields<Building>({ epoch: EPOCH, watermark: COUNT, pagedTo: COUNT }),
 );
 
-export function pageOf(entries: Codec<readonly Entry[]>): Codec<CatchUpPage> {
-  return fields({ from: COUNT, upTo: COUNT, needs: COUNT, reset: FLAG, last: FLAG, entries });
-}
+const PAGE_FIELDS = { from: COUNT, upTo: COUNT, needs: COUNT, reset: FLAG, last: FLAG };
+
+export const OLD_PAGE = fields<Omit<CatchUpPage, "horizon" | "commitWatermark">>({
+  ...PAGE_FIELDS,
+  entries: OLD_ENTRIES,
+});
+export const PAGE = fields<CatchUpPage>({
+  ...PAGE_FIELDS,
+  entries: ENTRIES,
+  horizon: NEW_COUNT,
+  commitWatermark: NEW_COUNT,
+});
 
 const ABOVE = list(COUNT, COUNT_BYTES);
 
+export const OLD_ACK = fields<Omit<Acknowledgement, "storedCommit">>({
+  synced: FLAG,
+  watermark: COUNT,
+  pagedTo: COUNT,
+  round: COUNT,
+  above: ABOVE,
+});
+
 /** Written by hand for speed, because every write is acknowledged. */
 export const ACK: Codec<Acknowledgement> = {
-  write(to, { synced, watermark, pagedTo, round, above }) {
+  write(to, { synced, watermark, pagedTo, round, above, storedCommit = 0 }) {
     to.flag(synced);
     to.count(watermark);
     to.count(pagedTo);
     to.count(round);
     ABOVE.write(to, above);
+    to.count(storedCommit);
   },
   read: (from) => ({
     synced: from.flag(),
@@ -173,5 +200,6 @@ export const ACK: Codec<Acknowledgement> = {
     pagedTo: from.count(),
     round: from.count(),
     above: ABOVE.read(from),
+    storedCommit: from.count(),
   }),
 };

@@ -38,8 +38,12 @@ import {
   ENTRIES,
   IDENTITY,
   INCARNATION_RECORDS,
+  NEW_COUNT,
+  OLD_ACK,
   OLD_ENTRIES,
-  pageOf,
+  OLD_PAGE,
+  OLD_VOTE_STATE,
+  PAGE,
   TEXTS,
   VOTE_STATE,
 } from "./frame-parts.ts";
@@ -104,13 +108,14 @@ const ACKNOWLEDGE_MESSAGE: Codec<AcknowledgeMessage> = {
 };
 
 const HEARTBEAT_MESSAGE: Codec<HeartbeatMessage> = {
-  write(to, { group, epoch, sequence, commitWatermark, stableWatermark, round }) {
+  write(to, { group, epoch, sequence, commitWatermark, stableWatermark, round, raisesHorizon }) {
     to.uint32(group);
     to.epoch(epoch);
     to.count(sequence);
     to.count(commitWatermark);
     to.count(stableWatermark);
     to.count(round);
+    to.flag(raisesHorizon === true);
   },
   read: (from) => ({
     type: "heartbeat",
@@ -120,6 +125,7 @@ const HEARTBEAT_MESSAGE: Codec<HeartbeatMessage> = {
     commitWatermark: from.count(),
     stableWatermark: from.count(),
     round: from.count(),
+    raisesHorizon: from.flag(),
   }),
 };
 
@@ -129,9 +135,11 @@ function withEntries(entries: Codec<readonly Entry[]>) {
   return {
     fetched: inEpoch("fetched", fetched),
     entries: entriesMessage(entries),
-    page: inEpoch("page", { page: pageOf(entries), incarnationRecords: INCARNATION_RECORDS }),
-    compared: inEpoch("compared", { from: COUNT, upTo: COUNT, entries, absent: TEXTS }),
   };
+}
+
+function comparedWith(entries: Codec<readonly Entry[]>) {
+  return { from: COUNT, upTo: COUNT, entries, absent: TEXTS };
 }
 
 const WITH_ENTRIES = withEntries(ENTRIES);
@@ -186,9 +194,9 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     blank: FLAG,
   }),
   entries: WITH_ENTRIES.entries,
-  page: WITH_ENTRIES.page,
+  page: inEpoch("page", { page: PAGE, incarnationRecords: INCARNATION_RECORDS }),
   compare: inEpoch("compare", { from: COUNT, keys: TEXTS }),
-  compared: WITH_ENTRIES.compared,
+  compared: inEpoch("compared", { ...comparedWith(ENTRIES), horizon: NEW_COUNT }),
   heartbeat: HEARTBEAT_MESSAGE,
   acknowledge: ACKNOWLEDGE_MESSAGE,
   ping: plain("ping", { disk: DISK }),
@@ -212,7 +220,15 @@ const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
   preVote: plain("preVote", { ...PRE_VOTE, defers: constant(undefined) }),
   ping: plain("ping", { disk: constant(undefined) }),
   pong: plain("pong", { receivedBytes: COUNT, disk: constant(undefined) }),
-  state: inEpoch("state", { ...STATE, upgraded: constant(false) }),
+  state: inEpoch("state", { ...STATE, voteState: OLD_VOTE_STATE, upgraded: constant(false) }),
+  vote: inEpoch("vote", { number: COUNT, voteState: OLD_VOTE_STATE }),
+  page: inEpoch("page", { page: OLD_PAGE, incarnationRecords: INCARNATION_RECORDS }),
+  compared: inEpoch("compared", { ...comparedWith(OLD_ENTRIES), horizon: constant(undefined) }),
+  heartbeat: inEpoch("heartbeat", {
+    ...{ sequence: COUNT, commitWatermark: COUNT, stableWatermark: COUNT, round: COUNT },
+    raisesHorizon: constant(undefined),
+  }),
+  acknowledge: inEpoch("acknowledge", { receivedBytes: COUNT, ack: OLD_ACK }),
 }).slice(0, KINDS.indexOf("leave") + 1);
 
 /**

@@ -78,5 +78,5 @@ export function isSynced(node: Node, partition: number, primary: string): boolea
     const refusal = group.leader.refusal?.code;
     return primary === node.settings.nodeId && (refusal === undefined || refusal === "overloaded");
   }
-  return group.follower.leadership !== undefined && group.follower.core.synced;
+  return group.follower.leadership !== undefined && !group.follower.core.catchingUp;
 }

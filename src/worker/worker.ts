@@ -41,6 +41,8 @@ type OfNode =
   | "linkQueueBytes"
   | "pendingBytes"
   | "maxMemoryBytes"
+  | "tombstoneMaxAgeMs"
+  | "tombstoneMaxBytes"
   | "eviction";
 
 export interface WorkerSettings extends Pick<NodeSettings, OfNode> {

@@ -55,6 +55,13 @@ export interface HotKeyParameters {
   readonly replaceShare: number;
 }
 
+/** Tiny limits, so that a short absence makes a member stale and a catch-up runs out of memory. */
+export interface LimitParameters {
+  readonly tombstoneMaxAgeMs?: number | undefined;
+  readonly tombstoneMaxBytes?: number | undefined;
+  readonly catchUpBytes?: number | undefined;
+}
+
 export interface Parameters {
   readonly seed: number;
   readonly nodes: number;
@@ -75,6 +82,7 @@ export interface Parameters {
   readonly clockDrift: number;
   /** The links of this many nodes use protocol 3. */
   readonly oldProtocolNodes: number;
+  readonly limits: LimitParameters;
   readonly network: NetworkParameters;
   readonly clients: ClientParameters;
   readonly transactions: TransactionParameters;
@@ -111,6 +119,7 @@ export function drawFreely(seed: number): Parameters {
     maxDelayMs,
     clockDrift: chance(random, 0.7) ? 0 : logUniform(random, 0.001, 0.2),
     oldProtocolNodes: drawOldNodes(createStream(seed, "old protocol"), nodes),
+    limits: drawLimits(createStream(seed, "limits")),
     network: drawNetwork(random),
     clients: drawClients(random),
     transactions: drawTransactions(createStream(seed, "transaction parameters")),
@@ -119,6 +128,14 @@ export function drawFreely(seed: number): Parameters {
     rates: drawRates(random, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
+  };
+}
+
+export function drawLimits(random: Random): LimitParameters {
+  return {
+    tombstoneMaxAgeMs: chance(random, 0.25) ? logUniform(random, 1, 1_000) : undefined,
+    tombstoneMaxBytes: chance(random, 0.5) ? pick(random, [0, 0, 100]) : undefined,
+    catchUpBytes: chance(random, 0.5) ? pick(random, [0, 100, 400, 4_000]) : undefined,
   };
 }
 
@@ -184,7 +201,7 @@ function drawRates(random: Random, durable: boolean): Record<FaultName, number> 
 
 /** One line per section. Times are in ms and rates are per second. */
 export function formatParameters(parameters: Parameters): string[] {
-  const { network, clients, transactions, hotKeys, rates, ...rest } = parameters;
+  const { network, clients, transactions, hotKeys, rates, limits, ...rest } = parameters;
   const on = Object.entries(rates).filter(([, rate]) => rate > 0);
   return [
     `run      ${fields(rest)}`,
@@ -192,6 +209,7 @@ export function formatParameters(parameters: Parameters): string[] {
     `clients  ${fields({ ...clients })}`,
     `txns     ${fields({ ...transactions })}`,
     `hot keys ${fields({ ...hotKeys })}`,
+    `limits   ${fields({ ...limits })}`,
     `rates    ${fields(Object.fromEntries(on))}`,
   ];
 }

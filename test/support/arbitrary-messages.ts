@@ -62,6 +62,7 @@ const voteState = fc.record({
   ...{ blank: fc.boolean(), incarnation: name, before: epoch, led: epoch, synced: epoch },
   ...{ watermark: count, commitWatermark: count, sequence: count, quorum, incarnationRecords },
   forcedEpoch: epoch,
+  horizon: count,
 });
 /** Usually 0, the replica number in a group without a controller. */
 const copy = fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: count });
@@ -159,6 +160,8 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
       from: count,
       upTo: count,
       needs: count,
+      horizon: count,
+      commitWatermark: count,
       reset: fc.boolean(),
       last: fc.boolean(),
     }),
@@ -167,7 +170,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   compared: fc.record({
     type: fc.constant("compared"),
     ...scope,
-    ...{ from: count, upTo: count, entries, absent: keys },
+    ...{ from: count, upTo: count, entries, absent: keys, horizon: count },
   }),
   heartbeat: fc.record({
     type: fc.constant("heartbeat"),
@@ -175,6 +178,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     sequence: count,
     commitWatermark: count,
     stableWatermark: count,
+    raisesHorizon: fc.boolean(),
     round: count,
   }),
   acknowledge: fc.record({
@@ -186,6 +190,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
       watermark: count,
       pagedTo: count,
       round: count,
+      storedCommit: count,
       above: fc.array(count, { maxLength: 20 }),
     }),
   }),

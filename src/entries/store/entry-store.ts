@@ -100,6 +100,10 @@ export class EntryStore {
     return this.#records.mayBeInternal(number) && isInternal(this.#records.key(number));
   }
 
+  keyBytes(number: number): number {
+    return this.#records.keyBytes(number);
+  }
+
   key(number: number): string {
     return this.#records.key(number);
   }

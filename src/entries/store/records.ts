@@ -58,6 +58,10 @@ export class Records {
     return this.#locate(number).bytes[this.#offset + HEADER] === 0 || this.#keyLength === 0;
   }
 
+  keyBytes(number: number): number {
+    return this.#places.keyLength(number);
+  }
+
   key(number: number): string {
     return this.#locate(number).bytes.utf8Slice(this.#offset + HEADER, this.#bodyStart);
   }

@@ -101,6 +101,9 @@ function docOf(extra: StatusExtra) {
   });
 }
 
+/** An example of the fields of ReplicaUpkeep. */
+export const UPKEEP_EXAMPLE = { tombstones: 0, tombstoneBytes: 0, catchingUp: false, rebuilding: false };
+
 /** An example of the field `memory`. */
 export const MEMORY_EXAMPLE = {
   limitBytes: 2_147_483_648,
@@ -123,6 +126,7 @@ const EXAMPLE = {
   commitWatermark: 42,
   writeQuorum: 3,
   keys: 1,
+  ...UPKEEP_EXAMPLE,
   followers: [
     {
       node: "follower1",

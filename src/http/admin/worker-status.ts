@@ -6,7 +6,7 @@ import { describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
-import { DISK_FIELD, MEMORY_EXAMPLE, readinessFields, WHY_NOT_READY } from "./status.ts";
+import { DISK_FIELD, MEMORY_EXAMPLE, readinessFields, UPKEEP_EXAMPLE, WHY_NOT_READY } from "./status.ts";
 
 /** The cost grows with the number of replicas, not with the number of keys. */
 export function workerStatus({ address, service }: HttpParts, partitioned: PartitionedService) {
@@ -45,6 +45,7 @@ const REPLICA = {
   commitWatermark: 42,
   keys: 1,
   followers: [{ worker: "w2", connected: true, synced: true, lagEntries: 0, full: false }],
+  ...UPKEEP_EXAMPLE,
 };
 
 const REPLICA_SCHEMA = schemaOf(

@@ -96,6 +96,11 @@ export class Acceptor {
     for (const { link, message } of inbox) {
       if (!state.follower.message(link, message)) {
         this.#fences(link, message.epoch);
+      } else if (state.follower.core.takeRestarted()) {
+        state.options.logger.info("follower.stale", { watermark: state.holding.watermark });
+        state.afterwards(() => this.#sendState(link, message.epoch));
+      } else if (message.type === "heartbeat" && message.raisesHorizon === true) {
+        state.refreshRecord();
       }
       const incarnationRecords = state.follower.takeIncarnationRecords();
       if (incarnationRecords !== undefined) {

@@ -193,7 +193,8 @@ export class Candidate {
   }
 
   #evaluatePreVote(): void {
-    const result = this.#phase === "pre-vote" ? this.#preVote.decide() : undefined;
+    const isReady = this.#phase === "pre-vote" && !this.#state.follower.core.loading;
+    const result = isReady ? this.#preVote.decide() : undefined;
     if (result === undefined) {
       return;
     }

@@ -3,6 +3,10 @@
  * voters with the highest synced epoch. If the candidate is a source, it needs only the entries
  * above its own watermark. Otherwise its state comes from an older leader and is replaced entirely.
  *
+ * A *stale* candidate ends below a source's horizon, so it may hold keys whose tombstones are gone.
+ * It fetches everything from the most advanced source, and adds only its own entries above that
+ * source's watermark, which may be acknowledged writes.
+ *
  * Entries above the sources' highest commit watermark get new versions in the new epoch, so that an
  * uncommitted entry of an older epoch can never override them.
  */
@@ -58,7 +62,10 @@ export function victoryOf(
     own: sources.includes(own) ? holding : undefined,
     sources: sources
       .filter((slot) => slot !== own)
-      .map((slot) => ({ slot, watermark: votes.get(slot)?.watermark ?? 0 })),
+      .map((slot) => {
+        const { watermark = 0, horizon = 0 } = votes.get(slot) ?? {};
+        return { slot, watermark, horizon };
+      }),
     // Whatever this node knows to be committed is in every later leader's state, even if that
     // leader does not know that it is committed.
     commitWatermark: Math.max(decision.commitWatermark, holding.commitWatermark),
@@ -85,6 +92,7 @@ export interface StateMergeOptions {
 interface Source {
   readonly slot: number;
   readonly watermark: number;
+  readonly horizon?: number;
 }
 
 /** The new leader's initial state. */
@@ -115,6 +123,8 @@ function isRemembered(key: string): boolean {
 export class StateMerge {
   readonly #options: StateMergeOptions;
   readonly #replica: Replica;
+  /** Whether the candidate's own state is kept. Otherwise it is replaced entirely. */
+  readonly keepsOwn: boolean;
   readonly #left: Source[];
   /** Entries for the candidate's own state. They are applied atomically at the end. */
   readonly #collected: Entry[] = [];
@@ -126,15 +136,18 @@ export class StateMerge {
   constructor(options: StateMergeOptions) {
     const { own, sources } = options;
     this.#options = options;
-    this.#replica = own?.replica ?? new Replica();
     this.#left = [...sources].sort((a, b) => b.watermark - a.watermark);
-    this.#above = own?.watermark ?? 0;
+    // The other sources add only entries above the first one's watermark, and so above all horizons.
+    const horizon = this.#left[0]?.horizon ?? 0;
+    const isStale = horizon > (own?.watermark ?? 0) && INJECTED_BUG !== "stale-merged";
+    const kept = isStale ? undefined : own;
+    this.keepsOwn = kept !== undefined;
+    this.#replica = kept?.replica ?? new Replica();
+    if (kept === undefined && INJECTED_BUG !== "horizon-forgotten") {
+      this.#replica.raiseHorizon(horizon);
+    }
+    this.#above = kept?.watermark ?? 0;
     this.#upTo = this.#above;
-  }
-
-  /** Whether the candidate's own state is a source. Otherwise it is replaced entirely. */
-  get keepsOwn(): boolean {
-    return this.#options.own !== undefined;
   }
 
   /** The next page to fetch; undefined when all sources are done. */
@@ -190,7 +203,10 @@ export class StateMerge {
 
   /** Returns the new leader's state. Call it once nothing is left to fetch. */
   finish(): Inherited {
-    const { commitWatermark } = this.#options;
+    const { commitWatermark, own } = this.#options;
+    if (own !== undefined && !this.keepsOwn && INJECTED_BUG !== "stale-excluded") {
+      pushAll(this.#collected, own.replica.above(this.#above, UNBOUNDED, UNBOUNDED));
+    }
     const fetched = this.#collected.filter((entry) => this.#replica.apply(entry));
     const newest = Math.max(this.#options.sequence, this.#replica.newest, this.#above);
     if (!this.keepsOwn) {

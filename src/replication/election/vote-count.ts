@@ -46,6 +46,8 @@ export interface VoteState {
   readonly sequence: number;
   /** See GroupRecord. */
   readonly forcedEpoch: number;
+  /** See Replica.horizon. Absent in protocol 3. */
+  readonly horizon?: number;
   /** The quorum according to the member's quorum entry. */
   readonly quorum: QuorumState;
   readonly incarnationRecords: readonly IncarnationRecord[];

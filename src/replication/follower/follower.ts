@@ -18,49 +18,51 @@
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { GroupChange } from "../../api/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
+import { METADATA_KEY } from "../../entries/group-metadata.ts";
+import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Acknowledgement, CatchUpPage } from "../leader/progress.ts";
+import type { Change } from "../record-keeper.ts";
+import { type Allowance, TombstoneDropper } from "../tombstone-dropper.ts";
 import { Before, type Shown } from "./before.ts";
+import { Changes } from "./changes.ts";
 import type { Compared, Comparison, FollowerSummary, Holding, Target } from "./holding.ts";
-import { FreshState, OverlayState } from "./incoming.ts";
+import { OverlayState, Snapshot } from "./incoming.ts";
+import { AMPLE_ROOM, type Room } from "./room.ts";
 import { Watermark } from "./watermark.ts";
-
-/** The changes collected for the next storage transaction. */
-interface Change {
-  clearIncoming: boolean;
-  incoming: Entry[];
-  adopt: boolean;
-  forgotten: Set<string>;
-  entries: Entry[];
-}
 
 export class Follower {
   readonly #createReplica: () => Replica;
+  readonly #room: Room;
+  readonly #changes = new Changes();
+  readonly #dropper = new TombstoneDropper();
   /** The state that serves reads and elections. */
   #base: Target;
   /** The state that will replace `#base`, while it is being built. */
-  #incoming: FreshState | OverlayState | undefined;
+  #incoming: Snapshot | OverlayState | undefined;
   /** What clients read while catch-up is incomplete. */
   #before: Before | undefined;
-  /** The process exited during a catch-up, so the view from before the catch-up is lost. */
+  /** The view from before the catch-up is lost, after a restart or for lack of memory. */
   #half: boolean;
   #leaderSequence = 0;
   #compactedTo = 0;
   #round = 0;
   #above: number[] = [];
   #ackDue = false;
-  #change = noChange();
+  #restarted = false;
+  #loaded = false;
 
   /** `createReplica` returns an empty replica. `holding` is the state loaded from storage. */
-  constructor(createReplica: () => Replica, holding?: Holding) {
+  constructor(createReplica: () => Replica, holding?: Holding, room = AMPLE_ROOM) {
     this.#createReplica = createReplica;
+    this.#room = room;
     this.#half = holding?.half ?? false;
     this.#base = {
       epoch: holding?.epoch ?? 0,
       replica: holding?.replica ?? createReplica(),
       watermark: new Watermark(holding?.watermark ?? 0),
+      since: 0,
       pagedTo: holding?.watermark ?? 0,
       commitWatermark: holding?.commitWatermark ?? 0,
       jump: undefined,
@@ -82,7 +84,7 @@ export class Follower {
     return INJECTED_BUG === "shown-half-way" ? this.replica : (this.#before ?? this.replica);
   }
 
-  /** Whether the state may contain a partial batch because a restart interrupted catch-up. */
+  /** Whether the state may contain a partial batch until catch-up is complete. */
   get showsHalf(): boolean {
     return this.#half;
   }
@@ -103,7 +105,22 @@ export class Follower {
 
   /** Whether the leader is still sending entries that this follower missed. */
   get catchingUp(): boolean {
-    return !this.synced || this.#before !== undefined;
+    return !this.synced || this.#before !== undefined || this.#half;
+  }
+
+  /** Whether the follower is receiving or loading a snapshot. */
+  get rebuilding(): boolean {
+    return this.#incoming instanceof Snapshot;
+  }
+
+  /** Whether the old state has left memory, and the snapshot is not loaded yet. */
+  get loading(): boolean {
+    return this.#incoming instanceof Snapshot && this.#incoming.place === "loading";
+  }
+
+  /** Whether the next turn has more tombstones to drop. */
+  get dropping(): boolean {
+    return this.#dropper.busy;
   }
 
   /**
@@ -151,13 +168,15 @@ export class Follower {
    * leader's state. Without forced elections that is true of all committed entries.
    */
   ledBy(epoch: number, keeps = Number.POSITIVE_INFINITY): void {
-    if (this.#base.epoch === epoch || this.#incoming?.epoch !== epoch) {
-      this.#incoming = undefined;
-    }
-    if (!this.blank && this.#base.epoch !== epoch && this.#incoming === undefined) {
-      const commitWatermark = Math.min(this.commitWatermark, keeps);
-      const base = { ...this.holding, commitWatermark };
-      this.#incoming = new OverlayState(epoch, this.#createReplica(), base);
+    if (this.#incoming?.epoch !== epoch) {
+      if (this.rebuilding) {
+        this.#changes.clearStaged();
+      }
+      const base = { ...this.holding, commitWatermark: this.#base.commitWatermark };
+      this.#incoming =
+        this.blank || this.#base.epoch === epoch
+          ? undefined
+          : new OverlayState(epoch, this.#createReplica(), base, keeps, this.#room);
     }
     this.#incoming?.reconnected();
     if (this.synced) {
@@ -168,29 +187,52 @@ export class Follower {
     this.#ackDue = false;
   }
 
+  /** Called when the follower loses its leader. A vote must describe a state that stays as it is. */
+  unfollow(): void {
+    this.#dropper.allow(undefined);
+  }
+
   /** Applies a catch-up page from the leader of this epoch. */
   takePage(epoch: number, page: CatchUpPage): void {
     if (page.reset && this.blank && this.#incoming?.epoch !== epoch) {
-      this.#incoming = new FreshState(epoch, this.#createReplica());
-      this.#change.clearIncoming = true;
-      this.#change.incoming = [];
-      this.#above = [];
+      this.#beginSnapshot(epoch, page);
     }
     const target = this.#targetOf(epoch);
     if (target === undefined || page.from > Math.max(target.pagedTo, target.watermark.value)) {
       // An earlier page was lost. Applying this one would leave a gap below the watermark.
       return;
     }
+    if (page.needs < target.since) {
+      return;
+    }
+    if (needsSnapshot(target, page)) {
+      this.#beginSnapshot(epoch, page);
+      this.#restarted = true;
+      return;
+    }
+    const { commitWatermark = 0, horizon = 0 } = page;
+    const incoming = this.#incoming;
+    const bypasses =
+      incoming instanceof OverlayState && incoming.replica.bytes > this.#room.overlayBytes;
     if (target === this.#base && page.upTo > target.watermark.value) {
       this.#keepShownFor(page);
       this.#compactedTo = Math.max(this.#compactedTo, page.needs);
+    } else if (bypasses) {
+      this.#keepShown();
+      this.#compactedTo = Number.POSITIVE_INFINITY;
     }
     for (const entry of page.entries) {
       // At or below the watermark, a late page could revive a key whose tombstone was dropped.
       if (entry.sequence > target.watermark.value) {
-        this.#apply(target, entry);
+        const isOwn = bypasses && entry.sequence <= commitWatermark && incoming.mayBypass(entry);
+        this.#apply(isOwn ? this.#base : target, entry);
       }
     }
+    if (incoming !== undefined) {
+      incoming.horizon = Math.max(incoming.horizon, horizon);
+    }
+    this.#makeRoom();
+    target.commitWatermark = Math.max(target.commitWatermark, commitWatermark);
     target.pagedTo = Math.max(target.pagedTo, page.upTo);
     this.#leaderSequence = Math.max(this.#leaderSequence, page.needs);
     if (page.last) {
@@ -213,7 +255,8 @@ export class Follower {
       if (entry.sequence !== sequence) {
         ({ sequence } = entry);
         this.#leaderSequence = Math.max(this.#leaderSequence, sequence);
-        isNew = target.watermark.add(sequence);
+        // An older entry may have been deleted, and its tombstone purged, before the snapshot began.
+        isNew = sequence > target.since && target.watermark.add(sequence);
         if (isNew && sequence > target.watermark.value) {
           this.#above.push(sequence);
         }
@@ -235,13 +278,9 @@ export class Follower {
   }
 
   /** Applies the leader's watermarks. A `round` above 0 must be acknowledged. */
-  takeHeartbeat(heartbeat: {
-    epoch: number;
-    sequence: number;
-    commitWatermark: number;
-    stableWatermark: number;
-    round: number;
-  }): void {
+  takeHeartbeat(
+    heartbeat: Allowance & { epoch: number; sequence: number; commitWatermark: number; round: number },
+  ): void {
     const target = this.#targetOf(heartbeat.epoch);
     if (target === undefined) {
       return;
@@ -250,10 +289,9 @@ export class Follower {
     target.commitWatermark = Math.max(target.commitWatermark, heartbeat.commitWatermark);
     if (target === this.#base) {
       // Stay at or below the own watermark: above it, an older entry for the key may still arrive.
-      const upTo = Math.min(heartbeat.stableWatermark, target.watermark.value);
-      for (const key of target.replica.dropTombstones(upTo)) {
-        this.#change.forgotten.add(key);
-      }
+      const stableWatermark = Math.min(heartbeat.stableWatermark, target.watermark.value);
+      this.#dropper.allow({ ...heartbeat, stableWatermark });
+      this.#changes.forget(this.#dropper.drop(this.replica));
     }
     if (heartbeat.round > 0) {
       this.#round = Math.max(this.#round, heartbeat.round);
@@ -284,38 +322,36 @@ export class Follower {
     this.#apply(this.#base, entry);
   }
 
-  /** Returns what must be stored before any reply is sent, or undefined if nothing changed. */
-  takeChange(): Omit<GroupChange, "group" | "record"> | undefined {
-    const { clearIncoming, incoming, adopt, forgotten, entries } = this.#change;
-    const changed = incoming.length + forgotten.size + entries.length > 0;
-    if (!changed && !clearIncoming && !adopt) {
-      return undefined;
-    }
-    this.#change = noChange();
-    // A tombstone that arrived and was dropped in the same turn must not be written to disk.
-    const isPresent = (entry: Entry) => this.replica.get(entry.key) !== undefined;
-    return {
-      clearIncoming,
-      incoming,
-      adopt,
-      forgotten: [...forgotten],
-      entries: forgotten.size === 0 ? entries : entries.filter(isPresent),
-    };
+  /** Applies an entry of the snapshot that was read back from disk. */
+  takeLoaded(entry: Entry): void {
+    this.#incoming?.replica.apply(entry);
   }
 
-  /** Replaces `takeChange` on a node without a disk. */
-  dropChange(): void {
-    const change = this.#change;
-    if (change.incoming.length + change.forgotten.size > 0) {
-      this.#change = noChange();
-    } else {
-      // This avoids allocating a new Set in almost every turn.
-      change.entries = [];
+  /** Makes the next `takeChange` switch to the snapshot. */
+  loaded(): void {
+    this.#loaded = true;
+  }
+
+  /** Returns true once after catch-up has turned into a snapshot, which the leader must be told. */
+  takeRestarted(): boolean {
+    const restarted = this.#restarted;
+    this.#restarted = false;
+    return restarted;
+  }
+
+  /** Returns what must be stored before any reply is sent, or undefined if nothing changed. */
+  takeChange(): Change | undefined {
+    if (this.#loaded && this.#incoming !== undefined) {
+      this.#loaded = false;
+      this.#changeOver(this.#incoming);
+      this.#ackDue = true;
     }
+    this.#changes.forget(this.#dropper.drop(this.replica));
+    return this.#changes.take();
   }
 
   /** Returns the acknowledgement to send once this turn's changes are stored, if one is due. */
-  takeAcknowledgement(): Acknowledgement | undefined {
+  takeAcknowledgement(storedCommit = this.commitWatermark): Acknowledgement | undefined {
     if (!this.#ackDue) {
       return undefined;
     }
@@ -330,7 +366,7 @@ export class Follower {
     const named = this.#above;
     this.#above = [];
     const above = named.length === 0 ? named : named.filter((sequence) => sequence > watermark);
-    return { synced, watermark, pagedTo, above, round: this.#round };
+    return { synced, watermark, pagedTo, above, round: this.#round, storedCommit };
   }
 
   /** A page that completes catch-up by itself needs no view, because no read can interleave. */
@@ -346,20 +382,65 @@ export class Follower {
   /** Starts showing clients the current state until catch-up is complete. */
   #keepShown(): void {
     const { replica, watermark } = this.#base;
-    this.#before ??= new Before(replica, this.#createReplica(), watermark.value);
+    if (!this.#half) {
+      this.#before ??= new Before(replica, this.#createReplica(), watermark.value);
+    }
+  }
+
+  #beginSnapshot(epoch: number, { needs }: CatchUpPage): void {
+    this.#incoming = new Snapshot(epoch, this.#createReplica(), needs);
+    this.#changes.clearStaged();
+    this.#dropper.allow(undefined);
+    this.#above = [];
+    if (INJECTED_BUG === "stale-wiped") {
+      this.#base = { ...this.#base, replica: this.#createReplica() };
+    }
+  }
+
+  /** If memory is short, gives up the view of the old state, and builds a snapshot on disk alone. */
+  #makeRoom(): void {
+    if (this.#room.fits(this.stagedBytes)) {
+      return;
+    }
+    if (this.#before?.differs === true) {
+      this.#before = undefined;
+      this.#half = true;
+    }
+    const incoming = this.#incoming;
+    const helps = this.#room.stagesOnDisk && this.replica.bytes > 0;
+    if (helps && incoming instanceof Snapshot && incoming.place === "memory") {
+      incoming.place = "disk";
+      incoming.replica = this.#createReplica();
+    }
+  }
+
+  /** Frees the old state's memory for the snapshot, except for what describes the group. */
+  #beginLoading(snapshot: Snapshot): void {
+    const old = this.replica;
+    const replica = this.#createReplica();
+    for (const entry of [old.get(QUORUM_KEY), old.get(METADATA_KEY), ...old.manualEntries()]) {
+      if (entry !== undefined) {
+        replica.apply(entry);
+      }
+    }
+    replica.raiseHorizon(old.horizon);
+    this.#base = { ...this.#base, replica };
+    this.#before = undefined;
+    snapshot.place = "loading";
   }
 
   #apply(target: Target, entry: Entry): void {
     if (target === this.#base && entry.epoch > 0) {
       this.#before?.keep(entry.key);
     }
-    if (!target.replica.apply(entry)) {
-      return;
-    }
     if (target === this.#base) {
-      this.#change.entries.push(entry);
-    } else if (this.#incoming instanceof FreshState) {
-      this.#change.incoming.push(entry);
+      if (target.replica.apply(entry)) {
+        this.#changes.put(entry);
+      }
+    } else if (!(target instanceof Snapshot)) {
+      target.replica.apply(entry);
+    } else if (target.place === "disk" || target.replica.apply(entry)) {
+      this.#changes.stage(entry);
     }
   }
 
@@ -380,31 +461,36 @@ export class Follower {
       }
     }
     const incoming = this.#incoming;
-    if (incoming !== undefined && target === incoming && incoming.complete) {
+    if (incoming === undefined || target !== incoming || !incoming.complete) {
+      return;
+    }
+    if (incoming instanceof OverlayState || incoming.place === "memory") {
       this.#changeOver(incoming);
+    } else if (incoming.place === "disk") {
+      this.#beginLoading(incoming);
     }
   }
 
-  #changeOver(incoming: FreshState | OverlayState): void {
+  #changeOver(incoming: Snapshot | OverlayState): void {
     const { replica } = this.#base;
-    if (incoming instanceof FreshState) {
+    if (incoming instanceof Snapshot) {
       // Manually inserted entries are kept, below all of the group's versions.
-      const handMade = [...replica.all()].filter((entry) => incoming.replica.apply(entry));
-      this.#change = { ...this.#change, adopt: true, forgotten: new Set(), entries: handMade };
+      this.#changes.adopt(replica.manualEntries().filter((entry) => incoming.replica.apply(entry)));
       this.#base = incoming;
-      incoming.replica.mayLack(incoming.replica.newest);
+      incoming.replica.mayLack(Math.max(incoming.replica.newest, incoming.horizon));
     } else {
       const { forgotten, entries } = incoming.layOver(replica);
       if (forgotten.length > 0) {
         replica.mayLack(replica.newest);
       }
-      const gone = new Set(forgotten);
-      const kept = this.#change.entries.filter(({ key }) => !gone.has(key));
-      this.#change.entries = [...kept, ...entries];
-      for (const key of forgotten) {
-        this.#change.forgotten.add(key);
+      this.#changes.forget(forgotten);
+      for (const entry of entries) {
+        this.#changes.put(entry);
       }
       this.#base = incoming.over(replica);
+    }
+    if (INJECTED_BUG !== "horizon-forgotten") {
+      this.replica.raiseHorizon(incoming.horizon);
     }
     this.#incoming = undefined;
     this.#compactedTo = 0;
@@ -422,6 +508,9 @@ export class Follower {
   }
 }
 
-function noChange(): Change {
-  return { clearIncoming: false, incoming: [], adopt: false, forgotten: new Set(), entries: [] };
+/** Whether the page should have brought tombstones that the leader has purged. */
+function needsSnapshot(target: Target, { horizon = 0, upTo }: CatchUpPage): boolean {
+  const has = Math.max(target.watermark.value, target.pagedTo, target.since);
+  const isStale = Math.min(horizon, upTo) > has && INJECTED_BUG !== "stale-caught-up";
+  return isStale || (target instanceof OverlayState && target.hopeless);
 }

@@ -14,6 +14,7 @@ import type {
 } from "../messages.ts";
 import { Follower } from "./follower.ts";
 import type { Holding } from "./holding.ts";
+import type { Room } from "./room.ts";
 
 /** The leader that this follower is connected to. */
 export interface Leadership {
@@ -36,9 +37,9 @@ export class GroupFollower {
   /** Set if no acknowledgements are sent to the current leader; see `leave`. */
   #silent = false;
 
-  constructor(group: number, holding: Holding | undefined) {
+  constructor(group: number, holding: Holding | undefined, room?: Room) {
     this.#group = group;
-    this.#follower = new Follower(() => new Replica(), holding);
+    this.#follower = new Follower(() => new Replica(), holding, room);
   }
 
   get core(): Follower {
@@ -70,6 +71,7 @@ export class GroupFollower {
    */
   unfollow(): void {
     this.#leadership = undefined;
+    this.#follower.unfollow();
   }
 
   /** Returns false and ignores the message if it is not from the current leader. */
@@ -111,7 +113,7 @@ export class GroupFollower {
   }
 
   /** Acknowledges what is stored, and asks the leader about keys that may have diverged. */
-  sendReplies(): void {
+  sendReplies(storedCommit: number): void {
     const leadership = this.#leadership;
     if (leadership === undefined || this.#silent) {
       return;
@@ -122,7 +124,7 @@ export class GroupFollower {
     if (comparison !== undefined) {
       link.send({ type: "compare", group, epoch, ...comparison });
     }
-    const ack = this.#follower.takeAcknowledgement();
+    const ack = this.#follower.takeAcknowledgement(storedCommit);
     if (ack !== undefined) {
       link.send({ type: "acknowledge", group, epoch, receivedBytes: link.receivedBytes, ack });
     }

@@ -49,6 +49,8 @@ export interface Compared {
   readonly entries: readonly Entry[];
   /** The keys for which the leader has no entry. */
   readonly absent: readonly string[];
+  /** The leader's horizon. Absent in protocol 3. */
+  readonly horizon?: number;
 }
 
 /** The state that the leader's entries are applied to: the follower's own, or its replacement. */
@@ -56,6 +58,8 @@ export interface Target {
   readonly epoch: number;
   readonly replica: Replica;
   readonly watermark: Watermark;
+  /** A snapshot uses nothing that the leader sent before this sequence number. Otherwise 0. */
+  readonly since: number;
   pagedTo: number;
   commitWatermark: number;
   jump: Jump | undefined;

@@ -2,7 +2,7 @@
  * A new leader's state while it is being transferred to a follower. It is built next to the
  * follower's current state until it is complete.
  *
- * An empty follower builds a *fresh state* from nothing. A follower with a state from an earlier
+ * An empty or stale follower builds a *snapshot* from nothing. One with a state from an earlier
  * epoch builds an *overlay* on it. That state is valid up to its commit watermark, because every
  * later leader has those writes. Above the commit watermark it may hold writes that no leader
  * knows. The follower therefore receives all of the leader's entries above that watermark and asks
@@ -14,24 +14,35 @@ import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Compared, Comparison, Holding, Jump, Target } from "./holding.ts";
+import type { Room } from "./room.ts";
 import { Watermark } from "./watermark.ts";
 
 /** The number of keys per comparison, which limits the size of the request and the reply. */
 const KEYS_AT_ONCE = 500;
 
-/** The new state of an empty follower. */
-export class FreshState implements Target {
+/** The new state of an empty or stale follower. */
+export class Snapshot implements Target {
   readonly epoch: number;
-  readonly replica: Replica;
+  /** Unused while `place` is "disk". */
+  replica: Replica;
   readonly watermark = new Watermark();
+  readonly since: number;
   pagedTo = 0;
   commitWatermark = 0;
   jump: Jump | undefined;
   jumped = false;
+  /** The highest horizon that the leader has reported. */
+  horizon = 0;
+  /**
+   * Where the entries are, apart from the staging state of a durable storage. If memory is short,
+   * they are only on disk, and are loaded once all have arrived.
+   */
+  place: "memory" | "disk" | "loading" = "memory";
 
-  constructor(epoch: number, replica: Replica) {
+  constructor(epoch: number, replica: Replica, since: number) {
     this.epoch = epoch;
     this.replica = replica;
+    this.since = since;
   }
 
   /** Whether all pages have arrived, as well as the new entries that replaced keys in them. */
@@ -54,31 +65,55 @@ export class OverlayState implements Target {
   /** Only the entries received from the new leader. */
   readonly replica: Replica;
   readonly watermark: Watermark;
+  readonly since = 0;
   pagedTo: number;
   commitWatermark: number;
   jump: Jump | undefined;
   jumped = false;
-  /** The follower's own keys above its commit watermark, which may differ from the leader's. */
+  /** The highest horizon that the leader has reported. */
+  horizon = 0;
+  /** Set if there are too many divergent keys to compare, so that a snapshot is needed instead. */
+  readonly hopeless: boolean;
+  /** The follower's own keys that are not known to be committed, and may differ from the leader's. */
   readonly #divergent: readonly string[];
+  readonly #isDivergent: ReadonlySet<string>;
+  /** Whether the leader has everything that the follower considers committed. */
+  readonly #continues: boolean;
   readonly #absent = new Set<string>();
   #answered = 0;
   #asked = 0;
 
-  /** `replica` must be empty. */
-  constructor(epoch: number, replica: Replica, base: Holding) {
-    const { commitWatermark } = base;
+  /**
+   * `replica` must be empty. The commit watermark of `base` may exceed its watermark. For `keeps`,
+   * see Follower.ledBy.
+   */
+  constructor(epoch: number, replica: Replica, base: Holding, keeps: number, room: Room) {
+    const committed = Math.min(base.commitWatermark, keeps);
+    const valid = Math.min(committed, base.watermark);
     this.epoch = epoch;
     this.replica = replica;
-    this.watermark = new Watermark(commitWatermark);
-    this.pagedTo = commitWatermark;
-    this.commitWatermark = commitWatermark;
-    const above = base.replica.above(commitWatermark, Number.POSITIVE_INFINITY, UNBOUNDED);
-    this.#divergent = above.map(({ key }) => key);
+    this.watermark = new Watermark(valid);
+    this.pagedTo = valid;
+    this.commitWatermark = valid;
+    this.#continues = keeps >= base.commitWatermark && keeps > 0;
+    const above = base.replica.above(committed, UNBOUNDED, room.divergentBytes);
+    const end = above.at(-1)?.sequence ?? committed;
+    this.hopeless = base.replica.above(end, UNBOUNDED, 1).length > 0;
+    this.#divergent = this.hopeless ? [] : above.map(({ key }) => key);
+    this.#isDivergent = new Set(this.#divergent);
+  }
+
+  /**
+   * Whether a committed entry may go directly into the follower's own state, which keeps a long
+   * catch-up from doubling its memory. Every later leader has that entry, so no election is misled.
+   */
+  mayBypass({ key }: Entry): boolean {
+    return this.#continues && !this.#isDivergent.has(key);
   }
 
   /** Whether all pages have arrived, their gaps are filled, and every divergent key is answered. */
   get complete(): boolean {
-    return this.jumped && this.#answered === this.#divergent.length;
+    return this.jumped && !this.hopeless && this.#answered === this.#divergent.length;
   }
 
   reconnected(): void {
@@ -95,10 +130,11 @@ export class OverlayState implements Target {
     return { from, keys };
   }
 
-  takeCompared({ from, upTo, entries, absent }: Compared): void {
+  takeCompared({ from, upTo, entries, absent, horizon = 0 }: Compared): void {
     if (from !== this.#answered || this.#asked === from) {
       return;
     }
+    this.horizon = Math.max(this.horizon, horizon);
     for (const entry of entries) {
       this.replica.apply(entry);
     }
@@ -118,20 +154,22 @@ export class OverlayState implements Target {
     for (const key of forgotten) {
       base.forget(key);
     }
-    const entries = [...this.replica.all()];
-    if (merging) {
-      return { forgotten, entries: entries.filter((entry) => base.apply(entry)) };
-    }
-    for (const entry of entries) {
-      base.replace(entry);
+    const entries: Entry[] = [];
+    for (const entry of this.replica.all()) {
+      if (this.#isDivergent.has(entry.key) && !merging) {
+        base.replace(entry);
+        entries.push(entry);
+      } else if (base.apply(entry)) {
+        entries.push(entry);
+      }
     }
     return { forgotten, entries };
   }
 
   /** Returns the follower's new state, with `base` as its replica. */
   over(base: Replica): Target {
-    const { epoch, watermark, pagedTo, commitWatermark, jump, jumped } = this;
-    return { epoch, replica: base, watermark, pagedTo, commitWatermark, jump, jumped };
+    const { epoch, watermark, since, pagedTo, commitWatermark, jump, jumped } = this;
+    return { epoch, replica: base, watermark, since, pagedTo, commitWatermark, jump, jumped };
   }
 }
 

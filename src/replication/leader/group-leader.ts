@@ -209,9 +209,9 @@ export class GroupLeader {
     this.#joining.setLearners(learners);
   }
 
-  /** Keeps all tombstones while an absent replica may still return. */
+  /** Keeps tombstones, up to their limits, while an absent replica may still return. */
   keepTombstones(keeps: boolean): void {
-    this.#leader.keepsTombstones = keeps;
+    this.#sender.purge.awaitsReplica = keeps;
   }
 
   /**
@@ -221,6 +221,7 @@ export class GroupLeader {
   tick(): void {
     this.#clients.memory.review();
     this.engine.tick();
+    this.#sender.purge.tick();
     if (!this.#sender.quiet) {
       this.#sender.requestHeartbeat();
     }

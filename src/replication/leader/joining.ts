@@ -89,7 +89,7 @@ export class Joining {
     const { leader, pages } = this.#parts;
     const { epoch } = leader;
     const isLearner = this.#learners.has(index);
-    if (voteState.synced === epoch) {
+    if (voteState.synced === epoch && building?.epoch !== epoch) {
       const { watermark } = voteState;
       this.#admission.synced(index);
       pages.begin(index, { usable: true, synced: true, watermark, pagedTo: watermark });

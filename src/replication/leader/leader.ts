@@ -65,10 +65,6 @@ export class Leader<Waiter> {
   #quorumSequence: number;
   /** The quorum assumed by a candidate that has not seen a change started by this leader. */
   #assumed: number;
-  /**
-   * Set while an absent replica may return, so that it cannot revive keys deleted in the meantime.
-   */
-  keepsTombstones = false;
 
   constructor(options: LeaderOptions) {
     this.epoch = options.epoch;
@@ -133,26 +129,15 @@ export class Leader<Waiter> {
     return this.#followers.filter(isPresent).length;
   }
 
-  /**
-   * Every follower has everything up to this sequence number, and nothing older is in flight.
-   * Tombstones up to it can be dropped.
-   */
+  /** Every follower has everything up to this sequence number, and nothing older is in flight. */
   get stableWatermark(): number {
-    let stable = this.commitWatermark;
-    if (INJECTED_BUG === "tombstone-at-quorum") {
-      return stable;
-    }
-    if (this.keepsTombstones && INJECTED_BUG !== "tombstones-not-kept") {
-      return 0;
-    }
-    for (const follower of this.#followers) {
-      // Connected followers are distinct nodes, so if all are connected, no node is overlooked.
-      if (!follower.removed) {
-        const { connected, synced, watermark } = follower;
-        stable = Math.min(stable, connected && synced ? watermark : 0);
-      }
-    }
-    return stable;
+    const isBroken = INJECTED_BUG === "tombstone-at-quorum";
+    return isBroken ? this.commitWatermark : this.#lowest("watermark");
+  }
+
+  /** Like `stableWatermark`, but every follower would also know it after a crash. */
+  get storedWatermark(): number {
+    return this.#lowest("storedCommit");
   }
 
   /** Adds a learner at the next index. */
@@ -322,7 +307,9 @@ export class Leader<Waiter> {
     const last = this.#replica.above(newest, until, 1).length === 0;
     const upTo = last ? until : newest;
     progress.pageSent(upTo);
-    return { entries, from, upTo, reset, last, needs: this.#sequence };
+    const { horizon } = this.#replica;
+    const { commitWatermark } = this;
+    return { entries, from, upTo, reset, last, needs: this.#sequence, horizon, commitWatermark };
   }
 
   /**
@@ -344,7 +331,8 @@ export class Leader<Waiter> {
         left -= key.length + (entry.value?.length ?? 0);
       }
     }
-    return { from, upTo: from + entries.length + absent.length, entries, absent };
+    const upTo = from + entries.length + absent.length;
+    return { from, upTo, entries, absent, horizon: this.#replica.horizon };
   }
 
   /** Removes and returns the waiters of the writes accepted at or before this time. */
@@ -371,6 +359,17 @@ export class Leader<Waiter> {
     }
     const members = this.#followers.filter(({ learner }) => !learner).length;
     return Math.min(writes + 1, members + 1 - elections);
+  }
+
+  #lowest(held: "watermark" | "storedCommit"): number {
+    let lowest = this.commitWatermark;
+    for (const follower of this.#followers) {
+      // Connected followers are distinct nodes, so if all are connected, no node is overlooked.
+      if (!follower.removed) {
+        lowest = Math.min(lowest, follower.connected && follower.synced ? follower[held] : 0);
+      }
+    }
+    return lowest;
   }
 
   #completeChangeTo(target: number, nowMs: number): Entry {

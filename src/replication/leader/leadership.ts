@@ -12,6 +12,7 @@ import type { PeerLinks } from "../links/peer-links.ts";
 import type { Memory } from "../memory.ts";
 import type { HelloMessage } from "../messages.ts";
 import type { Pace } from "../pace.ts";
+import type { TombstoneLimits } from "../tombstone-limits.ts";
 import type { Leader } from "./leader.ts";
 
 /** The initial state of a leader, from an election or from bootstrapping the group. */
@@ -62,6 +63,7 @@ export interface LeaderHost {
   committed(): void;
   /** Reports that a follower has synced or was lost. */
   changed(): void;
+  readonly tombstoneLimits: TombstoneLimits;
   /** The current disk error, if any. */
   readonly storageFailure: Error | undefined;
 }

@@ -29,6 +29,11 @@ export interface Acknowledgement {
   readonly above: readonly number[];
   /** The highest heartbeat round that it has received. */
   readonly round: number;
+  /**
+   * The commit watermark that it would have after a crash. The stored record trails the
+   * acknowledgements. Absent in protocol 3.
+   */
+  readonly storedCommit?: number;
 }
 
 /** One catch-up page: every key whose sequence number is in (from, upTo]. */
@@ -46,6 +51,9 @@ export interface CatchUpPage {
    * it also has all new entries up to `needs`, and only then does its watermark jump.
    */
   readonly needs: number;
+  /** The leader's horizon and commit watermark when it built this page. Absent in protocol 3. */
+  readonly horizon?: number;
+  readonly commitWatermark?: number;
 }
 
 /** What a follower has of this leader's epoch when it connects. */
@@ -115,6 +123,10 @@ export class Progress {
   watermark = 0;
   /** The highest heartbeat round that it has answered on this connection. */
   round = 0;
+  /** See Acknowledgement; 0 until it has reported one as a synced follower on this connection. */
+  storedCommit = 0;
+  /** The leader's newest sequence number when it began to send a snapshot. */
+  #snapshotAt = 0;
   #state: State = AWAY;
   /**
    * The last reported state of its replica of this epoch. It is kept while the follower is away.
@@ -154,6 +166,11 @@ export class Progress {
     return this.#state === STREAMING;
   }
 
+  /** Purging the tombstones up to this sequence number does not disturb its catch-up. */
+  get needsAbove(): number {
+    return this.synced ? this.storedCommit : Math.max(this.watermark, this.#snapshotAt);
+  }
+
   get removed(): boolean {
     return this.#state === REMOVED;
   }
@@ -168,6 +185,10 @@ export class Progress {
     this.watermark = usable ? watermark : 0;
     this.#pagedTo = usable ? pagedTo : 0;
     this.round = 0;
+    this.storedCommit = 0;
+    if (!synced && this.#pagedTo === 0) {
+      this.#snapshotAt = newest;
+    }
     // Acknowledgements may have been lost with the previous connection, so count from the start.
     this.#counted = 0;
     this.#falls = 0;
@@ -220,6 +241,7 @@ export class Progress {
       return undefined;
     }
     this.#replica = "synced";
+    this.storedCommit = Math.max(this.storedCommit, ack.storedCommit ?? 0);
     if (this.learner && INJECTED_BUG !== "learner-counts") {
       return undefined;
     }

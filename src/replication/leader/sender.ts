@@ -21,6 +21,7 @@ import type { EntriesMessage, HeartbeatMessage } from "../messages.ts";
 import { LagClock } from "./lag.ts";
 import type { LeaderParts } from "./leadership.ts";
 import { sizeOfAll, split } from "./message-batches.ts";
+import { Purge } from "./purge.ts";
 import { SimulatedDelay } from "./simulated-delay.ts";
 import { Thrift } from "./thrift.ts";
 import { WriteTracer } from "./write-tracer.ts";
@@ -39,13 +40,13 @@ export interface SendingParts extends LeaderParts {
 export class Sender {
   readonly tracer = new WriteTracer();
   readonly thrift: Thrift;
+  readonly purge: Purge;
   readonly #parts: LeaderParts;
   readonly #peers: PeerLink[];
   readonly #delay: SimulatedDelay;
   readonly #lag: LagClock;
   /** The changes of this turn. */
   #entries: Entry[] = [];
-  #forgotten: string[] = [];
   /** Entries up to this sequence number have been handed to storage. */
   #givenOut: number;
   #commitWatermark = 0;
@@ -58,6 +59,7 @@ export class Sender {
   constructor(parts: LeaderParts) {
     this.#parts = parts;
     this.thrift = new Thrift(parts.linkQueueBytes, parts.thriftAfterTurns);
+    this.purge = new Purge(parts);
     this.#peers = [...parts.links.peers];
     this.#delay = new SimulatedDelay({
       ...parts,
@@ -170,11 +172,12 @@ export class Sender {
    */
   get quiet(): boolean {
     const ack = this.#ack;
-    const { sequence, commitWatermark, stableWatermark, followers } = this.#parts.leader;
+    const { sequence, commitWatermark, followers } = this.#parts.leader;
     return (
       ack?.sequence === sequence &&
       ack.commitWatermark === commitWatermark &&
-      ack.stableWatermark === stableWatermark &&
+      ack.stableWatermark === this.purge.stableWatermark &&
+      !this.purge.awaitsReports &&
       followers.every(
         ({ connected, synced, behind, round }) =>
           !connected || (synced && !behind && round >= ack.round),
@@ -188,14 +191,15 @@ export class Sender {
     const heartbeat = this.#heartbeat(this.lastRound + 1);
     this.#ack = heartbeat;
     this.#sendToAll(heartbeat);
-    const { replica } = this.#parts.leadership;
-    pushAll(this.#forgotten, replica.dropTombstones(heartbeat.stableWatermark));
+    this.purge.dropper.allow(heartbeat);
   }
 
   #heartbeat(round: number): HeartbeatMessage {
     const { group, leader } = this.#parts;
-    const { epoch, sequence, commitWatermark, stableWatermark } = leader;
-    return { type: "heartbeat", group, epoch, sequence, commitWatermark, stableWatermark, round };
+    const { epoch, sequence, commitWatermark } = leader;
+    const { stableWatermark, raisesHorizon } = this.purge;
+    const watermarks = { sequence, commitWatermark, stableWatermark, raisesHorizon };
+    return { type: "heartbeat", group, epoch, ...watermarks, round };
   }
 
   #sendToAll(heartbeat: HeartbeatMessage): void {
@@ -212,9 +216,11 @@ export class Sender {
   /** Sends this turn's entries and returns the changes to store, if any. */
   endTurn(): Pick<GroupChange, "entries" | "forgotten"> | undefined {
     const entries = this.#entries;
-    const forgotten = this.#forgotten;
+    const forgotten = this.purge.dropper.drop(this.#parts.leadership.replica);
     this.#entries = [];
-    this.#forgotten = [];
+    if (this.purge.dropper.busy) {
+      this.#parts.host.schedule();
+    }
     const last = entries[entries.length - 1];
     if (last !== undefined) {
       this.#sendEntries(entries);

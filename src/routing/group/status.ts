@@ -26,6 +26,7 @@ export function statusOf(node: Node): NodeStatus {
     writeQuorum: group.quorum?.writes ?? null,
     ...lab,
     keys: group.replica.keys,
+...group.upkeep,
     followers: followers ?? [],
     blank: group.blank,
     durable,
@@ -65,7 +66,7 @@ export function readinessOf(node: Node): Readiness {
     const reason = node.notMember ?? group.waitsFor?.message ?? whyLeaderless(node.asFollower());
     return { ready: false, reason, error: "recovering" };
   }
-  if (group.follower.core.synced) return { ready: true };
+  if (!group.follower.core.catchingUp) return { ready: true };
   const reason =
     "This node is catching up with its leader; reads here may miss recent writes until it " +
     "is done.";

@@ -18,6 +18,8 @@ export interface Shown {
   readonly slot: number;
   /** The epoch of the leader whose state it shows. */
   readonly epoch: number;
+  /** Changes when the node replaces its replica, for example with a snapshot. */
+  readonly replica?: object;
   /** The visible entry of this key, which may be a tombstone. */
   read(key: string): Entry | "refused" | undefined;
   /** The stored entry of this key. During catch-up it can be newer than the visible one. */
@@ -52,6 +54,7 @@ export interface StateWatchOptions {
 export class StateWatch {
   readonly #options: StateWatchOptions;
   readonly #states: KeyState[][];
+  readonly #replicas = new Map<number, object | undefined>();
   /** The key and value of each version. */
   readonly #byVersion = new Map<string, string | undefined>();
   /** Writes that were visible on some node. */
@@ -70,6 +73,10 @@ export class StateWatch {
 
   /** Called after each step of a node. */
   stepped(node: Shown): void {
+    if (this.#replicas.get(node.slot) !== node.replica) {
+      this.#replicas.set(node.slot, node.replica);
+      this.renewed(node.slot);
+    }
     this.#options.keys.forEach((key, at) => {
       const state = this.#states[node.slot]?.[at] as KeyState;
       const entry = node.read(key);
@@ -137,7 +144,8 @@ export class StateWatch {
     if (entry === undefined) {
       // Purging a tombstone changes nothing for readers.
       if (state.entry?.value !== undefined) {
-        if (!isRemovedUnseen(state) && !(state.renewed && this.#mayBeRemoved(key))) {
+        const isRemoved = isRemovedUnseen(state) || this.#isRemovedLater(key, state);
+        if (!isRemoved && !(state.renewed && this.#mayBeRemoved(key))) {
           this.#wentBack(seen, "absent");
         }
         state.entry = undefined;
@@ -161,6 +169,15 @@ export class StateWatch {
     state.forgotten = false;
     state.died = false;
     state.renewed = false;
+  }
+
+  /** A tombstone beyond the limits can arrive and be purged in one step. */
+  #isRemovedLater(key: string, { writer }: KeyState): boolean {
+    const written = writer?.version;
+    return [...this.#removals.values()].some(
+      ({ key: removed, version }) =>
+        removed === key && written && version && compareVersions(version, written) > 0,
+    );
   }
 
   #mayBeRemoved(key: string): boolean {

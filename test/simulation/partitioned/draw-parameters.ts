@@ -12,6 +12,7 @@ const SCHEDULED = 0.1;
 
 /** A well-behaved cluster, so that a schedule sees only the faults that it injects itself. */
 const FOR_SCHEDULES = {
+  limits: {},
   ...{ durable: true, lateWorkers: 0, partitions: 1, movesAtOnce: 2 },
   ...{ replicationTimeoutMs: 2_000, linkQueueBytes: 16 * 1024 * 1024, clockDrift: 0 },
   calls: {

@@ -7,7 +7,9 @@ import { between, chance, createStream, logUniform, pick } from "../draw.ts";
 import {
   type ClientParameters,
   drawClients,
+  drawLimits,
   drawNetwork,
+  type LimitParameters,
   fields,
   type NetworkParameters,
 } from "../parameters.ts";
@@ -45,6 +47,7 @@ export interface ClusterParameters {
   readonly replicationTimeoutMs: number;
   readonly linkQueueBytes: number;
   readonly pendingBytes: number;
+  readonly limits: LimitParameters;
   /** The rate limit for copying data to learners. */
   readonly rebalanceBytesPerSecond: number;
   readonly clockDrift: number;
@@ -86,6 +89,7 @@ export function drawFreely(seed: number): ClusterParameters {
     // The first ping alone takes 10 KB of the queue.
     linkQueueBytes: chance(random, 0.8) ? 16 * 1024 * 1024 : logUniform(random, 12_000, 60_000),
     pendingBytes: 64 * 1024 * 1024,
+    limits: drawLimits(createStream(seed, "limits")),
     rebalanceBytesPerSecond: copyBytes * (chance(random, 0.6) ? 1e6 : logUniform(random, 0.2, 100)),
     clockDrift: chance(random, 0.7) ? 0 : logUniform(random, 0.001, 0.2),
     calls: drawCalls(random),
@@ -127,13 +131,14 @@ function drawRates(random: Random, durable: boolean): Record<FaultName, number> 
 
 /** One line per section. Times are in ms and rates are per second. */
 export function formatClusterParameters(parameters: ClusterParameters): string[] {
-  const { calls, network, clients, rates, ...rest } = parameters;
+  const { calls, network, clients, rates, limits, ...rest } = parameters;
   const on = Object.entries(rates).filter(([, rate]) => rate > 0);
   return [
     `run      ${fields(rest)}`,
     `calls    ${fields({ ...calls })}`,
     `network  ${fields({ ...network })}`,
     `clients  ${fields({ ...clients })}`,
+    `limits   ${fields({ ...limits })}`,
     `rates    ${fields(Object.fromEntries(on))}`,
   ];
 }

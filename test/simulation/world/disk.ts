@@ -72,6 +72,7 @@ export class Disk {
       durable: true,
       load: () => this.#load(),
       commit: (changes) => this.#commit(user, changes),
+      staged: (group) => [...this.#group(group).incoming.values()],
       close() {},
     };
   }

@@ -115,7 +115,7 @@ export class World extends SimulatedWorld {
     const epoch = leader?.epoch ?? follower.core.holding.epoch;
     const { replica } = node.group;
     this.watch.stepped({
-      ...{ slot, epoch, read: (key) => readShown(service, key) },
+      ...{ slot, epoch, replica, read: (key) => readShown(service, key) },
       holds: (key) => replica.get(key),
     });
     for (const observe of this.observers) {

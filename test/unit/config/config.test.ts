@@ -195,6 +195,8 @@ describe("the settings", () => {
       maxValueBytes: 1_048_576,
       maxMemoryBytes: expect.any(Number),
       eviction: "none",
+      tombstoneMaxAgeMs: 3_600_000,
+      tombstoneMaxBytes: undefined,
       linkQueueBytes: 16_777_216,
       pendingBytes: 67_108_864,
       maxConnections: 4_096,

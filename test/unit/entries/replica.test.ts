@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { QUORUM_KEY } from "../../../src/entries/quorum-entry.ts";
-import { Replica } from "../../../src/entries/replica.ts";
+import { DROPPED_AT_ONCE, Replica } from "../../../src/entries/replica.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
 
 const KEYS = ["a", "a/", "a/b", "ab", "b", "\uffff", "😀", "😀/x", "z"];
@@ -170,25 +170,13 @@ describe("large numbers of tombstones", () => {
       replica.apply({ key: `key-${sequence}`, value: undefined, epoch: 1, sequence });
     }
     const dropped: string[] = [];
-    let calls = 0;
     while (replica.tombstones > 0) {
       const some = replica.dropTombstones(count);
-      expect(some.length).toBeLessThan(20_000);
+      expect(some.length).toBe(Math.min(DROPPED_AT_ONCE, count - dropped.length));
       dropped.push(...some);
-      calls += 1;
     }
-    expect(calls).toBeLessThan(10);
     expect(dropped).toEqual(Array.from({ length: count }, (_, at) => `key-${at + 1}`));
     expect(replica.get("key-7")).toBeUndefined();
-  });
-
-  test("are purged faster the more there are, so that they can't pile up", () => {
-    const count = 400_000;
-    const replica = new Replica();
-    for (let sequence = 1; sequence <= count; sequence++) {
-      replica.apply({ key: `key-${sequence}`, value: undefined, epoch: 1, sequence });
-    }
-    expect(replica.dropTombstones(count)).toHaveLength(count / 16);
   });
 });
 

@@ -187,6 +187,7 @@ describe("a follower", () => {
     const secondEvents = open(second, lead(1));
     firstEvents.message(entries(1, 1));
     firstEvents.closed("gone");
+    secondEvents.message(firstPage(1));
     await clock.advance(1);
     expect(createGroupService(node).readiness()).toEqual({ ready: true });
     expect(node.group.follower.core.summary.watermark).toBe(0);

@@ -130,7 +130,8 @@ export class ClusterWorld extends SimulatedWorld {
         const epoch = group.leader?.epoch ?? group.follower.core.holding.epoch;
         const { replica } = group;
         watch.stepped({
-          ...{ slot, epoch, read: (key) => group.read(key) },
+          ...{ slot, epoch, replica },
+ read: (key) => (group.follower.core.loading ? "refused" : group.read(key)),
           holds: (key) => replica.get(key),
         });
       }

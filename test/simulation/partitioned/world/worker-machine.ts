@@ -205,6 +205,7 @@ function settingsOf(machine: WorkerMachine, parameters: ClusterParameters): Work
     controller: "http://controller",
     ...{ partitions, replicas, writeQuorum, minDelayMs: 0, maxDelayMs: 0 },
     ...{ replicationTimeoutMs, linkQueueBytes, pendingBytes },
+    ...parameters.limits,
     heartbeatIntervalMs: calls.heartbeatIntervalMs,
     // A worker accepts all the settings of its node.
     ...{ rebalanceBytesPerSecond: parameters.rebalanceBytesPerSecond },

@@ -80,7 +80,8 @@ describe("an empty follower", () => {
 
   test("acknowledges nothing before it is synced, and everything afterwards", () => {
     const follower = new Follower(() => new Replica());
-    follower.takePage(1, page([entry("a", 1)], 1, { reset: true, needs: 2 }));
+    follower.takePage(1, page([entry("a", 1)], 1, { reset: true, last: false }));
+    follower.takePage(1, page([], 1, { from: 1, needs: 2 }));
     follower.takeEntries(1, [entry("d", 4)]);
     expect(follower.takeAcknowledgement()).toMatchObject({
       synced: false,

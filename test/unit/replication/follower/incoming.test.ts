@@ -3,7 +3,8 @@ import { describe, expect, test } from "bun:test";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import type { Holding } from "../../../../src/replication/follower/holding.ts";
-import { FreshState, OverlayState } from "../../../../src/replication/follower/incoming.ts";
+import { OverlayState, Snapshot } from "../../../../src/replication/follower/incoming.ts";
+import { AMPLE_ROOM } from "../../../../src/replication/follower/room.ts";
 
 const entry = (key: string, epoch: number, sequence: number, value?: string): Entry => ({
   key,
@@ -24,15 +25,15 @@ function holding(entries: readonly Entry[], commitWatermark: number): Holding {
   return { epoch: 1, replica, watermark: replica.newest, commitWatermark };
 }
 
-const overlay = (base: Holding) => new OverlayState(2, new Replica(), base);
+const overlay = (base: Holding) => new OverlayState(2, new Replica(), base, Infinity, AMPLE_ROOM);
 const all = (replica: Replica) => [...replica.all()].map(({ key, value }) => `${key}=${value}`);
 
 /** a is committed; b, c and d are not. */
 const BASE = [entry("a", 1, 1), entry("b", 1, 2), entry("c", 1, 3), tombstone("d", 1, 4)];
 
-describe("a fresh state", () => {
+describe("a snapshot", () => {
   test("starts empty, sends no queries and is complete after the last page", () => {
-    const fresh = new FreshState(2, new Replica());
+    const fresh = new Snapshot(2, new Replica(), 0);
     expect(fresh.takeComparison()).toBeUndefined();
     expect(fresh).toMatchObject({ epoch: 2, pagedTo: 0, commitWatermark: 0, complete: false });
     expect(fresh.watermark.value).toBe(0);

@@ -1,0 +1,40 @@
+/** How much a follower may keep in memory next to its replica while it catches up. */
+import type { Memory } from "../memory.ts";
+
+export interface Room {
+  /** Whether a snapshot can be built on disk alone. */
+  readonly stagesOnDisk: boolean;
+  /** An overlay takes committed entries only up to this size; see OverlayState. */
+  readonly overlayBytes: number;
+  /** The size of the divergent entries above which a snapshot replaces the comparison. */
+  readonly divergentBytes: number;
+  /** Whether the process still has room, now that this replica keeps that many extra bytes. */
+  fits(extraBytes: number): boolean;
+}
+
+const MIB = 1024 ** 2;
+/** The share of MAX_MEMORY by which catch-up may exceed it, so that a full node can still do it. */
+const EXCESS_SHARE = 1 / 32;
+
+export const AMPLE_ROOM: Room = {
+  stagesOnDisk: false,
+  overlayBytes: MIB,
+  divergentBytes: 16 * MIB,
+  fits: () => true,
+};
+
+export interface RoomOptions {
+  readonly memory: Memory;
+  readonly stagesOnDisk: boolean;
+  /** Overrides all sizes for the simulator, whose states are tiny. */
+  readonly catchUpBytes?: number | undefined;
+}
+
+export function roomOf({ memory, stagesOnDisk, catchUpBytes }: RoomOptions): Room {
+  if (catchUpBytes !== undefined) {
+    const fits = (extraBytes: number) => extraBytes <= catchUpBytes;
+    return { stagesOnDisk, overlayBytes: catchUpBytes / 4, divergentBytes: catchUpBytes, fits };
+  }
+  const fits = () => memory.dataBytes <= memory.dataLimitBytes + EXCESS_SHARE * memory.limitBytes;
+  return { ...AMPLE_ROOM, stagesOnDisk, fits };
+}

@@ -1,0 +1,37 @@
+/** Drops the tombstones that a heartbeat allows, a few thousand in each turn. */
+import { DROPPED_AT_ONCE, type Replica } from "../entries/replica.ts";
+
+/** See HeartbeatMessage. */
+export interface Allowance {
+  readonly stableWatermark: number;
+  readonly raisesHorizon?: boolean;
+}
+
+const NONE: readonly string[] = [];
+
+export class TombstoneDropper {
+  #allowance: Allowance | undefined;
+
+  /** Whether `drop` may have work left. */
+  get busy(): boolean {
+    return this.#allowance !== undefined;
+  }
+
+  /** Replaces the previous allowance. Undefined withdraws it. */
+  allow(allowance: Allowance | undefined): void {
+    this.#allowance = allowance;
+  }
+
+  /** Drops the next tombstones and returns their keys. */
+  drop(replica: Replica): readonly string[] {
+    if (this.#allowance === undefined) {
+      return NONE;
+    }
+    const { stableWatermark, raisesHorizon } = this.#allowance;
+    const keys = replica.dropTombstones(stableWatermark, raisesHorizon);
+    if (keys.length < DROPPED_AT_ONCE) {
+      this.#allowance = undefined;
+    }
+    return keys;
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * Finds the tombstones that exceed TOMBSTONE_MAX_AGE or TOMBSTONE_MAX_BYTES.
+ *
+ * A tombstone has no timestamp, so each replica notes from time to time how far it has committed.
+ * Followers do so too, or every election would make all tombstones young again.
+ */
+import type { Replica } from "../entries/replica.ts";
+
+export interface TombstoneSettings {
+  /** Unlimited by default. */
+  readonly tombstoneMaxAgeMs?: number | undefined;
+  /** For the whole process. By default it follows the size of the data. */
+  readonly tombstoneMaxBytes?: number | undefined;
+}
+
+export interface TombstoneLimitsOptions extends TombstoneSettings {
+  readonly memory: { readonly dataLimitBytes: number };
+  /** How many replicas share the process. */
+  replicaCount(): number;
+}
+
+/** A follower that is connected and catching up may hold back this multiple of each limit. */
+export const CATCH_UP_FACTOR = 4;
+/** The default for a small store, unless that is more than DATA_SHARE of what fits in memory. */
+const SMALL_STORE_BYTES = 16 * 1024 ** 2;
+/** A large store keeps more, because a restart takes longer and a snapshot costs more. */
+const DATA_SHARE = 1 / 16;
+/** The age of a tombstone is known to within this share of the limit. */
+const AGE_PRECISION = 1 / 32;
+/** How many tombstones are examined at once, which takes about two milliseconds. */
+const EXAMINED_MAX = 131_072;
+
+interface Mark {
+  readonly atMs: number;
+  readonly commitWatermark: number;
+}
+
+export class TombstoneLimits {
+  readonly #options: TombstoneLimitsOptions;
+  readonly #maxAgeMs: number;
+  /** Oldest first; at most CATCH_UP_FACTOR / AGE_PRECISION + 2. */
+  readonly #marks: Mark[] = [];
+  #nowMs = 0;
+
+  constructor(options: TombstoneLimitsOptions) {
+    this.#options = options;
+    this.#maxAgeMs = options.tombstoneMaxAgeMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Called periodically. */
+  tick(nowMs: number, commitWatermark: number): void {
+    const marks = this.#marks;
+    this.#nowMs = nowMs;
+    const lastMs = marks.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY;
+    if (nowMs - lastMs >= this.#maxAgeMs * AGE_PRECISION) {
+      marks.push({ atMs: nowMs, commitWatermark });
+    }
+    while ((marks[1]?.atMs ?? nowMs) < nowMs - CATCH_UP_FACTOR * this.#maxAgeMs) {
+      marks.shift();
+    }
+  }
+
+  /** Returns the sequence number up to which tombstones exceed this multiple of a limit. */
+  exceededUpTo(replica: Replica, factor: number): number {
+    const bornByMs = this.#nowMs - factor * this.#maxAgeMs;
+    const old = this.#marks.findLast(({ atMs }) => atMs <= bornByMs)?.commitWatermark ?? 0;
+    const { tombstones, tombstoneBytes } = replica;
+    const excessBytes = tombstoneBytes - factor * this.#maxBytesOf(replica);
+    if (excessBytes <= 0) {
+      return old;
+    }
+    const excess = Math.ceil((tombstones * excessBytes) / tombstoneBytes);
+    return Math.max(old, replica.oldestTombstonesEnd(Math.min(excess, EXAMINED_MAX)));
+  }
+
+  #maxBytesOf({ bytes, tombstoneBytes }: Replica): number {
+    const { tombstoneMaxBytes, memory, replicaCount } = this.#options;
+    if (tombstoneMaxBytes !== undefined) {
+      return tombstoneMaxBytes / replicaCount();
+    }
+    const least = Math.min(SMALL_STORE_BYTES, DATA_SHARE * memory.dataLimitBytes);
+    return Math.max(least / replicaCount(), DATA_SHARE * (bytes - tombstoneBytes));
+  }
+}
