@@ -41,7 +41,8 @@ const PURE_BASE =
 const PURE_REPLICATION =
   "^src/replication/(" +
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
-  "follower/(follower|before|incoming|watermark|holding)|" +
+  "follower/(follower|before|changes|incoming|room|watermark|holding)|" +
+  "tombstone-(dropper|limits)|" +
   "election/(preference|vote-count|votes|state-merge))\\.ts$";
 
 const OUTSIDE = ["^node_modules/", "^node:", "^bun(:|$)", "^[a-z_/]+$"];

@@ -26,6 +26,9 @@ export interface GroupChange {
   readonly record?: GroupRecord;
 }
 
+/** A change to a group's entries. */
+export type Change = Omit<GroupChange, "group" | "record">;
+
 /**
  * The upgrade marker, stored as an empty group whose number no partition can have. A storage keeps
  * the format of earlier releases until it gets this change.

@@ -84,7 +84,8 @@ const FORMATTERS: Readonly<Record<SettingName, (settings: AnySettings) => string
   PEER_SECRET: ({ security }) => (security.peerSecrets === undefined ? "none" : "set"),
   PEER_SECRET_FILE: ({ security }) => security.peerSecretFile ?? "none",
   TOMBSTONE_MAX_AGE: ({ tombstoneMaxAgeMs }) => formatDuration(tombstoneMaxAgeMs),
-  TOMBSTONE_MAX_BYTES: ({ tombstoneMaxBytes: bytes }) => bytes === undefined ? "automatic" : formatBytes(bytes),
+  TOMBSTONE_MAX_BYTES: ({ tombstoneMaxBytes: bytes }) =>
+    bytes === undefined ? "automatic" : formatBytes(bytes),
   MAX_MEMORY: ({ maxMemoryBytes }) => formatBytes(maxMemoryBytes),
   EVICTION: ({ eviction }) => eviction,
   MAX_VALUE_BYTES: ({ maxValueBytes }) => formatBytes(maxValueBytes),

@@ -9,7 +9,7 @@ import type { DiskStatus } from "../api/disk.ts";
 import type { CreateEngine } from "../api/engine.ts";
 import { blankRecord, type GroupRecord, type IncarnationRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { GroupChange, Storage, StoredGroup } from "../api/storage.ts";
+import type { Change, GroupChange, Storage, StoredGroup } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { type Random, randomId } from "../base/random.ts";
@@ -32,7 +32,7 @@ import type { Memory } from "./memory.ts";
 import type { HelloMessage } from "./messages.ts";
 import type { Pace } from "./pace.ts";
 import { PossibleLosses } from "./possible-losses.ts";
-import { type Change, RecordKeeper } from "./record-keeper.ts";
+import { RecordKeeper } from "./record-keeper.ts";
 import { replicaOf } from "./stored-replica.ts";
 import { TombstoneLimits, type TombstoneLimitsOptions } from "./tombstone-limits.ts";
 
@@ -213,7 +213,7 @@ export class GroupState {
     this.losses.onIncarnationRecords(this.record.incarnationRecords);
   }
 
-  /** Keeps the stored watermarks current on an idle follower, because its tombstones wait for them. */
+  /** Stores the watermarks of an idle follower, because its tombstones wait for them. */
   refreshRecord(): void {
     if (this.options.durable && this.replica.tombstones > 0) {
       this.#keeper.refresh();

@@ -111,7 +111,9 @@ export class Group implements Participant {
   get showsHalf(): boolean {
     const { leader, follower, replica } = this;
     const { showsHalf, loading } = follower.core;
-    return leader === undefined && (loading || (showsHalf && replica.get(METADATA_KEY) !== undefined));
+    return (
+      leader === undefined && (loading || (showsHalf && replica.get(METADATA_KEY) !== undefined))
+    );
   }
 
   get upkeep(): Required<ReplicaUpkeep> {

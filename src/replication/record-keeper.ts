@@ -7,7 +7,7 @@
 
 import type { GroupRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { GroupChange } from "../api/storage.ts";
+import type { Change, GroupChange } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import { see } from "./election/votes.ts";
 import type { Holding } from "./follower/holding.ts";
@@ -16,8 +16,6 @@ import type { Holding } from "./follower/holding.ts";
 const RECORD_EVERY_MS = 100;
 
 const NO_CHANGES: readonly GroupChange[] = [];
-
-export type Change = Omit<GroupChange, "group" | "record">;
 
 export class RecordKeeper {
   /** The record's two watermarks change in every turn, so they are kept in the fields below. */

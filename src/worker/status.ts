@@ -25,7 +25,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
       watermark: sequence ?? core.summary.watermark,
       commitWatermark: commitWatermark ?? core.commitWatermark,
       keys: group.replica.keys,
-...group.upkeep,
+      ...group.upkeep,
       followers: (leads?.followers ?? []).map(({ worker, connected, synced, lagEntries }) => {
         return { worker, connected, synced, lagEntries, full: isFull(group, worker) };
       }),

@@ -102,7 +102,12 @@ function docOf(extra: StatusExtra) {
 }
 
 /** An example of the fields of ReplicaUpkeep. */
-export const UPKEEP_EXAMPLE = { tombstones: 0, tombstoneBytes: 0, catchingUp: false, rebuilding: false };
+export const UPKEEP_EXAMPLE = {
+  tombstones: 0,
+  tombstoneBytes: 0,
+  catchingUp: false,
+  rebuilding: false,
+};
 
 /** An example of the field `memory`. */
 export const MEMORY_EXAMPLE = {

@@ -6,7 +6,13 @@ import { describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
-import { DISK_FIELD, MEMORY_EXAMPLE, readinessFields, UPKEEP_EXAMPLE, WHY_NOT_READY } from "./status.ts";
+import {
+  DISK_FIELD,
+  MEMORY_EXAMPLE,
+  readinessFields,
+  UPKEEP_EXAMPLE,
+  WHY_NOT_READY,
+} from "./status.ts";
 
 /** The cost grows with the number of replicas, not with the number of keys. */
 export function workerStatus({ address, service }: HttpParts, partitioned: PartitionedService) {

@@ -137,7 +137,7 @@ export class StateMerge {
     const { own, sources } = options;
     this.#options = options;
     this.#left = [...sources].sort((a, b) => b.watermark - a.watermark);
-    // The other sources add only entries above the first one's watermark, and so above all horizons.
+    // The others add only entries above the first one's watermark, and so above all horizons.
     const horizon = this.#left[0]?.horizon ?? 0;
     const isStale = horizon > (own?.watermark ?? 0) && INJECTED_BUG !== "stale-merged";
     const kept = isStale ? undefined : own;

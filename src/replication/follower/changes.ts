@@ -1,6 +1,6 @@
 /** Collects a follower's changes for the next storage transaction. */
+import type { Change } from "../../api/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
-import type { Change } from "../record-keeper.ts";
 
 export class Changes {
   #clearIncoming = false;

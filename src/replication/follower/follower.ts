@@ -18,12 +18,12 @@
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { Change } from "../../api/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Acknowledgement, CatchUpPage } from "../leader/progress.ts";
-import type { Change } from "../record-keeper.ts";
 import { type Allowance, TombstoneDropper } from "../tombstone-dropper.ts";
 import { Before, type Shown } from "./before.ts";
 import { Changes } from "./changes.ts";
@@ -176,7 +176,7 @@ export class Follower {
       this.#incoming =
         this.blank || this.#base.epoch === epoch
           ? undefined
-          : new OverlayState(epoch, this.#createReplica(), base, keeps, this.#room);
+          : new OverlayState(epoch, this.#createReplica(), base, { keeps, ...this.#room });
     }
     this.#incoming?.reconnected();
     if (this.synced) {
@@ -187,7 +187,7 @@ export class Follower {
     this.#ackDue = false;
   }
 
-  /** Called when the follower loses its leader. A vote must describe a state that stays as it is. */
+  /** Stops dropping tombstones, because a vote must describe a state that stays as it is. */
   unfollow(): void {
     this.#dropper.allow(undefined);
   }
@@ -255,7 +255,7 @@ export class Follower {
       if (entry.sequence !== sequence) {
         ({ sequence } = entry);
         this.#leaderSequence = Math.max(this.#leaderSequence, sequence);
-        // An older entry may have been deleted, and its tombstone purged, before the snapshot began.
+        // The tombstone that follows an older entry may be missing from a snapshot.
         isNew = sequence > target.since && target.watermark.add(sequence);
         if (isNew && sequence > target.watermark.value) {
           this.#above.push(sequence);
@@ -279,7 +279,12 @@ export class Follower {
 
   /** Applies the leader's watermarks. A `round` above 0 must be acknowledged. */
   takeHeartbeat(
-    heartbeat: Allowance & { epoch: number; sequence: number; commitWatermark: number; round: number },
+    heartbeat: Allowance & {
+      epoch: number;
+      sequence: number;
+      commitWatermark: number;
+      round: number;
+    },
   ): void {
     const target = this.#targetOf(heartbeat.epoch);
     if (target === undefined) {
@@ -397,7 +402,7 @@ export class Follower {
     }
   }
 
-  /** If memory is short, gives up the view of the old state, and builds a snapshot on disk alone. */
+  /** If memory is short, drops the view of the old state and builds a snapshot on disk alone. */
   #makeRoom(): void {
     if (this.#room.fits(this.stagedBytes)) {
       return;

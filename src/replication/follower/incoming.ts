@@ -59,6 +59,11 @@ export class Snapshot implements Target {
   takeCompared(_compared: Compared): void {}
 }
 
+interface OverlayLimits extends Pick<Room, "divergentBytes"> {
+  /** See Follower.ledBy. */
+  readonly keeps: number;
+}
+
 /** The new state of a follower that has a state from an earlier epoch. */
 export class OverlayState implements Target {
   readonly epoch: number;
@@ -74,7 +79,7 @@ export class OverlayState implements Target {
   horizon = 0;
   /** Set if there are too many divergent keys to compare, so that a snapshot is needed instead. */
   readonly hopeless: boolean;
-  /** The follower's own keys that are not known to be committed, and may differ from the leader's. */
+  /** The follower's own keys that may be uncommitted, and so may differ from the leader's. */
   readonly #divergent: readonly string[];
   readonly #isDivergent: ReadonlySet<string>;
   /** Whether the leader has everything that the follower considers committed. */
@@ -83,11 +88,9 @@ export class OverlayState implements Target {
   #answered = 0;
   #asked = 0;
 
-  /**
-   * `replica` must be empty. The commit watermark of `base` may exceed its watermark. For `keeps`,
-   * see Follower.ledBy.
-   */
-  constructor(epoch: number, replica: Replica, base: Holding, keeps: number, room: Room) {
+  /** `replica` must be empty. The commit watermark of `base` may exceed its watermark. */
+  constructor(epoch: number, replica: Replica, base: Holding, limits: OverlayLimits) {
+    const { keeps, divergentBytes } = limits;
     const committed = Math.min(base.commitWatermark, keeps);
     const valid = Math.min(committed, base.watermark);
     this.epoch = epoch;
@@ -96,7 +99,7 @@ export class OverlayState implements Target {
     this.pagedTo = valid;
     this.commitWatermark = valid;
     this.#continues = keeps >= base.commitWatermark && keeps > 0;
-    const above = base.replica.above(committed, UNBOUNDED, room.divergentBytes);
+    const above = base.replica.above(committed, UNBOUNDED, divergentBytes);
     const end = above.at(-1)?.sequence ?? committed;
     this.hopeless = base.replica.above(end, UNBOUNDED, 1).length > 0;
     this.#divergent = this.hopeless ? [] : above.map(({ key }) => key);

@@ -1,5 +1,4 @@
 /** How much a follower may keep in memory next to its replica while it catches up. */
-import type { Memory } from "../memory.ts";
 
 export interface Room {
   /** Whether a snapshot can be built on disk alone. */
@@ -24,7 +23,7 @@ export const AMPLE_ROOM: Room = {
 };
 
 export interface RoomOptions {
-  readonly memory: Memory;
+  readonly memory: Readonly<Record<"dataBytes" | "dataLimitBytes" | "limitBytes", number>>;
   readonly stagesOnDisk: boolean;
   /** Overrides all sizes for the simulator, whose states are tiny. */
   readonly catchUpBytes?: number | undefined;

@@ -61,7 +61,7 @@ export class GroupLeader {
       ...leadership,
       followerCount: options.links.peers.length,
       assigned: leadership.copies.size > 0,
-      pageBudget: PAGE_BUDGET,
+      pageBudget: Math.min(PAGE_BUDGET, 1 + (options.catchUpBytes ?? PAGE_BUDGET)),
     });
     const parts = { ...options, leadership, leader };
     const sender = new Sender(parts);

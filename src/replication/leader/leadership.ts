@@ -84,6 +84,8 @@ export interface GroupLeaderOptions {
   readonly linkQueueBytes: number;
   /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
   readonly thriftAfterTurns?: number;
+  /** See RoomOptions. */
+  readonly catchUpBytes?: number | undefined;
   /** How many bytes of writes may be pending before new ones are rejected. */
   readonly pendingBytes: number;
   /** The rate limit for catching up learners. */

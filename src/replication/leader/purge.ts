@@ -37,7 +37,9 @@ export class Purge {
       return this.#forced;
     }
     // The horizon must not pass a stored record, or a crash would make its member stale.
-    return this.raisesHorizon ? Math.max(leader.storedWatermark, this.#forced) : leader.stableWatermark;
+    return this.raisesHorizon
+      ? Math.max(leader.storedWatermark, this.#forced)
+      : leader.stableWatermark;
   }
 
   /** Whether tombstones wait for a follower's stored record, which only a heartbeat updates. */

@@ -26,7 +26,7 @@ export function statusOf(node: Node): NodeStatus {
     writeQuorum: group.quorum?.writes ?? null,
     ...lab,
     keys: group.replica.keys,
-...group.upkeep,
+    ...group.upkeep,
     followers: followers ?? [],
     blank: group.blank,
     durable,

@@ -9,8 +9,8 @@ import {
   drawClients,
   drawLimits,
   drawNetwork,
-  type LimitParameters,
   fields,
+  type LimitParameters,
   type NetworkParameters,
 } from "../parameters.ts";
 import { FAULTS, type FaultName } from "./faults/names.ts";

@@ -8,6 +8,7 @@ import * as elections from "./elections.ts";
 import * as gray from "./gray-failures.ts";
 import * as replicas from "./replicas.ts";
 import type { Stage } from "./stage.ts";
+import * as stale from "./stale-members.ts";
 import * as transactions from "./transactions.ts";
 
 export interface Schedule {
@@ -30,6 +31,7 @@ const SLOW_REPLICATION = { minDelayMs: 40, maxDelayMs: 60 };
 const LARGE_VALUES = { ...CLIENTS, valueLength: 100_000 };
 const AUTOMATIC = { ...THREE, failoverMs: 2_000 };
 const FIVE_AUTOMATIC = { ...AUTOMATIC, nodes: 5, writeQuorum: 2 };
+const NO_TOMBSTONES = { ...THREE, limits: { tombstoneMaxBytes: 0 } };
 
 export const SCHEDULES = {
   "own-promise-alone": { finds: "r-minus-1", needs: THREE, play: elections.ownVoteOnly },
@@ -112,6 +114,28 @@ export const SCHEDULES = {
   },
   "slow-follower": { finds: undefined, needs: AUTOMATIC, play: gray.slowFollower },
   "all-disks-slow": { finds: undefined, needs: AUTOMATIC, play: gray.allDisksSlow },
+  "stale-follower": { finds: "stale-caught-up", needs: NO_TOMBSTONES, play: stale.staleFollower },
+  "stale-and-full": {
+    finds: undefined,
+    needs: { ...THREE, limits: { tombstoneMaxBytes: 0, catchUpBytes: 0 } },
+    play: stale.staleFollower,
+  },
+  "stale-candidate": { finds: "stale-merged", needs: NO_TOMBSTONES, play: stale.staleCandidate },
+  "stale-holder-leads": {
+    finds: "stale-excluded",
+    needs: NO_TOMBSTONES,
+    play: stale.staleHolderLeads,
+  },
+  "stale-holder-votes": {
+    finds: "stale-wiped",
+    needs: NO_TOMBSTONES,
+    play: stale.staleHolderVotes,
+  },
+  "rebuilt-leader": {
+    finds: "horizon-forgotten",
+    needs: { ...NO_TOMBSTONES, nodes: 5, writeQuorum: 2 },
+    play: stale.rebuiltLeader,
+  },
   "decided-too-early": {
     finds: "decided-on-uncommitted",
     needs: { ...WITH_TRANSACTIONS, ...SLOW_REPLICATION },

@@ -121,6 +121,12 @@ export class Stage extends PlayStage<World> {
     }
   }
 
+  /** Sets the simulated delay of this leader's next writes. */
+  delayWrites(slot: number, delayMs: number): void {
+    const lab = this.world.member(slot).process?.node.lab ?? {};
+    Object.assign(lab, { minDelayMs: delayMs, maxDelayMs: delayMs });
+  }
+
   /** Makes the node's disk refuse writes until the schedule ends. */
   fillDisk(slot: number): void {
     const { disk } = this.world.member(slot);

@@ -131,7 +131,7 @@ export class ClusterWorld extends SimulatedWorld {
         const { replica } = group;
         watch.stepped({
           ...{ slot, epoch, replica },
- read: (key) => (group.follower.core.loading ? "refused" : group.read(key)),
+          read: (key) => (group.follower.core.loading ? "refused" : group.read(key)),
           holds: (key) => replica.get(key),
         });
       }

@@ -25,7 +25,8 @@ function holding(entries: readonly Entry[], commitWatermark: number): Holding {
   return { epoch: 1, replica, watermark: replica.newest, commitWatermark };
 }
 
-const overlay = (base: Holding) => new OverlayState(2, new Replica(), base, Infinity, AMPLE_ROOM);
+const overlay = (base: Holding) =>
+  new OverlayState(2, new Replica(), base, { keeps: Infinity, ...AMPLE_ROOM });
 const all = (replica: Replica) => [...replica.all()].map(({ key, value }) => `${key}=${value}`);
 
 /** a is committed; b, c and d are not. */

@@ -24,8 +24,8 @@ import type {
   HelloMessage,
   PeerMessage,
 } from "../../../../src/replication/messages.ts";
-import { TombstoneLimits } from "../../../../src/replication/tombstone-limits.ts";
 import { Pace } from "../../../../src/replication/pace.ts";
+import { TombstoneLimits } from "../../../../src/replication/tombstone-limits.ts";
 import { createMemoryNetwork } from "../../../../src/transport/memory-network.ts";
 import { MemoryCluster } from "../../../support/memory-cluster.ts";
 import { StallableNetwork } from "../../../support/stallable-network.ts";
@@ -449,7 +449,10 @@ describe("a worker that answers at another worker's address", () => {
         ...{ incarnationRecords: [], storageFailure: undefined, stored: () => Promise.resolve() },
         ...{ schedule() {}, gather() {}, recordIncarnation() {}, possibleLoss() {}, changed() {} },
         ...{ clockMs: () => 0, syncClock() {}, committed() {}, foundForeignData() {} },
-        tombstoneLimits: new TombstoneLimits({ memory: { dataLimitBytes: 0 }, replicaCount: () => 1 }),
+        tombstoneLimits: new TombstoneLimits({
+          memory: { dataLimitBytes: 0 },
+          replicaCount: () => 1,
+        }),
       },
     };
     const sender = new Sender(parts);
