@@ -5,6 +5,7 @@
 import type { ClusterIdentity } from "./assignment.ts";
 import type { DiskStatus } from "./disk.ts";
 import type { MemoryStatus } from "./memory.ts";
+import type { StallStatus } from "./stalls.ts";
 
 /** The status of a group member. */
 export interface NodeStatus extends ReplicaUpkeep {
@@ -73,7 +74,7 @@ export interface FollowerStatus {
 }
 
 /** The status of a worker in a partitioned cluster. */
-export interface WorkerStatus {
+export interface WorkerStatus extends ReplicaUpkeep {
   readonly node: string;
   readonly role: "worker";
   /** The controller's URL. */
@@ -102,7 +103,7 @@ export interface WorkerStatus {
   readonly memory?: MemoryStatus;
 }
 
-/** The state of one replica beyond its data. Earlier releases report none of this. */
+/** The state of a replica beyond its data, or of all on a worker. Absent on earlier releases. */
 export interface ReplicaUpkeep {
   readonly tombstones?: number;
   readonly tombstoneBytes?: number;
@@ -151,6 +152,8 @@ export type StatusAnswer<Status extends Delays = NodeStatus> = Omit<Status, keyo
   /** The result of `/ready`, and the reason if it fails. */
   readonly ready: boolean;
   readonly reason: string | null;
+  /** Absent on earlier releases. */
+  readonly stalls?: StallStatus;
 };
 
 interface Delays {

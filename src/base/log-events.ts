@@ -10,6 +10,9 @@ const OF_ALL = {
   "node.started": "The node is listening, with these settings.",
   "node.stopping": "The node was asked to stop and is finishing the requests in progress.",
   "node.stopped": "The node shut down cleanly.",
+  "node.stalled":
+    "The process answered nobody for `durationMs`. It is logged at most once a minute, and as a " +
+    "warning from 1 s. Check the machine's CPU, swap and disk.",
   "settings.ignored":
     "A setting has no effect in this role, or its name looks misspelled. Remove or correct it.",
   "address.misleading":

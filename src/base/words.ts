@@ -16,6 +16,14 @@ export function duration(ms: number): string {
   return `${(ms / 3_600_000).toFixed(1)} h`;
 }
 
+/** Formats a size with two or three digits: `512 B`, `96 KiB`, `1.5 GiB`. */
+export function size(bytes: number): string {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  const amount = bytes / 1024 ** power;
+  return `${Number(amount.toFixed(amount < 10 ? 1 : 0))} ${units[power]}`;
+}
+
 /** Formats an age coarsely enough not to flicker: `now`, `2 s ago`, `5 min ago`. */
 export function ago(ms: number): string {
   if (ms < 1_500) return "now";

@@ -19,6 +19,13 @@ export class UntrustedError extends NeverSentError {
   }
 }
 
+/** The node is running, but is still loading its data directory. */
+export class LoadingError extends CommandError {
+  constructor(message: string) {
+    super(message, EXIT.no);
+  }
+}
+
 /** The token is missing or invalid. */
 export class DeniedError extends CommandError {
   constructor(message: string) {

@@ -3,7 +3,7 @@
 import type { FollowerStatus, StatusAnswer } from "../api/status.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { isLoopback } from "../base/loopback.ts";
-import { UnknownHostError } from "./call-errors.ts";
+import { LoadingError, UnknownHostError } from "./call-errors.ts";
 import { NodeClient } from "./node-client.ts";
 import { reachNode } from "./reach.ts";
 
@@ -19,6 +19,8 @@ export interface Member {
   readonly problem: string | undefined;
   /** Its host name does not resolve here, so no request was sent. */
   readonly isHostUnknown: boolean;
+  /** It is loading its data directory, and has no status yet. */
+  readonly isLoading: boolean;
   /** Undefined for the leader itself, and if no leader responded. */
   readonly follower: FollowerStatus | undefined;
   /** The name that it had when another member last talked to it. */
@@ -124,6 +126,7 @@ async function queryMember(entryNode: NodeClient, address: string): Promise<Memb
       status: undefined,
       problem: error.message,
       isHostUnknown: error instanceof UnknownHostError,
+      isLoading: error instanceof LoadingError,
       follower: undefined,
     };
   }
@@ -148,6 +151,7 @@ function toMember(
     status,
     problem: undefined,
     isHostUnknown: false,
+    isLoading: false,
     follower: undefined,
   };
 }

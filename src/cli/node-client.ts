@@ -6,6 +6,7 @@ import {
   DeniedError,
   ForbiddenError,
   isAccessError,
+  LoadingError,
   NeverSentError,
   UnknownHostError,
 } from "./call-errors.ts";
@@ -201,6 +202,7 @@ export function refusal(reply: Reply): CommandError {
   const { error, message, outcome } = reply.body;
   const sentence =
     typeof message === "string" ? message : `The node returned ${reply.status} ${error ?? ""}.`;
+  if (reply.body.loading === true) return new LoadingError(sentence);
   if (error === "forbidden") return new ForbiddenError(sentence);
   if (error === "unauthenticated") {
     return new DeniedError(

@@ -5,6 +5,7 @@ import { addClientOptions, type ClientOptions, clientOf } from "./client-options
 import { findGroup } from "./group.ts";
 import { findPartitioned } from "./partitioned/cluster-status.ts";
 import { showCluster } from "./partitioned/show-status.ts";
+import { workerReports } from "./partitioned/worker-reports.ts";
 import { showGroup } from "./status/show-group.ts";
 
 interface StatusOptions extends ClientOptions {
@@ -18,10 +19,11 @@ const STATUS_TIMEOUT_MS = 2_000;
 export function addStatus(program: Command): void {
   const command = program
     .command("status")
-    .summary("show all nodes with their role, epoch and lag")
+    .summary("show all nodes with their role, lag and memory")
     .description(
       "Gets the member list from one node and shows the status of every member, even " +
-        "without a leader. Unreachable nodes are marked in the table. In a partitioned " +
+        "without a leader. It warns of what needs attention and prints the commands that " +
+        "restore writes. In a partitioned " +
         "cluster, it shows the workers and the state of the partitions; --node may be the " +
         "controller or any worker.",
     )
@@ -41,5 +43,5 @@ async function status(options: StatusOptions): Promise<void> {
   if (cluster === undefined)
     return showGroup(await findGroup(options.node, options.timeout), options);
   const { partitions: all = false, json = false } = options;
-  showCluster(cluster, { all, json });
+  showCluster(cluster, await workerReports(cluster), { all, json });
 }

@@ -3,6 +3,7 @@
 import type { ControllerService } from "../api/controller-service.ts";
 import { FORWARDED_HEADER } from "../api/forward-port.ts";
 import type { KeyService, KvService, Writes } from "../api/service.ts";
+import type { ReadStalls } from "../api/stalls.ts";
 import type { Logger } from "../base/log.ts";
 import type { Access } from "../security/access.ts";
 import { scopeService, scopeWrites } from "../security/scope.ts";
@@ -27,6 +28,8 @@ export interface AppOptions<Service, Measures> {
   readonly metrics?: Measures;
   /** The connections of the server that runs this app. Undefined if there is no server. */
   readonly connections?: Connections;
+  /** Undefined if there is no server. */
+  readonly stalls?: ReadStalls;
   /** Undefined if access control is off. */
   readonly access?: Access | undefined;
   /** Whether the server uses TLS. */

@@ -1,5 +1,6 @@
 /** The dependencies of a node's Redis port. */
 import type { KvService, WriteMeter } from "../api/service.ts";
+import type { ReadStalls } from "../api/stalls.ts";
 import type { Logger } from "../base/log.ts";
 import type { Access } from "../security/access.ts";
 
@@ -7,6 +8,7 @@ export interface RedisParts {
   /** Accepts any key, and forwards the request if another node is the leader. */
   readonly service: KvService;
   readonly meter: WriteMeter;
+  readonly stalls: ReadStalls;
   readonly logger: Logger;
   /** Undefined if access control is off. */
   readonly access: Access | undefined;

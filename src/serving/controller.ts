@@ -23,7 +23,7 @@ export function serveController(
   return serveProcess({
     ...options,
     requestMsMax: configured.replicationTimeoutMs,
-    start({ connections, security, closeLast }) {
+    start({ connections, security, stalls, closeLast }) {
       const controller = startupStep(() => {
         const store = openControllerStore({
           directory: configured.dataDirectory,
@@ -43,6 +43,7 @@ export function serveController(
         forwardTimeoutMs: configured.replicationTimeoutMs,
         version,
         connections,
+        stalls,
         access: security.access,
         overTls: security.certificates.server !== undefined,
         metrics: createControllerMetrics(logger.counts),

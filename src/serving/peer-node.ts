@@ -84,7 +84,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       upgrade: (request, server) => served !== undefined && sockets.upgrade(request, server),
     },
     whileStarting: (request) => answerWhileLoading(request, { node: nodeId, role, progress }),
-    async start({ port, connections, security, stopping: signal, closeLast }) {
+    async start({ port, connections, security, stalls, stopping: signal, closeLast }) {
       const report = (phrase: string) => {
         progress = phrase;
       };
@@ -106,6 +106,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
         pendingBytes: settings.pendingBytes,
         metrics,
         connections,
+        stalls,
         access: security.access,
         overTls: security.certificates.server !== undefined,
         forwardTimeoutMs: settings.replicationTimeoutMs,
@@ -113,7 +114,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       });
       const openRedis = (port: number) =>
         new RedisListener({
-          ...{ ...settings, ...security, port, logger, version },
+          ...{ ...settings, ...security, port, logger, stalls, version },
           ...{
             service: anyKey,
             meter: metrics,

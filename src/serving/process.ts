@@ -3,6 +3,8 @@
 import type { Server } from "bun";
 import { version } from "../../package.json";
 import type { KvService } from "../api/service.ts";
+import type { ReadStalls } from "../api/stalls.ts";
+import { systemClock } from "../base/clock.ts";
 import type { Listeners } from "../base/listeners.ts";
 import type { CountingLogger } from "../base/log.ts";
 import { stopSignals } from "../base/stop-signals.ts";
@@ -11,6 +13,7 @@ import type { CommonSettings } from "../config/settings.ts";
 import { Connections } from "../http/server/connections.ts";
 import { listen, type PeerSockets } from "../http/server/server.ts";
 import { type Security, startSecurity } from "./security.ts";
+import { StallMonitor } from "./stall-monitor.ts";
 import { startupStep } from "./start-failure.ts";
 
 /** How long the last responses get before the remaining client connections are closed. */
@@ -58,6 +61,7 @@ export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
     readonly port: number;
     readonly connections: Connections;
     readonly security: Security;
+    readonly stalls: ReadStalls;
     /** Aborts when the process is asked to stop. `start` may then reject with its reason. */
     readonly stopping: AbortSignal;
     /** Registers something to close after the server stops, even on an error. */
@@ -77,6 +81,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   const server = startupStep(() =>
     listen({ ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch }),
   );
+  using stalls = new StallMonitor({ clock: systemClock, logger });
   const stores: { close(): void }[] = [];
   const stopping = new AbortController();
   const stopSignal = owner?.stops ?? nextStopSignal();
@@ -86,10 +91,12 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
       port: server.port,
       security,
       connections,
+      stalls: stalls.read,
       stopping: stopping.signal,
       closeLast: (store) => stores.push(store),
     });
     answer = (request) => application.fetch(request);
+    stalls.start();
     logger.info("node.started", { version, url: server.newest.url.href, ...described });
     security.warn();
     logger.info("node.stopping", { signal: await stopSignal });

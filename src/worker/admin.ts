@@ -5,6 +5,7 @@ import { invalid } from "../routing/refusals.ts";
 import { countersOf, digestOf, sumOver } from "../routing/replicas.ts";
 import type { Admin } from "../routing/service.ts";
 import { type ReadinessOptions, readinessOf } from "./readiness.ts";
+import { upkeepOf } from "./status.ts";
 import type { WorkerTopology } from "./topology.ts";
 
 /** Creates them. None is forwarded. */
@@ -26,6 +27,8 @@ export function workerAdmin(parts: ReadinessOptions, topology: WorkerTopology): 
       blank: map.cluster === undefined,
       durable,
       memory: node.memory.status,
+      disk: node.disk.status,
+      ...upkeepOf(node),
       possibleLoss: [...node.groups.values()].flatMap(({ possibleLoss }) => possibleLoss),
       // These describe a single group.
       ...{ leader: null, epoch: 0, promised: 0, watermark: 0, commitWatermark: 0 },

@@ -1,7 +1,9 @@
 /** The status of a worker and its replicas. */
 import type { Assignment } from "../api/assignment.ts";
-import type { ReplicaStatus, WorkerStatus } from "../api/status.ts";
+import type { ReplicaStatus, ReplicaUpkeep, WorkerStatus } from "../api/status.ts";
 import type { Group } from "../replication/group.ts";
+import type { Node } from "../replication/node.ts";
+import { sumOver } from "../routing/replicas.ts";
 import { isSynced, type ReadinessOptions } from "./readiness.ts";
 import { routeOf } from "./refusals.ts";
 
@@ -48,6 +50,18 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
     possibleLoss: groups.flatMap(([, { possibleLoss }]) => possibleLoss),
     upgraded: node.upgraded,
     memory: node.memory.status,
+    ...upkeepOf(node),
+  };
+}
+
+/** The totals of all replicas. One without a primary is not catching up, but waiting. */
+export function upkeepOf(node: Node): Required<ReplicaUpkeep> {
+  const following = [...node.groups.values()].filter(({ follower }) => follower.leadership);
+  return {
+    tombstones: sumOver(node, ({ upkeep }) => upkeep.tombstones),
+    tombstoneBytes: sumOver(node, ({ upkeep }) => upkeep.tombstoneBytes),
+    catchingUp: following.some(({ upkeep }) => upkeep.catchingUp),
+    rebuilding: following.some(({ upkeep }) => upkeep.rebuilding),
   };
 }
 

@@ -33,7 +33,7 @@ function start(line: string) {
 }
 
 beforeAll(async () => {
-  ({ leader, follower } = await nodes.pair());
+  ({ leader, follower } = await nodes.pair({ MAX_MEMORY: "1GiB" }));
   await dial(leader).oneByOne(LOAD);
 });
 
@@ -68,6 +68,8 @@ test.skipIf(lacks("prometheus-redis-exporter"))("the Prometheus exporter reads i
       'redis_db_keys_expiring{db="db0"} 2',
       "redis_keyspace_hits_total 11",
       "redis_connected_slaves 1",
+      "redis_evicted_keys_total 0",
+      "redis_memory_max_bytes 1.073741824e+09",
     ]),
   );
 });

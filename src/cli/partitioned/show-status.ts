@@ -2,7 +2,11 @@
 import type { ControllerStatus, MemberView, PartitionView, WorkerView } from "../../api/status.ts";
 import { colors, count, printable, printJson, printLine, printTable } from "../output.ts";
 import { incompleteUpgrade } from "../status/advice.ts";
+import { note, printNotes } from "../status/notes.ts";
+import { printResources, resourcesJson } from "../status/resources.ts";
+import { adviceOf, warningsOf } from "./cluster-notes.ts";
 import type { PartitionedCluster } from "./cluster-status.ts";
+import type { WorkerReports } from "./worker-reports.ts";
 
 /** The most partitions that are listed without --partitions. */
 const PARTITIONS_SHOWN = 10;
@@ -13,18 +17,31 @@ const PARTITIONS_SHOWN = 10;
  */
 export function showCluster(
   { controller, status }: PartitionedCluster,
+  reports: WorkerReports,
   { all, json }: { readonly all: boolean; readonly json: boolean },
 ): void {
+  const warnings = warningsOf(status, reports);
+  const advice = adviceOf(status, reports);
   if (json) {
-    const { cluster, workers, partitions, moving, refused, upgraded = null } = status;
+    const { cluster, partitions, moving, refused, upgraded = null } = status;
+    const workers = status.workers.map((worker) => ({
+      ...resourcesJson(reports.statuses.get(worker.id)),
+      ...worker,
+      loading: reports.loading.includes(worker.id),
+    }));
+    const notes = advice === undefined ? warnings : [...warnings, note(advice)];
     const { url } = controller;
-    printJson({ controller: url, cluster, workers, partitions, moving, refused, upgraded });
+    printJson({ controller: url, cluster, workers, partitions, moving, refused, upgraded, notes });
     return;
   }
   printLine(`${status.node} at ${controller.url}: ${describeCluster(status)}\n`);
   if (status.workers.length > 0) {
     const headings = ["WORKER", "ADDRESS", "COPIES", "PRIMARY OF", "HEARTBEAT", "STATE"];
-    printTable(headings, status.workers.map(rowOfWorker));
+    printTable(
+      headings,
+      status.workers.map((worker) => rowOfWorker(worker, reports)),
+    );
+    printResources([...reports.statuses.values()]);
     printLine("");
   }
   for (const { id, message } of status.refused) {
@@ -35,9 +52,8 @@ export function showCluster(
   if (status.upgradeWaitsFor?.length) {
     printLine(printable(incompleteUpgrade(status.upgradeWaitsFor)));
   }
-  if (status.advice) {
-    printLine(colors.red(printable(`Some partitions cannot accept writes. ${status.advice}`)));
-  }
+  if (advice !== undefined) printLine(colors.red(printable(advice)));
+  printNotes(warnings);
 }
 
 function describeCluster({ cluster, workers }: ControllerStatus): string {
@@ -73,14 +89,19 @@ function showPartitions(partitions: readonly PartitionView[], all: boolean): voi
   if (more > 0) printLine(`and ${more} more: use --partitions to list all`);
 }
 
-function rowOfWorker(worker: WorkerView): string[] {
+function rowOfWorker(worker: WorkerView, { statuses, loading }: WorkerReports): string[] {
   const { id, address, partitions, primaries, heartbeatAgeMs, status } = worker;
   const age = heartbeatAgeMs === null ? "never" : `${showAge(heartbeatAgeMs)} ago`;
-  const state = status === "up" ? colors.green(status) : paintWorker(status);
+  const own = statuses.get(id);
+  const activity = own?.rebuilding ? "rebuilding" : own?.catchingUp && "catching up";
+  const state = loading.includes(id)
+    ? colors.yellow("loading its data")
+    : paintWorker(status) + (activity ? colors.yellow(`, ${activity}`) : "");
   return [id, address, String(partitions), String(primaries), age, state];
 }
 
 function paintWorker(status: WorkerView["status"]): string {
+  if (status === "up") return colors.green(status);
   return status === "down" ? colors.red(status) : colors.yellow(status);
 }
 

@@ -14,6 +14,19 @@ const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
  * member with data responds; the nodes' own reasons for not being ready are then all that is known.
  */
 export function recoveryAdvice(group: Group, flags: TlsFlags): Note | undefined {
+  const advice = adviceWithoutWaiting(group, flags);
+  const loading = group.members.filter(({ isLoading }) => isLoading).map(({ address }) => address);
+  // Forcing now would give up writes that are about to come back.
+  const isForced = advice?.commands.some((command) => / --force(-unclean)?$/.test(command));
+  return isForced && loading.length > 0 ? note(waitForLoading(loading)) : advice;
+}
+
+/** The advice while nodes that writes depend on are loading. */
+export function waitForLoading(nodes: readonly string[]): string {
+  return `Wait for ${list(nodes)} to finish loading, and run kvnode status again.`;
+}
+
+function adviceWithoutWaiting(group: Group, flags: TlsFlags): Note | undefined {
   const voters = votersOf(group.members);
   const leader = voters.find(({ address }) => address === group.leader?.address);
   if (leader !== undefined) return withLeader(planRecovery(group.members, leader), flags);

@@ -1,4 +1,5 @@
 /** The notes below the tables of `kvnode status`. */
+import type { StatusAnswer } from "../../api/status.ts";
 import { transport } from "../access/transport.ts";
 import { colors, printable, printNote } from "../output.ts";
 
@@ -23,8 +24,14 @@ export function reportsOf<Status extends { readonly node: string }>(
 ): Note[] {
   const reports = nodes.flatMap((status) => messagesOf(status).map((text) => ({ text, status })));
   return [...Map.groupBy(reports, ({ text }) => text)].map(([text, same]) => {
-    return note(`${text} (reported by ${same.map(({ status }) => status.node).join(", ")})`);
+    const names = new Set(same.map(({ status }) => status.node));
+    return note(`${text} (reported by ${[...names].join(", ")})`);
   });
+}
+
+/** Returns why a node is not ready, for `reportsOf`. Older nodes do not report `ready`. */
+export function notReady({ ready, reason }: Pick<StatusAnswer, "ready" | "reason">): string[] {
+  return ready === false && typeof reason === "string" ? [`not ready: ${reason}`] : [];
 }
 
 /** Prints each command on a line of its own, so that it can be copied. */

@@ -5,8 +5,9 @@ import type { ClientOptions } from "../client-options.ts";
 import { type Group, type Member, nameOf } from "../group.ts";
 import { colors, printJson, printLine, printTable } from "../output.ts";
 import { quorumWarning, recoveryAdvice, upgradeNote } from "./advice.ts";
-import { type Note, printNotes, reportsOf } from "./notes.ts";
+import { type Note, notReady, printNotes, reportsOf } from "./notes.ts";
 import { votersOf } from "./recovery.ts";
+import { printResources, resourcesJson, resourceWarnings } from "./resources.ts";
 
 const HEADINGS = ["NODE", "ADDRESS", "ROLE", "EPOCH", "KEYS", "WATERMARK", "LAG", "STATE"];
 
@@ -30,6 +31,7 @@ export function showGroup(group: Group, options: ClientOptions): void {
     HEADINGS,
     group.members.map((member) => rowOf(member, group)),
   );
+  printResources(group.members.flatMap(({ status }) => status ?? []));
   printNotes(notes);
 }
 
@@ -39,15 +41,11 @@ function notesOf(group: Group, options: ClientOptions): Note[] {
   return [
     ...reportsOf(nodes, notReady),
     upgradeNote(group),
+    ...resourceWarnings(nodes),
     ...reportsOf(nodes, ({ possibleLoss }) => possibleLoss.map((loss) => `warning: ${loss}`)),
     quorumWarning(group, options),
     recoveryAdvice(group, options),
   ].filter((note) => note !== undefined);
-}
-
-/** Older nodes do not report `ready`. */
-function notReady({ ready, reason }: StatusAnswer): readonly string[] {
-  return ready === false && typeof reason === "string" ? [`not ready: ${reason}`] : [];
 }
 
 function rowOf(member: Member, group: Group): string[] {
@@ -81,7 +79,8 @@ function lagOf({ connected, lagEntries, lagMs }: FollowerStatus): string {
 }
 
 /** The state of a node that is unreachable from here, as far as its leader knows it. */
-function stateByLeader({ follower, isHostUnknown }: Member): string {
+function stateByLeader({ follower, isHostUnknown, isLoading }: Member): string {
+  if (isLoading) return colors.yellow("loading its data");
   const answer = isHostUnknown ? "host not found" : "unreachable";
   if (!follower?.connected) return colors.red(answer);
   const state = follower.synced ? "synced" : "catching up";
@@ -96,6 +95,7 @@ function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
   }
   if (own.role === "leader") return colors.yellow("in an older epoch");
   if (own.role === "candidate") return colors.yellow("requesting votes");
+  if (own.rebuilding) return colors.yellow("rebuilding");
   if (own.blank) return colors.yellow("empty: no data yet");
   if (leader === undefined) {
     return own.ready
@@ -123,8 +123,10 @@ function toJson(member: Member, group: Group): unknown {
     node: own?.node ?? node ?? lastName ?? null,
     address,
     reachable: own !== undefined,
+    loading: member.isLoading,
     role: own?.role ?? (follower ? "follower" : null),
     ...Object.fromEntries(JSON_FIELDS.map((field) => [field, own?.[field] ?? null])),
+    ...resourcesJson(own),
     possibleLoss: own?.possibleLoss ?? [],
     ...(ledEpoch === undefined ? {} : { ledEpoch }),
     ...(follower ? { asSeenByLeader } : {}),

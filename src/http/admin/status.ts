@@ -17,12 +17,12 @@ export interface StatusExtra {
 }
 
 /** The status route, extended with the fields of another feature. */
-export function status({ service, address }: HttpParts, extra: StatusExtra) {
+export function status({ service, address, stalls }: HttpParts, extra: StatusExtra) {
   return new Elysia({ name: "status" }).get(
     "/status",
     ({ request }) => {
       const withData = readFlag(strictQuery(request.url, ["data"]).get("data"));
-      const fields = statusFields(service.status(), address);
+      const fields = { ...statusFields(service.status(), address), stalls: stalls?.() };
       const canonical = JSON.stringify({ ...fields, ...readinessFields(service.readiness()) });
       return jsonText(`${canonical.slice(0, -1)},${extra.members({ withData })}}`);
     },
@@ -55,6 +55,16 @@ export const WHY_NOT_READY = {
 export const DISK_FIELD = {
   description: "The average time of recent commits, and whether it has been too long for a while.",
 };
+
+/** The OpenAPI description of the field `stalls`. */
+export const STALLS_FIELD = {
+  description:
+    "How often and how long the process has answered nobody for 100 ms or longer. `longestMs` " +
+    "covers the last minute.",
+};
+
+/** An example of the field `stalls`. */
+export const STALLS_EXAMPLE = { count: 1, totalMs: 130, longestMs: 0 };
 
 /** The result of `/ready`, as status fields. */
 export function readinessFields(readiness: Readiness) {
@@ -159,6 +169,7 @@ const EXAMPLE = {
   disk: { commitMs: 0.4, slow: false },
   upgraded: true,
   memory: MEMORY_EXAMPLE,
+  stalls: STALLS_EXAMPLE,
   ready: true,
   reason: null,
   minDelay: "0.1ms",
@@ -185,6 +196,7 @@ const FIELDS = {
   automaticFailover: { description: "Whether FAILOVER_TIMEOUT is set." },
   storageFailed: { description: "Whether the node's disk is full or failing." },
   disk: DISK_FIELD,
+  stalls: STALLS_FIELD,
   upgraded: { description: "Whether every member is upgraded, so that none can be downgraded." },
   promised: { description: "The highest epoch that the node has voted for." },
   reason: WHY_NOT_READY,

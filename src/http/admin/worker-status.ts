@@ -10,12 +10,17 @@ import {
   DISK_FIELD,
   MEMORY_EXAMPLE,
   readinessFields,
+  STALLS_EXAMPLE,
+  STALLS_FIELD,
   UPKEEP_EXAMPLE,
   WHY_NOT_READY,
 } from "./status.ts";
 
 /** The cost grows with the number of replicas, not with the number of keys. */
-export function workerStatus({ address, service }: HttpParts, partitioned: PartitionedService) {
+export function workerStatus(
+  { address, service, stalls }: HttpParts,
+  partitioned: PartitionedService,
+) {
   return new Elysia({ name: "worker-status" }).get(
     "/status",
     ({ request }) => {
@@ -29,6 +34,7 @@ export function workerStatus({ address, service }: HttpParts, partitioned: Parti
         role,
         keys,
         ...rest,
+        stalls: stalls?.(),
         ...readinessFields(service.readiness()),
         minDelay: formatDuration(minDelayMs),
         maxDelay: formatDuration(maxDelayMs),
@@ -76,11 +82,13 @@ const EXAMPLE = {
   cluster: { id: "5f0c1d2e3a4b5c6d", name: "kvnode", partitions: 64, replicas: 3, writeQuorum: 2 },
   durable: true,
   disk: { commitMs: 0.4, slow: false },
+  ...UPKEEP_EXAMPLE,
   primaries: 1,
   partitions: [REPLICA],
   possibleLoss: [],
   upgraded: true,
   memory: MEMORY_EXAMPLE,
+  stalls: STALLS_EXAMPLE,
   ready: true,
   reason: null,
   minDelay: "0ms",
@@ -117,6 +125,7 @@ const DOC = describeRoute({
         cluster: { nullable: true },
         partitions: { items: REPLICA_SCHEMA },
         disk: DISK_FIELD,
+        stalls: STALLS_FIELD,
         reason: WHY_NOT_READY,
       }),
       example: EXAMPLE,

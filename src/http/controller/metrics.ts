@@ -3,6 +3,7 @@
  */
 import { type Gauge, Registry } from "prom-client";
 import { type ControllerCounters, HEARTBEAT_OUTCOMES } from "../../api/controller-service.ts";
+import type { StallStatus } from "../../api/stalls.ts";
 import { type ControllerStatus, PARTITION_STATES, type PartitionView } from "../../api/status.ts";
 import type { EventCounts } from "../../base/log.ts";
 import { CLUSTER_EVENTS } from "../../base/log-events.ts";
@@ -13,10 +14,15 @@ import {
   metricsIn,
   type RequestCounter,
 } from "../metrics/process-metrics.ts";
+import { defineStalls } from "../metrics/resource-metrics.ts";
 
 export interface ControllerMetrics extends RequestCounter {
   /** Renders all metrics in the Prometheus text format. */
-  render(status: ControllerStatus, counters: ControllerCounters): Promise<string>;
+  render(
+    status: ControllerStatus,
+    counters: ControllerCounters,
+    stalls?: StallStatus,
+  ): Promise<string>;
   readonly contentType: string;
 }
 
@@ -30,11 +36,13 @@ export function createControllerMetrics(counts: EventCounts = new Map()): Contro
   const process = defineProcess(registry);
   const state = defineState(registry);
   const flow = defineFlow(registry);
+  const setStalls = defineStalls(registry);
   const events = defineEvents(registry, "controller", counts);
   return {
     contentType: registry.contentType,
     requestAnswered: requests.requestAnswered,
-    render(status, counters) {
+    render(status, counters, stalls) {
+      setStalls(stalls);
       state.set(status);
       flow.set(counters);
       requests.set();

@@ -5,18 +5,24 @@ import type { ControllerParts, HttpParts } from "../parts.ts";
 import { NO_STORE } from "../response/answers.ts";
 
 /** The metrics route of a group member or a worker. */
-export function metricsRoute({ service, metrics, connections }: HttpParts) {
+export function metricsRoute({ service, metrics, connections, stalls }: HttpParts) {
   return exposition(metrics.contentType, 'kvnode_writes_total{outcome="acknowledged"} 42', () => {
     const [status, counters] = [service.status(), service.counters?.()];
     const { ready } = service.readiness();
-    return metrics.render({ status, ready, counters, connections: connections?.counts() });
+    return metrics.render({
+      status,
+      ready,
+      counters,
+      connections: connections?.counts(),
+      stalls: stalls?.(),
+    });
   });
 }
 
 /** The metrics route of a controller. */
-export function controllerMetricsRoute({ service, metrics }: ControllerParts) {
+export function controllerMetricsRoute({ service, metrics, stalls }: ControllerParts) {
   return exposition(metrics.contentType, 'kvnode_workers{status="up"} 4', () =>
-    metrics.render(service.status(), service.counters()),
+    metrics.render(service.status(), service.counters(), stalls?.()),
   );
 }
 

@@ -17,6 +17,7 @@ import {
   type RequestCounter,
 } from "./process-metrics.ts";
 import { defineRedis } from "./redis-metrics.ts";
+import { defineResources, defineStalls } from "./resource-metrics.ts";
 import { defineState, type Limits, type NodeState } from "./state-metrics.ts";
 import { defineStorage, type StorageMeter } from "./storage-metrics.ts";
 
@@ -49,6 +50,8 @@ export function createMetrics(options: MetricsOptions = {}): Metrics {
   const registry = new Registry();
   const flow = defineFlow(registry);
   const state = defineState(registry, options);
+  const setResources = defineResources(registry);
+  const setStalls = defineStalls(registry);
   const process = defineProcess(registry);
   const outcomes = { acknowledged: 0, refused: 0, indeterminate: 0, failed: 0 };
   let acknowledgements = 0;
@@ -85,6 +88,8 @@ export function createMetrics(options: MetricsOptions = {}): Metrics {
       setRedis?.();
       events?.set();
       state.set(now);
+      setResources(now.status);
+      setStalls(now.stalls);
       process.set();
       return `${await registry.metrics()}\n${flow.latency.render()}`;
     },

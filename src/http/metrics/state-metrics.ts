@@ -1,9 +1,11 @@
 /** Metrics that are read from the node's state on each scrape. */
 import type { Registry } from "prom-client";
 import type { NodeCounters } from "../../api/service.ts";
+import type { StallStatus } from "../../api/stalls.ts";
 import type { NodeStatus } from "../../api/status.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { ConnectionCounts } from "../server/connections.ts";
+import { defineTable, type MetricTable } from "./metric-table.ts";
 import { metricsIn } from "./process-metrics.ts";
 
 /** The node's state at scrape time. */
@@ -14,6 +16,7 @@ export interface NodeState {
   /** Counters that the node does not report are not exported. */
   readonly counters?: NodeCounters | undefined;
   readonly connections?: ConnectionCounts | undefined;
+  readonly stalls?: StallStatus | undefined;
 }
 
 /** Configured limits, exported next to the metrics that they apply to. */
@@ -49,7 +52,7 @@ export function defineState(registry: Registry, limits: Limits) {
   const members = gauge("kvnode_members", "Group members known to this node.");
   const loss = gauge("kvnode_possible_losses", "Events that may have lost acknowledged writes.");
   const followers = defineFollowers(registry);
-  const setCounters = defineCounters(registry);
+  const setCounters = defineTable(registry, COUNTERS);
   const setConnections = defineConnections(registry);
   if (limits.linkQueueBytes !== undefined) {
     gauge(
@@ -120,44 +123,44 @@ function defineFollowers(registry: Registry) {
   };
 }
 
-const COUNTERS = {
-  elections: ["counter", "kvnode_takeovers_total", "Times this node has become leader."],
-  fenced: ["counter", "kvnode_fenced_total", "Times this node lost leadership to a higher epoch."],
-  syncedEpoch: ["gauge", "kvnode_synced_epoch", "The epoch that this node's state is based on."],
-  pendingWrites: ["gauge", "kvnode_pending_writes", "Writes waiting for their quorum."],
-  pendingBytes: ["gauge", "kvnode_pending_bytes", "Bytes of writes waiting for their quorum."],
-  pendingLosses: [
-    "gauge",
-    "kvnode_possible_losses_pending",
-    "Possible losses that are cleared if the members absent at bootstrap join with no data.",
-  ],
-  copies: ["gauge", "kvnode_copies", "Partitions with a replica on this worker."],
-  primaries: ["gauge", "kvnode_primaries", "Partitions that this worker leads."],
-  sentOn: ["counter", "kvnode_sent_on_total", "Requests forwarded to another worker."],
-} as const satisfies Record<keyof NodeCounters, readonly [string, string, string]>;
-
-/** Each metric is created when first reported, so those that don't apply are not exported. */
-function defineCounters(registry: Registry) {
-  const { gauge, total } = metricsIn(registry);
-  const made = new Map<keyof NodeCounters, (value: number) => void>();
-
-  function make(counter: keyof NodeCounters): (value: number) => void {
-    const [kind, name, help] = COUNTERS[counter];
-    if (kind === "counter") return total(name, help);
-    const metric = gauge(name, help);
-    return (value) => metric.set(value);
-  }
-
-  return (counters: NodeCounters): void => {
-    for (const counter of Object.keys(COUNTERS) as (keyof NodeCounters)[]) {
-      const value = counters[counter];
-      if (value === undefined) continue;
-      const set = made.get(counter) ?? make(counter);
-      made.set(counter, set);
-      set(counter === "syncedEpoch" ? generationOf(value) : value);
-    }
-  };
-}
+const COUNTERS: MetricTable<NodeCounters> = {
+  kvnode_takeovers_total: {
+    help: "Times this node has become leader.",
+    read: ({ elections }) => elections,
+  },
+  kvnode_fenced_total: {
+    help: "Times this node lost leadership to a higher epoch.",
+    read: ({ fenced }) => fenced,
+  },
+  kvnode_synced_epoch: {
+    help: "The epoch that this node's state is based on.",
+    read: ({ syncedEpoch }) => syncedEpoch && generationOf(syncedEpoch),
+  },
+  kvnode_pending_writes: {
+    help: "Writes waiting for their quorum.",
+    read: ({ pendingWrites }) => pendingWrites,
+  },
+  kvnode_pending_bytes: {
+    help: "Bytes of writes waiting for their quorum.",
+    read: ({ pendingBytes }) => pendingBytes,
+  },
+  kvnode_possible_losses_pending: {
+    help: "Possible losses that are cleared if the members absent at bootstrap join with no data.",
+    read: ({ pendingLosses }) => pendingLosses,
+  },
+  kvnode_copies: {
+    help: "Partitions with a replica on this worker.",
+    read: ({ copies }) => copies,
+  },
+  kvnode_primaries: {
+    help: "Partitions that this worker leads.",
+    read: ({ primaries }) => primaries,
+  },
+  kvnode_sent_on_total: {
+    help: "Requests forwarded to another worker.",
+    read: ({ sentOn }) => sentOn,
+  },
+};
 
 function defineConnections(registry: Registry) {
   const { gauge, total } = metricsIn(registry);

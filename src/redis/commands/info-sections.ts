@@ -2,6 +2,7 @@
  * The sections of INFO. Each field has the meaning that it has in Redis; one that kvnode does not
  * measure is left out. Nothing here depends on the number of keys.
  */
+import type { MemoryStatus } from "../../api/memory.ts";
 import type { FollowerStatus, NodeStatus } from "../../api/status.ts";
 import { hostnameOf } from "../../base/loopback.ts";
 import type { Client, Server } from "../client.ts";
@@ -31,6 +32,8 @@ export function sectionsOf({ server, token }: Client): Readonly<Record<string, F
   if (token?.prefix) return ofHandshakes;
   const { service, clients, counts, maxConnections } = server;
   const status = service.status();
+  const stalls = server.stalls();
+  const refusedWrites = status.memory?.refusedWrites ?? 0;
   const { user, system } = process.cpuUsage();
   return {
     Server: { ...ofHandshakes.Server, process_id: process.pid },
@@ -39,40 +42,66 @@ export function sectionsOf({ server, token }: Client): Readonly<Record<string, F
       maxclients: maxConnections,
       blocked_clients: counts.blocked,
     },
-    Memory: memory(),
+    Memory: memory(status),
     Persistence: {
       ...ofHandshakes.Persistence,
+      // In Redis too, a replica that loads a snapshot this way still serves its old data.
+      async_loading: Number(status.rebuilding ?? false),
       ...{ rdb_bgsave_in_progress: 0, aof_rewrite_in_progress: 0 },
       ...(status.storageFailed !== undefined && {
         aof_last_write_status: status.storageFailed ? "err" : "ok",
       }),
+      ...(status.durable &&
+        status.disk && {
+          kvnode_commit_usec: Math.round(1_000 * status.disk.commitMs),
+          kvnode_disk_slow: Number(status.disk.slow),
+        }),
     },
     Stats: {
       total_connections_received: counts.connections,
       total_commands_processed: counts.commands,
       total_net_input_bytes: counts.receivedBytes,
       rejected_connections: counts.refused,
-      evicted_keys: 0,
+      evicted_keys: status.memory?.evictedKeys ?? 0,
       keyspace_hits: counts.hits,
       keyspace_misses: counts.misses,
+      kvnode_stalls: stalls.count,
+      kvnode_longest_stall_usec: 1_000 * stalls.longestMs,
     },
     Replication: replication(status),
     CPU: { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) },
+    Errorstats: refusedWrites === 0 ? {} : { errorstat_OOM: `count=${refusedWrites}` },
     Cluster: ofHandshakes.Cluster,
     Keyspace: keyspace(status, server),
   };
 }
 
-function memory(): Fields {
-  const bytes = process.memoryUsage.rss();
+/** As in Redis, `used_memory` is the figure that is compared with `maxmemory`. */
+function memory({ memory: status, tombstones = 0, tombstoneBytes = 0 }: NodeStatus): Fields {
+  const resident = process.memoryUsage.rss();
+  const used = status?.usedBytes ?? resident;
   return {
-    used_memory: bytes,
-    used_memory_human: `${(bytes / 2 ** 20).toFixed(2)}M`,
-    used_memory_rss: bytes,
-    used_memory_peak: Math.max(bytes, 1_024 * process.resourceUsage().maxRSS),
-    maxmemory: 0,
-    maxmemory_policy: "noeviction",
+    ...withHuman("used_memory", used),
+    ...withHuman("used_memory_rss", resident),
+    ...withHuman(
+      "used_memory_peak",
+      Math.max(used, resident, 1_024 * process.resourceUsage().maxRSS),
+    ),
+    ...withHuman("maxmemory", status?.limitBytes ?? 0),
+    maxmemory_policy: policyOf(status),
+    kvnode_tombstones: tombstones,
+    kvnode_tombstone_bytes: tombstoneBytes,
   };
+}
+
+function withHuman(name: string, bytes: number): Fields {
+  const [unit, letter] = bytes < 2 ** 30 ? [2 ** 20, "M"] : [2 ** 30, "G"];
+  return { [name]: bytes, [`${name}_human`]: `${(bytes / unit).toFixed(2)}${letter}` };
+}
+
+/** Returns the Redis name of EVICTION. */
+export function policyOf(status: MemoryStatus | undefined): string {
+  return status?.eviction === "expiring" ? "volatile-ttl" : "noeviction";
 }
 
 /** Offsets are sequence numbers, not bytes. */

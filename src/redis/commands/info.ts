@@ -5,7 +5,7 @@ import type { Client, Commands } from "../client.ts";
 import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
 import { array, bulk, map, type Reply, verbatim } from "../reply.ts";
-import { sectionsOf } from "./info-sections.ts";
+import { policyOf, sectionsOf } from "./info-sections.ts";
 
 const EVERY_SECTION = ["default", "all", "everything"];
 
@@ -29,7 +29,7 @@ function info(args: Args, client: Client): Reply {
 
 function config(args: Args, { server, protocol }: Client): Reply {
   const { memory } = server.service.status();
-  const policy = memory?.eviction === "expiring" ? "volatile-ttl" : "noeviction";
+  const policy = policyOf(memory);
   const settings = {
     ...{ save: "", appendonly: server.durable ? "yes" : "no", appendfsync: "always" },
     ...{ databases: 1, timeout: 0, maxmemory: memory?.limitBytes ?? 0, "maxmemory-policy": policy },

@@ -6,6 +6,8 @@ import { checkCluster } from "../../../src/cli/partitioned/check-cluster.ts";
 import { findPartitioned } from "../../../src/cli/partitioned/cluster-status.ts";
 import { showCluster, summaryOf } from "../../../src/cli/partitioned/show-status.ts";
 
+const NO_REPORTS = { statuses: new Map(), loading: [] };
+
 type Json = Readonly<Record<string, unknown>>;
 type Routes = Readonly<Record<string, () => Json>>;
 
@@ -181,7 +183,7 @@ describe("status in a partitioned cluster", () => {
   test("shows the workers and the unhealthy partitions", async () => {
     const { controller } = startCluster([SAME, SAME, undefined], { state: "under-replicated" });
     const cluster = await findPartitioned(new NodeClient(controller, 2_000));
-    showCluster(cluster!, { all: false, json: false });
+    showCluster(cluster!, NO_REPORTS, { all: false, json: false });
     expect(printed).toContain("1 partition with 3 replicas each, writes need 2");
     expect(printed).toMatch(/worker3 +http:\/\/127\.0\.0\.1:1 +1 +0 +0 s ago +down/);
     expect(printed).toContain("1 partition: 1 under-replicated");
@@ -196,7 +198,7 @@ describe("status in a partitioned cluster", () => {
     const w9 = { id: "w9", address: "http://w9", error: "not_member", at: "2026-01-01T00:00:00Z" };
     const refused = [{ ...w9, message: "Leave it." }];
     const withAdvice = { ...status, refused, advice: "Start worker2." };
-    showCluster({ controller: asked, status: withAdvice }, { all: false, json: false });
+    showCluster({ controller: asked, status: withAdvice }, NO_REPORTS, { all: false, json: false });
     expect(printed).toContain("w9 was rejected: Leave it.\n");
     expect(printed).toContain("Some partitions cannot accept writes. Start worker2.\n");
   });
@@ -204,9 +206,9 @@ describe("status in a partitioned cluster", () => {
   test("omits healthy partitions unless all are requested", async () => {
     const { controller } = startCluster([SAME, SAME, SAME]);
     const cluster = await findPartitioned(new NodeClient(controller, 2_000));
-    showCluster(cluster!, { all: false, json: false });
+    showCluster(cluster!, NO_REPORTS, { all: false, json: false });
     expect(printed).not.toContain("PARTITION ");
-    showCluster(cluster!, { all: true, json: false });
+    showCluster(cluster!, NO_REPORTS, { all: true, json: false });
     expect(printed).toContain("PARTITION ");
   });
 

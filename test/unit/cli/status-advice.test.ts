@@ -1,8 +1,9 @@
 /** The advice of `kvnode status` in words. status-recovery.test.ts follows it. */
 import { expect, test } from "bun:test";
 import { quorumRisk } from "../../../src/api/quorum-risk.ts";
-import type { StatusAnswer } from "../../../src/api/status.ts";
+import type { ControllerStatus, StatusAnswer } from "../../../src/api/status.ts";
 import type { Member } from "../../../src/cli/group.ts";
+import { adviceOf } from "../../../src/cli/partitioned/cluster-notes.ts";
 import { quorumWarning, recoveryAdvice, upgradeNote } from "../../../src/cli/status/advice.ts";
 
 const ADDRESSES = ["http://a", "http://b", "http://c"];
@@ -35,6 +36,17 @@ test.each<[string, Own, Own[], RegExp]>([
   expect(adviceFor(shared, ...nodes)).toMatch(expected);
 });
 
+test("nothing is forced while a node is loading its data", () => {
+  const status = { members: ADDRESSES, writeQuorum: 1, durable: true, epoch: 1, followers: [] };
+  const members = [{ isLoading: true }, {}, { status }].map((own, at) => {
+    return { address: ADDRESSES[at], url: ADDRESSES[at], ...own } as unknown as Member;
+  });
+  expect(recoveryAdvice({ members, leader: undefined, reportedLeader: null }, {})).toEqual({
+    message: "Wait for http://a to finish loading, and run kvnode status again.",
+    commands: [],
+  });
+});
+
 test("nothing is advised if no node has data", () => {
   expect(adviceFor({ blank: true }, DOWN, {}, {})).toBeUndefined();
 });
@@ -62,6 +74,19 @@ test("a safer quorum is advised only if enough followers are synced for it", () 
   const fix = ["kvnode quorum 1 --node http://a"];
   expect([commandsFor(0, 0), commandsFor(0, 1)]).toEqual([[], fix]);
   expect([commandsFor(2, 1), commandsFor(2, 2)]).toEqual([[], fix]);
+});
+
+test("the advice for lost partitions depends on the workers' disks", () => {
+  const status = {
+    advice: "Start any one of a and b with their existing data.",
+    workers: ["a", "b"].map((id) => ({ id, status: "down" })),
+    partitions: [{ state: "lost", missing: ["a", "b"], needed: 1 }],
+  } as unknown as ControllerStatus;
+  const adviceWith = (durable: boolean, ...loading: string[]) =>
+    adviceOf(status, { loading, statuses: new Map([["c", { durable } as never]]) });
+  expect(adviceWith(true)).toMatch(/any one of a and b .* restore a backup/);
+  expect(adviceWith(true, "b")).toContain("Wait for b to finish loading");
+  expect(adviceWith(false)).toContain("Start or reconnect a and b.");
 });
 
 test("an incomplete upgrade names the members that are old or down", () => {

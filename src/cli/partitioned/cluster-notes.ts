@@ -1,0 +1,49 @@
+/** What `kvnode status` says about a partitioned cluster below its tables. */
+import type { ControllerStatus } from "../../api/status.ts";
+import { list } from "../../base/words.ts";
+import { waitForLoading } from "../status/advice.ts";
+import { type Note, note, notReady, reportsOf } from "../status/notes.ts";
+import { resourceWarnings } from "../status/resources.ts";
+import type { WorkerReports } from "./worker-reports.ts";
+
+/** Returns what needs attention at the controller and at the workers that responded. */
+export function warningsOf({ problem }: ControllerStatus, { statuses }: WorkerReports): Note[] {
+  const workers = [...statuses.values()];
+  return [
+    ...(problem ? [note(`The controller is not ready: ${problem}`)] : []),
+    // The table of partitions already shows what those reasons refer to.
+    ...reportsOf(workers, (own) => notReady(own).filter((why) => !why.includes("kvnode status"))),
+    ...resourceWarnings(workers),
+    // A worker may report a loss for each of hundreds of partitions.
+    ...reportsOf(workers, ({ possibleLoss }) =>
+      possibleLoss.length === 0
+        ? []
+        : ["warning: Acknowledged writes may be lost; see possibleLoss in the worker's /status."],
+    ),
+  ];
+}
+
+/** Completes the controller's advice, which knows nothing of the workers' disks. */
+export function adviceOf(status: ControllerStatus, reports: WorkerReports): string | undefined {
+  if (!status.advice) return undefined;
+  const problem = "Some partitions cannot accept writes.";
+  const stuck = status.partitions.filter(({ needed }) => needed > 0);
+  const absent = status.workers
+    .filter(({ id, status: state }) => {
+      return state === "down" && stuck.some(({ missing }) => missing.includes(id));
+    })
+    .map(({ id }) => id);
+  const loading = absent.filter((id) => reports.loading.includes(id));
+  if (loading.length > 0) return `${problem} ${waitForLoading(loading)}`;
+  const workers = [...reports.statuses.values()];
+  if (absent.length > 0 && workers.length > 0 && workers.every(({ durable }) => !durable)) {
+    return (
+      `${problem} Start or reconnect ${list(absent, absent.length)}. Without DATA_DIR a stopped ` +
+      "worker has lost its data, so acknowledged writes may be lost."
+    );
+  }
+  const lastResort = stuck.some(({ state }) => state === "lost")
+    ? " If that data is permanently lost, restore a backup into a new cluster."
+    : "";
+  return `${problem} ${status.advice}${lastResort}`;
+}
