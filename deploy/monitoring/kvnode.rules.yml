@@ -77,14 +77,77 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is full or failing."
           action: Free up space or repair the disk. The node recovers without a restart.
+      - alert: KvnodeOutOfMemory
+        expr: increase(kvnode_out_of_memory_total[5m]) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} is refusing writes because a node has reached MAX_MEMORY."
+          action: "Delete keys, or raise MAX_MEMORY and restart one node at a time. `kvnode status --node {{ $labels.instance }}` shows which nodes are full."
 
+      - alert: KvnodeMemoryHigh
+        expr: kvnode_memory_used_bytes / kvnode_memory_limit_bytes > 0.8
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its MAX_MEMORY."
+          action: Delete keys, give them a TTL, or raise MAX_MEMORY. At 100%, writes are refused or keys are evicted.
+      # The first condition keeps an import into a nearly empty node from counting as a trend.
+      - alert: KvnodeMemoryFilling
+        expr: |
+          0.5 < kvnode_memory_used_bytes / kvnode_memory_limit_bytes <= 0.8
+          and predict_linear(kvnode_memory_used_bytes[1h], 6 * 3600) > kvnode_memory_limit_bytes
+          and deriv(kvnode_memory_used_bytes[10m]) > 0
+        for: 20m
+        labels: { severity: ticket }
+        annotations:
+          summary: "At its current rate, {{ $labels.instance }} reaches MAX_MEMORY within 6 hours."
+          action: Find the client that adds keys without a TTL or in unusual numbers, or raise MAX_MEMORY.
+      - alert: KvnodeMemoryAboveLimit
+        expr: process_resident_memory_bytes > 1.25 * kvnode_memory_limit_bytes
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} takes far more memory than MAX_MEMORY and may be killed."
+          action: Give the machine or container more memory, or delete keys. This is expected only during a rebuild without DATA_DIR, or after the limit was lowered.
+      - alert: KvnodeEvicting
+        expr: increase(kvnode_evicted_keys_total[15m]) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} is evicting keys before their TTL ends, which may include locks."
+          action: Delete keys, shorten their TTLs, or raise MAX_MEMORY.
+      - alert: KvnodeTombstonesHigh
+        expr: kvnode_tombstone_bytes / kvnode_memory_limit_bytes > 0.1
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Tombstones take {{ $value | humanizePercentage }} of MAX_MEMORY on {{ $labels.instance }}."
+          action: Start the nodes that are down, complete a rolling upgrade, or lower TOMBSTONE_MAX_BYTES.
+      # A node calls its own disk slow at 100 ms, and then gives up leadership if it can.
+      - alert: KvnodeDiskSlow
+        expr: |
+          rate(kvnode_storage_commit_seconds_sum[2m]) / rate(kvnode_storage_commit_seconds_count[2m]) > 0.05
+          or kvnode_storage_slow == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Commits on {{ $labels.instance }} take over 50 ms on average."
+          action: Look for another program that uses the disk, or an exhausted IOPS quota. Otherwise replace the disk.
+      - alert: KvnodeStalling
+        expr: |
+          rate(kvnode_event_loop_stalled_seconds_total[5m]) > 0.02
+          or max_over_time(kvnode_event_loop_longest_stall_seconds[5m]) >= 1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} keeps stalling, which delays requests and can cause elections."
+          action: Check the machine for CPU throttling, swapping and a slow disk. The log has the times (`node.stalled`).
       - alert: KvnodeNodeDown
         expr: up{job=~"kvnode.*"} == 0 unless on (job) job:kvnode_installing
         for: 2m
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} is not responding."
-          action: Start the node or replace the machine. If it is running, check the scrape's token and TLS settings.
+          action: Start the node or replace the machine. If it is running, `kvnode status` shows whether it is still loading its data; otherwise check the scrape's token and TLS settings.
       - alert: KvnodeNodeNotReady
         expr: kvnode_ready == 0 unless on (job) job:kvnode_installing
         for: 15m

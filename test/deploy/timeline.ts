@@ -17,7 +17,7 @@ export type Scrape = ReadonlyMap<string, number>;
 export interface Phase {
   readonly scrape: Scrape;
   readonly minutes: number;
-  /** An earlier scrape: counters keep growing at each step as they have grown since that one. */
+  /** An earlier scrape: counters and used memory grow at each step as they have since that one. */
   readonly since?: Scrape;
 }
 
@@ -30,6 +30,9 @@ export interface Check {
 const rulesText = readFileSync(RULES_FILE, "utf8");
 const dashboardText = readFileSync(DASHBOARD_FILE, "utf8");
 const usedMetrics = new Set(`${rulesText}${dashboardText}`.match(/\b(kvnode|process)_\w+/g));
+
+/** These depend on the load of the test machine, so they are recorded as 0; see `adjusted`. */
+const TIMINGS = /^kvnode_(event_loop_|storage_(slow|commit_seconds_sum))/;
 
 /** The names of all alerts. */
 export const ALERTS = (
@@ -56,8 +59,20 @@ export async function scrape(
     values.set(`up{${target}}`, response?.ok ? 1 : 0);
     for (const [, name = "", labels, value] of text.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)) {
       if (!usedMetrics.has(name)) continue;
-      values.set(`${name}{${target}${labels ? `,${labels}` : ""}}`, Number(value));
+      const series = `${name}{${target}${labels ? `,${labels}` : ""}}`;
+      values.set(series, TIMINGS.test(name) ? 0 : Number(value));
     }
+  }
+  return values;
+}
+
+/** Returns the scrape of one node with other values for these metrics, which it must export. */
+export function adjusted(real: Scrape, changes: Readonly<Record<string, number>>): Scrape {
+  const values = new Map(real);
+  for (const [name, value] of Object.entries(changes)) {
+    const series = real.keys().find((one) => one.startsWith(`${name}{`));
+    if (series === undefined) throw new Error(`the node does not export ${name}`);
+    values.set(series, value);
   }
   return values;
 }
@@ -97,13 +112,13 @@ export async function evaluate(
 }
 
 function valuesOf(series: string, phases: readonly Phase[]): string {
-  const isCounter = /^\w+_(total|bucket)\{/.test(series);
+  const grows = /^\w+_(total|bucket|sum|count)\{|^kvnode_memory_used_bytes/.test(series);
   return phases
     .map(({ scrape: values, minutes, since }) => {
       const value = values.get(series);
       const more = minutes * SCRAPES_PER_MINUTE - 1;
       if (value === undefined) return `stale _x${more}`;
-      const growth = isCounter && since ? value - (since.get(series) ?? 0) : 0;
+      const growth = grows && since ? Math.max(0, value - (since.get(series) ?? 0)) : 0;
       return `${value}+${growth}x${more}`;
     })
     .join(" ");
