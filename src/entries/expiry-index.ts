@@ -2,21 +2,20 @@
  * The records that have a TTL, ordered by expiry time, so that the leader finds the expired ones
  * without scanning the store.
  *
- * It is a binary min-heap in typed arrays, with each record's position stored by record number.
+ * It is a binary min-heap in chunked arrays, with each record's position stored by record number.
  * Adding and removing cost O(log n) and about 16 bytes per record, however the expiry times are
  * distributed and however long the node has been running.
  */
 import { DeadlineHeap } from "../base/deadline-heap.ts";
+import { ChunkedArray } from "./chunked-array.ts";
 import { type ExpiryStats, ExpiryTotals } from "./expiry-totals.ts";
-
-const FIRST_CAPACITY = 16;
 
 export class ExpiryIndex {
   /** The heap: expiry times in ms by the group clock, and the record number at each position. */
-  #times = new Float64Array(FIRST_CAPACITY);
-  #records = new Int32Array(FIRST_CAPACITY);
+  readonly #times = new ChunkedArray(Float64Array);
+  readonly #records = new ChunkedArray(Int32Array);
   /** By record number, its position in the heap plus one; 0 if it is not in the index. */
-  #positions = new Int32Array(FIRST_CAPACITY);
+  readonly #positions = new ChunkedArray(Int32Array);
   #size = 0;
   readonly #totals = new ExpiryTotals();
 
@@ -32,14 +31,6 @@ export class ExpiryIndex {
 
   /** Adds a record that is not in the index. */
   add(record: number, expiresAtMs: number): void {
-    if (this.#size === this.#times.length) {
-      this.#resize(2 * this.#size);
-    }
-    if (record >= this.#positions.length) {
-      const positions = new Int32Array(Math.ceil(1.5 * record));
-      positions.set(this.#positions);
-      this.#positions = positions;
-    }
     this.#totals.add(expiresAtMs);
     this.#size += 1;
     this.#siftUp(this.#size - 1, record, expiresAtMs);
@@ -47,15 +38,15 @@ export class ExpiryIndex {
 
   /** Removes a record; does nothing if it is not in the index. */
   remove(record: number): void {
-    const hole = (this.#positions[record] ?? 0) - 1;
+    const hole = this.#positions.get(record) - 1;
     if (hole < 0) {
       return;
     }
     this.#totals.remove(this.#timeAt(hole));
-    this.#positions[record] = 0;
+    this.#positions.set(record, 0);
     this.#size -= 1;
     if (hole < this.#size) {
-      const last = this.#records[this.#size] as number;
+      const last = this.#records.get(this.#size);
       const lastMs = this.#timeAt(this.#size);
       if (lastMs < this.#timeAt(hole)) {
         this.#siftUp(hole, last, lastMs);
@@ -63,9 +54,22 @@ export class ExpiryIndex {
         this.#siftDown(hole, last, lastMs);
       }
     }
-    if (this.#times.length > FIRST_CAPACITY && 4 * this.#size < this.#times.length) {
-      this.#resize(this.#times.length / 2);
+  }
+
+  /** Gives a record another number; does nothing if it is not in the index. */
+  renumber(from: number, to: number): void {
+    const position = this.#positions.get(from) - 1;
+    if (position >= 0) {
+      this.#positions.set(from, 0);
+      this.#place(position, to, this.#timeAt(position));
     }
+  }
+
+  /** Releases unused memory. No record in the index may have a number above `highest`. */
+  trim(highest: number): void {
+    this.#times.releaseAbove(this.#size);
+    this.#records.releaseAbove(this.#size);
+    this.#positions.releaseAbove(highest);
   }
 
   /** At most `limit` records that have expired at this time, earliest first. They stay indexed. */
@@ -81,7 +85,7 @@ export class ExpiryIndex {
     consider(0);
     while (candidates.size > 0 && expired.length < limit) {
       const position = candidates.pop() as number;
-      expired.push(this.#records[position] as number);
+      expired.push(this.#records.get(position));
       consider(2 * position + 1);
       consider(2 * position + 2);
     }
@@ -95,7 +99,7 @@ export class ExpiryIndex {
       if (this.#timeAt(parent) <= expiresAtMs) {
         break;
       }
-      this.#place(hole, this.#records[parent] as number, this.#timeAt(parent));
+      this.#place(hole, this.#records.get(parent), this.#timeAt(parent));
       hole = parent;
     }
     this.#place(hole, record, expiresAtMs);
@@ -109,28 +113,19 @@ export class ExpiryIndex {
       if (this.#timeAt(child) >= expiresAtMs) {
         break;
       }
-      this.#place(hole, this.#records[child] as number, this.#timeAt(child));
+      this.#place(hole, this.#records.get(child), this.#timeAt(child));
       hole = child;
     }
     this.#place(hole, record, expiresAtMs);
   }
 
   #timeAt(position: number): number {
-    return this.#times[position] as number;
+    return this.#times.get(position);
   }
 
   #place(position: number, record: number, expiresAtMs: number): void {
-    this.#times[position] = expiresAtMs;
-    this.#records[position] = record;
-    this.#positions[record] = position + 1;
-  }
-
-  #resize(capacity: number): void {
-    const times = new Float64Array(capacity);
-    const records = new Int32Array(capacity);
-    times.set(this.#times.subarray(0, this.#size));
-    records.set(this.#records.subarray(0, this.#size));
-    this.#times = times;
-    this.#records = records;
+    this.#times.set(position, expiresAtMs);
+    this.#records.set(position, record);
+    this.#positions.set(record, position + 1);
   }
 }

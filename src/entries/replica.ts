@@ -395,6 +395,29 @@ export class Replica {
     }
   }
 
+  /**
+   * Releases the memory that deleted keys have left, in steps of under a millisecond. The replica
+   * may be used between them, and readers can't observe it.
+   */
+  *compacting(): Generator<undefined> {
+    yield* this.#store.compacting((from, to) => this.#renumber(from, to));
+    this.#expiries.trim(this.#store.highest);
+    this.#internalExpiries.trim(this.#store.highest);
+  }
+
+  /** Updates the indexes after the store has given a record another number. */
+  #renumber(from: number, to: number): void {
+    const store = this.#store;
+    if (store.isTombstone(to)) {
+      this.#tombstones.renumber(store.sequence(to), from, to);
+    }
+    if (store.epoch(to) > 0) {
+      this.#byVersion.renumber(store.sequence(to), from, to);
+    }
+    this.#expiries.renumber(from, to);
+    this.#internalExpiries.renumber(from, to);
+  }
+
   #put(entry: Entry, current: number): void {
     if (this.#recent !== undefined && entry.epoch > 0) {
       const replaced = current === NO_RECORD ? undefined : this.#store.entry(current);

@@ -43,6 +43,8 @@ export class VersionIndex {
   /** The first sequence of each block. */
   readonly #firsts: number[] = [];
   #size = 0;
+  /** The block in which `#find` found its pair. A field avoids an allocation per write. */
+  #found = 0;
 
   /** The number of pairs. */
   get size(): number {
@@ -70,15 +72,8 @@ export class VersionIndex {
 
   /** Removes a pair, which must be in the index. */
   remove(sequence: number, number: number): void {
-    const low = lowOf(sequence);
-    let at = this.#blockOf(sequence);
-    let place = placeOf(this.#blocks[at], low, number);
-    while (place < 0) {
-      // Pairs with the same sequence number may continue in the previous block.
-      at -= 1;
-      invariant(at >= 0, "only what was added is removed");
-      place = placeOf(this.#blocks[at], low, number);
-    }
+    const place = this.#find(sequence, number);
+    const at = this.#found;
     const block = this.#blocks[at] as Block;
     block.numbers[place] = HOLE;
     block.live -= 1;
@@ -92,6 +87,12 @@ export class VersionIndex {
     }
   }
 
+  /** Gives another record number to a pair, which must be in the index. */
+  renumber(sequence: number, from: number, to: number): void {
+    const place = this.#find(sequence, from);
+    (this.#blocks[this.#found] as Block).numbers[place] = to;
+  }
+
   /** Yields the records with a higher sequence number, in sequence order. */
   *above(sequence: number): Generator<number> {
     for (let at = Math.max(0, this.#blockOf(sequence)); at < this.#blocks.length; at++) {
@@ -103,6 +104,21 @@ export class VersionIndex {
         }
       }
     }
+  }
+
+  /** Returns the pair's position in its block, and sets `#found`. */
+  #find(sequence: number, number: number): number {
+    const low = lowOf(sequence);
+    let at = this.#blockOf(sequence);
+    let place = placeOf(this.#blocks[at], low, number);
+    while (place < 0) {
+      // Pairs with the same sequence number may continue in the previous block.
+      at -= 1;
+      invariant(at >= 0, "only what was added is changed");
+      place = placeOf(this.#blocks[at], low, number);
+    }
+    this.#found = at;
+    return place;
   }
 
   /** The last block that starts at or below this sequence number, or -1. */

@@ -31,6 +31,12 @@ const found = new Int32Array(PREFETCHED_MAX);
 /** Never read. It keeps the compiler from eliminating the prefetching reads. */
 const touched = new Int32Array(PREFETCHED_MAX);
 
+/** Free record numbers are tolerated up to this share of the records, plus a few. */
+const FREE_SHARE = 1 / 4;
+const FREE_MIN = 16;
+/** How many numbers or buckets one step handles, in well under a millisecond. */
+const COMPACTED_AT_ONCE = 128;
+
 export class EntryStore {
   readonly #places = new Places();
   readonly #segments = new Segments();
@@ -38,6 +44,8 @@ export class EntryStore {
   readonly #table = new KeyTable(this.#places);
   readonly #index = new KeyIndex(this.#records);
   readonly #reclaimer = new Reclaimer(this.#segments, this.#records);
+  /** How many iterations by number are in progress. Renumbering would make them miss records. */
+  #iterations = 0;
 
   get size(): number {
     return this.#table.size;
@@ -48,12 +56,22 @@ export class EntryStore {
     return this.#segments.live;
   }
 
+  /** The memory that holds the records, including garbage and unused space. */
+  get allocatedBytes(): number {
+    return this.#segments.allocated;
+  }
+
+  /** No record has a higher number. */
+  get highest(): number {
+    return this.#places.highest;
+  }
+
   /** Unused bytes that are waiting to be reclaimed. */
   get garbage(): number {
     return this.#segments.garbage;
   }
 
-  /** The key's record number, which is valid until the key is removed, or NO_RECORD. */
+  /** The key's record number, or NO_RECORD. Only `remove` and `compacting` invalidate it. */
   find(key: string): number {
     probe.set(key);
     return this.#find();
@@ -179,11 +197,56 @@ export class EntryStore {
    * throughout are yielded exactly once.
    */
   *numbers(): Generator<number> {
-    for (let number = 1; number <= this.#places.highest; number++) {
-      if (this.#places.isTaken(number)) {
-        yield number;
+    this.#iterations += 1;
+    try {
+      for (let number = 1; number <= this.#places.highest; number++) {
+        if (this.#places.isTaken(number)) {
+          yield number;
+        }
+      }
+    } finally {
+      this.#iterations -= 1;
+    }
+  }
+
+  /**
+   * Releases the memory that removed records have left, in short steps between which the store may
+   * change. `renumbered` is called after a record has got another number.
+   */
+  *compacting(renumbered: (from: number, to: number) => void): Generator<undefined> {
+    this.#segments.trim();
+    while (this.#reclaimer.step()) {
+      yield;
+    }
+    for (let done = 1; this.#lowerHighest(renumbered) || this.#table.shrink(); done++) {
+      if (done % COMPACTED_AT_ONCE === 0) {
+        yield;
       }
     }
+  }
+
+  /** Works toward giving up the highest number. Returns false if that is not needed or possible. */
+  #lowerHighest(renumbered: (from: number, to: number) => void): boolean {
+    const places = this.#places;
+    const { highest, size } = this;
+    if (this.#iterations > 0 || highest - size <= FREE_SHARE * size + FREE_MIN) {
+      return false;
+    }
+    if (!places.isTaken(highest)) {
+      places.dropHighest();
+      return true;
+    }
+    // This record has a number above `size`, so one up to `size` is free.
+    const to = places.nextFree(size);
+    if (to !== NO_RECORD) {
+      probe.set(this.#records.key(highest));
+      this.#index.renumber(to, probe);
+      this.#table.remove(highest);
+      this.#records.renumber(highest, to);
+      this.#table.add(to);
+      renumbered(highest, to);
+    }
+    return true;
   }
 
   /** Yields the entries with keys ≥ `first`, in key order; see KeyIndex. */

@@ -77,6 +77,12 @@ export class KeyIndex {
     this.#join(at - 1);
   }
 
+  /** Gives a record another number. The probe must hold its key. */
+  renumber(to: number, probe: KeyProbe): void {
+    const block = this.#blocks[this.#blockOf(probe)] as Block;
+    block.numbers[this.#placeIn(block, probe)] = to;
+  }
+
   /**
    * Yields the entries with keys ≥ `first` in order, including tombstones. The index may change
    * during the iteration, and each key is still greater than the previous one.

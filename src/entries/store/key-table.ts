@@ -1,5 +1,5 @@
 /**
- * A chained hash table from keys to record numbers that grows one bucket at a time.
+ * A chained hash table from keys to record numbers that grows and shrinks one bucket at a time.
  *
  * A table that doubles rehashes everything at once, which pauses for tens of milliseconds with a
  * million keys. This one splits one bucket per new key. With 2^n + s buckets, the first s are
@@ -60,6 +60,30 @@ export class KeyTable {
       before = places.next(before);
     }
     places.setNext(before, next);
+  }
+
+  /** Undoes the last split if there are far more buckets than records. Returns whether it did. */
+  shrink(): boolean {
+    if (this.#base + this.#split <= 2 * this.#size + FIRST_BUCKETS) {
+      return false;
+    }
+    if (this.#split === 0) {
+      this.#base /= 2;
+      this.#split = this.#base;
+    }
+    this.#split -= 1;
+    const last = this.#base + this.#split;
+    let number = this.#firstOf(last);
+    this.#setFirst(last, NO_RECORD);
+    while (number !== NO_RECORD) {
+      const next = this.#places.next(number);
+      this.#prepend(this.#split, number);
+      number = next;
+    }
+    if ((last & (CHUNK - 1)) === 0) {
+      this.#chunks.pop();
+    }
+    return true;
   }
 
   #bucketOf(hash: number): number {

@@ -1,7 +1,7 @@
 /**
- * Maps record numbers to locations. A record keeps its *number* as long as its key exists. The key
- * table and the indexes refer to it by number, so it can move without updating them. The numbers of
- * removed records are reused.
+ * Maps record numbers to locations. The key table and the indexes refer to a record by its
+ * *number*, so it can move without updating them. The numbers of removed records are reused. When
+ * many are free, the highest records get lower ones, so that the last chunks can be released.
  *
  * Each number has four words: its key's hash, the next number in its hash bucket, its segment, and
  * its offset combined with the key's length. They are stored in chunks, so that growth never copies
@@ -13,11 +13,14 @@ const CHUNK_BITS = 12;
 const CHUNK = 1 << CHUNK_BITS;
 const FIRST_CHUNK = 16;
 const WORDS = 4;
+const SCANNED_AT_ONCE = 256;
 
 const HASH = 0;
 const NEXT = 1;
 const SEGMENT = 2;
 const PLACE = 3;
+/** In a free number other than the head of the free list, the one before it in that list. */
+const PREVIOUS = HASH;
 
 /** No record has this number. */
 export const NO_RECORD = 0;
@@ -42,12 +45,14 @@ export interface Place {
 
 export class Places {
   readonly #chunks: Int32Array[] = [new Int32Array(FIRST_CHUNK * WORDS)];
-  /** Numbers above this have never been used. */
+  /** Numbers above this are not in use, and not in the free list. */
   #highest = 0;
-  /** The head of the free list, which is linked through NEXT. */
+  /** The head of the free list, which is linked through NEXT and PREVIOUS. */
   #free = NO_RECORD;
+  /** The number that `nextFree` looked at last. */
+  #cursor = 0;
 
-  /** The highest number ever used. */
+  /** No record has a higher number. */
   get highest(): number {
     return this.#highest;
   }
@@ -70,11 +75,46 @@ export class Places {
     const chunk = this.#chunkOf(number);
     chunk[wordOf(number) + SEGMENT] = NOWHERE;
     chunk[wordOf(number) + NEXT] = this.#free;
+    this.#setPrevious(this.#free, number);
     this.#free = number;
   }
 
+  /**
+   * Looks at a few of the numbers up to `limit`, continuing where the last call ended. Returns a
+   * free one, or NO_RECORD.
+   */
+  nextFree(limit: number): number {
+    for (let left = SCANNED_AT_ONCE; left > 0; left--) {
+      this.#cursor = this.#cursor >= limit ? 1 : this.#cursor + 1;
+      if (!this.isTaken(this.#cursor)) {
+        return this.#cursor;
+      }
+    }
+    return NO_RECORD;
+  }
+
+  /** Moves the words of a number to a free one, and releases the old number. */
+  renumber(from: number, to: number): void {
+    this.#unlink(to);
+    const source = this.#chunkOf(from);
+    const target = this.#chunkOf(to);
+    for (let word = 0; word < WORDS; word++) {
+      target[wordOf(to) + word] = source[wordOf(from) + word] as number;
+    }
+    this.release(from);
+  }
+
+  /** Gives up the highest number, which must be free. */
+  dropHighest(): void {
+    this.#unlink(this.#highest);
+    if (wordOf(this.#highest) === 0) {
+      this.#chunks.pop();
+    }
+    this.#highest -= 1;
+  }
+
   isTaken(number: number): boolean {
-    return this.segment(number) !== NOWHERE;
+    return number <= this.#highest && this.segment(number) !== NOWHERE;
   }
 
   hash(number: number): number {
@@ -111,6 +151,23 @@ export class Places {
     const word = wordOf(number);
     chunk[word + SEGMENT] = segment;
     chunk[word + PLACE] = ((offset >> ALIGNMENT_BITS) << KEY_BITS) | keyLength;
+  }
+
+  /** Removes a number from the free list. */
+  #unlink(number: number): void {
+    const next = this.next(number);
+    if (number === this.#free) {
+      this.#free = next;
+      return;
+    }
+    const previous = this.#chunkOf(number)[wordOf(number) + PREVIOUS] as number;
+    this.setNext(previous, next);
+    this.#setPrevious(next, previous);
+  }
+
+  /** `number` may be NO_RECORD, whose words are unused. */
+  #setPrevious(number: number, previous: number): void {
+    this.#chunkOf(number)[wordOf(number) + PREVIOUS] = previous;
   }
 
   #chunkOf(number: number): Int32Array {

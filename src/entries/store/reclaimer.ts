@@ -1,5 +1,5 @@
 /**
- * Reclaims garbage incrementally, with each write.
+ * Reclaims garbage incrementally, with each write and in the background.
  *
  * Once garbage exceeds a fifth of the live bytes, the live records of the emptiest segment are
  * moved to the current one, and the segment is freed. At least a sixth of it is garbage, so
@@ -16,6 +16,7 @@ const WORK = 6;
 /** The limits on the bytes that one write moves. */
 const WORK_MIN = 1_024;
 const WORK_MAX = 262_144;
+const STEP_BYTES = 32_768;
 /** Skipping a dead record costs about as much as moving this many bytes. */
 const SKIP_COST = 32;
 
@@ -32,17 +33,27 @@ export class Reclaimer {
 
   /** Call this after each change, with the number of segment bytes it allocated or freed. */
   work(changedBytes: number): void {
-    const segments = this.#segments;
-    if (changedBytes === 0) {
-      return;
+    if (changedBytes > 0) {
+      this.#move(Math.min(WORK_MAX, Math.max(WORK_MIN, WORK * changedBytes)));
     }
-    let left = Math.min(WORK_MAX, Math.max(WORK_MIN, WORK * changedBytes));
+  }
+
+  /** Does a little of the work that writes have left. Returns true if there may be more. */
+  step(): boolean {
+    return this.#move(STEP_BYTES);
+  }
+
+  /** Moves about this many bytes. Returns false if it ran out of work. */
+  #move(bytes: number): boolean {
+    const segments = this.#segments;
+    let left = bytes;
     while (left > 0 && (segments.victim >= 0 || this.#begin())) {
       const { victim } = segments;
       const size = this.#records.sizeAt(victim, this.#at);
       left -= this.#records.moveAway(victim, this.#at) ? size : SKIP_COST;
       this.#at += size;
     }
+    return left <= 0;
   }
 
   /** Chooses the next segment to empty. Returns false if there is too little garbage. */

@@ -157,6 +157,12 @@ export class Records {
     return size;
   }
 
+  /** Gives the record another number, which must be free. */
+  renumber(from: number, to: number): void {
+    this.#places.renumber(from, to);
+    this.#select(to).words[this.#offset >> 2] = to;
+  }
+
   /** The size of the live or dead record at this offset. */
   sizeAt(segment: number, offset: number): number {
     return sizeAt(this.#segments.at(segment), offset);
@@ -167,7 +173,9 @@ export class Records {
     const places = this.#places;
     const segment = this.#segments.at(from);
     const number = segment.words[offset >> 2] as number;
-    if (places.segment(number) !== from || places.offset(number) !== offset) {
+    const isLive =
+      places.isTaken(number) && places.segment(number) === from && places.offset(number) === offset;
+    if (!isLive) {
       return false;
     }
     const size = sizeAt(segment, offset);

@@ -44,6 +44,10 @@ export class Segments {
   #live = 0;
   #capacity = 0;
   #offset = 0;
+  /** The live bytes at the time when the current segment was started. */
+  #liveAtStart = 0;
+  /** Whether a segment was started since the last `trim`. */
+  #isGrowing = false;
 
   /** The total bytes of live records. */
   get live(): number {
@@ -55,6 +59,11 @@ export class Segments {
     const filling = this.#all[this.#filling];
     const left = filling === undefined ? 0 : filling.capacity - filling.used;
     return this.#capacity - left - this.#live;
+  }
+
+  /** The size of all segments, including the spares. */
+  get allocated(): number {
+    return this.#capacity + LARGEST * this.#spares.length;
   }
 
   /** The capacity of the segment that is being filled, or 0. */
@@ -116,15 +125,35 @@ export class Segments {
     return emptiest;
   }
 
+  /**
+   * Releases the spares if no segment was needed since the last call. Also stops filling a segment
+   * that was sized for far more data, so that it can be reclaimed.
+   */
+  trim(): void {
+    if (!this.#isGrowing) {
+      this.#spares.length = 0;
+    }
+    this.#isGrowing = false;
+    if (2 * this.#live < this.#liveAtStart && this.#live < 4 * this.fillingCapacity) {
+      this.#fill(-1);
+    }
+  }
+
   #fillNext(size: number): number {
     const wanted = Math.max(this.#live / SHARE, 4 * size, SMALLEST);
     const capacity = Math.min(LARGEST, 2 ** Math.ceil(Math.log2(wanted)));
+    this.#isGrowing = true;
+    this.#fill(this.#add(capacity));
+    return this.#filling;
+  }
+
+  #fill(number: number): void {
     const before = this.#filling;
-    this.#filling = this.#add(capacity);
+    this.#filling = number;
+    this.#liveAtStart = this.#live;
     if (this.#all[before]?.live === 0) {
       this.#drop(before);
     }
-    return this.#filling;
   }
 
   #add(capacity: number): number {
