@@ -11,7 +11,9 @@ const FIRST_CHUNK = 16;
 type Chunk = Int32Array | Float64Array;
 
 export class ChunkedArray {
-  readonly #Chunk: new (length: number) => Chunk;
+  readonly #Chunk: new (
+    length: number,
+  ) => Chunk;
   readonly #chunks: (Chunk | undefined)[] = [];
 
   constructor(type: new (length: number) => Chunk) {

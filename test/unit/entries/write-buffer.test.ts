@@ -42,6 +42,7 @@ const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = 
   above: (it) => it.above(0, ALL, ALL),
   dropTombstones: (it) => it.dropTombstones(ALL),
   digest: (it) => it.digest().toHex(),
+  compacting: (it) => [[...it.compacting()], [...it.all()]],
   digesting: (it) => it.digesting().next().value?.toHex(),
   record(it) {
     const recent = new Recent(0);
