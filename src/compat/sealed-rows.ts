@@ -6,6 +6,7 @@
 import type { Database, Statement } from "bun:sqlite";
 import { crc32 } from "node:zlib";
 import type { Entry } from "../entries/entry.ts";
+import { compareKeys } from "../entries/key-order.ts";
 import { compareVersions, type Version } from "../entries/version.ts";
 import { type EntryRows, EntryTable, type RowFormat } from "../storage/entry-table.ts";
 import { fromSealed, type SealedEntry, sealedValueOf } from "./sealed-value.ts";
@@ -53,6 +54,14 @@ class MixedRows implements EntryRows {
   *entries(side: number): Generator<Entry> {
     yield* this.#old.entries(side);
     yield* this.#new.entries(side);
+  }
+
+  page(side: number, after: string | null, bytesMax: number): Entry[] {
+    const pages = [this.#old, this.#new].map((rows) => rows.page(side, after, bytesMax));
+    // Beyond the end of either page, its table may have keys that were not read.
+    const [end = ""] = pages.flatMap((page) => page.at(-1)?.key ?? []).sort(compareKeys);
+    const entries = pages.flat().filter(({ key }) => compareKeys(key, end) <= 0);
+    return entries.sort((one, other) => compareKeys(one.key, other.key));
   }
 
   sweep(side: number, entriesMax: number): boolean {

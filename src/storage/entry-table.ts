@@ -1,11 +1,13 @@
 /** The statements on a table of entries. */
 import type { Database, Statement } from "bun:sqlite";
 import type { Entry } from "../entries/entry.ts";
+import { sizeOf } from "../entries/packed-entry.ts";
 import { DamagedRow } from "./disk-error.ts";
 
 /** How much is read at once: few queries, but no second copy of everything in memory. */
-const PAGE_ENTRIES = 1_000;
-const PAGE_BYTES = 1024 * 1024;
+const PAGE_BYTES = 256 * 1024;
+/** The size counted for a row on top of its key and value. */
+export const ROW_BYTES = 64;
 
 /** The entries of a node file, by side and key. */
 export interface EntryRows {
@@ -16,6 +18,11 @@ export interface EntryRows {
   remove(side: number, key: string): void;
   /** Yields all entries on a side. Throws DamagedRow if one fails its checksum. */
   entries(side: number): Iterable<Entry>;
+  /**
+   * The next entries of a side in key order: about `bytesMax` of them, and none only at the end.
+   * Null starts at the beginning. The caller may commit between two pages.
+   */
+  page(side: number, after: string | null, bytesMax: number): Entry[];
   /** Deletes about `entriesMax` entries from a side. Returns true if none is left. */
   sweep(side: number, entriesMax: number): boolean;
   /** Yields every side that has entries, with one query for each. */
@@ -58,7 +65,7 @@ export class EntryTable<Stored extends Content> implements EntryRows {
   readonly #put: Statement<void, [number, ...Row<Content>]>;
   readonly #putUnlessNewer: Statement<void, [number, ...Row<Content>]>;
   readonly #remove: Statement<void, [number, string]>;
-  readonly #page: Statement<NamedRow<Stored>, [number, string, number]>;
+  readonly #page: Statement<NamedRow<Stored>, [number, string]>;
   readonly #keyAt: Statement<{ key: string }, [number, number]>;
   readonly #sweepTo: Statement<void, [number, string]>;
   readonly #sweepAll: Statement<void, [number]>;
@@ -81,7 +88,7 @@ export class EntryTable<Stored extends Content> implements EntryRows {
     this.#remove = database.query(`DELETE ${onSide} AND key = ?2`);
     this.#page = database.query(
       `SELECT key, ${column} AS content, epoch, sequence, checksum ${onSide} AND key >= ?2
-       ORDER BY key LIMIT -1 OFFSET ?3`,
+       ORDER BY key`,
     );
     this.#keyAt = database.query(`SELECT key ${onSide} ORDER BY key LIMIT 1 OFFSET ?2`);
     this.#sweepTo = database.query(`DELETE ${onSide} AND key <= ?2`);
@@ -106,31 +113,26 @@ export class EntryTable<Stored extends Content> implements EntryRows {
   }
 
   *entries(side: number): Generator<Entry> {
-    let after = "";
-    let skipped = 0;
-    for (;;) {
-      const page = this.#readPage(side, after, skipped);
-      for (const row of page) {
-        after = row[0];
-        const entry = this.#format.decode(side, row);
-        if (entry === undefined) {
-          throw new DamagedRow(`the entry for the key ${JSON.stringify(after)}`);
-        }
-        yield entry;
-      }
-      if (page.length === 0) return;
-      skipped = 1;
+    for (let after: string | null = null; ; ) {
+      const page = this.page(side, after, PAGE_BYTES);
+      const last = page.at(-1);
+      if (last === undefined) return;
+      yield* page;
+      after = last.key;
     }
   }
 
-  /** The statement is finished on return, so that the caller may commit between two entries. */
-  #readPage(side: number, from: string, skipped: number): Row<Stored>[] {
-    const page: Row<Stored>[] = [];
+  page(side: number, after: string | null, bytesMax: number): Entry[] {
+    const page: Entry[] = [];
     let bytes = 0;
-    for (const row of this.#page.iterate(side, from, skipped)) {
-      page.push([row.key, row.content, row.epoch, row.sequence, row.checksum]);
-      bytes += row.content?.length ?? 0;
-      if (page.length === PAGE_ENTRIES || bytes >= PAGE_BYTES) break;
+    for (const row of this.#page.iterate(side, after ?? "")) {
+      const { key, content, epoch, sequence, checksum } = row;
+      if (key === after) continue;
+      const entry = this.#format.decode(side, [key, content, epoch, sequence, checksum]);
+      if (entry === undefined) throw new DamagedRow(`the entry for the key ${JSON.stringify(key)}`);
+      page.push(entry);
+      bytes += sizeOf(entry) + ROW_BYTES;
+      if (bytes >= bytesMax) break;
     }
     return page;
   }
