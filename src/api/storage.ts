@@ -57,8 +57,22 @@ export interface Storage {
    * yielded twice. Throws StorageError if the disk fails. Only a durable storage has this method.
    */
   staged?(group: number): Iterable<Entry>;
+  /**
+   * Returns unused disk space to the system, in short steps between which commits may run. Call it
+   * about once a second, one pass at a time. `liveBytes` is the size of all live states in memory,
+   * if it is stable. Throws StorageError if the disk fails, which loses nothing.
+   */
+  compacting?(liveBytes: number | undefined): Compacting;
   close(): void;
 }
+
+/** What became of a rewrite of the whole file, if one was due. */
+export type CompactionResult =
+  | { readonly type: "rewritten"; readonly beforeBytes: number; readonly afterBytes: number }
+  | { readonly type: "no-room"; readonly neededBytes: number }
+  | undefined;
+
+export type Compacting = Generator<undefined, CompactionResult>;
 
 /** The disk is full or failing. The message tells the operator what to do. */
 export class StorageError extends Error {

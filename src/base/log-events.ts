@@ -24,6 +24,10 @@ const OF_ALL = {
     "The disk is full or failing. The node acknowledges nothing until the disk is fixed, " +
     "then recovers automatically.",
   "storage.recovered": "The disk works again.",
+  "storage.compacted": "The database was rewritten without its unused space.",
+  "storage.uncompacted":
+    "The database could not be made smaller. Nothing is lost, its unused space is reused, and " +
+    "the node tries again.",
   "upgrade.complete":
     "Every node of the group or cluster runs this release, also if it is new. From now on the " +
     "node uses the current file format and rejects earlier releases.",

@@ -3,9 +3,9 @@
  * them, as the container image and `kvnode cluster` do.
  */
 export const RUNTIME_ENVIRONMENT = {
-  // Keeps freed memory in the process, which soon needs it again. Returning it to the system and
-  // reallocating it would cost a few percent of a write's CPU time.
-  MIMALLOC_PURGE_DELAY: "-1",
+  // Returns freed memory to the system after this many ms. A busy node needs it again sooner, and
+  // saves the page faults. With -1 it would never be returned, not even by a full collection.
+  MIMALLOC_PURGE_DELAY: "1000",
   // Runs one full collection after this many idle seconds, and no more. The runtime's later ones
   // discard compiled code, which makes a follower slow again after two idle minutes (see Bun's
   // GarbageCollectionController).

@@ -28,6 +28,7 @@ export class YoungGarbage {
   readonly #clock: Pick<Clock, "nowMs" | "endOfTurn">;
   readonly #collect: () => void;
   #bytes = 0;
+  #totalBytes = 0;
   #scheduled = false;
   #restUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -36,9 +37,15 @@ export class YoungGarbage {
     this.#collect = collect;
   }
 
+  /** All garbage so far, which tells how busy the process is. */
+  get totalBytes(): number {
+    return this.#totalBytes;
+  }
+
   /** Records that about this many bytes will soon be garbage. */
   made(bytes: number): void {
     this.#bytes += bytes;
+    this.#totalBytes += bytes;
     if (this.#bytes >= COLLECT_EVERY_BYTES && !this.#scheduled) {
       this.#scheduled = true;
       this.#clock.endOfTurn(() => this.#run());

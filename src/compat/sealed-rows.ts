@@ -1,7 +1,8 @@
 /**
  * The rows of node files 2 and 3, which hold sealed values. Version 4 keeps their table as
  * `sealed_entries`, because converting millions of rows would pause the node. A key is in only one
- * of the two tables, and moves to the new one when it is next written.
+ * of the two tables, and moves to the new one when it is next written, or when the file is
+ * rewritten in the background (src/storage/compaction.ts).
  */
 import type { Database, Statement } from "bun:sqlite";
 import { crc32 } from "node:zlib";
@@ -18,8 +19,12 @@ export function sealedRows(database: Database): EntryRows {
 
 /** The entries of a version 4 file: those in `rows`, and those left from an earlier version. */
 export function withSealedRows(database: Database, rows: EntryRows): EntryRows {
-  const isEmpty = database.query("SELECT 1 FROM sealed_entries LIMIT 1").get() === null;
-  return isEmpty ? rows : new MixedRows(database, rows);
+  return hasSealedRows(database) ? new MixedRows(database, rows) : rows;
+}
+
+/** Whether a version 4 file has rows from an earlier version. */
+export function hasSealedRows(database: Database): boolean {
+  return database.query("SELECT 1 FROM sealed_entries LIMIT 1").get() !== null;
 }
 
 class MixedRows implements EntryRows {

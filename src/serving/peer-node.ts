@@ -26,6 +26,7 @@ import {
   type LinkMeter,
 } from "../transport/web-socket-network.ts";
 import { injectFaults } from "./faults.ts";
+import { Housekeeping } from "./housekeeping.ts";
 import { loadStorage } from "./load-storage.ts";
 import { type ServeInput, serveProcess } from "./process.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
@@ -128,6 +129,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
         metrics.addRedis(() => redis.counts());
       }
       served.start();
+      closeLast(new Housekeeping({ node, storage, garbage, clock: systemClock, logger }));
       owner?.started({ service: anyKey, port, redisPort: redis?.port });
       return {
         fetch(request) {

@@ -64,7 +64,7 @@ export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
     readonly stalls: ReadStalls;
     /** Aborts when the process is asked to stop. `start` may then reject with its reason. */
     readonly stopping: AbortSignal;
-    /** Registers something to close after the server stops, even on an error. */
+    /** Registers something to close after the server stops, even on an error. Newest first. */
     closeLast(store: { close(): void }): void;
   }): Application | Promise<Application>;
 }
@@ -106,7 +106,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     logger.info("node.stopping", { signal: await stopSignal });
   } finally {
     await endServer(server, connections);
-    for (const store of stores) store.close();
+    for (const store of stores.toReversed()) store.close();
   }
   logger.info("node.stopped");
 }

@@ -65,6 +65,23 @@ export class CommitLog {
     return this.#position;
   }
 
+  /** The size of both files. */
+  get fileBytes(): number {
+    return this.#files.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** Gives up the space that the current span does not use. All others must be checkpointed. */
+  trim(): void {
+    for (const file of this.#files) {
+      const usedBytes = file === this.#file ? this.#position : 0;
+      const bytes = FIRST_BYTES * Math.max(1, Math.ceil(usedBytes / FIRST_BYTES));
+      if (bytes < file.bytes) {
+        file.bytes = bytes;
+        file.disk.truncate(bytes);
+      }
+    }
+  }
+
   /** Encodes the next record to append. The buffer is valid until the next call. */
   encode(changes: readonly LoggedChange[], sealed: boolean): Uint8Array {
     const header = { salt: this.salt, span: this.#span, number: this.#number + 1, sealed };

@@ -4,7 +4,16 @@
  * that the operator believes is stored.
  */
 import { Database } from "bun:sqlite";
-import { closeSync, existsSync, mkdirSync, openSync, renameSync, rmSync, statSync } from "node:fs";
+import {
+  close,
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { StorageError } from "../api/storage.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
@@ -12,6 +21,7 @@ import { toOpeningError } from "./disk-error.ts";
 import { syncFile } from "./drive.ts";
 import { adviceFor, checkAccess } from "./refused-access.ts";
 import { migrate, NODE_SCHEMA, type Schema } from "./schema.ts";
+import { removeWal } from "./wal.ts";
 
 /** The database's name in a node's directory. */
 export const DATABASE_FILE = "kvnode.db";
@@ -48,6 +58,7 @@ export function openDataDirectory(
     const path = join(directory, DATABASE_FILE);
     if (existsSync(path)) {
       checkFile(path, schema);
+      removeLeftovers(path);
     } else {
       checkNoRemains(path, schema);
       createDatabase(path, schema);
@@ -103,9 +114,9 @@ function checkNoRemains(path: string, schema: Schema): void {
  * database that lost its data. The directory lock rules out concurrent attempts.
  */
 function createDatabase(path: string, schema: Schema): void {
-  const unfinished = `${path}.new`;
+  const unfinished = unfinishedPathOf(path);
   try {
-    for (const file of [unfinished, `${unfinished}-journal`]) rmSync(file, { force: true });
+    removeUnfinished(path);
     const database = new Database(unfinished, { create: true, readwrite: true });
     try {
       migrate(database, schema);
@@ -117,6 +128,53 @@ function createDatabase(path: string, schema: Schema): void {
   } catch (error) {
     const known = toOpeningError(error, path, schema.recoveryAdvice);
     throw fileError(known, dirname(path), `${path} can't be created`);
+  }
+}
+
+/** Where a new database is built before it gets its name. */
+export function unfinishedPathOf(path: string): string {
+  return `${path}.new`;
+}
+
+/** Removes a database that was being built. */
+export function removeUnfinished(path: string): void {
+  for (const suffix of ["", "-journal", "-wal"]) {
+    const file = `${unfinishedPathOf(path)}${suffix}`;
+    if (existsSync(file)) freeingInBackground(file, () => rmSync(file));
+  }
+}
+
+/** Removes what a crash left of a rewrite. */
+function removeLeftovers(path: string): void {
+  try {
+    removeUnfinished(path);
+  } catch (error) {
+    throw fileError(error, dirname(path), `${unfinishedPathOf(path)} can't be removed`);
+  }
+}
+
+/**
+ * Replaces a closed database, whose WAL was emptied, with the finished new one. The two must have
+ * the same contents, because a power failure may undo this until the directory is next synced.
+ */
+export function replaceDatabase(path: string): void {
+  removeWal(path);
+  // The old WAL must never reappear beside the new file.
+  syncDirectory(dirname(path));
+  freeingInBackground(path, () => renameSync(unfinishedPathOf(path), path));
+}
+
+/**
+ * Runs `unlink` while the file is open, and closes it on another thread. The system frees the
+ * blocks at the last close, which can take seconds for a large file.
+ */
+function freeingInBackground(path: string, unlink: () => void): void {
+  // Windows can't replace an open file.
+  const handle = process.platform === "win32" ? undefined : openSync(path, "r");
+  try {
+    unlink();
+  } finally {
+    if (handle !== undefined) close(handle, () => {});
   }
 }
 

@@ -4,7 +4,7 @@
  * saves a fifth of a commit's CPU time and a tenth of its latency.
  */
 import { ptr } from "bun:ffi";
-import { closeSync, constants, fdatasyncSync, openSync, writeSync } from "node:fs";
+import { closeSync, constants, fdatasyncSync, ftruncateSync, openSync, writeSync } from "node:fs";
 import { own } from "./drive.ts";
 
 /** O_DIRECT requires file offsets, lengths and memory addresses to be multiples of this. */
@@ -34,6 +34,11 @@ export class DirectFile {
   write(bytes: Uint8Array, position: number): void {
     own.write(this.#handle, bytes, position);
     if (!this.#direct) fdatasyncSync(this.#handle);
+  }
+
+  /** Shortens the file. This need not be durable. */
+  truncate(bytes: number): void {
+    ftruncateSync(this.#handle, bytes);
   }
 
   close(): void {

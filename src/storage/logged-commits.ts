@@ -53,6 +53,7 @@ export class LoggedCommits {
    * Appending instead would build on a state that crash recovery might bring back.
    */
   #failed = false;
+  #appendedBytes = 0;
 
   constructor(options: LoggedCommitsOptions) {
     this.#options = options;
@@ -105,6 +106,7 @@ export class LoggedCommits {
     this.#failed = true;
     log.append(record);
     this.#failed = false;
+    this.#appendedBytes += record.length;
     for (const change of changes) this.#backlog.add(change);
     return true;
   }
@@ -114,6 +116,40 @@ export class LoggedCommits {
     if (tables === this.#tables) return;
     this.#tables = tables;
     this.#failed = true;
+  }
+
+  /** Switches to the connection of a rewritten file, which has everything that the old one had. */
+  continueWith(tables: Tables): void {
+    this.#tables = tables;
+  }
+
+  /** Whether only `transaction` may write to the tables, because the disk has failed. */
+  get failed(): boolean {
+    return this.#failed;
+  }
+
+  /** The total size of all records so far. */
+  get appendedBytes(): number {
+    return this.#appendedBytes;
+  }
+
+  /** The size of the log's files. */
+  get fileBytes(): number {
+    return this.#log?.fileBytes ?? 0;
+  }
+
+  /**
+   * Checkpoints what is in the log without waiting for more commits, and truncates its files.
+   * Commits may run between the steps.
+   */
+  *emptying(): Generator<undefined> {
+    const log = this.#log;
+    if (log === undefined) return;
+    const isBetweenCheckpoints = () => !this.#failed && this.#checkpointing === undefined;
+    yield* this.#finishing(log);
+    if (isBetweenCheckpoints() && !this.#backlog.empty) this.#turn(log);
+    yield* this.#finishing(log);
+    if (isBetweenCheckpoints()) log.trim();
   }
 
   /** Whether the tables have everything. */
@@ -214,14 +250,28 @@ export class LoggedCommits {
   #checkpointTo(log: CommitLog, spanBytes: number): void {
     const checkpointing = this.#checkpointing;
     if (checkpointing === undefined) return;
+    const due = spanBytes * checkpointing.weightPerByte;
+    while (this.#checkpointing !== undefined && checkpointing.weightDone <= due) {
+      this.#advance(log, checkpointing);
+    }
+  }
+
+  /** Completes the checkpoint in progress, if any, unless a commit does so first or fails. */
+  *#finishing(log: CommitLog): Generator<undefined> {
+    const checkpointing = this.#checkpointing;
+    while (checkpointing !== undefined && checkpointing === this.#checkpointing && !this.#failed) {
+      this.#advance(log, checkpointing);
+      yield;
+    }
+  }
+
+  #advance(log: CommitLog, checkpointing: Checkpoint): void {
     // If this throws, a step is lost, and only `transaction` can make up for it.
     this.#failed = true;
-    while (checkpointing.weightDone <= spanBytes * checkpointing.weightPerByte) {
-      const step = checkpointing.steps.next();
-      if (step.done === true) {
-        this.#finish(log, checkpointing.backlog);
-        break;
-      }
+    const step = checkpointing.steps.next();
+    if (step.done === true) {
+      this.#finish(log, checkpointing.backlog);
+    } else {
       checkpointing.weightDone += step.value.weight;
       this.#checkpointStep(checkpointing.backlog, step.value);
     }
@@ -268,9 +318,9 @@ export class LoggedCommits {
 
   #checkpointRow(side: number, key: string, entry: Entry | undefined): void {
     if (entry === undefined) {
-      this.#tables.rows.remove(side, key);
+      this.#tables.writer.remove(side, key);
     } else {
-      this.#tables.rows.put(side, key, entry);
+      this.#tables.writer.put(side, key, entry);
     }
   }
 }

@@ -4,7 +4,7 @@
  *
  * `sides`: a side is one numbered set of a group's entries. `current` is the live state that the
  * group record describes, `incoming` is a snapshot being staged, and `dropped` is garbage that
- * later commits delete. Switching to a snapshot of a million keys therefore changes two rows.
+ * compaction deletes. Switching to a snapshot of a million keys therefore changes two rows.
  *
  * `entries`: from version 4 on it has rowids, which keeps large values out of the B-tree
  * of the keys. The epoch is a double, as it is in memory.

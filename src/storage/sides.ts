@@ -96,6 +96,17 @@ export class Sides {
     delete sides.incoming;
   }
 
+  /** All current and incoming sides, in ascending order. */
+  get kept(): number[] {
+    const sides = [...this.#now().groups.values()].flatMap((each) => Object.values(each));
+    return sides.sort((one, other) => one - other);
+  }
+
+  /** Whether any group has an incoming side. */
+  get staging(): boolean {
+    return [...this.#now().groups.values()].some(({ incoming }) => incoming !== undefined);
+  }
+
   /** Whether `sweep` has work left. */
   get dirty(): boolean {
     return this.#now().dropped.length > 0;

@@ -4,6 +4,7 @@
  */
 
 import {
+  type Compacting,
   type GroupChange,
   type Storage,
   StorageError,
@@ -14,7 +15,8 @@ import { runAtOnce } from "../base/time-slice.ts";
 import { BATCH_VERSION, needsBatchFormat } from "../compat/batch-format.ts";
 import type { Entry } from "../entries/entry.ts";
 import { passesCheck } from "./check-thread.ts";
-import { openDataDirectory } from "./data-directory.ts";
+import { Compaction, type CompactionLimits } from "./compaction.ts";
+import { openDataDirectory, replaceDatabase } from "./data-directory.ts";
 import { type DatabaseOptions, openDatabase } from "./database.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
 import { toOpeningError, toStorageError } from "./disk-error.ts";
@@ -27,8 +29,8 @@ import { BODY_VERSION } from "./schema.ts";
 import { Sides } from "./sides.ts";
 import { Tables } from "./tables.ts";
 
-/** How many entries of dropped sides each commit deletes in addition to its own work. */
-const SWEPT_PER_COMMIT = 200;
+/** A storage with all the optional methods. */
+export type DiskStorage = Required<Storage>;
 
 export interface SqliteOptions extends DatabaseOptions {
   /** Created if it does not exist. */
@@ -37,6 +39,8 @@ export interface SqliteOptions extends DatabaseOptions {
   readonly nodeId: string;
   /** Limits the size of each of the two log files, for tests. 0 disables the log. */
   readonly spanBytesMax?: number;
+  /** Lets tests compact small files. */
+  readonly compactionLimits?: CompactionLimits;
 }
 
 /**
@@ -44,7 +48,7 @@ export interface SqliteOptions extends DatabaseOptions {
  * what to do if the directory is locked, or if its file is damaged, foreign or too new. It never
  * replaces such a file with an empty one.
  */
-export function openSqliteStorage({ directory, nodeId, ...options }: SqliteOptions): Storage {
+export function openSqliteStorage({ directory, nodeId, ...options }: SqliteOptions): DiskStorage {
   const { lock, path } = openDataDirectory(directory, nodeId);
   let storage: SqliteStorage | undefined;
   try {
@@ -70,7 +74,7 @@ export interface Opening {
 export async function openSqliteStorageInSteps(
   { directory, nodeId, ...options }: SqliteOptions,
   opening: Opening,
-): Promise<Storage> {
+): Promise<DiskStorage> {
   const { lock, path } = openDataDirectory(directory, nodeId);
   let storage: SqliteStorage | undefined;
   try {
@@ -102,6 +106,7 @@ class SqliteStorage implements Storage {
   readonly #opened: Opened;
   readonly #connection: Reconnecting<NodeTables>;
   readonly #logged: LoggedCommits;
+  readonly #compaction: Compaction;
   #closed = false;
 
   constructor(opened: Opened) {
@@ -111,6 +116,13 @@ class SqliteStorage implements Storage {
     this.#connection = new Reconnecting((before) => connect(opened, before));
     const { tables } = this.#connection.get();
     this.#logged = new LoggedCommits({ tables, databasePath, spanBytesMax });
+    this.#compaction = new Compaction({
+      path: databasePath,
+      logged: this.#logged,
+      limits: options.compactionLimits,
+      connected: () => this.#connected(),
+      replaceFile: () => this.#replaceFile(),
+    });
   }
 
   /** Must run to its end before any other call. */
@@ -125,7 +137,7 @@ class SqliteStorage implements Storage {
       const { tables } = connected;
       for (const { group, text } of tables.records()) {
         const record = recordFromJson(text);
-        yield { group, record, entries: this.#entriesOf(connected, group) };
+        yield { group, record, entries: this.#entriesOf(group) };
       }
     } catch (error) {
       throw toStorageError(error, this.#opened.path);
@@ -166,10 +178,30 @@ class SqliteStorage implements Storage {
     }
   }
 
+  *compacting(liveBytes: number | undefined): Compacting {
+    try {
+      const connected = this.#connected();
+      // On an idle node, no commit would make up for an earlier failure.
+      if (this.#logged.failed) this.#commitToTables(connected, []);
+      return yield* this.#compaction.pass(liveBytes);
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  /** If this fails, the next call reconnects to whichever file has the database's name. */
+  #replaceFile(): void {
+    this.#connection.get().transactions.emptyWal();
+    this.#connection.close();
+    replaceDatabase(this.#opened.path);
+    this.#logged.continueWith(this.#connection.get().tables);
+  }
+
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
     try {
+      this.#quietly(() => this.#connection.get().tables.mirror?.cancel());
       this.#quietly(() => this.#connected());
       this.#quietly(() => this.#logged.close());
       this.#quietly(() => this.#connection.close());
@@ -204,7 +236,6 @@ class SqliteStorage implements Storage {
       this.#logged.transaction(() => {
         if (version !== undefined) tables.raise(version);
         for (const change of changes) apply(change, connected);
-        sides.sweep(SWEPT_PER_COMMIT);
       });
     } catch (error) {
       sides.forget();
@@ -212,11 +243,12 @@ class SqliteStorage implements Storage {
     }
   }
 
-  *#entriesOf({ sides, tables }: NodeTables, group: number): Generator<Entry> {
-    const side = sides.knownCurrent(group);
-    if (side === undefined) return;
+  *#entriesOf(group: number): Generator<Entry> {
     try {
-      yield* tables.rows.entries(side);
+      // A worker may open a stored group later, after the connection has been replaced.
+      const { sides, tables } = this.#connected();
+      const side = sides.knownCurrent(group);
+      if (side !== undefined) yield* tables.rows.entries(side);
     } catch (error) {
       throw toStorageError(error, this.#opened.path);
     }
@@ -237,11 +269,8 @@ function connect({ path, options }: Opened, before?: NodeTables): NodeTables {
   }
 }
 
-/**
- * Returns undefined if a side must be created, staged, adopted or swept, which needs the tables.
- */
+/** Returns undefined if a side must be created, staged or adopted, which needs the tables. */
 function toLogged(changes: readonly GroupChange[], sides: Sides): LoggedChange[] | undefined {
-  if (sides.dirty) return undefined;
   const logged: LoggedChange[] = [];
   for (const { group, clearIncoming, incoming, adopt, forgotten, entries, record } of changes) {
     if (clearIncoming || adopt || (incoming !== undefined && incoming.length > 0)) {
@@ -265,16 +294,16 @@ function apply(change: GroupChange, { sides, tables }: NodeTables): void {
   if (change.clearIncoming) sides.clearIncoming(group);
   if (incoming.length > 0) {
     const side = sides.incoming(group);
-    for (const entry of incoming) tables.rows.putUnlessNewer(side, entry.key, entry);
+    for (const entry of incoming) tables.writer.putUnlessNewer(side, entry.key, entry);
   }
   if (change.adopt) sides.adopt(group);
   if (forgotten.length > 0) {
     const side = sides.current(group);
-    for (const key of forgotten) tables.rows.remove(side, key);
+    for (const key of forgotten) tables.writer.remove(side, key);
   }
   if (entries.length > 0) {
     const side = sides.current(group);
-    for (const entry of entries) tables.rows.put(side, entry.key, entry);
+    for (const entry of entries) tables.writer.put(side, entry.key, entry);
   }
   if (record) tables.putRecord(group, recordToJson(record));
 }

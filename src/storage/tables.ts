@@ -1,16 +1,32 @@
 /** Reads and writes the rows of a node's database. */
-import type { Database, Statement } from "bun:sqlite";
-import { sealedRows, withSealedRows } from "../compat/sealed-rows.ts";
+import type { Database, SQLQueryBindings, Statement } from "bun:sqlite";
+import { hasSealedRows, sealedRows, withSealedRows } from "../compat/sealed-rows.ts";
 import { BODY_ROWS } from "./body-rows.ts";
 import { logChecksum, recordChecksum } from "./checksum.ts";
 import { DamagedRow } from "./disk-error.ts";
 import { type EntryRows, EntryTable } from "./entry-table.ts";
 import type { LogStart } from "./log-record.ts";
-import { BODY_VERSION, NODE_SCHEMA, raise, versionOf } from "./schema.ts";
+import { BODY_VERSION, NODE_SCHEMA, raise, readPragma, versionOf } from "./schema.ts";
 import { Transactions } from "./transactions.ts";
 
 type RecordColumns = [number, string, number];
 type LogColumns = [number, number, number, number];
+
+/** The statements that change entries, other than those of dropped sides. */
+export type RowWriter = Pick<EntryRows, "put" | "putUnlessNewer" | "remove">;
+
+/** Writes to the tables, and repeats the writes in a copy of them (see rewrite.ts). */
+export interface Mirror extends RowWriter {
+  /** Called after a rollback or a migration, which the copy can't follow. */
+  cancel(): void;
+}
+
+/** The entries of a database, in the format of its version. */
+export function rowsOf(database: Database): EntryRows {
+  return versionOf(database) < BODY_VERSION
+    ? sealedRows(database)
+    : withSealedRows(database, new EntryTable(database, BODY_ROWS));
+}
 
 export class Tables {
   readonly #database: Database;
@@ -24,6 +40,8 @@ export class Tables {
   // These two are read when needed, and forgotten whenever the schema may have changed.
   #version: number | undefined;
   #rows: EntryRows | undefined;
+  /** Set during a rewrite. */
+  mirror: Mirror | undefined;
 
   /** See `DatabaseOptions` for `checkpointPages`. */
   constructor(database: Database, checkpointPages?: number) {
@@ -66,17 +84,29 @@ export class Tables {
 
   /** The entries, in the format of the file's version. */
   get rows(): EntryRows {
-    const database = this.#database;
-    this.#rows ??=
-      this.version < BODY_VERSION
-        ? sealedRows(database)
-        : withSealedRows(database, new EntryTable(database, BODY_ROWS));
+    this.#rows ??= rowsOf(this.#database);
     return this.#rows;
+  }
+
+  /** Entries must be written through this, so that a rewrite in progress gets them too. */
+  get writer(): RowWriter {
+    return this.mirror ?? this.rows;
+  }
+
+  /** Whether the file has the current format, but rows in an earlier one. */
+  get hasSealedRows(): boolean {
+    return this.version >= BODY_VERSION && hasSealedRows(this.#database);
+  }
+
+  /** All rows of a small table. */
+  dump(table: string): SQLQueryBindings[][] {
+    return this.#database.query(`SELECT * FROM ${table}`).values();
   }
 
   #forgetSchema(): void {
     this.#version = undefined;
     this.#rows = undefined;
+    this.mirror?.cancel();
   }
 
   /** Stores a group record's JSON. */
@@ -113,9 +143,16 @@ export class Tables {
 
   /** The size of the database file in bytes. */
   get bytes(): number {
-    const [[bytes]] = this.#database
-      .query("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size")
-      .values() as [[number]];
-    return bytes;
+    return this.#bytesOf("page_count");
+  }
+
+  /** The size of the file's free pages. */
+  get freeBytes(): number {
+    return this.#bytesOf("freelist_count");
+  }
+
+  #bytesOf(pages: string): number {
+    const read = (pragma: string) => Number(readPragma(this.#database, pragma));
+    return read(pages) * read("page_size");
   }
 }

@@ -8,6 +8,7 @@
  * sync, and the caller rewrites the rest after it reopens the database.
  */
 import { type Database, SQLiteError, type Statement } from "bun:sqlite";
+import { invariant } from "../base/invariant.ts";
 import { FLUSHES_DRIVE } from "./drive.ts";
 import { readPragma } from "./schema.ts";
 import { cutWal, syncWal } from "./wal.ts";
@@ -62,7 +63,7 @@ export class Transactions {
       // A transaction is still open if even its rollback failed.
       if (this.#database.inTransaction) this.#database.run("ROLLBACK");
       // Checkpoint first, so that a failure hits a commit that has not been acknowledged.
-      if (this.#frames >= this.#checkpointPages) this.#checkpoint();
+      if (this.#frames >= this.#checkpointPages) this.#checkpoint("PASSIVE");
       this.#sync(synced);
       this.#begin.run();
       work();
@@ -72,6 +73,17 @@ export class Transactions {
     } catch (error) {
       if (mayHaveFailedSync(error)) this.#failure = error;
       this.#undo();
+      throw error;
+    }
+  }
+
+  /** Moves the whole WAL into the database file, makes that durable, and truncates the WAL. */
+  emptyWal(): void {
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      this.#checkpoint("TRUNCATE");
+    } catch (error) {
+      if (mayHaveFailedSync(error)) this.#failure = error;
       throw error;
     }
   }
@@ -88,13 +100,14 @@ export class Transactions {
    * Copies the WAL into the database file; SQLite's automatic checkpoint would hide a failure. The
    * WAL is synced first, because frames that are partly copied must never be truncated.
    */
-  #checkpoint(): void {
+  #checkpoint(mode: "PASSIVE" | "TRUNCATE"): void {
     syncWal(this.#database.filename);
     this.#confirmed = this.#frames;
-    const statement = this.#database.query("PRAGMA wal_checkpoint(PASSIVE)");
+    const statement = this.#database.query(`PRAGMA wal_checkpoint(${mode})`);
     const [[, frames, moved]] = statement.values() as [CheckpointColumns];
     this.#frames = moved === frames ? 0 : frames;
     this.#confirmed = this.#frames;
+    invariant(mode === "PASSIVE" || this.#frames === 0, "no reader holds up a WAL checkpoint");
   }
 
   #note(synced: boolean): void {

@@ -5,7 +5,7 @@
  * are chained by checksums. Recovery reads up to the first invalid frame and keeps everything up to
  * the last commit before it.
  */
-import { closeSync, existsSync, openSync, readSync, truncateSync } from "node:fs";
+import { closeSync, existsSync, openSync, readSync, rmSync, statSync, truncateSync } from "node:fs";
 import { own, syncFile } from "./drive.ts";
 
 const HEADER_BYTES = 32;
@@ -47,6 +47,16 @@ export function syncWal(databasePath: string): void {
   } finally {
     closeSync(handle);
   }
+}
+
+/** The size of the WAL file, or 0 if there is none. */
+export function walBytes(databasePath: string): number {
+  return statSync(walOf(databasePath), { throwIfNoEntry: false })?.size ?? 0;
+}
+
+/** Removes the emptied WAL of a closed database, which the SQLite of macOS leaves behind. */
+export function removeWal(databasePath: string): void {
+  rmSync(walOf(databasePath), { force: true });
 }
 
 /** Truncates the WAL to `frames` frames, so that an open connection can't checkpoint the rest. */

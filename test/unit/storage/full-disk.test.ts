@@ -6,6 +6,7 @@ import { type GroupChange, type Storage, StorageError } from "../../../src/api/s
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { mountSmallDisk, type SmallDisk } from "../../support/small-disk.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
+import { compact } from "./node-files.ts";
 import { changeOf, entriesOf, type Kept, keptBy, StorageModel } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories();
@@ -188,10 +189,10 @@ test("dropped snapshots are deleted incrementally, also after a restart", () => 
   const rewrite = () => {
     const storage = openSqliteStorage({ directory, nodeId: "node" });
     storage.commit([{ ...changeOf([]), incoming: entriesOf("k", 3_000), adopt: true }]);
-    for (let turn = 0; turn < 10; turn++) storage.commit([changeOf([])]);
+    storage.compacting(undefined).next();
     storage.close();
     const again = openSqliteStorage({ directory, nodeId: "node" });
-    for (let turn = 0; turn < 10; turn++) again.commit([changeOf([])]);
+    compact(again);
     expect(keptBy(again.load())[0]?.entries).toHaveLength(3_000);
     again.close();
   };

@@ -9,7 +9,7 @@ import type { Entry } from "../../../src/entries/entry.ts";
 import { PackedEntry } from "../../../src/entries/packed-entry.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
-import { copyTo, databaseIn, keptIn, open, walIn } from "./node-files.ts";
+import { compact, copyTo, databaseIn, keptIn, open, walIn } from "./node-files.ts";
 import { changeOf, entriesOf, StorageModel } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -99,7 +99,7 @@ test("a snapshot that is staged across the marker keeps the newest entry of each
   storage.commit([UPGRADE_MARKER, changeOf(entriesOf("dropped-too", 300))]);
   storage.commit(staged([entry("a", 4), entry("b", 7)]));
   storage.commit([{ ...changeOf([]), adopt: true }]);
-  for (let sweep = 0; sweep < 3; sweep++) storage.commit([changeOf([])]);
+  compact(storage);
   storage.close();
   expect(keptIn(directory)[0]?.entries).toEqual([entry("a", 5), entry("b", 7)]);
   expect(

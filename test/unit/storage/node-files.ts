@@ -1,8 +1,9 @@
 /** Helpers for copying and reading the files in a node's directory. */
 import { copyFileSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import type { GroupChange } from "../../../src/api/storage.ts";
-import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
+import type { CompactionResult, GroupChange } from "../../../src/api/storage.ts";
+import { runAtOnce } from "../../../src/base/time-slice.ts";
+import { type DiskStorage, openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { type Kept, keptBy, StorageModel } from "./storage-model.ts";
 
 /** The default span size, and small ones that fill quickly and cause constant checkpoints. */
@@ -21,6 +22,34 @@ export const filesOf = (directory: string) => [
   ...[databaseIn(directory), walIn(directory)],
   ...logsIn(directory),
 ];
+
+/** Runs one pass of compaction to its end. */
+export const compact = (storage: DiskStorage, liveBytes?: number) =>
+  runAtOnce(storage.compacting(liveBytes));
+
+/** Limits under which even the smallest files are compacted. */
+export const EAGER = { compactionLimits: { keptBytes: 0, gainBytes: 0 } };
+
+/**
+ * Returns a function that runs some steps of an endless series of passes, on a storage opened with
+ * EAGER. Every other pass rewrites the file, because it is told that no data is left.
+ */
+export function compactEndlessly(storage: DiskStorage): (steps: number) => CompactionResult[] {
+  let passes = 0;
+  let pass = storage.compacting(0);
+  return (steps) => {
+    const results: CompactionResult[] = [];
+    for (let step = 0; step < steps; step++) {
+      const { done, value } = pass.next();
+      if (done) {
+        passes += 1;
+        pass = storage.compacting(passes % 2 === 0 ? 0 : Number.MAX_SAFE_INTEGER);
+        if (value !== undefined) results.push(value);
+      }
+    }
+    return results;
+  };
+}
 
 export const remove = (directory: string) => rmSync(directory, { recursive: true });
 

@@ -5,12 +5,13 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { RecordChange } from "../../../src/api/controller-store.ts";
-import { type GroupChange, UPGRADE_MARKER } from "../../../src/api/storage.ts";
+import { type GroupChange, StorageError, UPGRADE_MARKER } from "../../../src/api/storage.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { CrashRun, type StoreKind } from "./emulated-disk/crash-run.ts";
 import { interceptSystemCalls, type SystemCalls } from "./emulated-disk/system-calls.ts";
+import { compactEndlessly, EAGER } from "./node-files.ts";
 import {
   arbitraryChanges,
   arbitraryRecord,
@@ -37,15 +38,28 @@ afterAll(() => {
 /** The WAL is checkpointed either every few commits or almost never. */
 const arbitraryWal = fc.constantFrom(8, 200);
 
+/** How many files were rewritten, in all runs. */
+let rewrites = 0;
+
+/** `compactionSteps` run before each commit. */
 const nodeStorage = (
   spanBytesMax: number,
   checkpointPages: number,
+  compactionSteps = 0,
 ): StoreKind<readonly GroupChange[]> => ({
   open(directory) {
     const options = { directory, nodeId: "node", spanBytesMax, checkpointPages };
-    const storage = openSqliteStorage(options);
+    const storage = openSqliteStorage({ ...options, ...EAGER });
+    const compact = compactEndlessly(storage);
     return {
-      commit: (changes) => storage.commit(changes),
+      commit(changes) {
+        try {
+          rewrites += compact(compactionSteps).length;
+        } catch (error) {
+          if (!(error instanceof StorageError)) throw error;
+        }
+        storage.commit(changes);
+      },
       found: () => keptBy(storage.load()),
       close: () => storage.close(),
     };
@@ -128,12 +142,15 @@ const FAILING: readonly (readonly [string, RegExp])[] = [
   ["of any kind", /^/],
 ];
 
-/** Each run starts from a seed, which is printed on failure and reproduces the run. */
+const LIVES = Number(process.env.LIVES ?? 10);
+
+/** Returns how many syncs failed. A failing run prints its seed, which reproduces it. */
 function assertAll<Changes>(
   files: RegExp,
   commits: fc.Arbitrary<readonly Changes[]>,
   kind: fc.Arbitrary<StoreKind<Changes>>,
-): void {
+  numRuns = LIVES,
+): number {
   let failures = 0;
   const share = fc.constantFrom(0.03, 0.1, 0.3);
   fc.assert(
@@ -147,9 +164,9 @@ function assertAll<Changes>(
       }
       failures += now.failures;
     }),
-    { numRuns: Number(process.env.LIVES ?? 10), endOnFailure: true, includeErrorInReport: true },
+    { numRuns, endOnFailure: true, includeErrorInReport: true },
   );
-  expect(failures).toBeGreaterThan(0);
+  return failures;
 }
 
 describe.if(typeof intercepted !== "string")("after failed syncs and a power cut", () => {
@@ -159,11 +176,20 @@ describe.if(typeof intercepted !== "string")("after failed syncs and a power cut
       const spans = which === "of the log" ? [4_000, 16_000] : [0, 4_000, 16_000];
       const nodes = fc.tuple(fc.constantFrom(...spans), arbitraryWal);
       const kinds = nodes.map(([span, pages]) => nodeStorage(span, pages));
-      assertAll(files, arbitraryCommits, kinds);
+      expect(assertAll(files, arbitraryCommits, kinds)).toBeGreaterThan(0);
     });
   }
 
+  test("during compaction, a node has everything that it committed", () => {
+    const steps = fc.constantFrom(3, 7, 20);
+    const nodes = fc.tuple(fc.constantFrom(0, 4_000, 16_000), arbitraryWal, steps);
+    const kinds = nodes.map((options) => nodeStorage(...options));
+    const runs = Math.ceil(LIVES / FAILING.length);
+    for (const [, files] of FAILING) assertAll(files, arbitraryCommits, kinds, runs);
+    expect(rewrites).toBeGreaterThan(0);
+  });
+
   test("of any kind, a controller has all its decisions", () => {
-    assertAll(/^/, arbitraryRecords, arbitraryWal.map(controllerStore));
+    expect(assertAll(/^/, arbitraryRecords, arbitraryWal.map(controllerStore))).toBeGreaterThan(0);
   });
 });

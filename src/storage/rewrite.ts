@@ -1,0 +1,170 @@
+/**
+ * Copies a database's live rows into a new file, a few at a time, while commits continue.
+ *
+ * Rows are copied in order of side and key. A write to a row that the copy has passed goes to both
+ * files; any other is picked up later. So the copy ends however fast the node writes. The new file
+ * is not trusted until it is complete and synced. It has no journal, and any failure discards it.
+ */
+import { Database } from "bun:sqlite";
+import { chmodSync, closeSync, openSync, statSync } from "node:fs";
+import type { Entry } from "../entries/entry.ts";
+import { compareKeys } from "../entries/key-order.ts";
+import { sizeOf } from "../entries/packed-entry.ts";
+import { removeUnfinished, unfinishedPathOf } from "./data-directory.ts";
+import { syncFile } from "./drive.ts";
+import { type EntryRows, ROW_BYTES } from "./entry-table.ts";
+import { NODE_SCHEMA, raise } from "./schema.ts";
+import { type Mirror, rowsOf, type Tables } from "./tables.ts";
+
+/** How much one step copies, which takes about a millisecond. */
+const STEP_BYTES = 24 * 1024;
+/** The new file is synced this often, so that no sync has much to wait for. */
+const SYNC_EVERY_BYTES = 1024 * 1024;
+const PAGE_BYTES = 4_096;
+/** The tables other than the entries, which are small enough to copy in the last step. */
+const SMALL_TABLES = ["groups", "sides", "log"];
+
+export class Rewrite implements Mirror {
+  readonly #source: Tables;
+  readonly #sourcePath: string;
+  /** Undefined once the rewrite has ended. */
+  #target: { readonly database: Database; readonly rows: EntryRows } | undefined;
+  /** The last row copied. Null stands for the start of the side. */
+  #side = 0;
+  #key: string | null = null;
+  #unsyncedBytes = 0;
+  /** Why a write could not be repeated in the new file. */
+  #failure: unknown;
+
+  constructor(source: Tables, sourcePath: string) {
+    this.#source = source;
+    this.#sourcePath = sourcePath;
+    removeUnfinished(sourcePath);
+    const database = new Database(unfinishedPathOf(sourcePath), { create: true, readwrite: true });
+    try {
+      chmodSync(database.filename, statSync(sourcePath).mode);
+      for (const pragma of [
+        "locking_mode = EXCLUSIVE",
+        "journal_mode = OFF",
+        "synchronous = FULL",
+      ]) {
+        database.run(`PRAGMA ${pragma}`);
+      }
+      database.run("BEGIN");
+      database.run(`PRAGMA application_id = ${NODE_SCHEMA.applicationId}`);
+      raise(database, NODE_SCHEMA, source.version);
+      this.#target = { database, rows: rowsOf(database) };
+    } catch (error) {
+      database.close(true);
+      removeUnfinished(sourcePath);
+      throw error;
+    }
+    source.mirror = this;
+  }
+
+  /** Whether the rewrite can continue. Throws the error that ended it, if the new file failed. */
+  isActive(): boolean {
+    if (this.#failure !== undefined) throw this.#failure;
+    return this.#target !== undefined;
+  }
+
+  /** Copies a few rows of these sides, in ascending order. Returns false when none are left. */
+  step(sides: readonly number[]): boolean {
+    const side = sides.find((each) => each >= this.#side);
+    if (this.#target === undefined) return false;
+    const { database, rows } = this.#target;
+    if (side !== this.#side) this.#startSide(side ?? Number.POSITIVE_INFINITY);
+    if (side === undefined) return false;
+    if (this.#unsyncedBytes >= SYNC_EVERY_BYTES) {
+      database.run("COMMIT; BEGIN");
+      this.#unsyncedBytes = 0;
+      return true;
+    }
+    const page = this.#source.rows.page(side, this.#key, STEP_BYTES);
+    for (const entry of page) {
+      rows.put(side, entry.key, entry);
+      this.#key = entry.key;
+      this.#unsyncedBytes += sizeOf(entry) + ROW_BYTES;
+    }
+    if (page.length === 0) this.#startSide(side + 1);
+    return true;
+  }
+
+  /**
+   * Completes the new file and makes it durable. It then equals the database, apart from the rows
+   * of dropped sides, until the next transaction.
+   */
+  finish(): void {
+    if (this.#target === undefined) return;
+    const { database } = this.#target;
+    for (const table of SMALL_TABLES) {
+      for (const row of this.#source.dump(table)) {
+        database.query(`INSERT INTO ${table} VALUES (${row.map(() => "?")})`).run(...row);
+      }
+    }
+    database.run("COMMIT");
+    // Switching later would need a rollback journal under the database's own name.
+    database.run("PRAGMA journal_mode = WAL");
+    this.#end();
+    const handle = openSync(unfinishedPathOf(this.#sourcePath), "r+");
+    try {
+      syncFile(handle);
+    } finally {
+      closeSync(handle);
+    }
+  }
+
+  /** Removes the new file, unless it has been renamed. It never throws. */
+  cancel(): void {
+    try {
+      this.#end();
+      removeUnfinished(this.#sourcePath);
+    } catch {
+      // The next rewrite or start removes the file.
+    }
+  }
+
+  put(side: number, key: string, entry: Entry): void {
+    this.#source.rows.put(side, key, entry);
+    this.#repeat(side, key, (rows) => rows.put(side, key, entry));
+  }
+
+  putUnlessNewer(side: number, key: string, entry: Entry): void {
+    this.#source.rows.putUnlessNewer(side, key, entry);
+    this.#repeat(side, key, (rows) => rows.putUnlessNewer(side, key, entry));
+  }
+
+  remove(side: number, key: string): void {
+    this.#source.rows.remove(side, key);
+    this.#repeat(side, key, (rows) => rows.remove(side, key));
+  }
+
+  /** A failure of the new file must not fail the commit, so it is reported by `isActive`. */
+  #repeat(side: number, key: string, write: (rows: EntryRows) => void): void {
+    const isPassed =
+      side === this.#side
+        ? this.#key !== null && compareKeys(key, this.#key) <= 0
+        : side < this.#side;
+    if (!isPassed || this.#target === undefined) return;
+    try {
+      write(this.#target.rows);
+      this.#unsyncedBytes += PAGE_BYTES;
+    } catch (error) {
+      this.#failure = error;
+      this.cancel();
+    }
+  }
+
+  #startSide(side: number): void {
+    this.#side = side;
+    this.#key = null;
+  }
+
+  #end(): void {
+    const target = this.#target;
+    if (target === undefined) return;
+    this.#target = undefined;
+    this.#source.mirror = undefined;
+    target.database.close(true);
+  }
+}
