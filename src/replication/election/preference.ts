@@ -31,11 +31,13 @@ export function advantageOf(other: Contender, own: Contender): Advantage | undef
   return isFaster && !isAhead(own.voteState, other.voteState) ? "a faster disk" : undefined;
 }
 
-/** Whether `own` would have to fetch much from `other`, or everything if its epoch is older. */
+/** Whether `own` would have to fetch much. It fetches everything if it is older or stale. */
 function isAhead(other: VoteState, own: VoteState): boolean {
-  return other.synced === own.synced
-    ? completeUpTo(other) - completeUpTo(own) > LAG_MAX
-    : other.synced > own.synced;
+  if (other.synced !== own.synced) {
+    return other.synced > own.synced;
+  }
+  const isStale = completeUpTo(own) < (other.horizon ?? 0);
+  return isStale || completeUpTo(other) - completeUpTo(own) > LAG_MAX;
 }
 
 /** An epoch's leader has no gaps, although the watermark that it stored trails its entries. */
