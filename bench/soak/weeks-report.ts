@@ -97,19 +97,19 @@ export function reportRuns(
 
 function targetsOf(run: RunRecord, weeks: number): Figure[] {
   const figure = inPart(nameOf(run));
+  // In the first weeks, the runtime's heap and the commit log still grow to their working size.
+  const middleWeek = Math.ceil(weeks / 2);
   const growths = (["residentBytes", "diskBytes"] as const).map((measure) => {
-    // The first week is the warm-up.
-    const nodes = [...Map.groupBy(run.samples, ({ node }) => node).values()].map((samples) =>
-      [2, weeks].map((week) => {
-        const own = samples.filter(({ phase }) => phase === weekName(week));
-        return middle(own.map((sample) => sample[measure] / MEBIBYTE));
-      }),
-    );
-    const growth = highest(nodes.map(([first = 0, last = 0]) => last - first));
-    const base = highest(nodes.map(([first = 0]) => first));
-    const atMost = GROWTH_MIB_MAX[measure] + GROWTH_SHARE_MAX * base;
-    const name = `${measure === "diskBytes" ? "disk" : "memory"} growth, week 2 to ${weeks}`;
-    return figure(name, growth, "MiB", { digits: 1, atMost });
+    // A leader needs more than a follower, and roles change, so only the largest node counts.
+    const [first = 0, last = 0] = [middleWeek, weeks].map((week) => {
+      const samples = run.samples.filter(({ phase }) => phase === weekName(week));
+      const nodes = [...Map.groupBy(samples, ({ node }) => node).values()];
+      return highest(nodes.map((own) => middle(own.map((each) => each[measure] / MEBIBYTE))));
+    });
+    const atMost = GROWTH_MIB_MAX[measure] + GROWTH_SHARE_MAX * first;
+    const what = measure === "diskBytes" ? "disk" : "memory";
+    const name = `${what} growth, week ${middleWeek} to ${weeks}`;
+    return figure(name, last - first, "MiB", { digits: 1, atMost });
   });
   const slowest = highest(secondsOf(run, "failover"));
   const target = { digits: 2, atMost: FAILOVER_SECONDS_MAX };
