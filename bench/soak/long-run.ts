@@ -14,7 +14,7 @@ import type { Session } from "../runner/session.ts";
 import { count } from "../runner/words.ts";
 import { type KvnodeDeployment, startKvnode } from "../systems/kvnode.ts";
 import { listKeys, OWN_PREFIX } from "./keys.ts";
-import { diskBytesOf, Monitor, tombstonesOf } from "./monitor.ts";
+import { diskBytesOf, Monitor } from "./monitor.ts";
 import type { SoakOptions } from "./options.ts";
 import { Traffic } from "./traffic.ts";
 import { RECOVERY, type RunRecord, type Timed, weekName } from "./weeks-report.ts";
@@ -30,8 +30,12 @@ const LOADED_TTL_SECONDS = 365 * 86_400;
 const SHORT_ABSENCE_HOURS = 6;
 const LONG_ABSENCE_DAYS = 3;
 const OUTAGE_DAYS = 3;
-/** How much longer than the long absence the leader may take to purge tombstones. */
+/** How late the leader may purge tombstones. */
 const PURGE_MS_MAX = 15_000;
+/** The leader counts as purging once it keeps fewer than this share of the tombstones. */
+const KEPT_SHARE = 0.75;
+/** The lower limit of TOMBSTONE_MAX_AGE, per key. */
+const AGE_MS_PER_KEY = 0.005;
 
 export class LongRun {
   readonly #session: Session;
@@ -61,7 +65,7 @@ export class LongRun {
   static async run(session: Session, options: RunOptions, records: RunRecord[]): Promise<void> {
     const name = `${count(options.keys)} keys`;
     const onDisk = options.storage === "disk";
-    const settings: Record<string, string> = { TOMBSTONE_MAX_AGE: `${options.dayMs}ms` };
+    const settings: Record<string, string> = { TOMBSTONE_MAX_AGE: `${tombstoneAgeMs(options)}ms` };
     await using deployment = await session.deploy(name, (at) =>
       startKvnode({
         ...{ ...at, followers: 2, quorum: 1, resp: true, onDisk, numbered: true },
@@ -129,15 +133,16 @@ export class LongRun {
     this.#group.resume(slot);
   }
 
-  /** Waits for days, and until the leader has dropped most tombstones of that time. */
+  /** Waits for days, and until the leader has dropped tombstones that the absent node lacks. */
   async #untilPurged(): Promise<void> {
     const { sessions } = this.#traffic;
     const before = sessions.started;
     await this.#sleep(LONG_ABSENCE_DAYS * this.#options.dayMs);
-    for (const deadlineMs = performance.now() + PURGE_MS_MAX; ; await this.#sleep(100)) {
-      const tombstones = tombstonesOf(await this.#group.findLeader());
+    const deadlineMs = performance.now() + tombstoneAgeMs(this.#options) / KEPT_SHARE + PURGE_MS_MAX;
+    for (; ; await this.#sleep(100)) {
+      const tombstones = (await this.#group.findLeader()).tombstones ?? Number.NaN;
       const ended = sessions.started - before;
-      if (tombstones < ended / 2) return;
+      if (tombstones < KEPT_SHARE * ended) return;
       if (performance.now() < deadlineMs && !Number.isNaN(tombstones)) continue;
       const found = Number.isNaN(tombstones) ? "an unreported number" : count(tombstones);
       const detail = `${found} after ${count(ended)} sessions`;
@@ -202,6 +207,11 @@ export class LongRun {
     this.#session.signal.throwIfAborted();
     await Bun.sleep(Math.max(0, ms));
   }
+}
+
+/** A day, unless a rebuild needs more: one that takes four times this age has to start again. */
+function tombstoneAgeMs({ dayMs, keys }: RunOptions): number {
+  return Math.ceil(Math.max(dayMs, keys * AGE_MS_PER_KEY));
 }
 
 /** Writes the keys, and returns their number and what they cost on the largest node. */

@@ -62,7 +62,7 @@ export class Monitor implements Disposable {
       residentBytes: residentBytes(group.processIdOf(slot)),
       peakBytes: peakResidentBytes(group.processIdOf(slot)),
       diskBytes: diskBytesOf(group.directoryOf(slot)),
-      tombstones: tombstonesOf(status),
+      tombstones: status?.tombstones ?? Number.NaN,
     });
   }
 
@@ -82,11 +82,6 @@ export class Monitor implements Disposable {
     // A step fails while its node is not running.
     for (; !this.#stopped; await Bun.sleep(pauseMs)) await step().catch(() => {});
   }
-}
-
-/** NaN if the node did not respond, or is of a release that does not report them. */
-export function tombstonesOf(status: object | undefined): number {
-  return (status as { tombstones?: number } | undefined)?.tombstones ?? Number.NaN;
 }
 
 /** The total size of the files in a data directory; 0 without one. */

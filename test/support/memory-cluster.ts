@@ -24,6 +24,8 @@ export interface MemoryClusterOptions {
   /** By default there is no automatic failover. */
   readonly failoverMs?: number;
   readonly linkQueueBytes?: number;
+  /** Unlimited by default. */
+  readonly tombstoneMaxAgeMs?: number;
   /** Called for each node that starts. The default is in-memory storage. */
   readonly createStorage?: (nodeId: string) => Storage;
   /** Used by every node. The default discards all lines. */
@@ -104,6 +106,7 @@ export class MemoryCluster extends VirtualWorld {
       maxDelayMs: options.maxDelayMs ?? 0,
       replicationTimeoutMs: options.replicationTimeoutMs ?? 2_000,
       failoverMs: options.failoverMs,
+      tombstoneMaxAgeMs: options.tombstoneMaxAgeMs,
       linkQueueBytes: options.linkQueueBytes ?? 16 * 1024 * 1024,
       pendingBytes: 64 * 1024 * 1024,
     };

@@ -28,6 +28,8 @@ export interface MemoryPartitionedOptions {
   readonly seed?: number;
   readonly pendingBytes?: number;
   readonly linkQueueBytes?: number;
+  /** Unlimited by default. */
+  readonly tombstoneMaxAgeMs?: number;
   /** Called for each worker that starts. The default is in-memory storage. */
   readonly createStorage?: (nodeId: string) => Storage;
   readonly logger?: Logger;
@@ -149,6 +151,7 @@ export class MemoryPartitioned extends VirtualWorld {
         minDelayMs: 0,
         maxDelayMs: 0,
         replicationTimeoutMs: TIMEOUT_MS,
+        tombstoneMaxAgeMs: options.tombstoneMaxAgeMs,
         linkQueueBytes: options.linkQueueBytes ?? 16 * 1024 * 1024,
         pendingBytes: options.pendingBytes ?? 64 * 1024 * 1024,
       });
