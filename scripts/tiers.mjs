@@ -14,6 +14,8 @@ export const SLOW_FILES = [
   // These start a simulator process for each injected bug.
   "test/simulation/{schedules,stories,transactions}/**",
   "test/simulation/partitioned/schedules/**",
+  // Seven weeks on the virtual clock.
+  "test/simulation/weeks.test.ts",
   // Installs, and deployments with systemd, HAProxy, Prometheus and Kubernetes.
   "test/package/install.test.ts",
   "test/process/recipe/recipe.test.ts",

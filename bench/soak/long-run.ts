@@ -138,7 +138,8 @@ export class LongRun {
     const { sessions } = this.#traffic;
     const before = sessions.started;
     await this.#sleep(LONG_ABSENCE_DAYS * this.#options.dayMs);
-    const deadlineMs = performance.now() + tombstoneAgeMs(this.#options) / KEPT_SHARE + PURGE_MS_MAX;
+    const deadlineMs =
+      performance.now() + tombstoneAgeMs(this.#options) / KEPT_SHARE + PURGE_MS_MAX;
     for (; ; await this.#sleep(100)) {
       const tombstones = (await this.#group.findLeader()).tombstones ?? Number.NaN;
       const ended = sessions.started - before;
