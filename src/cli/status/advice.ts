@@ -139,6 +139,21 @@ export function quorumWarning({ leader }: Group, flags: TlsFlags): Note | undefi
   return note(`warning: ${risk} To change that:`, command);
 }
 
+/** Without FAILOVER_TIMEOUT, only an operator can move leadership off a slow disk. */
+export function slowLeaderAdvice({ leader, members }: Group, flags: TlsFlags): Note | undefined {
+  if (!leader?.status?.disk?.slow || leader.status.automaticFailover) return undefined;
+  const faster = votersOf(members).find(
+    ({ status }) => status.ready && status.disk?.slow === false,
+  );
+  if (faster === undefined) return undefined;
+  const { needsForce, followersLacking } = planRecovery(members, faster);
+  if (needsForce || followersLacking > 0) return undefined;
+  return note(
+    "Every write waits for the leader's slow disk. To move leadership to a faster one:",
+    promoteCommand({ ...flags, node: faster.url }, false),
+  );
+}
+
 /** Names the members that an incomplete upgrade waits for. Earlier releases omit `upgraded`. */
 export function upgradeNote({ members }: Group): Note | undefined {
   const reports = members.map(({ status }) => status?.upgraded);

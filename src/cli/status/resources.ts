@@ -34,8 +34,8 @@ export function printResources(nodes: readonly NodeResources[]): void {
 
 function rowOf(resources: NodeResources, memory: MemoryStatus): string[] {
   const { node, durable, tombstones = 0, tombstoneBytes = 0, disk, stalls } = resources;
-  const { usedBytes, limitBytes, evictedKeys, refusedWrites } = memory;
-  const share = `${Math.floor((100 * usedBytes) / limitBytes)}% of ${size(limitBytes)}`;
+  const { limitBytes, evictedKeys, refusedWrites } = memory;
+  const share = `${percentOf(memory)}% of ${size(limitBytes)}`;
   const longestMs = stalls?.longestMs ?? 0;
   return [
     node,
@@ -82,13 +82,21 @@ function warningsOf(resources: NodeResources): string[] {
   ].filter((warning) => warning !== false);
 }
 
-function memoryWarning({ full, eviction }: MemoryStatus): string {
+function memoryWarning(memory: MemoryStatus): string {
   const effect =
-    eviction === "none" ? "writes that add data are refused" : "keys with a TTL are evicted";
-  const state = full
-    ? `MAX_MEMORY is reached, so ${effect}.`
-    : `Memory is above ${100 * MEMORY_HIGH}% of MAX_MEMORY; at 100%, ${effect}.`;
+    memory.eviction === "none"
+      ? "writes that add data are refused"
+      : "keys with a TTL are evicted, or writes are refused if there are none";
+  // A node that evicts hovers just below its limit.
+  const state =
+    percentOf(memory) >= 100
+      ? `MAX_MEMORY is reached, so ${effect}.`
+      : `Memory is above ${100 * MEMORY_HIGH}% of MAX_MEMORY; at 100%, ${effect}.`;
   return `${state} Delete keys or raise the limit.`;
+}
+
+function percentOf({ usedBytes, limitBytes }: MemoryStatus): number {
+  return Math.round((100 * usedBytes) / limitBytes);
 }
 
 function isHigh({ usedBytes, limitBytes }: MemoryStatus): boolean {

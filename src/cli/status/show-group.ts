@@ -4,7 +4,7 @@ import { duration } from "../../base/words.ts";
 import type { ClientOptions } from "../client-options.ts";
 import { type Group, type Member, nameOf } from "../group.ts";
 import { colors, printJson, printLine, printTable } from "../output.ts";
-import { quorumWarning, recoveryAdvice, upgradeNote } from "./advice.ts";
+import { quorumWarning, recoveryAdvice, slowLeaderAdvice, upgradeNote } from "./advice.ts";
 import { type Note, notReady, printNotes, reportsOf } from "./notes.ts";
 import { votersOf } from "./recovery.ts";
 import { printResources, resourcesJson, resourceWarnings } from "./resources.ts";
@@ -44,6 +44,7 @@ function notesOf(group: Group, options: ClientOptions): Note[] {
     ...resourceWarnings(nodes),
     ...reportsOf(nodes, ({ possibleLoss }) => possibleLoss.map((loss) => `warning: ${loss}`)),
     quorumWarning(group, options),
+    slowLeaderAdvice(group, options),
     recoveryAdvice(group, options),
   ].filter((note) => note !== undefined);
 }

@@ -4,7 +4,12 @@ import { quorumRisk } from "../../../src/api/quorum-risk.ts";
 import type { ControllerStatus, StatusAnswer } from "../../../src/api/status.ts";
 import type { Member } from "../../../src/cli/group.ts";
 import { adviceOf } from "../../../src/cli/partitioned/cluster-notes.ts";
-import { quorumWarning, recoveryAdvice, upgradeNote } from "../../../src/cli/status/advice.ts";
+import {
+  quorumWarning,
+  recoveryAdvice,
+  slowLeaderAdvice,
+  upgradeNote,
+} from "../../../src/cli/status/advice.ts";
 
 const ADDRESSES = ["http://a", "http://b", "http://c"];
 type Own = Partial<StatusAnswer> | undefined;
@@ -74,6 +79,20 @@ test("a safer quorum is advised only if enough followers are synced for it", () 
   const fix = ["kvnode quorum 1 --node http://a"];
   expect([commandsFor(0, 0), commandsFor(0, 1)]).toEqual([[], fix]);
   expect([commandsFor(2, 1), commandsFor(2, 2)]).toEqual([[], fix]);
+});
+
+test("leadership is moved off a slow disk only to a faster one, and only if that is safe", () => {
+  const commandsFor = (writeQuorum: number, ...slow: (boolean | undefined)[]) => {
+    const base = { members: ADDRESSES, writeQuorum, durable: true, ready: true, followers: [] };
+    const members = slow.map((is, at) => {
+      const status = is === undefined ? is : { ...base, epoch: 1, disk: { slow: is } };
+      return { address: ADDRESSES[at], url: ADDRESSES[at], status } as unknown as Member;
+    });
+    return slowLeaderAdvice({ members, leader: members[0], reportedLeader: null }, {})?.commands;
+  };
+  expect(commandsFor(1, true, true, false)).toEqual(["kvnode promote --node http://c"]);
+  expect(commandsFor(1, true, true, true)).toBeUndefined();
+  expect(commandsFor(0, true, false, DOWN)).toBeUndefined();
 });
 
 test("the advice for lost partitions depends on the workers' disks", () => {

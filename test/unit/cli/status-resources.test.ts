@@ -16,7 +16,7 @@ function warningsFor(...nodes: readonly Partial<NodeResources>[]): string[] {
 
 test.each<[string, Partial<NodeResources>, RegExp]>([
   ["high memory", { memory: memory({ usedBytes: 801 }) }, /at 100%, writes .* refused/],
-  ["eviction", { memory: memory({ usedBytes: 1_000, full: true, eviction: "expiring" }) }, /evict/],
+  ["eviction", { memory: memory({ usedBytes: 999, eviction: "expiring" }) }, /reached.*evicted/],
   ["tombstones", { tombstoneBytes: 101 }, /Start the nodes that are down/],
   ["a slow disk", { disk: { commitMs: 200, slow: true } }, /disk is slow/],
   ["a long stall", { stalls: { count: 1, totalMs: 1_000, longestMs: 1_000 } }, /stalled/],
