@@ -41,6 +41,7 @@ const PURE_BASE =
 const PURE_REPLICATION =
   "^src/replication/(" +
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
+  "clock/reports|" +
   "follower/(follower|before|changes|incoming|room|watermark|holding)|" +
   "tombstone-(dropper|limits)|" +
   "election/(preference|vote-count|votes|state-merge))\\.ts$";

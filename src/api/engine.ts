@@ -38,6 +38,8 @@ export interface Engine {
   committed(): void;
   /** Called about twice a second. */
   tick(): void;
+  /** Replicates the group clock now, even while writes are refused. */
+  storeClock(): void;
   /** Refuses the waiting requests whose deadline has passed. */
   expire(nowMs: number): void;
   /** Refuses all waiting requests, because the leadership has ended. */

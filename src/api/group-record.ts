@@ -32,6 +32,16 @@ export interface GroupIdentity {
   readonly firstQuorum: number;
 }
 
+/** What the group clock and a node's wall clock showed at one moment. */
+export interface ClockReading {
+  /** The epoch of the leader whose clock this was. */
+  readonly epoch: number;
+  /** A lower bound on that clock, in ms. */
+  readonly clockMs: number;
+  /** The wall clock, in ms since 1970. */
+  readonly timeOfDayMs: number;
+}
+
 export interface GroupRecord {
   /** Undefined until this node has joined a group. */
   readonly identity: GroupIdentity | undefined;
@@ -65,6 +75,8 @@ export interface GroupRecord {
    * that an older state considers committed, so no part of an older state is kept.
    */
   readonly forcedEpoch: number;
+  /** The time at which the record was stored. Absent before the upgrade marker or the first TTL. */
+  readonly clock?: ClockReading | undefined;
 }
 
 /** Returns the record of an empty node with a new incarnation. */

@@ -75,6 +75,15 @@ const ENGINE_BUGS = {
   "added-in-doubles": "a 64-bit counter is added in floating point",
 } as const;
 
+/** Bugs in how the group clock counts the time for which the whole group was down. */
+const DOWNTIME_BUGS = {
+  "one-report": "the group clock advances after a restart although only one node reports the time",
+  "largest-report": "the group clock advances to the largest report instead of the smallest",
+  "stale-report": "a node that missed an election reports the time of an earlier leader's clock",
+  "downtime-shown": "a restarted node shows keys that expired while it was down",
+  "downtime-ages-records": "downtime counts toward the retention of idempotency keys",
+} as const;
+
 /** Bugs that need a cluster with a controller. */
 export const CLUSTER_BUGS = {
   "earlier-forgotten": "an election asks only the members of the newest generation",
@@ -92,6 +101,7 @@ export const INJECTED_BUGS = {
   ...TRANSACTION_BUGS,
   ...BARRIER_BUGS,
   ...ENGINE_BUGS,
+  ...DOWNTIME_BUGS,
   ...CLUSTER_BUGS,
 } as const;
 

@@ -4,6 +4,7 @@
 import type { Cancel } from "../base/clock.ts";
 import type { KvError } from "../base/errors.ts";
 import type { Entry, Write } from "../entries/entry.ts";
+import type { GroupMetadata } from "../entries/group-metadata.ts";
 import type { Replica } from "../entries/replica.ts";
 import type { MemoryPressure } from "./memory.ts";
 
@@ -13,6 +14,16 @@ export interface Waiter {
   committed(acks: number, required: number): void;
   /** The batch may or may not survive. */
   indeterminate(error: KvError): void;
+}
+
+/** The time that passed while the whole group was down (replication/clock). */
+export interface Downtime {
+  /** How much of the group clock is downtime, in ms. */
+  readonly totalMs: number;
+  /** Throws `recovering` while it is undecided whether this expiry time passed during downtime. */
+  checkExpiry(expiresAtMs: number): void;
+  /** Rules out any further advance, because the clock is being stored with the returned fields. */
+  fix(): Pick<GroupMetadata, "epoch" | "originMs">;
 }
 
 /** What the engine needs from the leader of its group. */
@@ -49,6 +60,7 @@ export interface Proposer {
   checkUpgraded(wereAll: boolean): void;
   /** The group clock in ms. */
   clockMs(): number;
+  readonly downtime: Downtime;
   /** The deadline for a request that starts to wait now. `Engine.expire` will be called for it. */
   deadlineMs(): number;
   after(delayMs: number, run: () => void): Cancel;

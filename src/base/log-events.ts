@@ -92,6 +92,12 @@ const OF_NODES_AND_WORKERS = {
   "takeover.defers":
     "The node could win the election, but lets a better candidate go first. `reason` says why.",
   "leader.leads": "The node became leader in this epoch.",
+  "clock.advanced":
+    "After a restart, the group clock advanced by `downtimeMs`, the smallest of the nodes' " +
+    "reports. If `largestMs` is much larger, check the nodes' wall clocks.",
+  "clock.unconfirmed":
+    "Too few nodes reported the time after a restart, so the downtime does not count and keys " +
+    "expire that much later.",
   "leader.deposed": "The node stepped down and follows the leader of a later epoch.",
   "leader.handed_over": "The node completed a planned handover of leadership.",
   "leader.slow":

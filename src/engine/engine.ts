@@ -72,6 +72,7 @@ class LeaderEngine implements Engine {
   async read(key: string): Promise<ReadEntry | undefined> {
     const leader = this.#leader;
     const entry = await leader.readCommitted(key);
+    if (entry?.expiresAtMs !== undefined) leader.downtime.checkExpiry(entry.expiresAtMs);
     return entry && isHidden(entry, leader) ? undefined : readAt(entry, () => leader.clockMs());
   }
 
@@ -83,6 +84,10 @@ class LeaderEngine implements Engine {
   tick(): void {
     this.#expiry.sweep();
     this.#guard.retry();
+  }
+
+  storeClock(): void {
+    this.#leader.propose([this.#clock.store()], undefined);
   }
 
   expire(nowMs: number): void {

@@ -15,6 +15,7 @@ import {
   REMEMBERED_MS,
   REMEMBERED_MS_MIN,
   recordedMs,
+  requestClockMs,
 } from "./request-record.ts";
 import type { StoredClock } from "./stored-clock.ts";
 
@@ -47,7 +48,7 @@ export class Expiry {
       return;
     }
     const clockMs = leader.clockMs();
-    const forgetUpTo = this.#forgetUpTo(clockMs);
+    const forgetUpTo = this.#forgetUpTo(requestClockMs(clockMs, leader.downtime));
     const records = this.#tombstonesFor(replica.expiredInternalKeys(forgetUpTo, REMOVED_AT_ONCE));
     const keys = this.#tombstonesFor(replica.expiredKeys(clockMs, REMOVED_AT_ONCE));
     if (INJECTED_BUG === "cutoff-apart" && records.length > 0) {

@@ -14,6 +14,7 @@ import {
   REMEMBERED_MS,
   type RequestRecord,
   recordKeyOf,
+  requestClockMs,
 } from "./request-record.ts";
 import type { DraftResult } from "./results.ts";
 import type { View } from "./view.ts";
@@ -80,14 +81,14 @@ export function remember(
 ): void {
   const { once, results, wrote } = applied;
   const record = { fingerprint: once.fingerprint, results, wrote, required: leader.writeQuorum };
-  putRecord({ id: once, record }, view, leader.replica);
+  putRecord({ id: once, record }, view, leader);
 }
 
 /** Writes a record. Throws `overloaded` if there are too many. */
 export function putRecord(
   { id, record }: { readonly id: RequestId; readonly record: RequestRecord },
   view: View,
-  replica: Replica,
+  { replica, downtime }: Proposer,
 ): void {
   if (replica.internalKeys >= REMEMBERED_MAX) {
     throw refusal(
@@ -97,5 +98,6 @@ export function putRecord(
     );
   }
   const value = encodeRecord(record);
-  view.put(recordKeyOf(id.idempotencyKey), { value }, view.expiryOf(REMEMBERED_MS));
+  const expiresAtMs = Math.ceil(requestClockMs(view.clockMs, downtime) + REMEMBERED_MS);
+  view.put(recordKeyOf(id.idempotencyKey), { value }, expiresAtMs);
 }

@@ -2,6 +2,8 @@
  * The record of a request that has an idempotency key. It is an entry in the same batch as the
  * request's writes, so any later leader has either both or neither.
  */
+import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { Downtime } from "../api/proposer.ts";
 import type { Entry } from "../entries/entry.ts";
 import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
 import { fromJson, toJson } from "../entries/value.ts";
@@ -46,7 +48,15 @@ export function isRecordKey(key: string): boolean {
   return key.startsWith(PREFIX);
 }
 
-/** Returns when the recorded request was applied, in ms by the group clock. */
+/**
+ * Returns the time by which records age: the group clock without downtime. A client cannot retry
+ * while the group is down, so its record must still be there afterward.
+ */
+export function requestClockMs(clockMs: number, downtime: Downtime): number {
+  return INJECTED_BUG === "downtime-ages-records" ? clockMs : clockMs - downtime.totalMs;
+}
+
+/** Returns when the recorded request was applied, in ms by the request clock. */
 export function recordedMs({ expiresAtMs = 0 }: Entry): number {
   return expiresAtMs - REMEMBERED_MS;
 }

@@ -7,7 +7,7 @@ import type { InDoubtRequest, Settled } from "../api/transaction.ts";
 import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
 import { findRecord, putRecord, recordKeysOf } from "./idempotency.ts";
 import type { KeyTest, Request } from "./request.ts";
-import { REMEMBERED_MS } from "./request-record.ts";
+import { REMEMBERED_MS, requestClockMs } from "./request-record.ts";
 import type { View } from "./view.ts";
 
 export class SettleRequest implements Request {
@@ -37,7 +37,8 @@ export class SettleRequest implements Request {
     return false;
   }
 
-  evaluate(view: View, { replica }: Proposer): void {
+  evaluate(view: View, leader: Proposer): void {
+    const { replica, downtime } = leader;
     const request = this.#request;
     const found = findRecord(request, replica);
     if (found !== undefined) {
@@ -47,8 +48,8 @@ export class SettleRequest implements Request {
     }
     // The cutoff need not be committed: it only rises, and a higher one only makes this `unknown`.
     const { forgottenMs } = metadataOf(replica.get(METADATA_KEY));
-    if (!mayBeForgotten(request, forgottenMs, view.clockMs)) {
-      putRecord({ id: request, record: { void: true } }, view, replica);
+    if (!mayBeForgotten(request, forgottenMs, requestClockMs(view.clockMs, downtime))) {
+      putRecord({ id: request, record: { void: true } }, view, leader);
       this.#settled = { outcome: "void" };
     }
   }
@@ -64,8 +65,8 @@ export class SettleRequest implements Request {
 
 /**
  * A request's record may have been evicted if it was sent before the newest evicted request was
- * applied. If no record was ever evicted, its age is irrelevant. The group clock stops while no
- * node runs, so the request may even appear older than the clock.
+ * applied. If no record was ever evicted, its age is irrelevant. The request clock stops while
+ * the group is down, so the request may even appear older than the clock.
  */
 function mayBeForgotten({ ageMs }: InDoubtRequest, forgottenMs: number, clockMs: number): boolean {
   if (forgottenMs === 0) {

@@ -17,7 +17,7 @@ import { METADATA_KEY, metadataOf, metadataToValue } from "../entries/group-meta
 /** How often the clock is stored. After an election, keys may expire this much too late. */
 const CLOCK_EVERY_MS = 1_000;
 
-type Leader = Pick<Proposer, "replica" | "sequence" | "isCommitted" | "clockMs">;
+type Leader = Pick<Proposer, "replica" | "sequence" | "isCommitted" | "clockMs" | "downtime">;
 
 export class StoredClock {
   readonly #leader: Leader;
@@ -67,7 +67,12 @@ export class StoredClock {
     this.#proposed ??= { sequence: leader.sequence + 1, clockMs };
     this.#proposedMs = clockMs;
     this.#exists = true;
-    const metadata = { clockMs, forgottenMs: Math.max(forgottenMs, known.forgottenMs) };
+    const metadata = {
+      ...leader.downtime.fix(),
+      clockMs,
+      downtimeMs: leader.downtime.totalMs,
+      forgottenMs: Math.max(forgottenMs, known.forgottenMs),
+    };
     return { key: METADATA_KEY, value: metadataToValue(metadata) };
   }
 }

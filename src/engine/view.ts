@@ -18,7 +18,7 @@ export interface Item extends Write {
   readonly value: string;
 }
 
-export type Source = Pick<Proposer, "replica" | "partitioned" | "clockMs">;
+export type Source = Pick<Proposer, "replica" | "partitioned" | "clockMs" | "downtime">;
 
 export class View {
   readonly #source: Source;
@@ -98,6 +98,7 @@ export class View {
     const entry = this.#source.replica.get(key);
     if (entry === undefined || isHidden(entry, this.#source)) return undefined;
     const { value, type, expiresAtMs, epoch, sequence } = entry;
+    if (expiresAtMs !== undefined) this.#source.downtime.checkExpiry(expiresAtMs);
     const clientVersion = versionOf(entry);
     const read = { key, value, type, expiresAtMs, clientVersion, epoch, sequence };
     this.#read ??= new ByKey();

@@ -11,12 +11,21 @@
 /** How much slower a follower's clock runs. This exceeds the drift of any working clock. */
 const SLOWER = 1 / 1_000;
 
+/** A time that a leader has stored. */
+interface StoredTime {
+  readonly clockMs: number;
+  readonly epoch: number;
+  /** That leader's epoch if it is certain, which tells two leaders' equal times apart. */
+  readonly author?: number | undefined;
+}
+
 export class GroupClock {
   #baseMs = 0;
   #atMs: number | undefined;
   /** The last time received, and the epoch of the leader that stored it. */
   #receivedMs = 0;
   #epoch = 0;
+  #author: number | undefined;
   #leads = false;
 
   /** Whether a time has been received. */
@@ -34,8 +43,8 @@ export class GroupClock {
   }
 
   /** Records the time stored by this epoch's leader, which is a lower bound on the group clock. */
-  observe({ clockMs, epoch }: { clockMs: number; epoch: number }, nowMs: number): void {
-    if (this.#atMs !== undefined && clockMs === this.#receivedMs) {
+  observe({ clockMs, epoch, author }: StoredTime, nowMs: number): void {
+    if (this.#atMs !== undefined && clockMs === this.#receivedMs && author === this.#author) {
       // Already received. An election may have stored the same time again.
       return;
     }
@@ -46,6 +55,12 @@ export class GroupClock {
     }
     this.#receivedMs = clockMs;
     this.#epoch = epoch;
+    this.#author = author;
+  }
+
+  /** Moves a leader's clock forward by the time for which the group was down. */
+  advance(downtimeMs: number): void {
+    this.#baseMs += downtimeMs;
   }
 
   /** Makes this node's own clock the group clock, because it leads in this epoch. */

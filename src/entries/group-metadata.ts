@@ -11,15 +11,27 @@ export const METADATA_KEY = `${INTERNAL_PREFIX}facts`;
 
 export interface GroupMetadata {
   /**
-   * The group clock in milliseconds. It advances while there is a leader, and never faster than
-   * real time. Everything expires by this clock, so the nodes' own clocks need not agree.
+   * The group clock in milliseconds. It never advances faster than real time. Keys expire by this
+   * clock, so the nodes' own clocks need not agree.
    */
   readonly clockMs: number;
-  /** The time of the newest request whose idempotency key was evicted, or 0 if none was. */
+  /** How much of `clockMs` is downtime. Idempotency keys age by the rest, the *request clock*. */
+  readonly downtimeMs: number;
+  /** By the request clock, the time of the newest request whose key was evicted; 0 if none was. */
   readonly forgottenMs: number;
+  /**
+   * The epoch of the leader that wrote this. An election may change the entry's own epoch. Absent
+   * before the upgrade marker.
+   */
+  readonly epoch?: number | undefined;
+  /**
+   * The wall-clock time at which that leader's clock would have shown 0. It is the latest according
+   * to at least two members, so one wrong clock cannot make it too early.
+   */
+  readonly originMs?: number | undefined;
 }
 
-const NO_METADATA: GroupMetadata = { clockMs: 0, forgottenMs: 0 };
+const NO_METADATA: GroupMetadata = { clockMs: 0, downtimeMs: 0, forgottenMs: 0 };
 
 /** Decodes the metadata entry. Without one, it returns the values of a new group. */
 export function metadataOf(entry: Entry | undefined): GroupMetadata {
@@ -27,6 +39,8 @@ export function metadataOf(entry: Entry | undefined): GroupMetadata {
 }
 
 /** Encodes the value of the entry at METADATA_KEY. */
-export function metadataToValue({ clockMs, forgottenMs }: GroupMetadata): string {
-  return JSON.stringify({ clockMs: Math.floor(clockMs), forgottenMs: Math.floor(forgottenMs) });
+export function metadataToValue(metadata: Partial<GroupMetadata>): string {
+  const { clockMs = 0, forgottenMs = 0, downtimeMs, epoch, originMs } = metadata;
+  const times = { clockMs: Math.floor(clockMs), forgottenMs: Math.floor(forgottenMs) };
+  return JSON.stringify({ ...times, downtimeMs: downtimeMs || undefined, epoch, originMs });
 }

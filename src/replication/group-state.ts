@@ -13,10 +13,9 @@ import type { Change, GroupChange, Storage, StoredGroup } from "../api/storage.t
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { type Random, randomId } from "../base/random.ts";
-import { GroupClock } from "../entries/group-clock.ts";
-import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
 import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
 import type { Replica } from "../entries/replica.ts";
+import { ClockKeeper } from "./clock/clock-keeper.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 import type { VoteState } from "./election/vote-count.ts";
 import { withIncarnationRecords } from "./election/votes.ts";
@@ -95,10 +94,10 @@ export class GroupState {
   /** Set while this node is the leader. */
   leader: GroupLeader | undefined;
   readonly tombstoneLimits: TombstoneLimits;
+  readonly clock: ClockKeeper;
   readonly #participant: Participant;
   readonly #room: Room;
   readonly #keeper: RecordKeeper;
-  readonly #clock = new GroupClock();
   #follower: GroupFollower;
   #assigned: GroupAssignment | undefined;
   #afterwards: (() => void)[] = [];
@@ -115,9 +114,10 @@ export class GroupState {
     const kept = stored === undefined ? blank : { ...blank, ...stored.record };
     const known = INJECTED_BUG === "old-copy-kept" ? { ...kept, copy } : kept;
     const remembers = known.synced > 0 && known.copy === copy;
-    this.#keeper = new RecordKeeper(remembers ? known : blank);
+    this.#keeper = new RecordKeeper(remembers ? known : blank, () => this.clock.toStore());
     const holding = remembers && stored ? holdingOf(stored) : undefined;
     this.#follower = new GroupFollower(options.group, holding, this.#room);
+    this.clock = new ClockKeeper(this);
     if (options.discards === true || (stored !== undefined && known.copy !== copy)) {
       this.#keeper.stage({ clearIncoming: true, adopt: true });
     }
@@ -239,30 +239,6 @@ export class GroupState {
   /** Resolves when this turn's changes are stored. */
   stored(): Promise<void> {
     return new Promise((resolve) => this.afterwards(resolve));
-  }
-
-  /**
-   * Called periodically to sync the group clock with the time in the metadata entry. If no time is
-   * stored, the clock starts at `first`, which only a leader may pass.
-   */
-  syncClock(first = 0): void {
-    const stored = INJECTED_BUG === "lives-anew" ? undefined : this.replica.get(METADATA_KEY);
-    const clockMs = Math.max(first, metadataOf(stored).clockMs);
-    const nowMs = this.options.clock.nowMs();
-    if (clockMs > 0) {
-      this.#clock.observe({ clockMs, epoch: stored?.epoch ?? 0 }, nowMs);
-    }
-    if (this.leader !== undefined) {
-      this.#clock.lead(this.leader.epoch, nowMs);
-    }
-  }
-
-  /** The group clock in ms, as known to this node. */
-  clockMs(): number {
-    if (!this.#clock.started) {
-      this.syncClock();
-    }
-    return this.#clock.read(this.options.clock.nowMs());
   }
 
   get incarnationRecords(): readonly IncarnationRecord[] {

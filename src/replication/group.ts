@@ -122,9 +122,14 @@ export class Group implements Participant {
     return { tombstones, tombstoneBytes, catchingUp, rebuilding };
   }
 
-  /** Reads a key from this replica. */
+  /** Reads a key from this replica. Throws if it may have expired while this node was down. */
   read(key: string): ReadEntry | undefined {
-    return readAt(this.#state.shown.get(key), this.#clockMs);
+    const entry = this.#state.shown.get(key);
+    const read = readAt(entry, this.#hiddenUpToMs);
+    if (read === undefined && entry?.expiresAtMs !== undefined) {
+      this.#state.clock.checkExpiry(entry.expiresAtMs);
+    }
+    return read;
   }
 
   get expiryStats(): ExpiryStats {
@@ -135,7 +140,7 @@ export class Group implements Participant {
   peek(key: string): BodyBytes | undefined {
     const body = this.#state.shown.peek?.(key);
     const expiresAtMs = body && expiryAt(body.bytes, body.bodyStart);
-    return expiresAtMs !== undefined && expiresAtMs <= this.#clockMs() ? undefined : body;
+    return expiresAtMs !== undefined && expiresAtMs <= this.#hiddenUpToMs() ? undefined : body;
   }
 
   /** Returns a page of this replica's live entries; see Replica.list. */
@@ -145,7 +150,7 @@ export class Group implements Participant {
 
   /** Converts entries of this replica to the form that clients read, and skips expired ones. */
   readAll(entries: Iterable<Entry>): Iterable<ReadEntry> {
-    return readAll(entries, this.#clockMs);
+    return readAll(entries, this.#hiddenUpToMs);
   }
 
   /**
@@ -199,6 +204,9 @@ export class Group implements Participant {
   }
 
   readonly #clockMs = (): number => this.barriers.clockMs();
+
+  /** Reads and listings show no key that expires by this time. Watches and backups still do. */
+  readonly #hiddenUpToMs = (): number => Math.max(this.#state.clock.suspectedMs(), this.#clockMs());
 
   /** Why the leader sends this replica no data, if it has paused replication. */
   get pauseReason(): string | undefined {
@@ -276,7 +284,7 @@ export class Group implements Participant {
 
   /** Called periodically. */
   tick(): void {
-    this.#state.syncClock();
+    this.#state.clock.sync();
     this.#countMemory();
     this.#memoryReports.send(this.#countedBytes, true);
     const { tombstoneLimits, options, holding } = this.#state;

@@ -7,7 +7,7 @@
  */
 
 import type { DiskStatus } from "../api/disk.ts";
-import type { GroupIdentity, IncarnationRecord } from "../api/group-record.ts";
+import type { ClockReading, GroupIdentity, IncarnationRecord } from "../api/group-record.ts";
 import type { Entry } from "../entries/entry.ts";
 import type { FetchedPage } from "./election/state-merge.ts";
 import type { VoteState } from "./election/vote-count.ts";
@@ -122,6 +122,8 @@ export interface StateMessage {
   readonly leader: string;
   /** Whether the sender has the upgrade marker. Always false in protocol 3. */
   readonly upgraded: boolean;
+  /** The present time according to the sender; see clock/DESIGN.md. Absent in protocol 3. */
+  readonly clock?: ClockReading | undefined;
 }
 
 /** Passes the upgrade marker from a leader to a follower that lacks it. It has no answer. */
@@ -150,6 +152,8 @@ export interface VoteMessage extends OfEpoch {
   readonly type: "vote";
   readonly number: number;
   readonly voteState: VoteState;
+  /** See StateMessage. */
+  readonly clock?: ClockReading | undefined;
 }
 
 /** Rejects a message because the sender has seen a higher epoch. */

@@ -5,7 +5,7 @@
  * needs.
  */
 
-import type { GroupRecord } from "../api/group-record.ts";
+import type { ClockReading, GroupRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Change, GroupChange } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
@@ -27,8 +27,11 @@ export class RecordKeeper {
   #refreshes = false;
   #storedMs = Number.NEGATIVE_INFINITY;
   #staged: Change[] = [];
+  readonly #readClock: () => ClockReading | undefined;
 
-  constructor(record: GroupRecord) {
+  /** `readClock` returns the time to store with the record. */
+  constructor(record: GroupRecord, readClock: () => ClockReading | undefined = () => undefined) {
+    this.#readClock = readClock;
     this.#record = record;
     this.#watermark = record.watermark;
     this.#commitWatermark = record.commitWatermark;
@@ -112,7 +115,9 @@ export class RecordKeeper {
       this.#changed = false;
       this.#storedMs = nowMs;
       this.#storedCommit = this.#commitWatermark;
-      changes.push({ group, record: stored(this.record) });
+      const reading = this.#readClock();
+      const record = stored(this.record);
+      changes.push({ group, record: reading ? { ...record, clock: reading } : record });
     }
     return changes;
   }

@@ -7,6 +7,7 @@
  * is recognized regardless of what follows.
  */
 
+import type { ClockReading } from "../api/group-record.ts";
 import { OLD_PROTOCOL, PROTOCOL, type Protocol } from "../api/protocol.ts";
 import {
   BYTES,
@@ -147,6 +148,8 @@ const WITH_ENTRIES = withEntries(ENTRIES);
 /** The fields of `preVote` in both protocols. */
 const PRE_VOTE = { group: UINT32, copy: COUNT, generation: COUNT };
 
+const CLOCK = optional(fields<ClockReading>({ epoch: EPOCH, clockMs: COUNT, timeOfDayMs: COUNT }));
+
 /** The fields of `state` in both protocols. */
 const STATE = {
   copy: COUNT,
@@ -169,7 +172,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     vouched: COUNT,
     forcedEpoch: EPOCH,
   }),
-  state: inEpoch("state", { ...STATE, upgraded: FLAG }),
+  state: inEpoch("state", { ...STATE, upgraded: FLAG, clock: CLOCK }),
   requestVote: inEpoch("requestVote", {
     identity: IDENTITY,
     slot: UINT32,
@@ -179,7 +182,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     incarnation: NAME,
     blank: FLAG,
   }),
-  vote: inEpoch("vote", { number: COUNT, voteState: VOTE_STATE }),
+  vote: inEpoch("vote", { number: COUNT, voteState: VOTE_STATE, clock: CLOCK }),
   fenced: inEpoch("fenced", { promised: EPOCH }),
   fetch: inEpoch("fetch", { above: COUNT }),
   fetched: WITH_ENTRIES.fetched,
@@ -220,8 +223,8 @@ const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
   preVote: plain("preVote", { ...PRE_VOTE, defers: constant(undefined) }),
   ping: plain("ping", { disk: constant(undefined) }),
   pong: plain("pong", { receivedBytes: COUNT, disk: constant(undefined) }),
-  state: inEpoch("state", { ...STATE, voteState: OLD_VOTE_STATE, upgraded: constant(false) }),
-  vote: inEpoch("vote", { number: COUNT, voteState: OLD_VOTE_STATE }),
+  state: inEpoch("state", { ...STATE, voteState: OLD_VOTE_STATE, upgraded: constant(false), clock: constant(undefined) }),
+  vote: inEpoch("vote", { number: COUNT, voteState: OLD_VOTE_STATE, clock: constant(undefined) }),
   page: inEpoch("page", { page: OLD_PAGE, incarnationRecords: INCARNATION_RECORDS }),
   compared: inEpoch("compared", { ...comparedWith(OLD_ENTRIES), horizon: constant(undefined) }),
   heartbeat: inEpoch("heartbeat", {

@@ -58,6 +58,10 @@ const identity = fc
 const note = { slot: uint32, incarnation: name, epoch, sequence: count };
 const incarnationRecords = fc.array(fc.record(note), { maxLength: 4 });
 const quorum = fc.record({ writes: uint32, elections: uint32, target: uint32 });
+const clock = fc.option(fc.record({ epoch, clockMs: count, timeOfDayMs: count }), {
+  nil: undefined,
+});
+
 const voteState = fc.record({
   ...{ blank: fc.boolean(), incarnation: name, before: epoch, led: epoch, synced: epoch },
   ...{ watermark: count, commitWatermark: count, sequence: count, quorum, incarnationRecords },
@@ -110,6 +114,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     building: fc.option(fc.record({ epoch, watermark: count, pagedTo: count }), { nil: undefined }),
     leader: name,
     upgraded: fc.boolean(),
+    clock,
   }),
   memory: fc.record({
     type: fc.constant("memory"),
@@ -131,7 +136,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     incarnation: name,
     blank: fc.boolean(),
   }),
-  vote: fc.record({ type: fc.constant("vote"), ...scope, number: count, voteState }),
+  vote: fc.record({ type: fc.constant("vote"), ...scope, number: count, voteState, clock }),
   fenced: fc.record({ type: fc.constant("fenced"), ...scope, promised: epoch }),
   fetch: fc.record({ type: fc.constant("fetch"), ...scope, above: count }),
   fetched: fc.record({

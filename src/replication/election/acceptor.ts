@@ -145,7 +145,8 @@ export class Acceptor {
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
         const { group } = state.options;
-        link.send({ type: "vote", group, epoch, number, voteState: state.voteState });
+        const clock = state.clock.report();
+        link.send({ type: "vote", group, epoch, number, voteState: state.voteState, clock });
       }
     });
   }
@@ -258,6 +259,7 @@ export class Acceptor {
       building: leads ? undefined : follower.core.summary.building,
       leader: leads || wins ? options.address : (follower.leadership?.address ?? ""),
       upgraded: options.pool.builds.upgraded,
+      clock: this.#state.clock.report(),
     });
   }
 

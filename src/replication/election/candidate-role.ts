@@ -4,6 +4,7 @@
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import { LeaderClock } from "../clock/leader-clock.ts";
 import type { GroupState } from "../group-state.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import type { Member } from "../members.ts";
@@ -57,6 +58,7 @@ export class CandidateRole {
       campaign,
       state: this.#state,
       links,
+      leaderClock: new LeaderClock(this.#state),
       onOutcome: (outcome) => this.#onOutcome(outcome),
     });
     this.#links = links;
@@ -103,6 +105,7 @@ export class CandidateRole {
     const { epoch, stateMerge, known } = won.victory;
     // A rival with a higher epoch may have arrived in the same turn.
     if (this.#candidate === won.candidate && this.#mayLead(epoch)) {
+      won.candidate?.leaderClock.elected();
       this.#state.update({ ...this.#state.record, ...known });
       this.#inherit(epoch, stateMerge.finish(), false);
     }
@@ -191,7 +194,8 @@ export class CandidateRole {
     candidate.stop();
     this.#candidate = undefined;
     this.#links = undefined;
-    this.#parts.onElected({ ...won, identity, links, manual: candidate.manual });
+    const { manual, leaderClock } = candidate;
+    this.#parts.onElected({ ...won, identity, links, manual, leaderClock });
     this.#promotion?.resolve();
     this.#promotion = undefined;
   }

@@ -13,6 +13,7 @@
 
 import type { KvError } from "../../base/errors.ts";
 import { epochWithin, nextEpoch } from "../../entries/epoch.ts";
+import type { LeaderClock } from "../clock/leader-clock.ts";
 import type { GroupState } from "../group-state.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import type {
@@ -49,6 +50,8 @@ export interface CandidateOptions {
   readonly campaign: Campaign;
   readonly state: GroupState;
   readonly links: PeerLinks;
+  /** Collects the members' reports of the time. */
+  readonly leaderClock: LeaderClock;
   /** Called at most once. */
   onOutcome(outcome: Outcome): void;
 }
@@ -105,6 +108,10 @@ export class Candidate {
     return this.#campaign.manual !== undefined;
   }
 
+  get leaderClock(): LeaderClock {
+    return this.#options.leaderClock;
+  }
+
   start(): void {
     this.#links.peers.forEach((peer, index) => {
       if (peer.connected) {
@@ -144,6 +151,7 @@ export class Candidate {
 
   message(index: number, message: AnswerMessage): void {
     const slot = this.#links.slotOf(index);
+    this.#options.leaderClock.receive(message);
     if (message.type === "state") {
       this.#onState(slot, message);
     } else if (message.epoch === this.#epoch && this.voting) {

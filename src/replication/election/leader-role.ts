@@ -3,6 +3,7 @@
 import type { Assignment } from "../../api/assignment.ts";
 import type { GroupIdentity } from "../../api/group-record.ts";
 import { generationOf } from "../../entries/epoch.ts";
+import type { LeaderClock } from "../clock/leader-clock.ts";
 import type { GroupState } from "../group-state.ts";
 import { GroupLeader } from "../leader/group-leader.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
@@ -23,6 +24,7 @@ export interface Elected {
   readonly manual: boolean;
   /** The candidate's links, which now belong to the leader. */
   readonly links: PeerLinks;
+  readonly leaderClock: LeaderClock;
 }
 
 export interface LeaderRoleParts {
@@ -75,7 +77,8 @@ export class LeaderRole {
     return this.#retired;
   }
 
-  start({ epoch, identity, inherited, bootstrapped, manual, links: voterLinks }: Elected): void {
+  start({ links: voterLinks, leaderClock, ...elected }: Elected): void {
+    const { epoch, identity, inherited, bootstrapped, manual } = elected;
     const state = this.#state;
     const { options, quorum } = state;
     const { slot, incarnation, forcedEpoch } = state.record;
@@ -91,7 +94,7 @@ export class LeaderRole {
         members: members.map((member) => member.slot),
         copies: new Map(assignment?.members.map((member) => [member.slot, member.copy])),
       },
-      { ...options, links, host: state, fenced: (promised) => this.#fenced(promised) },
+      { ...options, links, leaderClock, host: state, fenced: (promised) => this.#fenced(promised) },
     );
     state.leader = leader;
     if (links !== voterLinks) {

@@ -70,9 +70,9 @@ export class ReadBarriers {
   clockMs(): number {
     const reached = this.#reached;
     if (reached === undefined || INJECTED_BUG === "barrier-own-clock") {
-      return this.#state.clockMs();
+      return this.#state.clock.read();
     }
-    return this.#serving ? reached.clockMs : Math.max(reached.clockMs, this.#state.clockMs());
+    return this.#serving ? reached.clockMs : Math.max(reached.clockMs, this.#state.clock.read());
   }
 
   /** Handles the leader's answer. */

@@ -48,7 +48,7 @@ export class BarrierAnswers {
     const sequence =
       INJECTED_BUG === "barrier-at-commit" ? leader.commitWatermark : leader.sequence;
     // Expiry times are whole milliseconds, so rounding down changes no key's state.
-    const clockMs = Math.floor(host.clockMs());
+    const clockMs = Math.floor(host.clock.read());
     sender.stopSparing(follower);
     links.peers[follower]?.send({ type: "barrier", group, epoch, number, sequence, clockMs });
   }

@@ -5,7 +5,7 @@
  */
 
 import type { Engine } from "../../api/engine.ts";
-import type { Proposer, Waiter } from "../../api/proposer.ts";
+import type { Downtime, Proposer, Waiter } from "../../api/proposer.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { Entry, Write } from "../../entries/entry.ts";
@@ -35,6 +35,7 @@ export class Clients implements Proposer {
   readonly replica: Replica;
   readonly epoch: number;
   readonly partitioned: boolean;
+  readonly downtime: Downtime;
   readonly reads: Reads;
   readonly memory: GroupMemory;
   readonly engine: Engine;
@@ -52,6 +53,7 @@ export class Clients implements Proposer {
     this.replica = leadership.replica;
     this.epoch = leader.epoch;
     this.partitioned = leader.assigned;
+    this.downtime = parts.leaderClock;
     this.reads = new Reads(parts);
     this.#quorumChange = new QuorumChange(parts);
     this.#handover = new Handover({ clock, busy: () => leader.pendingCount > 0 });
@@ -127,7 +129,7 @@ export class Clients implements Proposer {
   }
 
   clockMs(): number {
-    return this.#parts.host.clockMs();
+    return this.#parts.host.clock.read();
   }
 
   deadlineMs(): number {

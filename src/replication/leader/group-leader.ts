@@ -194,7 +194,9 @@ export class GroupLeader {
 
   /** Announces this leader to the members that are already connected. */
   start(): void {
-    this.#options.host.syncClock(1);
+    if (this.#options.leaderClock.start(this.leadership.members.length)) {
+      this.engine.storeClock();
+    }
     this.#joining.start();
     this.#options.links.peers.forEach((peer, index) => {
       if (peer.connected) {
@@ -220,7 +222,9 @@ export class GroupLeader {
    */
   tick(): void {
     this.#clients.memory.review();
-    this.engine.tick();
+    if (!this.#options.leaderClock.waits(this.refusal === undefined)) {
+      this.engine.tick();
+    }
     this.#sender.purge.tick();
     if (!this.#sender.quiet) {
       this.#sender.requestHeartbeat();
@@ -278,6 +282,9 @@ export class GroupLeader {
         this.#clients.memory.reported(index, message);
         break;
       case "state":
+        if (this.#options.leaderClock.joined(message)) {
+          this.engine.storeClock();
+        }
         this.#joining.onState(index, message);
         break;
       case "incarnationRecorded":

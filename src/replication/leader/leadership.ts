@@ -7,6 +7,7 @@ import type { Logger } from "../../base/log.ts";
 import type { Random } from "../../base/random.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
+import type { LeaderClock } from "../clock/leader-clock.ts";
 import type { DiskMonitor } from "../disk-monitor.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import type { Memory } from "../memory.ts";
@@ -50,11 +51,7 @@ export interface LeaderHost {
   /** Adds an incarnation record to the next transaction and calls back when it is stored. */
   recordIncarnation(incarnationRecord: IncarnationRecord, kept: () => void): void;
   /** The group clock in ms, as known to this node. */
-  clockMs(): number;
-  /**
-   * Syncs the group clock with the metadata entry, or starts it at `first` if no time is stored.
-   */
-  syncClock(first: number): void;
+  readonly clock: { read(): number };
   /** Warns the operator that acknowledged writes may be lost. */
   possibleLoss(sentence: string): void;
   /** Reports that the member in this slot holds another group's data. */
@@ -97,6 +94,7 @@ export interface GroupLeaderOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly host: LeaderHost;
+  readonly leaderClock: LeaderClock;
   readonly createEngine: CreateEngine;
   /** Called when a follower has voted in this higher epoch, which deposes the leader. */
   fenced(promised: number): void;

@@ -18,6 +18,7 @@ export class ManualLeader implements Proposer {
   readonly epoch = 2;
   readonly writeQuorum = 1;
   readonly partitioned = false;
+  readonly downtime = { totalMs: 0, checkExpiry() {}, fix: () => ({}) };
   readonly engine: Engine;
   /** The entries of each proposal, in order. */
   readonly batches: (readonly Entry[])[] = [];

@@ -50,6 +50,6 @@ test("request records are deleted in one batch with their cutoff", async () => {
   leader.nowMs = 700_000;
   leader.engine.tick();
   const [metadata, record] = leader.batches.at(-1) ?? [];
-  expect(metadataOf(metadata)).toEqual({ clockMs: 700_000, forgottenMs: 1 });
+  expect(metadataOf(metadata)).toEqual({ clockMs: 700_000, downtimeMs: 0, forgottenMs: 1 });
   expect(record).toMatchObject({ key: expect.stringMatching(/once\/id$/), value: undefined });
 });

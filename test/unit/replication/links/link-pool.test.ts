@@ -438,6 +438,7 @@ describe("a worker that answers at another worker's address", () => {
     });
     links.start();
     const parts: LeaderParts = {
+      leaderClock: undefined as never,
       ...{ group: 1, leadership, leader, links, lab: { minDelayMs: 0, maxDelayMs: 0 }, clock },
       ...{ linkQueueBytes: 1_000, pendingBytes: 1_000, replicationTimeoutMs: 1_000, fenced() {} },
       ...{ random: createSeededRandom(1), logger: silentLogger, pace: new Pace(clock, 1_000) },
@@ -448,7 +449,7 @@ describe("a worker that answers at another worker's address", () => {
       host: {
         ...{ incarnationRecords: [], storageFailure: undefined, stored: () => Promise.resolve() },
         ...{ schedule() {}, gather() {}, recordIncarnation() {}, possibleLoss() {}, changed() {} },
-        ...{ clockMs: () => 0, syncClock() {}, committed() {}, foundForeignData() {} },
+        ...{ clock: { read: () => 0 }, committed() {}, foundForeignData() {} },
         tombstoneLimits: new TombstoneLimits({
           memory: { dataLimitBytes: 0 },
           replicaCount: () => 1,

@@ -1,0 +1,27 @@
+/** What the clock needs from the group that hosts it. GroupState provides it. */
+import type { GroupRecord } from "../../api/group-record.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { Logger } from "../../base/log.ts";
+import type { Replica } from "../../entries/replica.ts";
+import type { Builds } from "../links/builds.ts";
+
+interface OfEpoch {
+  readonly epoch: number;
+}
+
+export interface ClockHost {
+  readonly options: {
+    readonly clock: Clock;
+    readonly logger: Logger;
+    readonly pool: { readonly builds: Builds };
+  };
+  readonly record: GroupRecord;
+  readonly replica: Replica;
+  readonly blank: boolean;
+  /** Set while this node is the leader. */
+  readonly leader: OfEpoch | undefined;
+  /** `leadership` is set while this node follows a leader. */
+  readonly follower: { readonly leadership: OfEpoch | undefined };
+  /** Stores the record with this turn. */
+  update(record: GroupRecord): void;
+}
