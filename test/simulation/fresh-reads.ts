@@ -137,12 +137,16 @@ export class FreshReads {
     }
     const { key } = pick(this.#random, stored);
     const epoch = group.leader?.epoch;
-    const lives = () => group.read(key)?.value !== undefined;
+    // Undefined while the leader cannot tell, after an outage.
+    const lives = () => {
+      const entry = readShown(leader.service, key);
+      return entry === "refused" ? undefined : entry?.value !== undefined;
+    };
     const livedBefore = lives();
     this.#read(this.#anySlot(), key, (read) => {
       const isFound = read.entry?.value !== undefined;
       const stillLeads = leader.gate.alive && group.leader?.epoch === epoch;
-      const isWrong = isFound ? !livedBefore : stillLeads && lives();
+      const isWrong = isFound ? livedBefore === false : stillLeads && lives() === true;
       if (read.epoch === epoch && isWrong) {
         const what = isFound ? "found a key that has" : "missed a key that has not";
         this.#world.broken("fresh", `a fresh read at ${read.name} ${what} expired`, key);

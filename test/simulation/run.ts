@@ -7,6 +7,7 @@
  * for its seed.
  */
 import { Clients } from "./clients.ts";
+import { playOutages } from "./downtime/rounds.ts";
 import { drawParameters } from "./draw-parameters.ts";
 import { Faults } from "./faults/faults.ts";
 import { FreshReads } from "./fresh-reads.ts";
@@ -101,6 +102,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   );
   recovery.untilWritable();
   recovery.untilEqual();
+  playOutages(world, { recovery, faults });
   const values = recovery.readAll();
   const undecided = transactions.conclude() + hotKeys.conclude();
   evictRecords(world);

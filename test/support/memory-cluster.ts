@@ -35,6 +35,8 @@ export interface MemoryClusterOptions {
 /** One slot of the group. The node in it can be restarted or replaced. */
 export class Member {
   readonly settings: NodeSettings;
+  /** How far its wall clock is ahead of the true time. It may be changed at any moment. */
+  wallAheadMs = 0;
   readonly #cluster: MemoryCluster;
   #running: { node: Node; service: GroupService; stopListening(): void } | undefined;
 
@@ -62,7 +64,7 @@ export class Member {
     const node = new Node({
       createEngine,
       settings,
-      clock,
+      clock: clock.withWallClock(() => this.wallAheadMs),
       network,
       random: nextRandom(),
       storage: createStorage(settings.nodeId),

@@ -29,6 +29,18 @@ export class VirtualClock implements Clock {
     return FIRST_EPOCH_MS + this.#nowMs;
   }
 
+  /** The same clock on a machine whose wall clock is ahead by `aheadMs`. */
+  withWallClock(aheadMs: () => number): Clock {
+    return {
+      nowMs: () => this.nowMs(),
+      timeOfDayMs: () => this.timeOfDayMs() + aheadMs(),
+      after: (delayMs, run) => this.after(delayMs, run),
+      at: (deadlineMs, run) => this.at(deadlineMs, run),
+      every: (intervalMs, run) => this.every(intervalMs, run),
+      endOfTurn: (run) => this.endOfTurn(run),
+    };
+  }
+
   after(delayMs: number, run: () => void): Cancel {
     return this.#schedule(this.#nowMs + Math.max(0, delayMs), run, false);
   }

@@ -42,12 +42,14 @@ export class LeaderClock implements Downtime {
   /** Keeps the report that a vote or a `state` message carries. */
   receive(message: AnswerMessage): void {
     if (message.type !== "vote" && message.type !== "state") return;
-    const { record } = this.#host;
+    const { record, options } = this.#host;
     const { clock: report, voteState } = message;
     const isMember =
       message.type === "vote" || message.identity?.groupId === record.identity?.groupId;
     if (report !== undefined && isMember && voteState.incarnation !== record.incarnation) {
       this.#others.set(voteState.incarnation, { report, atMs: this.#nowMs });
+      // Only a node with the marker reports, and an empty candidate needs it before it leads.
+      options.pool.builds.markUpgraded();
     }
   }
 

@@ -1,5 +1,6 @@
 /** Injects the faults listed in names.ts, each at its own rate, and heals them all at the end. */
 import type { Random } from "../../../src/base/random.ts";
+import { stepWallClock, switchOff } from "../downtime/outage.ts";
 import { between, chance, createStream, logUniform, pick, untilNextMs } from "../draw.ts";
 import { type Route, routesBetween } from "../world/cuts.ts";
 import type { Death, Member } from "../world/member.ts";
@@ -15,6 +16,8 @@ import { Victims } from "./victims.ts";
 const REVIVE_EVERY_MS = 50;
 
 export class Faults {
+  /** The members that are not restarted although the faults have healed. */
+  readonly keptDown = new Set<Member>();
   readonly #world: World;
   readonly #random: Random;
   readonly #victims: Victims;
@@ -80,7 +83,7 @@ export class Faults {
     // This repeats because a process that was stopped while paused exits only after it resumes.
     clock.every(REVIVE_EVERY_MS, () => {
       for (const member of members.filter(({ process }) => process === undefined)) {
-        member.start();
+        if (!this.keptDown.has(member)) member.start();
       }
     });
     network.breakLinks(() => true, 0);
@@ -126,6 +129,10 @@ export class Faults {
       changeQuorum: () => this.#operators.changeQuorum(),
       changeDelay: () => this.#operators.changeDelay(),
       dropLargeMessages: () => this.#narrow(narrowed(random, slots)),
+      outage: () => {
+        for (const member of switchOff(this.#world, random)) this.#startLater(member);
+      },
+      wrongWallClock: () => stepWallClock(this.#world, random),
     };
   }
 

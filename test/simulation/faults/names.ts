@@ -54,6 +54,10 @@ export const FAULTS = {
   changeDelay: { needs: [], perSecond: 0.5 },
   /** Some routes drop large messages but deliver small ones. */
   dropLargeMessages: { needs: [], perSecond: 0.7 },
+  /** All machines go down at once, for up to an hour. */
+  outage: { needs: ["durable", "election"], perSecond: 0.3 },
+  /** One machine's wall clock is set to a wrong time, or corrected. */
+  wrongWallClock: { needs: [], perSecond: 0.5 },
 } as const satisfies Record<string, FaultKind>;
 
 export type FaultName = keyof typeof FAULTS;

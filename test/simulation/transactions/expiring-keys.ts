@@ -66,7 +66,7 @@ export class ExpiringKeys {
   #begin(): void {
     const key = `life${this.#count++}`;
     const ttlMs = Math.round(logUniform(this.#random, 50, TTL_MS_MAX));
-    const written: ExpiringKey = { key, ttlMs, writtenAtMs: this.#world.clock.nowMs() };
+    const written: ExpiringKey = { key, ttlMs, writtenAtMs: this.#world.trueMs };
     this.#ask(
       (process) => {
         const operations = [{ do: "put", key, value: "1", ttlMs }] as const;
@@ -89,7 +89,7 @@ export class ExpiringKeys {
         (process) => this.#world.serviceOf(process).execute({ conditions: [], operations }),
         (answer) => {
           const result = answer?.results[0];
-          const ageMs = clock.nowMs() - writtenAtMs;
+          const ageMs = this.#world.trueMs - writtenAtMs;
           if (result === undefined) {
             this.#follow(written);
           } else if (result.value === undefined) {

@@ -41,8 +41,11 @@ export interface Surroundings {
   readonly network: FaultyNetwork;
   readonly proposals: Proposals;
   readonly candidates: Candidates;
+  /** See World. */
+  readonly skippedMs: number;
   stepped(process: SimulatedProcess): void;
   died(member: Member): void;
+  logged(event: string): void;
   /** Reports an exception in a node that no client request can legitimately cause. */
   unexpectedError(name: string, error: unknown): void;
 }
@@ -56,6 +59,8 @@ export class Member {
   #starts = 0;
   /** When it last lost its disk, on the shared clock. */
   diskLostAtMs = Number.NEGATIVE_INFINITY;
+  /** How far this machine's wall clock is from the true time. */
+  wallErrorMs = 0;
 
   constructor(world: Surroundings, slot: number) {
     this.#world = world;
@@ -93,6 +98,7 @@ export class Member {
       ...{ shared: world.clock, gate },
       offsetMs: random.next() * 1_000_000,
       rate: 1 + (random.next() * 2 - 1) * world.parameters.clockDrift,
+      wallAheadMs: () => world.skippedMs + this.wallErrorMs,
     });
     const started = { ...host, name, clock, ...placeholder() } as SimulatedProcess;
     const node = new Node({
@@ -104,7 +110,7 @@ export class Member {
       ...{ clock, random },
       network: world.network.endpoint(started),
       storage: openStorage(this.#disk, gate, () => this.kill("process")),
-      logger: createTraceLogger(world.trace, name),
+      logger: createTraceLogger(world.trace, name, (event) => world.logged(event)),
     });
     Object.assign(started, { node, service: groupServiceOf(node) });
     started.received = (message) => world.candidates.received(started, message);

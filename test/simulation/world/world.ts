@@ -56,6 +56,10 @@ export class World extends SimulatedWorld {
   readonly observers: ((process: SimulatedProcess) => void)[] = [];
   /** The lowest write quorum that was ever requested. */
   quorumMin: number;
+  /** Downtime that only the wall clocks have seen, so that hours of it cost no steps. */
+  skippedMs = 0;
+  /** The names of the events that any node has logged. */
+  readonly events = new Set<string>();
   readonly #sabotage: Sabotage;
 
   constructor({ parameters, keepsTrace, sabotage = {} }: WorldOptions) {
@@ -82,6 +86,11 @@ export class World extends SimulatedWorld {
     this.listeners.push((message, from) => this.candidates.sent(message, from));
     this.observers.push((process) => this.candidates.stepped(process));
     this.members = Array.from({ length: nodes }, (_, slot) => new Member(this, slot));
+  }
+
+  /** The true time, including the skipped downtime. */
+  get trueMs(): number {
+    return this.clock.nowMs() + this.skippedMs;
   }
 
   get processes(): SimulatedProcess[] {
@@ -121,6 +130,10 @@ export class World extends SimulatedWorld {
     for (const observe of this.observers) {
       observe(process);
     }
+  }
+
+  logged(event: string): void {
+    this.events.add(event);
   }
 
   died({ slot }: Member): void {

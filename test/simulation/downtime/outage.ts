@@ -1,0 +1,32 @@
+/** The faults that TTLs must survive: the whole group is off, and one wall clock is wrong. */
+import type { Random } from "../../../src/base/random.ts";
+import { between, chance, createStream, logUniform, pick } from "../draw.ts";
+import type { Member } from "../world/member.ts";
+import type { World } from "../world/world.ts";
+
+export const HOUR_MS = 3_600_000;
+const YEAR_MS = 365 * 24 * HOUR_MS;
+
+/** Kills every node and skips up to an hour. Returns the members that were running. */
+export function switchOff(world: World, random: Random): Member[] {
+  const running = world.members.filter(({ process }) => process !== undefined);
+  const downMs = Math.round(logUniform(random, chance(random, 0.5) ? 100 : 100_000, HOUR_MS));
+  for (const member of running) member.kill("machine");
+  world.skippedMs += downMs;
+  world.trace.log(`the whole group is off for ${downMs} ms`);
+  return running;
+}
+
+/** Sets a wall clock ahead, back, or right. It is the same machine's throughout a run. */
+export function stepWallClock(world: World, random: Random): void {
+  const { seed, nodes } = world.parameters;
+  const member = world.member(between(createStream(seed, "wrong wall clock"), 0, nodes - 1));
+  const errorMs = Math.round(logUniform(random, 1_000, 10 * YEAR_MS));
+  const to1970Ms = -Math.floor(world.clock.timeOfDayMs() + world.skippedMs);
+  member.wallErrorMs = pick(random, [errorMs, errorMs, errorMs, -errorMs, to1970Ms, 0]);
+  world.events.add(WRONG_CLOCK);
+  world.trace.log(`node${member.slot}'s wall clock is off by ${member.wallErrorMs} ms`);
+}
+
+/** Added to `World.events` once a wall clock has been wrong. */
+export const WRONG_CLOCK = "wrong wall clock";

@@ -1,0 +1,52 @@
+/**
+ * Ends some runs with a series of outages. Random faults have them too, but rarely leave the group
+ * enough time between two of them to elect a leader and give out new TTLs.
+ */
+import { between, chance, createStream, logUniform } from "../draw.ts";
+import type { Faults } from "../faults/faults.ts";
+import type { Recovery } from "../recovery.ts";
+import type { World } from "../world/world.ts";
+import { stepWallClock, switchOff, WRONG_CLOCK } from "./outage.ts";
+import { Sessions } from "./sessions.ts";
+
+/** The fraction of the eligible runs that end this way. */
+const SHARE = 0.5;
+/** How long the nodes that are up get to elect a leader that accepts writes. */
+const ELECTION_MS = 4_000;
+
+/** Call it after the group has recovered. */
+export function playOutages(world: World, parts: { recovery: Recovery; faults: Faults }): void {
+  const { seed, durable, clockDrift, rates } = world.parameters;
+  const random = createStream(seed, "outages");
+  // Whether a key expires early can be told only if the monotonic clocks are exact.
+  const isExact = clockDrift === 0 && rates.clockJump === 0;
+  const isUpgraded = world.processes.every(({ node }) => node.upgraded);
+  if (!durable || !isExact || !isUpgraded || !chance(random, SHARE)) return;
+
+  const { recovery, faults } = parts;
+  const sessions = new Sessions(world, random);
+  const hasWrongClock = chance(random, 0.6);
+  for (const member of world.members) member.wallErrorMs = 0;
+  world.events.delete(WRONG_CLOCK);
+  world.events.delete("clock.unconfirmed");
+  const watchers = world.observers.push((process) => sessions.look(process));
+  for (let round = between(random, 2, 4); round > 0 && !world.violation; round--) {
+    for (let count = 0; count < 3; count++) sessions.write();
+    world.runUntil(() => false, logUniform(random, 10, 2_000));
+    switchOff(world, random);
+    if (hasWrongClock) stepWallClock(world, random);
+    // Some nodes miss the election, and stay away for the round if the others can write.
+    faults.keptDown.clear();
+    for (const member of world.members) {
+      if (chance(random, 0.35)) faults.keptDown.add(member);
+    }
+    if (!world.pollUntil(() => world.leader?.node.group.leader?.open === true, ELECTION_MS)) {
+      faults.keptDown.clear();
+      recovery.untilWritable();
+    }
+  }
+  faults.keptDown.clear();
+  recovery.untilWritable();
+  recovery.untilEqual();
+  world.observers.splice(watchers - 1, 1);
+}
