@@ -223,7 +223,12 @@ const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
   preVote: plain("preVote", { ...PRE_VOTE, defers: constant(undefined) }),
   ping: plain("ping", { disk: constant(undefined) }),
   pong: plain("pong", { receivedBytes: COUNT, disk: constant(undefined) }),
-  state: inEpoch("state", { ...STATE, voteState: OLD_VOTE_STATE, upgraded: constant(false), clock: constant(undefined) }),
+  state: inEpoch("state", {
+    ...STATE,
+    voteState: OLD_VOTE_STATE,
+    upgraded: constant(false),
+    clock: constant(undefined),
+  }),
   vote: inEpoch("vote", { number: COUNT, voteState: OLD_VOTE_STATE, clock: constant(undefined) }),
   page: inEpoch("page", { page: OLD_PAGE, incarnationRecords: INCARNATION_RECORDS }),
   compared: inEpoch("compared", { ...comparedWith(OLD_ENTRIES), horizon: constant(undefined) }),

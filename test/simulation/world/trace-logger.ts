@@ -3,7 +3,11 @@ import type { Logger } from "../../../src/base/log.ts";
 import type { Trace } from "../trace.ts";
 
 /** Creates the logger for the process with this name. */
-export function createTraceLogger(trace: Trace, name: string, logged?: (event: string) => void): Logger {
+export function createTraceLogger(
+  trace: Trace,
+  name: string,
+  logged?: (event: string) => void,
+): Logger {
   const line = (event: string, fields: object = {}) => {
     logged?.(event);
     trace.note([event.length], () => `${name} ${event} ${JSON.stringify(fields)}`);
