@@ -5,9 +5,16 @@
  */
 import type { Entry } from "./entry.ts";
 import { INTERNAL_PREFIX } from "./internal-keys.ts";
+import { PackedEntry } from "./packed-entry.ts";
 
 /** The key of the metadata entry. Its name is part of the stored format. */
 export const METADATA_KEY = `${INTERNAL_PREFIX}facts`;
+
+/** Whether this is the metadata entry. It decodes no ordinary key. */
+export function isMetadata(entry: Entry): boolean {
+  const isOrdinary = entry instanceof PackedEntry && entry.bytes[entry.keyStart] !== 0;
+  return !isOrdinary && entry.key === METADATA_KEY;
+}
 
 export interface GroupMetadata {
   /**

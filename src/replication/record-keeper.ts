@@ -9,6 +9,7 @@ import type { ClockReading, GroupRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Change, GroupChange } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
+import { isMetadata } from "../entries/group-metadata.ts";
 import { see } from "./election/votes.ts";
 import type { Holding } from "./follower/holding.ts";
 
@@ -106,6 +107,8 @@ export class RecordKeeper {
     for (const change of this.#staged) {
       changes.push({ group, ...change });
       bound ||= change.adopt === true || (change.forgotten?.length ?? 0) > 0;
+      // The record has the wall-clock time that belongs to the group clock in the metadata entry.
+      bound ||= change.entries?.some(isMetadata) === true;
     }
     this.#staged = [];
     const isWanted = changes.length > 0 || this.#commitWatermark !== this.#storedCommit;

@@ -105,10 +105,11 @@ export class ClockKeeper {
 
   /**
    * Keys that expire by this time may have expired while the node was down, and must not be shown.
-   * It is 0 once a leader has confirmed the time.
+   * It is 0 once a leader has confirmed the time, and infinite if this node cannot tell.
    */
   suspectedMs(): number {
-    if (this.#restart?.stored === undefined || INJECTED_BUG === "downtime-shown") {
+    const applies = this.restarted && this.#host.options.pool.builds.upgraded;
+    if (!applies || INJECTED_BUG === "downtime-shown") {
       return 0;
     }
     const report = this.report();

@@ -22,6 +22,4 @@ export interface ClockHost {
   readonly leader: OfEpoch | undefined;
   /** `leadership` is set while this node follows a leader. */
   readonly follower: { readonly leadership: OfEpoch | undefined };
-  /** Stores the record with this turn. */
-  update(record: GroupRecord): void;
 }

@@ -33,7 +33,6 @@ export class LeaderClock implements Downtime {
   /** The metadata that the leader inherited, while it waits for reports. */
   #inherited: GroupMetadata | undefined;
   #deadlineMs: number | undefined;
-  #stored = false;
 
   constructor(host: Host) {
     this.#host = host;
@@ -101,11 +100,6 @@ export class LeaderClock implements Downtime {
     const { clock, pool } = host.options;
     if (this.#inherited !== undefined) this.#giveUp();
     if (!pool.builds.upgraded) return {};
-    if (!this.#stored) {
-      this.#stored = true;
-      // This stores the node's own reading in the same transaction as the metadata entry.
-      host.update({ ...host.record });
-    }
     const times = this.#reports(this.#others.values()).map(({ timeOfDayMs }) => timeOfDayMs);
     const now = { clockMs: host.clock.read(), members: this.#members };
     return { epoch: host.leader?.epoch, originMs: originOf([clock.timeOfDayMs(), ...times], now) };

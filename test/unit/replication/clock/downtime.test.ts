@@ -53,7 +53,7 @@ describe("after downtime", () => {
     expect(group.shown("long")).toEqual([80, 80, 80]);
   });
 
-  test("a node that stayed up reports its running clock, whatever its wall clock shows", async () => {
+  test("a node that stayed up reports its running clock, not its wall clock", async () => {
     const group = await startGroup(2, 1);
     const stayed = group.follower(0);
     stayed.wallAheadMs = -HOUR_MS;
@@ -91,6 +91,7 @@ describe("after downtime", () => {
     const group = await startGroup(2, 1);
     await group.put("long", 1);
     await group.clock.advance(HOUR_MS);
+    await group.outcome(group.write("plain", "1"));
     await group.put("first", 100 * MINUTE_MS);
     await group.switchOff(DOWN_MS);
     await group.switchOn();
@@ -101,11 +102,11 @@ describe("after downtime", () => {
     const group = await startGroup(1, 0);
     await group.put("long", 1);
     await group.clock.advance(2 * MINUTE_MS);
-    const { sequence } = group.leader.service.status();
+    const { newest } = group.leader.node.group.replica;
     await group.switchOff(DOWN_MS);
     await group.switchOn([group.leader]);
     await group.clock.advance(WAITED_MS);
-    expect(group.leader.service.status().sequence).toBe(sequence);
+    expect(group.leader.node.group.replica.newest).toBe(newest);
     expect(group.events.filter((event) => event.startsWith("clock."))).toEqual([]);
   });
 
