@@ -1,5 +1,6 @@
 /** TTLs across a restart of the whole group, with correct and wrong wall clocks. */
 import { describe, expect, test } from "bun:test";
+import { METADATA_KEY } from "../../../../src/entries/group-metadata.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import type { Member } from "../../../support/memory-cluster.ts";
 import { HOUR_MS, MINUTE_MS, restartableGroups, shownAt, YEAR_MS } from "./restartable-group.ts";
@@ -102,11 +103,12 @@ describe("after downtime", () => {
     const group = await startGroup(1, 0);
     await group.put("long", 1);
     await group.clock.advance(2 * MINUTE_MS);
-    const { newest } = group.leader.node.group.replica;
+    const stored = () => group.leader.node.group.replica.get(METADATA_KEY)?.value;
+    const before = stored();
     await group.switchOff(DOWN_MS);
     await group.switchOn([group.leader]);
     await group.clock.advance(WAITED_MS);
-    expect(group.leader.node.group.replica.newest).toBe(newest);
+    expect(stored()).toBe(before as string);
     expect(group.events.filter((event) => event.startsWith("clock."))).toEqual([]);
   });
 
