@@ -5,7 +5,7 @@ import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 
 export const HOUR_MS = 3_600_000;
-const YEAR_MS = 365 * 24 * HOUR_MS;
+export const YEAR_MS = 365 * 24 * HOUR_MS;
 
 /** Kills every node and skips up to an hour. Returns the members that were running. */
 export function switchOff(world: World, random: Random): Member[] {

@@ -6,11 +6,9 @@ import { between, chance, createStream, logUniform } from "../draw.ts";
 import type { Faults } from "../faults/faults.ts";
 import type { Recovery } from "../recovery.ts";
 import type { World } from "../world/world.ts";
-import { stepWallClock, switchOff, WRONG_CLOCK } from "./outage.ts";
+import { HOUR_MS, stepWallClock, switchOff, WRONG_CLOCK } from "./outage.ts";
 import { Sessions } from "./sessions.ts";
 
-/** The fraction of the eligible runs that end this way. */
-const SHARE = 0.5;
 /** How long the nodes that are up get to elect a leader that accepts writes. */
 const ELECTION_MS = 4_000;
 
@@ -21,17 +19,17 @@ export function playOutages(world: World, parts: { recovery: Recovery; faults: F
   // Whether a key expires early can be told only if the monotonic clocks are exact.
   const isExact = clockDrift === 0 && rates.clockJump === 0;
   const isUpgraded = world.processes.every(({ node }) => node.upgraded);
-  if (!durable || !isExact || !isUpgraded || !chance(random, SHARE)) return;
+  if (!durable || !isExact || !isUpgraded) return;
 
   const { recovery, faults } = parts;
-  const sessions = new Sessions(world, random);
+  using sessions = new Sessions(world);
+  const write = () => sessions.write(Math.round(logUniform(random, 10_000, 2 * HOUR_MS)));
   const hasWrongClock = chance(random, 0.6);
   for (const member of world.members) member.wallErrorMs = 0;
   world.events.delete(WRONG_CLOCK);
   world.events.delete("clock.unconfirmed");
-  const watchers = world.observers.push((process) => sessions.look(process));
   for (let round = between(random, 2, 4); round > 0 && !world.violation; round--) {
-    for (let count = 0; count < 3; count++) sessions.write();
+    for (let count = 0; count < 3; count++) write();
     world.runUntil(() => false, logUniform(random, 10, 2_000));
     switchOff(world, random);
     if (hasWrongClock) stepWallClock(world, random);
@@ -48,5 +46,4 @@ export function playOutages(world: World, parts: { recovery: Recovery; faults: F
   faults.keptDown.clear();
   recovery.untilWritable();
   recovery.untilEqual();
-  world.observers.splice(watchers - 1, 1);
 }

@@ -1,15 +1,13 @@
 /**
- * Keys with TTLs of up to two hours, each written with an idempotency key. No node may show one as
+ * Keys with long TTLs, each written with an idempotency key. No node may show one as
  * expired before its time, or show one that expired during an outage. No outage may evict the
  * idempotency keys.
  */
-import type { Random } from "../../../src/base/random.ts";
 import { recordKeyOf } from "../../../src/engine/request-record.ts";
-import { logUniform } from "../draw.ts";
 import type { SimulatedProcess } from "../world/member.ts";
 import { callNode } from "../world/node-call.ts";
 import { readShown, type World } from "../world/world.ts";
-import { HOUR_MS, WRONG_CLOCK } from "./outage.ts";
+import { WRONG_CLOCK } from "./outage.ts";
 
 /** How much time the group clock may lose in the elections around an outage. */
 const LATE_MS = 30_000;
@@ -23,29 +21,32 @@ interface Session {
   readonly skippedMs: number;
 }
 
-export class Sessions {
+/** Checks every node after each of its steps, until it is disposed of. */
+export class Sessions implements Disposable {
   readonly #world: World;
-  readonly #random: Random;
   /** Those that were acknowledged. */
   readonly #sessions: Session[] = [];
-  #count = 0;
 
-  constructor(world: World, random: Random) {
+  constructor(world: World) {
     this.#world = world;
-    this.#random = random;
+    world.observers.push(this.#look);
+  }
+
+  [Symbol.dispose](): void {
+    const { observers } = this.#world;
+    observers.splice(observers.indexOf(this.#look), 1);
   }
 
   /** Writes a session at the leader, and waits for the response. */
-  write(): void {
+  write(ttlMs: number): void {
     const world = this.#world;
-    const key = `session${this.#count++}`;
-    const ttlMs = Math.round(logUniform(this.#random, 10_000, 2 * HOUR_MS));
+    const key = `session${Math.floor(world.clock.nowMs() * 10)}`;
     const session = { key, ttlMs, sentMs: world.trueMs, skippedMs: world.skippedMs };
     const operations = [{ do: "put", key, value: "1", ttlMs }] as const;
     const once = { idempotencyKey: key, fingerprint: key };
     let hasEnded = false;
     callNode(world, {
-      ...{ slot: world.leader?.slot ?? 0, latency: this.#random.next() },
+      ...{ slot: world.leader?.slot ?? 0, latency: 0.5 },
       perform: (process) => world.serviceOf(process).execute({ conditions: [], operations, once }),
       ended: (end) => {
         hasEnded = true;
@@ -55,8 +56,7 @@ export class Sessions {
     world.runUntil(() => hasEnded, Number.POSITIVE_INFINITY);
   }
 
-  /** Checks what a node shows. Call it after each of its steps. */
-  look({ node, service, name }: SimulatedProcess): void {
+  readonly #look = ({ node, service, name }: SimulatedProcess): void => {
     const world = this.#world;
     const { replica } = node.group;
     const mayBeLate = world.events.has(WRONG_CLOCK) || world.events.has("clock.unconfirmed");

@@ -6,6 +6,7 @@ import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import type { Parameters } from "../parameters.ts";
 import * as elections from "./elections.ts";
 import * as gray from "./gray-failures.ts";
+import * as outages from "./outages.ts";
 import * as replicas from "./replicas.ts";
 import type { Stage } from "./stage.ts";
 import * as stale from "./stale-members.ts";
@@ -26,6 +27,7 @@ const CLIENTS = {
 const THREE = { nodes: 3, writeQuorum: 1, clients: CLIENTS };
 /** Adds a transaction client, which also enables the check for partially visible batches. */
 const WITH_TRANSACTIONS = { ...THREE, transactions: { clients: 1, thinkMs: 100 } };
+const ASYNCHRONOUS = { ...THREE, writeQuorum: 0 };
 const SLOW_REPLICATION = { minDelayMs: 40, maxDelayMs: 60 };
 /** Three of these values fill a catch-up page. */
 const LARGE_VALUES = { ...CLIENTS, valueLength: 100_000 };
@@ -157,6 +159,8 @@ export const SCHEDULES = {
     play: transactions.halfOnDisk,
   },
   "dies-inheriting": { finds: undefined, needs: THREE, play: elections.crashWhileMerging },
+  "only-report": { finds: "one-report", needs: ASYNCHRONOUS, play: outages.onlyReport },
+  "missed-outage": { finds: "stale-report", needs: ASYNCHRONOUS, play: outages.missedOutage },
 } as const satisfies Record<string, Schedule>;
 
 export type ScheduleName = keyof typeof SCHEDULES;

@@ -23,9 +23,7 @@ export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "clock-old",
   "cutoff-apart",
   "added-in-doubles",
-  "one-report",
   "largest-report",
-  "stale-report",
   "downtime-shown",
   "downtime-ages-records",
 ];
