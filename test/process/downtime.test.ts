@@ -94,7 +94,9 @@ test.if(FULL_SUITE)("sessions expire while a partitioned cluster is off", async 
 
 /** The settings with which a process sees a wall clock that is a year ahead. */
 async function yearAhead() {
-  const { stdout } = await runKvnode(["LD_PRELOAD"], { command: ["faketime", "-f", "+0", "printenv"] });
+  const { stdout } = await runKvnode(["LD_PRELOAD"], {
+    command: ["faketime", "-f", "+0", "printenv"],
+  });
   return { LD_PRELOAD: stdout.trim(), FAKETIME: "+1y", FAKETIME_DONT_FAKE_MONOTONIC: "1" };
 }
 

@@ -77,5 +77,5 @@ export class Sessions implements Disposable {
         world.broken("once", `${name} has evicted the idempotency key of ${key}`, key);
       }
     }
-  }
+  };
 }

@@ -8,7 +8,9 @@ import { SCHEDULES } from "../schedules/schedules.ts";
 import { gatherStories, STORIES_FILE, textOf } from "./gather.ts";
 
 /** These bugs only disturb or delay a group, and lose no write, so they have no story. */
-const UNTOLD = ["stands-unasked", "laggard-leads"];
+const DISTURBING = ["stands-unasked", "laggard-leads"];
+/** A story's diagram shows neither clocks nor TTLs. */
+const UNTOLD = [...DISTURBING, "one-report", "stale-report"];
 
 /** Readers do not finish longer stories. */
 const STEPS_MAX = 15;

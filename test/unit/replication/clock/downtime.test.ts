@@ -1,11 +1,14 @@
 /** TTLs across a restart of the whole group, with correct and wrong wall clocks. */
 import { describe, expect, test } from "bun:test";
 import { METADATA_KEY } from "../../../../src/entries/group-metadata.ts";
+import { KeptStorages } from "../../../support/kept-storages.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import type { Member } from "../../../support/memory-cluster.ts";
-import { HOUR_MS, MINUTE_MS, restartableGroups, shownAt, YEAR_MS } from "./restartable-group.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { HOUR_MS, MINUTE_MS, RestartableGroup, restartableGroups, shownAt, YEAR_MS } from "./restartable-group.ts";
 
 const startGroup = restartableGroups();
+const newDirectory = temporaryDirectories(FAST_ROOT);
 const DOWN_MS = 10 * MINUTE_MS;
 /** Longer than a leader waits for a second report. */
 const WAITED_MS = 4_000;
@@ -223,4 +226,21 @@ describe("with only one report", () => {
     await group.clock.advance(WAITED_MS);
     expect(shownAt(survivor, "long")).toBe(100);
   });
+});
+
+test("before the upgrade marker, the clock stops while the group is down", async () => {
+  const storages = new KeptStorages(newDirectory());
+  const group = new RestartableGroup(storages, 2, 1);
+  // The leader meets both followers, but never at the same time.
+  await group.switchOn([group.leader, group.follower(0)]);
+  await group.switchOff(1_000, [group.follower(0)]);
+  await group.switchOn([group.follower(1)]);
+  await group.put("short", MINUTE_MS);
+  await group.switchOff(DOWN_MS);
+  await group.switchOn([group.leader, group.follower(1)]);
+  expect(group.shown("short")).toEqual([1, 1]);
+  const { upgraded, group: own } = group.leader.node;
+  expect([upgraded, own.record.clock]).toEqual([false, undefined]);
+  expect(own.replica.get(METADATA_KEY)?.value).toMatch(/^{"clockMs":\d+,"forgottenMs":0}$/);
+  storages.closeAll();
 });
