@@ -5,7 +5,14 @@ import { KeptStorages } from "../../../support/kept-storages.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import type { Member } from "../../../support/memory-cluster.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
-import { HOUR_MS, MINUTE_MS, RestartableGroup, restartableGroups, shownAt, YEAR_MS } from "./restartable-group.ts";
+import {
+  HOUR_MS,
+  MINUTE_MS,
+  RestartableGroup,
+  restartableGroups,
+  shownAt,
+  YEAR_MS,
+} from "./restartable-group.ts";
 
 const startGroup = restartableGroups();
 const newDirectory = temporaryDirectories(FAST_ROOT);

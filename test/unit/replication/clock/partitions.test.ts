@@ -17,7 +17,12 @@ test.each([
 ])("every partition counts the downtime (%d replicas, quorum %d)", async (replicas, quorum) => {
   const storages = new KeptStorages(newDirectory());
   const createStorage = storages.create;
-  const cluster = new MemoryPartitioned({ workers: 3, replicas, writeQuorum: quorum, createStorage });
+  const cluster = new MemoryPartitioned({
+    workers: 3,
+    replicas,
+    writeQuorum: quorum,
+    createStorage,
+  });
   await cluster.start();
   await cluster.clock.advance(5_000);
   for (const key of KEYS) {
