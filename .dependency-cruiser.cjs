@@ -44,6 +44,7 @@ const PURE_REPLICATION =
   "clock/reports|" +
   "follower/(follower|before|changes|incoming|room|watermark|holding)|" +
   "tombstone-(dropper|limits)|" +
+  "rollback/(positions|history|missing-writes)|" +
   "election/(preference|vote-count|votes|state-merge))\\.ts$";
 
 const OUTSIDE = ["^node_modules/", "^node:", "^bun(:|$)", "^[a-z_/]+$"];

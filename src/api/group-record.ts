@@ -42,6 +42,36 @@ export interface ClockReading {
   readonly timeOfDayMs: number;
 }
 
+/** How much a member is known to have stored and confirmed. */
+export interface MemberPosition {
+  readonly slot: number;
+  readonly incarnation: string;
+  /** `promised` and `synced` are epochs; see GroupRecord. */
+  readonly promised: number;
+  readonly synced: number;
+  /** In epoch `synced`, it has stored this sequence number or a higher one. */
+  readonly sequence: number;
+}
+
+/** The positions that a node knows, including its own. */
+export interface KnownPositions {
+  /** Positions mean nothing in another group. */
+  readonly groupId: string;
+  readonly members: readonly MemberPosition[];
+}
+
+/** How much of an epoch the next election took over. */
+export interface EndedEpoch {
+  readonly epoch: number;
+  /** It took every write up to this sequence number. */
+  readonly complete: number;
+  /** It took none above this one. */
+  readonly last: number;
+}
+
+/** Describes the data that a rolled-back node keeps until it is rebuilt. */
+export type RolledBackState = Pick<GroupRecord, "synced" | "watermark" | "commitWatermark">;
+
 export interface GroupRecord {
   /** Undefined until this node has joined a group. */
   readonly identity: GroupIdentity | undefined;
@@ -77,6 +107,12 @@ export interface GroupRecord {
   readonly forcedEpoch: number;
   /** The time at which the record was stored. Absent before the upgrade marker or the first TTL. */
   readonly clock?: ClockReading | undefined;
+  /** Undefined until the group has the upgrade marker. */
+  readonly positions?: KnownPositions | undefined;
+  /** The earlier epochs that its state derives from, oldest first. */
+  readonly history?: readonly EndedEpoch[] | undefined;
+  /** Set while it counts as empty because it was rolled back. Its entries are still stored. */
+  readonly rolledBack?: RolledBackState | undefined;
 }
 
 /** Returns the record of an empty node with a new incarnation. */

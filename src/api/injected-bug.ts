@@ -84,6 +84,13 @@ const DOWNTIME_BUGS = {
   "downtime-ages-records": "downtime counts toward the retention of idempotency keys",
 } as const;
 
+/** Bugs in the handling of rolled-back data directories. */
+const ROLLBACK_BUGS = {
+  "rollback-unnoticed": "a node ignores that it had confirmed more than it holds",
+  "rollback-by-watermark": "a node compares what it acknowledged with its stored watermark",
+  "lost-unsaved": "a returning node silently drops committed writes that its group has lost",
+} as const;
+
 /** Bugs that need a cluster with a controller. */
 export const CLUSTER_BUGS = {
   "earlier-forgotten": "an election asks only the members of the newest generation",
@@ -102,6 +109,7 @@ export const INJECTED_BUGS = {
   ...BARRIER_BUGS,
   ...ENGINE_BUGS,
   ...DOWNTIME_BUGS,
+  ...ROLLBACK_BUGS,
   ...CLUSTER_BUGS,
 } as const;
 

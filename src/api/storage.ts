@@ -73,6 +73,16 @@ export type CompactionResult =
   | undefined;
 
 export type Compacting = Generator<undefined, CompactionResult>;
+/** A text file that a node writes for its operator. Its methods throw StorageError. */
+export interface DraftFile {
+  append(text: string): void;
+  /** Makes the file durable under its name, and returns its path. */
+  finish(): string;
+  /** Deletes the file unless it was finished. Never throws. */
+  close(): void;
+}
+
+export type CreateFile = (name: string) => DraftFile;
 
 /** The disk is full or failing. The message tells the operator what to do. */
 export class StorageError extends Error {

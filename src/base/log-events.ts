@@ -59,8 +59,15 @@ const OF_ALL = {
  */
 const OF_NODES_AND_WORKERS = {
   "possible.loss":
-    "More nodes were lost than the write quorum tolerates, or an operator forced an " +
-    "election. `reason` says which writes may be lost.",
+    "More nodes were lost or rolled back than the write quorum tolerates, or an operator " +
+    "forced an election. `reason` says which writes may be lost, and names the file if they " +
+    "were saved.",
+  "lost_writes.unsaved":
+    "The node holds writes that its group has lost, and can't save them to a file. It keeps " +
+    "them and does not catch up until it can.",
+  "replica.rolled_back":
+    "The node's data is older than what it had confirmed. It counts as empty until a leader " +
+    "has rebuilt it.",
   "call.failed":
     "A request forwarded by another node failed because of a bug in kvnode. Please report it " +
     "and include `stack`.",

@@ -11,6 +11,8 @@ export interface ShownEntry {
   readonly version: string | null;
   /** Absent if the key does not expire. */
   readonly ttl?: string;
+  /** Set in the preview of an import that deletes the key. */
+  readonly deleted?: true;
 }
 
 const VALUE_CHARACTERS_SHOWN = 80;
@@ -28,7 +30,8 @@ export function printEntries(entries: readonly ShownEntry[]): void {
   printTable(["KEY", "VERSION", ...(hasTtls ? ["TTL"] : []), "VALUE"], rows);
 }
 
-function showValue({ value, base64, version }: ShownEntry): string {
+function showValue({ value, base64, version, deleted }: ShownEntry): string {
+  if (deleted) return "(deleted)";
   if (version === null) return "";
   if (base64 !== undefined) return `(${count(Buffer.from(base64, "base64").length, "raw byte")})`;
   // A batch response omits the values that were written.

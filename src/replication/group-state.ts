@@ -7,9 +7,14 @@
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
 import type { DiskStatus } from "../api/disk.ts";
 import type { CreateEngine } from "../api/engine.ts";
-import { blankRecord, type GroupRecord, type IncarnationRecord } from "../api/group-record.ts";
+import {
+  blankRecord,
+  type GroupRecord,
+  type IncarnationRecord,
+  type KnownPositions,
+} from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { Change, GroupChange, Storage, StoredGroup } from "../api/storage.ts";
+import type { Change, CreateFile, GroupChange, Storage, StoredGroup } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { type Random, randomId } from "../base/random.ts";
@@ -18,7 +23,7 @@ import type { Replica } from "../entries/replica.ts";
 import { ClockKeeper } from "./clock/clock-keeper.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 import type { VoteState } from "./election/vote-count.ts";
-import { withIncarnationRecords } from "./election/votes.ts";
+import { see, withIncarnationRecords } from "./election/votes.ts";
 import type { Shown } from "./follower/before.ts";
 import { GroupFollower } from "./follower/group-follower.ts";
 import type { Holding } from "./follower/holding.ts";
@@ -32,6 +37,10 @@ import type { HelloMessage } from "./messages.ts";
 import type { Pace } from "./pace.ts";
 import { PossibleLosses } from "./possible-losses.ts";
 import { RecordKeeper } from "./record-keeper.ts";
+import type { Lineage } from "./rollback/history.ts";
+import { LostWrites } from "./rollback/lost-writes.ts";
+import type { Lookup } from "./rollback/missing-writes.ts";
+import { mergePositions } from "./rollback/positions.ts";
 import { replicaOf } from "./stored-replica.ts";
 import { TombstoneLimits, type TombstoneLimitsOptions } from "./tombstone-limits.ts";
 
@@ -75,6 +84,8 @@ export interface GroupOptions extends TombstoneLimitsOptions {
   /** The disk of a node that has opened a link to this one, if it reports it. */
   dialerDisk(address: string): DiskStatus | undefined;
   readonly createEngine: CreateEngine;
+  /** See NodeParts. */
+  readonly createFile?: CreateFile | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -102,6 +113,7 @@ export class GroupState {
   #assigned: GroupAssignment | undefined;
   #afterwards: (() => void)[] = [];
   readonly losses = new PossibleLosses();
+  readonly lostWrites: LostWrites = new LostWrites(this);
 
   /** `participant` is the group, which the journal calls at the end of each turn. */
   constructor(options: GroupOptions, participant: Participant) {
@@ -113,10 +125,14 @@ export class GroupState {
     const blank = blankRecord(randomId(random), copy);
     const kept = stored === undefined ? blank : { ...blank, ...stored.record };
     const known = INJECTED_BUG === "old-copy-kept" ? { ...kept, copy } : kept;
-    const remembers = known.synced > 0 && known.copy === copy;
-    this.#keeper = new RecordKeeper(remembers ? known : blank, () => this.clock.toStore());
+    const remembers = (known.rolledBack ?? known).synced > 0 && known.copy === copy;
+    // A rolled-back node counts as empty, so it gets a new incarnation at each start.
+    const { incarnation } = known.synced > 0 ? known : blank;
+    this.#keeper = new RecordKeeper(remembers ? { ...known, incarnation } : blank, () =>
+      this.clock.toStore(),
+    );
     const holding = remembers && stored ? holdingOf(stored) : undefined;
-    this.#follower = new GroupFollower(options.group, holding, this.#room);
+    this.#follower = this.#createFollower(holding);
     this.clock = new ClockKeeper(this);
     if (options.discards === true || (stored !== undefined && known.copy !== copy)) {
       this.#keeper.stage({ clearIncoming: true, adopt: true });
@@ -160,6 +176,63 @@ export class GroupState {
     return this.holding.epoch === 0;
   }
 
+  /** Like `holding`, but describes the data of a rolled-back node, which counts as empty. */
+  get kept(): Holding {
+    const { holding, record } = this;
+    if (record.rolledBack === undefined || holding.epoch > 0) {
+      return holding;
+    }
+    const { synced: epoch, watermark, commitWatermark } = record.rolledBack;
+    return { ...holding, epoch, watermark, commitWatermark };
+  }
+
+  /** Whether this node counts as empty because it was rolled back. */
+  get rolledBack(): boolean {
+    return this.record.rolledBack !== undefined && this.blank;
+  }
+
+  /** The epoch and history of the data that this node has. */
+  get lineage(): Lineage {
+    return { epoch: this.kept.epoch, history: this.record.history ?? [] };
+  }
+
+  /** Announces the state that is about to be built, whose history is stored when it is complete. */
+  expect(successor: Lineage): void {
+    this.#keeper.successor = successor;
+  }
+
+  /** The members' positions, for another node. */
+  get knownPositions(): KnownPositions | undefined {
+    const { identity, positions } = this.record;
+    return positions?.groupId === identity?.groupId ? positions : undefined;
+  }
+
+  /** Adds these positions to the next transaction. */
+  learnPositions({ groupId, members: heard }: KnownPositions): void {
+    const { record } = this;
+    const known = record.positions?.groupId === groupId ? record.positions.members : [];
+    const members = mergePositions(known, heard, 2 * (record.identity?.members ?? heard).length);
+    if (members !== known) {
+      this.update({ ...record, positions: { groupId, members } });
+    }
+  }
+
+  /** Makes this follower an empty node with a new incarnation. Its entries stay where they are. */
+  markRolledBack(): void {
+    const { epoch: synced, replica, watermark, commitWatermark } = this.holding;
+    const nothing = { watermark: 0, commitWatermark: 0 };
+    this.stage(this.#follower.core.takeChange());
+    this.resetFollower({ epoch: 0, replica, ...nothing });
+    this.update({
+      // It may have voted in any generation up to the current one; see Roles.assign.
+      ...see(this.record, this.#assigned?.assignment.generation ?? 0),
+      ...{ ...nothing, synced: 0, half: false, incarnationRecords: [] },
+      incarnation: randomId(this.options.random),
+      rolledBack: { synced, watermark, commitWatermark },
+    });
+    this.schedule();
+  }
+
   /** The latest quorum that this node knows. */
   get quorum(): QuorumState {
     const { identity } = this.record;
@@ -176,6 +249,8 @@ export class GroupState {
   get voteState(): VoteState {
     const { epoch, replica, watermark, commitWatermark } = this.holding;
     const { incarnation, before, led, incarnationRecords, forcedEpoch } = this.record;
+    const { slot, history = [], rolledBack } = this.record;
+    const positions = this.knownPositions?.members ?? [];
     return {
       blank: epoch === 0,
       incarnation,
@@ -189,6 +264,7 @@ export class GroupState {
       horizon: replica.horizon,
       quorum: this.quorum,
       incarnationRecords,
+      provenance: slot < 0 ? undefined : { slot, positions, history, rolledBack },
     };
   }
 
@@ -260,7 +336,16 @@ export class GroupState {
 
   /** Replaces the follower with one that has this state and no leader. */
   resetFollower(holding: Holding): void {
-    this.#follower = new GroupFollower(this.options.group, holding, this.#room);
+    this.#follower = this.#createFollower(holding);
+  }
+
+  #createFollower(holding: Holding | undefined): GroupFollower {
+    const follower = new GroupFollower(this.options.group, holding, this.#room);
+    follower.core.mayChangeOver = (lookup: Lookup | undefined) => {
+      const { successor } = this.#keeper;
+      return successor === undefined || this.lostWrites.mayDrop({ ...successor, lookup });
+    };
+    return follower;
   }
 
   /** Called when more entries may be held or committed. */
@@ -310,7 +395,7 @@ export class GroupState {
 function holdingOf({ record, entries }: StoredGroup): Holding {
   const replica = replicaOf(entries);
   const { synced: epoch, watermark, commitWatermark, half = false } = record;
-  replica.mayLack(watermark);
+  replica.mayLack((record.rolledBack ?? record).watermark);
   replica.raiseHorizon(record.horizon ?? 0);
   return { epoch, replica, watermark, commitWatermark, half };
 }

@@ -31,7 +31,7 @@ import type { Participant } from "./journal.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 import type { Link } from "./links/network.ts";
 import type { PeerLinks } from "./links/peer-links.ts";
-import type { DialerMessage } from "./messages.ts";
+import type { DialerMessage, StateMessage } from "./messages.ts";
 import { Contact } from "./watching/contact.ts";
 import { Feed, type FeedSource } from "./watching/feed.ts";
 import type { GroupWatch } from "./watching/group-watch.ts";
@@ -91,6 +91,11 @@ export class Group implements Participant {
 
   get blank(): boolean {
     return this.#state.blank;
+  }
+
+  /** Whether this replica counts as empty because it was rolled back. It still has its data. */
+  get rolledBack(): boolean {
+    return this.#state.rolledBack;
   }
 
   /** URL of the current or most recent leader, which may be this node; null if none is known. */
@@ -278,6 +283,7 @@ export class Group implements Participant {
     this.#stopped = true;
     this.#roles.stop();
     this.#loader.stop();
+    this.#state.lostWrites.stop();
     this.#feed?.end();
     this.#countMemory();
   }
@@ -360,6 +366,7 @@ export class Group implements Participant {
         return;
       }
     }
+    this.#roles.checkForRollback(message);
     if (message.type === "barrier") {
       this.barriers.answered(link, message);
     } else if (message.type === "pause") {
@@ -367,6 +374,11 @@ export class Group implements Participant {
     } else {
       this.#acceptor.message(link, address, message);
     }
+  }
+
+  /** Handles a member's state that arrived outside of any campaign. */
+  overheard(message: StateMessage): void {
+    this.#roles.checkForRollback(message);
   }
 
   /** `lastHeardMs` is the time of the peer's last message; see ElectionTimer.lost. */

@@ -7,7 +7,13 @@
  */
 
 import type { DiskStatus } from "../api/disk.ts";
-import type { ClockReading, GroupIdentity, IncarnationRecord } from "../api/group-record.ts";
+import type {
+  ClockReading,
+  EndedEpoch,
+  GroupIdentity,
+  IncarnationRecord,
+  KnownPositions,
+} from "../api/group-record.ts";
 import type { Entry } from "../entries/entry.ts";
 import type { FetchedPage } from "./election/state-merge.ts";
 import type { VoteState } from "./election/vote-count.ts";
@@ -83,6 +89,8 @@ export interface PreVoteMessage {
    * without waiting for its timer. Protocol 4 only.
    */
   readonly defers?: boolean | undefined;
+  /** See LeadMessage. */
+  readonly positions?: KnownPositions | undefined;
 }
 
 /** The fields of every message that belongs to an epoch. */
@@ -103,6 +111,10 @@ export interface LeadMessage extends OfEpoch {
   readonly vouched: number;
   /** See GroupRecord. */
   readonly forcedEpoch: number;
+  /** See GroupRecord. Protocol 4 only. */
+  readonly history?: readonly EndedEpoch[] | undefined;
+  /** Lets the receiver check whether it was rolled back, before it replies. Protocol 4 only. */
+  readonly positions?: KnownPositions | undefined;
 }
 
 /** The sender's state in the group, in reply to `preVote` or `lead`. */
@@ -131,6 +143,12 @@ export interface UpgradedMessage extends OfEpoch {
   readonly type: "upgraded";
 }
 
+/** Tells a follower what the members have confirmed. It has no answer. Protocol 4 only. */
+export interface PositionsMessage extends OfEpoch {
+  readonly type: "positions";
+  readonly positions: KnownPositions;
+}
+
 /** Requests a vote in this epoch. Answered by `vote` or `fenced`. */
 export interface RequestVoteMessage extends OfEpoch {
   readonly type: "requestVote";
@@ -146,6 +164,8 @@ export interface RequestVoteMessage extends OfEpoch {
   readonly incarnation: string;
   /** Whether the candidate is empty. If so, each voter records its new incarnation. */
   readonly blank: boolean;
+  /** See LeadMessage. */
+  readonly positions?: KnownPositions | undefined;
 }
 
 export interface VoteMessage extends OfEpoch {
@@ -279,6 +299,7 @@ export type DialerMessage =
   | PreVoteMessage
   | LeadMessage
   | UpgradedMessage
+  | PositionsMessage
   | RequestVoteMessage
   | FetchMessage
   | RecordIncarnationMessage

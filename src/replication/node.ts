@@ -9,6 +9,7 @@ import { blankRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { ReadLevel } from "../api/service.ts";
 import {
+  type CreateFile,
   type GroupChange,
   type Storage,
   type StoredGroup,
@@ -82,6 +83,8 @@ export interface NodeParts {
   readonly random: Random;
   readonly network: Network;
   readonly storage: Storage;
+  /** Creates the files in which writes are saved that the group has lost. */
+  readonly createFile?: CreateFile | undefined;
   /** Called for each leadership. */
   readonly createEngine: CreateEngine;
   readonly logger: Logger;

@@ -12,6 +12,7 @@ import type { Clock } from "../base/clock.ts";
 import { isMetadata } from "../entries/group-metadata.ts";
 import { see } from "./election/votes.ts";
 import type { Holding } from "./follower/holding.ts";
+import type { Lineage } from "./rollback/history.ts";
 
 /** How often the watermarks are stored while entries are being written. */
 const RECORD_EVERY_MS = 100;
@@ -29,6 +30,11 @@ export class RecordKeeper {
   #storedMs = Number.NEGATIVE_INFINITY;
   #staged: Change[] = [];
   readonly #readClock: () => ClockReading | undefined;
+  #writtenMs = Number.NEGATIVE_INFINITY;
+  /** How many transactions there have been since the last pause of RECORD_EVERY_MS. */
+  #burst = 0;
+  /** The state that is being built. Its history is stored with it. */
+  successor: Lineage | undefined;
 
   /** `readClock` returns the time to store with the record. */
   constructor(record: GroupRecord, readClock: () => ClockReading | undefined = () => undefined) {
@@ -87,11 +93,29 @@ export class RecordKeeper {
     if (record.synced !== epoch || (record.half ?? false) !== half) {
       // Having this leader's state implies following it, so older leaders are rejected from now on,
       // even after a restart.
-      this.update({ ...see(record, epoch), synced: epoch, watermark, commitWatermark, half });
+      const seen = see(record.synced === epoch ? record : this.#succeeded(epoch), epoch);
+      this.update({ ...seen, synced: epoch, watermark, commitWatermark, half });
     } else {
       this.#watermark = watermark;
       this.#commitWatermark = commitWatermark;
     }
+  }
+
+  /** Returns the record without what described the previous state. */
+  #succeeded(epoch: number): GroupRecord {
+    const { history: _history, rolledBack: _rolledBack, ...record } = this.#record;
+    const history = this.successor?.epoch === epoch ? this.successor.history : [];
+    return history.length === 0 ? record : { ...record, history };
+  }
+
+  /**
+   * A burst of writes also stores the watermarks with its 1st, 2nd, 4th, 8th … transaction. If the
+   * group loses the whole burst, this node then knows after a crash that some of it was committed.
+   */
+  #isEarlyInBurst(nowMs: number): boolean {
+    this.#burst = nowMs - this.#writtenMs < RECORD_EVERY_MS ? this.#burst + 1 : 1;
+    this.#writtenMs = nowMs;
+    return (this.#burst & (this.#burst - 1)) === 0;
   }
 
   /** Returns this turn's changes, with the record last. */
@@ -112,7 +136,8 @@ export class RecordKeeper {
     }
     this.#staged = [];
     const isWanted = changes.length > 0 || this.#commitWatermark !== this.#storedCommit;
-    const due = isWanted && nowMs - this.#storedMs >= RECORD_EVERY_MS;
+    const isEarly = changes.length > 0 && this.#isEarlyInBurst(nowMs);
+    const due = isEarly || (isWanted && nowMs - this.#storedMs >= RECORD_EVERY_MS);
     this.#refreshes = false;
     if (this.#changed || bound || due) {
       this.#changed = false;

@@ -3,7 +3,7 @@
 import { version } from "../../package.json";
 import type { OnLinkRules } from "../api/link-rules.ts";
 import type { KvService } from "../api/service.ts";
-import type { Storage } from "../api/storage.ts";
+import type { CreateFile, Storage } from "../api/storage.ts";
 import { sharpenSleeps, systemClock } from "../base/clock.ts";
 import {
   MESSAGE_GARBAGE_BYTES,
@@ -20,6 +20,7 @@ import { RedisListener } from "../redis/listener.ts";
 import type { Network } from "../replication/links/network.ts";
 import type { Node } from "../replication/node.ts";
 import { Callee } from "../routing/calls/callee.ts";
+import { filesIn } from "../storage/draft-file.ts";
 import {
   createPeerSockets,
   createWebSocketNetwork,
@@ -58,6 +59,7 @@ export interface ServeOptions<S> extends ServeInput<S> {
     readonly settings: S;
     readonly network: Network;
     readonly storage: Storage;
+    readonly createFile: CreateFile;
   }): Served;
 }
 
@@ -95,7 +97,8 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const settings = withListeningPort(configured, port);
       const measured = measureStorage(storage, metrics.storage);
       const network = createWebSocketNetwork(meter, faults);
-      served = startupStep(() => create({ settings, network, storage: measured }));
+      const createFile = filesIn(configured.dataDirectory);
+      served = startupStep(() => create({ settings, network, storage: measured, createFile }));
       const { node, here, anyKey, end } = served;
       const callee = new Callee({ ...settings, node, service: here, clock: systemClock, logger });
       connections.callLinks = () => callee.links;

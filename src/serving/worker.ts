@@ -30,10 +30,10 @@ export function serveWorker(
     ...options,
     // A request first waits for a primary, and then for its response.
     requestMsMax: 2 * replicationTimeoutMs + FORWARD_MARGIN_MS,
-    create: ({ settings, network, storage }) => {
+    create: ({ settings, network, storage, createFile }) => {
       const worker = new Worker({
         settings: { ...settings, partitionsGiven: given.has("PARTITIONS") },
-        ...{ clock: systemClock, random: systemRandom, network, storage, logger },
+        ...{ clock: systemClock, random: systemRandom, network, storage, createFile, logger },
         residentBytes: process.memoryUsage.rss,
         controller: createHttpController({ address: controller, timeoutMs: answerMs }),
         forward: (node) => createForward(node, network),

@@ -1,7 +1,14 @@
 /** Codecs shared by several kinds of frames. The frame layout is described in frames.ts. */
 
 import type { DiskStatus } from "../api/disk.ts";
-import type { GroupIdentity, IncarnationRecord } from "../api/group-record.ts";
+import type {
+  EndedEpoch,
+  GroupIdentity,
+  IncarnationRecord,
+  KnownPositions,
+  MemberPosition,
+  RolledBackState,
+} from "../api/group-record.ts";
 import {
   COUNT,
   type Codec,
@@ -20,7 +27,7 @@ import { isValidBody } from "../entries/body.ts";
 import type { Entry } from "../entries/entry.ts";
 import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
 import { QUORUM_KEY } from "../entries/quorum-entry.ts";
-import type { VoteState } from "../replication/election/vote-count.ts";
+import type { Provenance, VoteState } from "../replication/election/vote-count.ts";
 import type { Building } from "../replication/follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "../replication/leader/progress.ts";
 
@@ -31,6 +38,8 @@ const KEY_TOO_LONG = "a key is too long";
 const SMALLEST_ENTRY_BYTES = 21;
 const SMALLEST_TEXT_BYTES = 4;
 const SMALLEST_INCARNATION_RECORD_BYTES = 24;
+const SMALLEST_POSITION_BYTES = 32;
+const ENDED_EPOCH_BYTES = 24;
 const COUNT_BYTES = 8;
 
 const ENTRY: Codec<Entry> = {
@@ -127,6 +136,34 @@ export const NEW_COUNT: Codec<number | undefined> = {
   read: COUNT.read,
 };
 
+const POSITIONS = list(
+  fields<MemberPosition>({
+    slot: UINT32,
+    incarnation: NAME,
+    promised: EPOCH,
+    synced: EPOCH,
+    sequence: COUNT,
+  }),
+  SMALLEST_POSITION_BYTES,
+);
+
+export const KNOWN_POSITIONS = fields<KnownPositions>({ groupId: NAME, members: POSITIONS });
+
+export const HISTORY = list(
+  fields<EndedEpoch>({ epoch: EPOCH, complete: COUNT, last: COUNT }),
+  ENDED_EPOCH_BYTES,
+);
+
+const PROVENANCE = fields<Provenance>({
+  slot: UINT32,
+  positions: POSITIONS,
+  history: HISTORY,
+  rolledBack: optional(
+    fields<RolledBackState>({ synced: EPOCH, watermark: COUNT, commitWatermark: COUNT }),
+  ),
+});
+
+/** The fields of a vote in both protocols. */
 const VOTE_FIELDS = {
   blank: FLAG,
   incarnation: NAME,
@@ -141,8 +178,12 @@ const VOTE_FIELDS = {
   incarnationRecords: INCARNATION_RECORDS,
 };
 
-export const OLD_VOTE_STATE = fields<Omit<VoteState, "horizon">>(VOTE_FIELDS);
-export const VOTE_STATE = fields<VoteState>({ ...VOTE_FIELDS, horizon: NEW_COUNT });
+export const OLD_VOTE_STATE = fields<Omit<VoteState, "horizon" | "provenance">>(VOTE_FIELDS);
+export const VOTE_STATE = fields<VoteState>({
+  ...VOTE_FIELDS,
+  horizon: NEW_COUNT,
+  provenance: optional(PROVENANCE),
+});
 
 const DURATION: Codec<number> = {
   write: NUMBER.write,

@@ -37,8 +37,10 @@ import {
   BUILDING,
   DISK,
   ENTRIES,
+  HISTORY,
   IDENTITY,
   INCARNATION_RECORDS,
+  KNOWN_POSITIONS,
   NEW_COUNT,
   OLD_ACK,
   OLD_ENTRIES,
@@ -150,6 +152,23 @@ const PRE_VOTE = { group: UINT32, copy: COUNT, generation: COUNT };
 
 const CLOCK = optional(fields<ClockReading>({ epoch: EPOCH, clockMs: COUNT, timeOfDayMs: COUNT }));
 
+/** The fields of `lead` in both protocols. */
+const LEAD = { identity: IDENTITY, slot: UINT32, copy: COUNT, vouched: COUNT, forcedEpoch: EPOCH };
+
+/** The fields of `requestVote` in both protocols. */
+const REQUEST_VOTE = {
+  identity: IDENTITY,
+  slot: UINT32,
+  copy: COUNT,
+  number: COUNT,
+  candidate: UINT32,
+  incarnation: NAME,
+  blank: FLAG,
+};
+
+const POSITIONS = { positions: optional(KNOWN_POSITIONS) };
+const NO_POSITIONS = { positions: constant(undefined) };
+
 /** The fields of `state` in both protocols. */
 const STATE = {
   copy: COUNT,
@@ -164,24 +183,10 @@ const STATE = {
 const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   hello: plain("hello", { cluster: NAME, instance: NAME, node: NAME, address: NAME }),
   refuse: plain("refuse", { reason: NAME }),
-  preVote: plain("preVote", { ...PRE_VOTE, defers: optional(FLAG) }),
-  lead: inEpoch("lead", {
-    identity: IDENTITY,
-    slot: UINT32,
-    copy: COUNT,
-    vouched: COUNT,
-    forcedEpoch: EPOCH,
-  }),
+  preVote: plain("preVote", { ...PRE_VOTE, defers: optional(FLAG), ...POSITIONS }),
+  lead: inEpoch("lead", { ...LEAD, history: optional(HISTORY), ...POSITIONS }),
   state: inEpoch("state", { ...STATE, upgraded: FLAG, clock: CLOCK }),
-  requestVote: inEpoch("requestVote", {
-    identity: IDENTITY,
-    slot: UINT32,
-    copy: COUNT,
-    number: COUNT,
-    candidate: UINT32,
-    incarnation: NAME,
-    blank: FLAG,
-  }),
+  requestVote: inEpoch("requestVote", { ...REQUEST_VOTE, ...POSITIONS }),
   vote: inEpoch("vote", { number: COUNT, voteState: VOTE_STATE, clock: CLOCK }),
   fenced: inEpoch("fenced", { promised: EPOCH }),
   fetch: inEpoch("fetch", { above: COUNT }),
@@ -211,6 +216,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   upgraded: inEpoch("upgraded", {}),
   memory: inEpoch("memory", { limitBytes: COUNT, dataBytes: COUNT, replicaBytes: COUNT }),
   pause: inEpoch("pause", { neededBytes: COUNT }),
+  positions: inEpoch("positions", { positions: KNOWN_POSITIONS }),
 };
 
 const KINDS = Object.keys(MESSAGES) as readonly Kind[];
@@ -220,7 +226,9 @@ const CODECS: readonly Codec<PeerMessage>[] = Object.values(MESSAGES);
 const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
   ...MESSAGES,
   ...withEntries(OLD_ENTRIES),
-  preVote: plain("preVote", { ...PRE_VOTE, defers: constant(undefined) }),
+  preVote: plain("preVote", { ...PRE_VOTE, defers: constant(undefined), ...NO_POSITIONS }),
+  lead: inEpoch("lead", { ...LEAD, history: constant(undefined), ...NO_POSITIONS }),
+  requestVote: inEpoch("requestVote", { ...REQUEST_VOTE, ...NO_POSITIONS }),
   ping: plain("ping", { disk: constant(undefined) }),
   pong: plain("pong", { receivedBytes: COUNT, disk: constant(undefined) }),
   state: inEpoch("state", {

@@ -14,7 +14,7 @@ import {
   WORKER_BUILD,
 } from "../api/heartbeat.ts";
 import { PROTOCOL } from "../api/protocol.ts";
-import type { Storage } from "../api/storage.ts";
+import type { CreateFile, Storage } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
@@ -65,6 +65,7 @@ export interface WorkerParts {
   readonly controller: ControllerPort;
   /** See NodeParts. */
   readonly residentBytes?: () => number;
+  readonly createFile?: CreateFile | undefined;
   /** Creates the port through which this node forwards requests. */
   forward(node: Node): ForwardPort;
 }

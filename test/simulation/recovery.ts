@@ -77,6 +77,11 @@ export class Recovery {
     }
   }
 
+  /** Asks this node to become leader, without forcing it. */
+  promote(process: SimulatedProcess): void {
+    this.#operators.promote(process);
+  }
+
   /** Waits until every node is synced and has the same data. */
   untilEqual(): void {
     const equal = this.#world.pollUntil(() => {

@@ -8,6 +8,7 @@
  */
 import { Clients } from "./clients.ts";
 import { playOutages } from "./downtime/rounds.ts";
+import { pick } from "./draw.ts";
 import { drawParameters } from "./draw-parameters.ts";
 import { Faults } from "./faults/faults.ts";
 import { FreshReads } from "./fresh-reads.ts";
@@ -15,6 +16,7 @@ import { HotKeyClients } from "./hot-keys/clients.ts";
 import { formatParameters, type Parameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { judge, resultOf, type SimulatedRun } from "./result.ts";
+import { restoreDisks } from "./rollback/restores.ts";
 import { SCHEDULES, type ScheduleName } from "./schedules/schedules.ts";
 import { Stage } from "./schedules/stage.ts";
 import { TransactionClients } from "./transactions/clients.ts";
@@ -95,7 +97,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   transactions.stop();
   freshReads.stop();
   hotKeys.stop();
-  faults.heal();
+  const stopReviving = faults.heal();
   world.runUntil(
     () => clients.inFlight + transactions.inFlight + hotKeys.inFlight === 0,
     ANSWERS_MS,
@@ -107,7 +109,18 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   const undecided = transactions.conclude() + hotKeys.conclude();
   evictRecords(world);
   stopLooking();
-  return undecided + judge(world, world.keys, values);
+  const unjudged = judge(world, world.keys, values);
+  stopReviving();
+  restoreDisks({
+    ...{ world, seed: parameters.seed, sites: world.members, keyOf: (name) => name },
+    running: ({ process }) =>
+      process && { ...process, group: process.node.group, upgraded: process.node.upgraded },
+    nudge(random) {
+      if (parameters.failoverMs === undefined) recovery.promote(pick(random, world.processes));
+    },
+    converge: () => recovery.untilEqual(),
+  });
+  return undecided + unjudged;
 }
 
 function look({ processes, bounds }: World): void {

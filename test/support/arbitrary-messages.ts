@@ -62,11 +62,28 @@ const clock = fc.option(fc.record({ epoch, clockMs: count, timeOfDayMs: count })
   nil: undefined,
 });
 
+const position = {
+  slot: uint32,
+  incarnation: name,
+  promised: epoch,
+  synced: epoch,
+  sequence: count,
+};
+const members = fc.array(fc.record(position), { maxLength: 4 });
+const knownPositions = fc.record({ groupId: name, members });
+const positions = fc.option(knownPositions, { nil: undefined });
+const history = fc.array(fc.record({ epoch, complete: count, last: count }), { maxLength: 4 });
+const rolledBack = fc.option(
+  fc.record({ synced: epoch, watermark: count, commitWatermark: count }),
+  { nil: undefined },
+);
+const provenance = fc.record({ slot: uint32, positions: members, history, rolledBack });
 const voteState = fc.record({
   ...{ blank: fc.boolean(), incarnation: name, before: epoch, led: epoch, synced: epoch },
   ...{ watermark: count, commitWatermark: count, sequence: count, quorum, incarnationRecords },
   forcedEpoch: epoch,
   horizon: count,
+  provenance: fc.option(provenance, { nil: undefined }),
 });
 /** Usually 0, the replica number in a group without a controller. */
 const copy = fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: count });
@@ -93,6 +110,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   }),
   preVote: fc.record({
     type: fc.constant("preVote"),
+    positions,
     ...{ group: uint32, copy, generation: copy },
     defers: fc.option(fc.boolean(), { nil: undefined }),
   }),
@@ -103,6 +121,8 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     slot: uint32,
     copy,
     ...vouching,
+    history: fc.option(history, { nil: undefined }),
+    positions,
   }),
   state: fc.record({
     type: fc.constant("state"),
@@ -125,8 +145,10 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   }),
   pause: fc.record({ type: fc.constant("pause"), ...scope, neededBytes: count }),
   upgraded: fc.record({ type: fc.constant("upgraded"), ...scope }),
+  positions: fc.record({ type: fc.constant("positions"), ...scope, positions: knownPositions }),
   requestVote: fc.record({
     type: fc.constant("requestVote"),
+    positions,
     ...scope,
     identity,
     slot: uint32,

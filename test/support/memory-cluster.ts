@@ -3,7 +3,7 @@
  * seeded randomness. Minutes pass in a moment, and every run is the same.
  */
 
-import type { Storage } from "../../src/api/storage.ts";
+import type { DraftFile, Storage } from "../../src/api/storage.ts";
 import { type Logger, silentLogger } from "../../src/base/log.ts";
 import { createEngine } from "../../src/engine/engine.ts";
 import { Node, type NodeSettings } from "../../src/replication/node.ts";
@@ -28,6 +28,8 @@ export interface MemoryClusterOptions {
   readonly tombstoneMaxAgeMs?: number;
   /** Called for each node that starts. The default is in-memory storage. */
   readonly createStorage?: (nodeId: string) => Storage;
+  /** Called when a node saves lost writes. By default it cannot. */
+  readonly createFile?: (nodeId: string, name: string) => DraftFile;
   /** Used by every node. The default discards all lines. */
   readonly logger?: Logger;
 }
@@ -59,7 +61,7 @@ export class Member {
 
   /** Starts a node in this slot, with whatever its storage has kept. */
   start(change: Partial<NodeSettings> = {}): void {
-    const { clock, network, nextRandom, createStorage, logger } = this.#cluster;
+    const { clock, network, nextRandom, createStorage, createFile, logger } = this.#cluster;
     const settings = { ...this.settings, ...change };
     const node = new Node({
       createEngine,
@@ -68,6 +70,7 @@ export class Member {
       network,
       random: nextRandom(),
       storage: createStorage(settings.nodeId),
+      createFile: createFile && ((name) => createFile(settings.nodeId, name)),
       logger,
     });
     const stopListening = network.listen(settings.address, node.accept);
@@ -95,11 +98,13 @@ export class MemoryCluster extends VirtualWorld {
   readonly leader: Member;
   readonly followers: readonly Member[];
   readonly createStorage: (nodeId: string) => Storage;
+  readonly createFile: MemoryClusterOptions["createFile"];
   readonly logger: Logger;
 
   constructor(options: MemoryClusterOptions) {
     super(30_000, options.seed);
     this.createStorage = options.createStorage ?? createMemoryStorage;
+    this.createFile = options.createFile;
     this.logger = options.logger ?? silentLogger;
     const common = {
       cluster: "test",

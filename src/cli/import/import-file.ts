@@ -27,9 +27,9 @@ export async function importFile(path: string, options: FileImportOptions): Prom
   // before anything is written.
   const largest = largestOf(entries);
   try {
-    if (largest !== undefined) await writer.writeAlone({ ...largest, text: putText(largest) });
+    if (largest !== undefined) await writer.writeAlone({ ...largest, text: textOf(largest) });
     for (const entry of entries) {
-      if (entry !== largest) await writer.add({ key: entry.key, text: putText(entry) });
+      if (entry !== largest) await writer.add({ key: entry.key, text: textOf(entry) });
       progress.show(writer.written);
     }
     await writer.end();
@@ -44,6 +44,10 @@ export async function importFile(path: string, options: FileImportOptions): Prom
     throw new CommandError(wrongFile(name, problem, largest.line).message, error.exitCode);
   }
   printImported({ file: path }, progress.end(writer.written), outcome);
+}
+
+function textOf(entry: FileEntry): string {
+  return entry.deleted ? `{"delete":${JSON.stringify(entry.key)}}` : putText(entry);
 }
 
 function largestOf(entries: readonly FileEntry[]): FileEntry | undefined {

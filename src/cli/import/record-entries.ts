@@ -52,7 +52,9 @@ export class RecordEntries {
   #own(record: JsonRecord): FileEntry {
     const { fields, line } = record;
     const fail = (problem: string) => wrongFile(this.#file.name, problem, line);
+    const isDelete = fields.size === 2 && fields.get("deleted") === "true";
     for (const name of fields.keys()) {
+      if (isDelete && name === "deleted") continue;
       if (OWN_FIELDS.includes(name)) continue;
       throw fail(
         `the field ${quote(name)} is unknown; an entry has key, value and optionally ttl. To ` +
@@ -61,6 +63,7 @@ export class RecordEntries {
     }
     const key = fieldOf(record, "key");
     if (typeof key !== "string") throw fail('expected a string in the field "key".');
+    if (isDelete) return { key, value: "null", deleted: true, line };
     const [value, base64] = [fields.get("value"), fields.get("base64")];
     if ((value === undefined) === (base64 === undefined)) {
       throw fail('expected either the field "value" or, for raw bytes, "base64".');

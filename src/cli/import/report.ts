@@ -1,6 +1,7 @@
 /** What `kvnode import` prints at the end, for a file and for Redis alike. */
 import { printEntries } from "../entry-table.ts";
 import { count, printJson, printNote } from "../output.ts";
+import type { FileEntry } from "../transfer/entry-rows.ts";
 import type { StoredEntry } from "../transfer/put-text.ts";
 import type { SkippedKeys } from "./skipped-keys.ts";
 
@@ -14,11 +15,15 @@ export interface Outcome {
 }
 
 /** The result of a dry run. */
-export function printPreview(first: readonly StoredEntry[], outcome: Outcome): void {
-  const shown = first.slice(0, PREVIEW_ENTRIES).map(({ key, value, raw, ttl }) => ({
+export function printPreview(
+  first: readonly (StoredEntry & Pick<FileEntry, "deleted">)[],
+  outcome: Outcome,
+): void {
+  const shown = first.slice(0, PREVIEW_ENTRIES).map(({ key, value, raw, ttl, deleted }) => ({
     key,
     ...(raw ? { base64: JSON.parse(value) as string } : { value: JSON.parse(value) as unknown }),
     ...(ttl && { ttl }),
+    ...(deleted && { deleted }),
   }));
   if (!outcome.json) printEntries(shown.map((entry) => ({ ...entry, version: "-" })));
   const sentence = `${count(outcome.entries, "entry", "entries")}; nothing was written.`;

@@ -31,7 +31,7 @@ export class ClockKeeper {
   /** The host must have its record and its replica. */
   constructor(host: ClockHost) {
     this.#host = host;
-    if (!host.blank) {
+    if (!host.blank || host.rolledBack) {
       const metadataMs = metadataOf(host.replica.get(METADATA_KEY)).clockMs;
       this.#restart = { stored: host.record.clock, metadataMs };
     }

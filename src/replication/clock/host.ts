@@ -18,6 +18,7 @@ export interface ClockHost {
   readonly record: GroupRecord;
   readonly replica: Replica;
   readonly blank: boolean;
+  readonly rolledBack: boolean;
   /** Set while this node is the leader. */
   readonly leader: OfEpoch | undefined;
   /** `leadership` is set while this node follows a leader. */

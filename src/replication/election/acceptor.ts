@@ -21,6 +21,7 @@ import type {
   RecordIncarnationMessage,
   RequestVoteMessage,
 } from "../messages.ts";
+import { forkOf } from "../rollback/history.ts";
 import type { Roles } from "./roles.ts";
 import { grantVote, see, withIncarnationRecords } from "./votes.ts";
 
@@ -69,6 +70,10 @@ export class Acceptor {
         return;
       case "recordIncarnation":
         this.#onRecordIncarnation(link, message);
+        return;
+      case "positions":
+        // Group.message has put them into the record.
+        this.#state.schedule();
         return;
       case "upgraded":
         // A leader of another group knows nothing about this one's members.
@@ -204,7 +209,13 @@ export class Acceptor {
     const known = changed ? { ...record, identity, slot } : record;
     const forcedEpoch = Math.max(known.forcedEpoch, message.forcedEpoch);
     state.update({ ...(blank ? known : see(known, epoch)), forcedEpoch });
-    const keeps = follower.core.summary.synced < forcedEpoch ? 0 : message.vouched;
+    const successor = { epoch, history: message.history ?? [] };
+    const { shared, last } = forkOf(state.lineage, successor);
+    // A comparison cannot find a lost delete whose tombstone is gone.
+    const hidesLoss = state.replica.horizon > last;
+    const isForced = follower.core.summary.synced < forcedEpoch;
+    const keeps = isForced || hidesLoss ? 0 : Math.min(message.vouched, shared);
+    state.expect(successor);
     follower.follow({ link, epoch, address }, keeps);
     this.#leaderAddress = address;
     state.afterwards(() => this.#sendState(link, epoch));
@@ -293,9 +304,8 @@ export class Acceptor {
   }
 
   #isForeign(identity: GroupIdentity): boolean {
-    const { record, follower, leader } = this.#state;
-    const blank = leader === undefined && follower.core.blank;
-    return !blank && record.identity?.groupId !== identity.groupId;
+    const { record, kept } = this.#state;
+    return kept.epoch > 0 && record.identity?.groupId !== identity.groupId;
   }
 }
 

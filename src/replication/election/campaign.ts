@@ -67,8 +67,9 @@ export function campaignAmong(
  */
 export function automaticCampaign(state: GroupState, isDue: boolean): Campaign | undefined {
   const { address, bootstrap } = state.options;
-  const { identity, slot, led, synced } = state.record;
-  if (!state.blank) {
+  const { identity, slot, led } = state.record;
+  const synced = state.kept.epoch;
+  if (synced > 0) {
     const campaigns = identity !== undefined && (led === synced || isDue);
     return campaigns ? campaignAmong(state, { members: identity.members, slot }) : undefined;
   }

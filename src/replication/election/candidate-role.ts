@@ -91,7 +91,7 @@ export class CandidateRole {
   yieldToRival(): void {
     const candidate = this.#candidate;
     if (candidate !== undefined && !(candidate.manual && !candidate.voting)) {
-      this.#fail(superseded());
+      this.fail(superseded());
     }
   }
 
@@ -104,11 +104,20 @@ export class CandidateRole {
     }
     const { epoch, stateMerge, known } = won.victory;
     // A rival with a higher epoch may have arrived in the same turn.
-    if (this.#candidate === won.candidate && this.#mayLead(epoch)) {
-      won.candidate?.leaderClock.elected();
-      this.#state.update({ ...this.#state.record, ...known });
-      this.#inherit(epoch, stateMerge.finish(), false);
+    if (this.#candidate !== won.candidate || !this.#mayLead(epoch)) {
+      return;
     }
+    const state = this.#state;
+    // An older release would lead without adding to the history, which would then be wrong.
+    const history = state.options.pool.builds.upgraded ? won.victory.history : [];
+    if (!stateMerge.keepsOwn && !state.lostWrites.mayDrop({ epoch, history })) {
+      this.#won = won;
+      return;
+    }
+    won.candidate?.leaderClock.elected();
+    state.expect({ epoch, history });
+    state.update({ ...state.record, ...known });
+    this.#inherit(epoch, stateMerge.finish(), false);
   }
 
   #onOutcome(outcome: Outcome): void {
@@ -130,14 +139,15 @@ export class CandidateRole {
         return;
       }
       case "fail":
-        this.#fail(outcome.reason);
+        this.fail(outcome.reason);
         return;
       case "withdraw":
         this.stop();
     }
   }
 
-  #fail(reason: Error): void {
+  /** Ends the current campaign, and tells a waiting operator why. */
+  fail(reason: Error): void {
     this.#promotion?.reject(reason);
     this.#promotion = undefined;
     this.#parts.backOff();

@@ -23,6 +23,7 @@ import type {
   StateMessage,
   VoteMessage,
 } from "../messages.ts";
+import { isSuspect } from "../rollback/rollback-check.ts";
 import { type Campaign, copyOf } from "./campaign.ts";
 import {
   addressesOf,
@@ -35,7 +36,7 @@ import {
 import { electionInProgress, lookingForLeader, overtaken, tookTooLong } from "./refusals.ts";
 import { type Victory, victoryOf } from "./state-merge.ts";
 import { type ElectionTimeouts, electionTimeouts } from "./timeouts.ts";
-import type { ElectionDecision, VoteCount } from "./vote-count.ts";
+import { type ElectionDecision, type VoteCount, withKeptData } from "./vote-count.ts";
 import { grantVote } from "./votes.ts";
 
 /** How long a manual campaign runs before it fails. */
@@ -297,6 +298,7 @@ export class Candidate {
       candidate: this.#campaign.slot,
       incarnation,
       blank: this.#state.blank,
+      positions: this.#state.knownPositions,
     });
   }
 
@@ -313,7 +315,19 @@ export class Candidate {
     for (const other of inDoubt) {
       this.#requestVote(other);
     }
+    this.#recheckVoters();
     this.#count();
+  }
+
+  /** One voter may know that another was rolled back. A new request lets that one find out. */
+  #recheckVoters(): void {
+    for (const { slot } of this.#campaign.members) {
+      const vote = this.#voteCount?.answerOf(slot);
+      if (vote !== undefined && isSuspect(this.#state, vote)) {
+        this.#voteCount?.forget(slot);
+        this.#requestVote(slot);
+      }
+    }
   }
 
   #count(): void {
@@ -351,10 +365,13 @@ export class Candidate {
       );
     }
     const { members, slot } = this.#campaign;
-    const { holding, voteState } = this.#state;
+    const { kept: holding, voteState } = this.#state;
     const votes = new Map(
-      members.map((member) => [member.slot, this.#voteCount?.answerOf(member.slot)]),
-    ).set(slot, voteState);
+      members.map((member) => {
+        const vote = member.slot === slot ? voteState : this.#voteCount?.answerOf(member.slot);
+        return [member.slot, vote && withKeptData(vote)];
+      }),
+    );
     this.#victory = victoryOf(decision, { epoch, slot, holding, votes });
     if (this.manual) {
       this.#waitsFor = tookTooLong();

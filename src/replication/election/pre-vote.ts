@@ -24,7 +24,7 @@ import {
   unsafeElection,
 } from "./refusals.ts";
 import { electionTimeouts } from "./timeouts.ts";
-import { type ElectionDecision, VoteCount } from "./vote-count.ts";
+import { type ElectionDecision, hasData, VoteCount } from "./vote-count.ts";
 
 /** How long an assigned primary waits for the previous leader to commit its pending writes. */
 export const LAST_LEADER_MS = HANDOVER_MS + 150;
@@ -86,7 +86,8 @@ export class PreVote {
     const copy = copyOf(campaign, slot);
     const generation = campaign.assigned?.generation ?? 0;
     const defers = slot === this.#deferral.preferred;
-    links.peers[index]?.send({ type: "preVote", group, copy, generation, defers });
+    const positions = state.knownPositions;
+    links.peers[index]?.send({ type: "preVote", group, copy, generation, defers, positions });
   }
 
   /** Records a reply. Returns false if it describes a different replica than the expected one. */
@@ -120,10 +121,12 @@ export class PreVote {
   #decideAlone(): PreVoteResult | undefined {
     const { campaign, state } = this.#options;
     const { manual, assigned } = campaign;
-    if (assigned !== undefined && !state.blank) {
+    // A rolled-back node knows its group, and must never create a new one.
+    const isEmpty = state.blank && !state.rolledBack;
+    if (assigned !== undefined && !isEmpty) {
       return this.#waitsForLastLeader(assigned) ? undefined : { step: "vote" };
     }
-    if (campaign.automatic === true && !state.blank) {
+    if (campaign.automatic === true && !isEmpty) {
       return this.#decideAutomatic();
     }
     if (this.#waitsForMore) {
@@ -133,7 +136,7 @@ export class PreVote {
     if (manual === undefined && leader !== undefined) {
       return { step: "wait", reason: anotherLeads(leader) };
     }
-    if (state.blank) {
+    if (isEmpty) {
       return this.#begin();
     }
     const { led } = state.record;
@@ -250,7 +253,7 @@ export class PreVote {
     // Two rounds, because a reply that a later one puts in doubt has to be requested again.
     for (let round = 0; round < 2; round++) {
       answers.forEach(({ identity, voteState }, slot) => {
-        if (voteState.blank || identity?.groupId === state.record.identity?.groupId) {
+        if (!hasData(voteState) || identity?.groupId === state.record.identity?.groupId) {
           count.addVote(slot, count.requestVote(slot), voteState);
         }
       });
@@ -340,7 +343,7 @@ export function decideBootstrap(answers: Answers, writeQuorum: number): Bootstra
   const groups = new Map<string, { identity: GroupIdentity; slots: number[] }>();
   let blank = 0;
   answers.forEach((reply, slot) => {
-    if (reply.voteState.blank) {
+    if (!hasData(reply.voteState)) {
       blank += 1;
     } else if (reply.identity !== undefined) {
       const { groupId } = reply.identity;

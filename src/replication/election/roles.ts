@@ -5,10 +5,13 @@
  */
 
 import { type Assignment, type ClusterIdentity, isNewer } from "../../api/assignment.ts";
+import { refusal } from "../../base/errors.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { GroupState } from "../group-state.ts";
 import { PeerLinks } from "../links/peer-links.ts";
 import type { Member } from "../members.ts";
+import type { GroupMessage } from "../messages.ts";
+import { ROLLED_BACK, revealsRollback } from "../rollback/rollback-check.ts";
 import { assignedCampaign, automaticCampaign, campaignAmong } from "./campaign.ts";
 import type { Candidate } from "./candidate.ts";
 import { CandidateRole } from "./candidate-role.ts";
@@ -102,7 +105,7 @@ export class Roles {
       return Promise.resolve();
     }
     const { identity, slot } = state.record;
-    if (state.blank || identity === undefined) {
+    if (state.kept.epoch === 0 || identity === undefined) {
       throw blankElection(identity?.members ?? []);
     }
     const campaign = campaignAmong(state, { members: identity.members, slot }, { manual });
@@ -188,6 +191,24 @@ export class Roles {
     }
   }
 
+  /** Called before a message is handled. If this node was rolled back, it ends every role. */
+  checkForRollback(message: GroupMessage): void {
+    const state = this.#state;
+    if (!revealsRollback(state, message)) {
+      return;
+    }
+    state.options.logger.error("replica.rolled_back", { reason: ROLLED_BACK });
+    this.#leaderRole.stepDown();
+    if (this.candidate !== undefined) {
+      this.#candidateRole.fail(refusal("recovering", ROLLED_BACK));
+    }
+    const { leadership } = state.follower;
+    state.markRolledBack();
+    state.changed();
+    // A leader admits an empty node only on a new link.
+    leadership?.link.close("this node was rolled back");
+  }
+
   /** Steps down because the process is shutting down, and never campaigns again. */
   retire(): void {
     this.#leaderRole.retire();
@@ -251,7 +272,10 @@ export class Roles {
       events: {
         peerUp: (index) => active()?.peerUp(index),
         peerDown: (index) => active()?.peerDown(index),
-        peerMessage: (index, message) => active()?.message(index, message),
+        peerMessage: (index, message) => {
+          this.checkForRollback(message);
+          active()?.message(index, message);
+        },
       },
     });
   }

@@ -11,7 +11,7 @@
  * uncommitted entry of an older epoch can never override them.
  */
 
-import type { GroupRecord } from "../../api/group-record.ts";
+import type { EndedEpoch, GroupRecord } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import { maxOf, pushAll } from "../../base/arrays.ts";
@@ -21,6 +21,7 @@ import { isInternal } from "../../entries/internal-keys.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../follower/holding.ts";
+import { forkOf, historyAfter } from "../rollback/history.ts";
 import type { ElectionDecision, VoteState } from "./vote-count.ts";
 
 /** One page of a source's entries. */
@@ -39,6 +40,8 @@ export interface Victory {
   readonly stateMerge: StateMerge;
   /** Fields of the new leader's group record, merged from the votes. */
   readonly known: Pick<GroupRecord, "incarnationRecords" | "forcedEpoch">;
+  /** See GroupRecord. */
+  readonly history: readonly EndedEpoch[];
 }
 
 /** The winning candidate's own data. */
@@ -57,6 +60,12 @@ export function victoryOf(
   const sources = decision.step === "merge" ? decision.sources : [own];
   const forcedEpoch = sources.map((source) => votes.get(source)?.forcedEpoch ?? 0);
   const forced = decision.step === "merge" && decision.mayLoseWrites;
+  const history = historyAfter(
+    sources.flatMap((source) => votes.get(source) ?? []),
+    forced,
+  );
+  const lineage = { epoch: holding.epoch, history: votes.get(own)?.provenance?.history ?? [] };
+  const { shared } = forkOf(lineage, { epoch, history });
   const stateMerge = new StateMerge({
     epoch,
     own: sources.includes(own) ? holding : undefined,
@@ -67,15 +76,15 @@ export function victoryOf(
         return { slot, watermark, horizon };
       }),
     // Whatever this node knows to be committed is in every later leader's state, even if that
-    // leader does not know that it is committed.
-    commitWatermark: Math.max(decision.commitWatermark, holding.commitWatermark),
+    // leader does not know that it is committed, unless an election has lost it.
+    commitWatermark: Math.max(decision.commitWatermark, Math.min(holding.commitWatermark, shared)),
     sequence: decision.sequence,
   });
   const known = {
     incarnationRecords: decision.incarnationRecords,
     forcedEpoch: forced ? epoch : maxOf(forcedEpoch),
   };
-  return { epoch, stateMerge, known };
+  return { epoch, stateMerge, known, history };
 }
 
 export interface StateMergeOptions {

@@ -25,11 +25,17 @@
  *   record proves nothing, because the node may have been reached at another member's address.
  */
 
-import type { IncarnationRecord } from "../../api/group-record.ts";
+import type {
+  EndedEpoch,
+  IncarnationRecord,
+  MemberPosition,
+  RolledBackState,
+} from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { maxOf, minOf } from "../../base/arrays.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
+import { compareProgress } from "../rollback/positions.ts";
 import { newestIncarnationRecords } from "./votes.ts";
 
 /** The state that a member reports with its vote. The candidate uses the same for itself. */
@@ -51,6 +57,26 @@ export interface VoteState {
   /** The quorum according to the member's quorum entry. */
   readonly quorum: QuorumState;
   readonly incarnationRecords: readonly IncarnationRecord[];
+  /** Undefined in protocol 3, and until the member knows its group. */
+  readonly provenance?: Provenance | undefined;
+}
+
+/** The parts of a member's group record that concern rolled-back data; see GroupRecord. */
+export interface Provenance {
+  readonly slot: number;
+  readonly positions: readonly MemberPosition[];
+  readonly history: readonly EndedEpoch[];
+  readonly rolledBack: RolledBackState | undefined;
+}
+
+/** Whether the member has state, or counts as empty but has kept its data after a rollback. */
+export function hasData({ blank, provenance }: VoteState): boolean {
+  return !blank || provenance?.rolledBack !== undefined;
+}
+
+/** Describes the data that a member still has, even if it counts as empty after a rollback. */
+export function withKeptData(answer: VoteState): VoteState {
+  return { ...answer, ...answer.provenance?.rolledBack };
 }
 
 /** What a new leader starts with, besides the entries. */
@@ -247,14 +273,20 @@ export class VoteCount {
     const missing = this.#missing();
     const everybody = missing.length === 0 && options.without === undefined;
     const short = tallies.find((tally) => tally.counted.length < tally.needed);
-    const proceeds = options.force === true || (this.#inMemory && everybody);
-    if (answers.length === 0 || (short !== undefined && !proceeds)) {
+    const rolledBack = short === undefined ? [] : this.#rolledBack();
+    // If all nodes were restored from copies, no better data can turn up.
+    const wereRestored = tallies.every(({ counted: { length }, needed }, at) => {
+      const slots = this.#electorates[at] ?? [];
+      return length + rolledBack.filter(([slot]) => slots.includes(slot)).length >= needed;
+    });
+    const proceeds = options.force === true || (everybody && (this.#inMemory || wereRestored));
+    const sources = withLastResort(chooseSources(counted, newest), rolledBack);
+    if (sources.length === 0 || (short !== undefined && !proceeds)) {
       return this.#wait(short ?? { needed: 1, counted: [] });
     }
-    const sources = chooseSources(counted, newest);
     return {
       step: "merge",
-      epoch,
+      epoch: maxOf(sources.map(([, answer]) => answer.synced)),
       sources: sources.map(([slot]) => slot),
       mayLoseWrites: short !== undefined,
       missing,
@@ -291,6 +323,14 @@ export class VoteCount {
       }
     }
     return counted;
+  }
+
+  /** The members that were rolled back, with the data that they still have. */
+  #rolledBack(): Source[] {
+    const replies = [...this.#received].map(([slot, { answer }]): Source => [slot, answer]);
+    return [[this.#slot, this.#own] as const, ...replies]
+      .filter(([, { provenance }]) => provenance?.rolledBack !== undefined)
+      .map(([slot, answer]) => [slot, withKeptData(answer)]);
   }
 
   #missing(): number[] {
@@ -412,4 +452,19 @@ function chooseSources(
     return newest.filter(([, answer]) => answer.sequence === sequence).slice(0, 1);
   }
   return newest;
+}
+
+/** Adds the rolled-back members that are ahead of all valid sources. The newest epoch wins. */
+function withLastResort(
+  valid: readonly Source[],
+  rolledBack: readonly Source[],
+): readonly Source[] {
+  const ahead = rolledBack.filter(([, one]) =>
+    valid.every(([, other]) => compareProgress(one, other) > 0),
+  );
+  if (ahead.length === 0) {
+    return valid;
+  }
+  const epoch = maxOf(ahead.map(([, answer]) => answer.synced));
+  return [...valid, ...ahead].filter(([, answer]) => answer.synced === epoch);
 }

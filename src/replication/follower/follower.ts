@@ -24,6 +24,7 @@ import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Acknowledgement, CatchUpPage } from "../leader/progress.ts";
+import type { Lookup } from "../rollback/missing-writes.ts";
 import { type Allowance, TombstoneDropper } from "../tombstone-dropper.ts";
 import { Before, type Shown } from "./before.ts";
 import { Changes } from "./changes.ts";
@@ -52,6 +53,11 @@ export class Follower {
   #ackDue = false;
   #restarted = false;
   #loaded = false;
+  /**
+   * Asked before the current state is replaced, and again with each heartbeat until it agrees. Only
+   * an overlay has a `lookup`, because a full snapshot may lack the tombstones of deleted keys.
+   */
+  mayChangeOver: (lookup: Lookup | undefined) => boolean = () => true;
 
   /** `createReplica` returns an empty replica. `holding` is the state loaded from storage. */
   constructor(createReplica: () => Replica, holding?: Holding, room = AMPLE_ROOM) {
@@ -297,6 +303,8 @@ export class Follower {
       const stableWatermark = Math.min(heartbeat.stableWatermark, target.watermark.value);
       this.#dropper.allow({ ...heartbeat, stableWatermark });
       this.#changes.forget(this.#dropper.drop(this.replica));
+    } else {
+      this.#advance(target);
     }
     if (heartbeat.round > 0) {
       this.#round = Math.max(this.#round, heartbeat.round);
@@ -469,9 +477,13 @@ export class Follower {
     if (incoming === undefined || target !== incoming || !incoming.complete) {
       return;
     }
+    const lookup = (key: string) => incoming.replica.get(key);
+    if (this.loading || !this.mayChangeOver(incoming instanceof Snapshot ? undefined : lookup)) {
+      return;
+    }
     if (incoming instanceof OverlayState || incoming.place === "memory") {
       this.#changeOver(incoming);
-    } else if (incoming.place === "disk") {
+    } else {
       this.#beginLoading(incoming);
     }
   }

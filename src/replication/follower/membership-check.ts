@@ -2,6 +2,7 @@
  * Checks whether a node without a leader is a member of the group in its settings. A leader dials
  * only its members, so any other node would wait forever without learning why. The check sends
  * `preVote` to the configured nodes, which changes nothing there. The result is only reported.
+ * The replies also show a node without a leader whether it was rolled back.
  */
 import type { GroupRecord } from "../../api/group-record.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
@@ -79,6 +80,7 @@ export class MembershipCheck {
           link.send(PRE_VOTE);
         }
         if (message.type === "state") {
+          node.group.overheard(message);
           peer.verdict = whyNotMember(message, node.group.record, node.settings.address);
           this.#report();
         }

@@ -8,9 +8,11 @@ import type { AssignedReplica } from "../../api/assignment.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
+import { hasData } from "../election/vote-count.ts";
 import type { IncarnationRecordedMessage, StateMessage } from "../messages.ts";
 import { GroupAdmission } from "./group-admission.ts";
 import type { PagingParts } from "./page-sender.ts";
+import { PositionReports } from "./position-reports.ts";
 import { NOTHING } from "./progress.ts";
 import { UpgradeCheck } from "./upgrade-check.ts";
 
@@ -18,6 +20,7 @@ export class Joining {
   readonly #parts: PagingParts;
   readonly #admission: GroupAdmission;
   readonly #upgrade: UpgradeCheck;
+  readonly #positions: PositionReports;
   /** The learners by index. They come after the members, and indexes are never reused. */
   readonly #learners = new Map<number, AssignedReplica>();
 
@@ -25,6 +28,7 @@ export class Joining {
     this.#parts = parts;
     this.#admission = new GroupAdmission(parts);
     this.#upgrade = new UpgradeCheck(parts);
+    this.#positions = new PositionReports(parts);
   }
 
   /** In a group of one, no follower joins to trigger the check. */
@@ -52,6 +56,7 @@ export class Joining {
   }
 
   peerDown(index: number): void {
+    this.#positions.report();
     this.#admission.peerDown(index);
     this.#upgrade.left(index);
   }
@@ -66,6 +71,7 @@ export class Joining {
     const { leadership, links, leader } = this.#parts;
     this.#admission.resend();
     this.#upgrade.check();
+    this.#positions.report();
     if (leadership.copies.size > 0) {
       // A worker may have opened its replica only after the leader announced itself.
       links.peers.forEach((peer, index) => {
@@ -86,6 +92,7 @@ export class Joining {
       return;
     }
     this.#upgrade.joined(index, message.upgraded);
+    this.#positions.onState(message);
     const { leader, pages } = this.#parts;
     const { epoch } = leader;
     const isLearner = this.#learners.has(index);
@@ -135,7 +142,7 @@ export class Joining {
   #accepts(index: number, { voteState, building, identity }: StateMessage): boolean {
     const { links, leadership, leader, host } = this.#parts;
     const peer = links.peers[index];
-    if (!voteState.blank && identity?.groupId !== leadership.identity.groupId) {
+    if (hasData(voteState) && identity?.groupId !== leadership.identity.groupId) {
       host.foundForeignData(links.slotOf(index));
       peer?.reject(
         "it holds data of another group, which is left untouched; check which node is at " +
@@ -190,7 +197,7 @@ export class Joining {
 
   /** Sends `lead` to the follower, which replies with `state`. */
   #present(index: number): void {
-    const { group, links, leadership } = this.#parts;
+    const { group, links, leadership, host } = this.#parts;
     const { epoch, identity, sequence, inherited, forcedEpoch } = leadership;
     links.peers[index]?.send({
       type: "lead",
@@ -201,6 +208,8 @@ export class Joining {
       copy: this.#copyOf(index),
       vouched: sequence - inherited,
       forcedEpoch,
+      history: host.lineage.history,
+      positions: host.knownPositions,
     });
   }
 }

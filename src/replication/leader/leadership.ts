@@ -1,6 +1,6 @@
 /** A leader's inputs: its initial state, the group that hosts it, and its settings. */
 import type { CreateEngine } from "../../api/engine.ts";
-import type { GroupIdentity, IncarnationRecord } from "../../api/group-record.ts";
+import type { GroupIdentity, IncarnationRecord, KnownPositions } from "../../api/group-record.ts";
 import type { Waiter } from "../../api/proposer.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
@@ -13,6 +13,7 @@ import type { PeerLinks } from "../links/peer-links.ts";
 import type { Memory } from "../memory.ts";
 import type { HelloMessage } from "../messages.ts";
 import type { Pace } from "../pace.ts";
+import type { Lineage } from "../rollback/history.ts";
 import type { TombstoneLimits } from "../tombstone-limits.ts";
 import type { Leader } from "./leader.ts";
 
@@ -50,6 +51,10 @@ export interface LeaderHost {
   readonly incarnationRecords: readonly IncarnationRecord[];
   /** Adds an incarnation record to the next transaction and calls back when it is stored. */
   recordIncarnation(incarnationRecord: IncarnationRecord, kept: () => void): void;
+  readonly lineage: Lineage;
+  readonly knownPositions: KnownPositions | undefined;
+  /** Adds these positions to the next transaction. */
+  learnPositions(positions: KnownPositions): void;
   /** The group clock in ms, as known to this node. */
   readonly clock: { read(): number };
   /** Warns the operator that acknowledged writes may be lost. */

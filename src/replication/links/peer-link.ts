@@ -224,7 +224,15 @@ export class PeerLink implements Subscriber {
 }
 
 function expectsAnswer(message: DialerMessage): boolean {
-  return message.type === "heartbeat"
-    ? message.round > 0
-    : message.type !== "barrier" && message.type !== "pause" && message.type !== "upgraded";
+  switch (message.type) {
+    case "heartbeat":
+      return message.round > 0;
+    case "barrier":
+    case "pause":
+    case "positions":
+    case "upgraded":
+      return false;
+    default:
+      return true;
+  }
 }

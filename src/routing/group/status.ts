@@ -4,6 +4,7 @@ import type { NodeStatus } from "../../api/status.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { whyLeaderless } from "../../replication/follower/leaderless.ts";
 import type { Node } from "../../replication/node.ts";
+import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
 
 /** See KvService.status. */
 export function statusOf(node: Node): NodeStatus {
@@ -51,6 +52,7 @@ export function readinessOf(node: Node): Readiness {
   if (journal.failure !== undefined) {
     return { ready: false, reason: journal.failure.message, error: "storage_failed" };
   }
+  if (group.rolledBack) return { ready: false, reason: ROLLED_BACK, error: "recovering" };
   const { tooSlow } = node;
   if (tooSlow !== undefined) return { ready: false, reason: tooSlow, error: "overloaded" };
   if (group.leader !== undefined) {

@@ -4,6 +4,7 @@ import { isSamePlace } from "../../base/loopback.ts";
 import type { Group } from "../../replication/group.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import type { Node } from "../../replication/node.ts";
+import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
 import { stopping } from "../refusals.ts";
 import type { Route, Topology } from "../topology.ts";
 import { readinessOf } from "./status.ts";
@@ -48,6 +49,7 @@ export class GroupTopology implements Topology {
       throw new KvError({ code: "storage_failed", message });
     }
     const { leader, blank, replica, showsHalf } = this.#group;
+    if (this.#group.rolledBack) throw new KvError({ code: "recovering", message: ROLLED_BACK });
     if (leader === undefined && blank && replica.keys === 0) {
       throw new KvError({ code: "recovering", message: notMember ?? NO_DATA });
     }

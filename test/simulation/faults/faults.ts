@@ -2,6 +2,7 @@
 import type { Random } from "../../../src/base/random.ts";
 import { stepWallClock, switchOff } from "../downtime/outage.ts";
 import { between, chance, createStream, logUniform, pick, untilNextMs } from "../draw.ts";
+import { isKnownRollback } from "../rollback/known-rollback.ts";
 import { type Route, routesBetween } from "../world/cuts.ts";
 import type { Death, Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
@@ -71,8 +72,11 @@ export class Faults {
     });
   }
 
-  /** Ends all faults: restarts dead nodes, repairs disks and reconnects the network. */
-  heal(): void {
+  /**
+   * Ends all faults: restarts dead nodes, repairs disks and reconnects the network. Nodes that die
+   * later are also restarted, until the returned function is called.
+   */
+  heal(): () => void {
     this.#working = false;
     const { trace, clock, network, members } = this.#world;
     trace.log("all faults heal");
@@ -81,12 +85,13 @@ export class Faults {
     }
     network.noisy = false;
     // This repeats because a process that was stopped while paused exits only after it resumes.
-    clock.every(REVIVE_EVERY_MS, () => {
+    const stopReviving = clock.every(REVIVE_EVERY_MS, () => {
       for (const member of members.filter(({ process }) => process === undefined)) {
         if (!this.keptDown.has(member)) member.start();
       }
     });
     network.breakLinks(() => true, 0);
+    return stopReviving;
   }
 
   #later(name: FaultName): void {
@@ -109,6 +114,7 @@ export class Faults {
       restart: () => this.#restart(this.#victims.anyThatMayDie()),
       crashAtCommit: () => this.#crashAtCommit(this.#victims.anyThatMayDie()),
       diskLoss: () => this.#wipe(this.#victims.anyThatMayLoseData()),
+      rollback: () => this.#rollBack(this.#victims.anyRunning()),
       diskFull: () => this.#fillDisk(this.#victims.anyRunning()),
       slowDisk: () => this.#slowDisk(this.#victims.anyRunning()),
       pause: () => this.#pause(this.#victims.anyRunning()),
@@ -164,6 +170,21 @@ export class Faults {
       member.loseDisk();
     }
     this.#startLater(member);
+  }
+
+  #rollBack(member: Member | undefined): void {
+    const copy = member?.disk?.copy();
+    if (member === undefined || copy === undefined) {
+      return;
+    }
+    this.#world.clock.after(logUniform(this.#random, 500, 4_000), () => {
+      const isCovered = this.#working && this.#victims.mayLoseData(member);
+      if (isCovered && isKnownRollback(this.#world, member, copy)) {
+        member.kill("machine");
+        member.restoreDisk(copy);
+        this.#startLater(member);
+      }
+    });
   }
 
   /** A paused process cannot shut down gracefully, so it is killed. */

@@ -58,6 +58,8 @@ export const FAULTS = {
   outage: { needs: ["durable", "election"], perSecond: 0.3 },
   /** One machine's wall clock is set to a wrong time, or corrected. */
   wrongWallClock: { needs: [], perSecond: 0.5 },
+  /** A disk is copied, and later restored if the other nodes know that it has confirmed more. */
+  rollback: { needs: ["durable"], perSecond: 2 },
 } as const satisfies Record<string, FaultKind>;
 
 export type FaultName = keyof typeof FAULTS;

@@ -24,6 +24,11 @@ export class Victims {
 
   /** Records that this quorum will be requested. Returns false if too many nodes are empty. */
   allowsQuorum(writeQuorum: number): boolean {
+    const { members } = this.#world;
+    if (writeQuorum === members.length - 1 && members.some(({ disk }) => disk?.outdated)) {
+      return false;
+    }
+    this.#world.quorumMax = Math.max(this.#world.quorumMax, writeQuorum);
     if (writeQuorum >= this.#world.quorumMin) {
       return true;
     }

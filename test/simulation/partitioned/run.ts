@@ -8,6 +8,7 @@
  */
 import { createStream, pick } from "../draw.ts";
 import { judge, resultOf, type SimulatedRun } from "../result.ts";
+import { restoreDisks } from "../rollback/restores.ts";
 import { Clients } from "./clients.ts";
 import { drawClusterParameters } from "./draw-parameters.ts";
 import { Faults } from "./faults/faults.ts";
@@ -16,6 +17,7 @@ import { Recovery } from "./recovery.ts";
 import { CLUSTER_SCHEDULES, type ClusterScheduleName } from "./schedules/schedules.ts";
 import { ClusterStage } from "./schedules/stage.ts";
 import { ClusterWorld } from "./world/cluster-world.ts";
+import { keyOf } from "./world/keys.ts";
 
 export interface ClusterRunOptions {
   readonly seed: number;
@@ -80,7 +82,21 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Faults
   recovery.untilServingWithoutController();
   const values = recovery.readAll();
   stopListening();
-  return judge(world, world.keys.all, values);
+  const undecided = judge(world, world.keys.all, values);
+  // A crash that was set for its next commit must not outlast the faults.
+  world.controller.conditions.crash = undefined;
+  restoreDisks({
+    ...{ world, seed: parameters.seed, sites: world.machines },
+    running({ process }) {
+      if (process === undefined) return undefined;
+      const { node, service } = process.worker;
+      return { gate: process.gate, service, group: node.groups.get(0), upgraded: node.upgraded };
+    },
+    keyOf: (name) => keyOf(name, 0, parameters.partitions),
+    nudge() {},
+    converge: () => recovery.untilInPlace(),
+  });
+  return undecided;
 }
 
 /** Checks that no worker warns of possible loss. Warnings from cluster formation are ignored. */

@@ -26,4 +26,7 @@ export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "largest-report",
   "downtime-shown",
   "downtime-ages-records",
+  "rollback-unnoticed",
+  "rollback-by-watermark",
+  "lost-unsaved",
 ];

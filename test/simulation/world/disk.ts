@@ -6,6 +6,7 @@
 
 import type { GroupRecord } from "../../../src/api/group-record.ts";
 import {
+  type CreateFile,
   type GroupChange,
   type Storage,
   StorageError,
@@ -44,6 +45,52 @@ export class Disk {
   readonly conditions: DiskConditions = { full: false, syncMs: 0, crash: undefined };
   readonly #groups = new Map<number, KeptGroup>();
   #commits = 0;
+  /** The files that the node has written for its operator, by name. */
+  readonly files = new Map<string, string>();
+  /** Set if there is room for commits, but not for such a file. */
+  refusesFiles = false;
+  /** Set on a copy: the incarnations that it held when it was taken. */
+  #copied: ReadonlySet<string | undefined> | undefined;
+
+  get isCopy(): boolean {
+    return this.#copied !== undefined;
+  }
+
+  /** Whether this is a copy whose node has not found out yet that it was rolled back. */
+  get outdated(): boolean {
+    return this.#copied?.has(this.recordOf(0)?.incarnation ?? "") === true;
+  }
+
+  /** Returns a snapshot of the stored groups. */
+  copy(): Disk {
+    const copy = new Disk();
+    for (const [group, { record, current }] of this.#groups) {
+      copy.#groups.set(group, { record, current: new Map(current), incoming: new Map() });
+    }
+    copy.#copied = new Set([...this.#groups.values()].map(({ record }) => record?.incarnation));
+    return copy;
+  }
+
+  /** The highest sequence number among the stored entries of this group. */
+  newest(group: number): number {
+    const entries = [...(this.#groups.get(group)?.current.values() ?? [])];
+    return Math.max(0, ...entries.map(({ sequence }) => sequence));
+  }
+
+  readonly createFile: CreateFile = (name) => {
+    let text = "";
+    return {
+      append: (more) => {
+        if (this.refusesFiles) throw new StorageError("the disk is full.");
+        text += more;
+      },
+      finish: () => {
+        this.files.set(name, text);
+        return name;
+      },
+      close() {},
+    };
+  };
 
   /** The number of transactions committed so far. */
   get commits(): number {

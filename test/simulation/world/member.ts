@@ -78,8 +78,9 @@ export class Member {
     return this.#process;
   }
 
-  /** Whether the node is empty, or would be if it were started now. */
+  /** Whether the node is empty, or would be if it were started now. A rollback counts too. */
   get blank(): boolean {
+    if (this.#disk?.outdated) return true;
     return this.#process?.service.status().blank ?? this.#disk?.blank ?? true;
   }
 
@@ -110,6 +111,7 @@ export class Member {
       ...{ clock, random },
       network: world.network.endpoint(started),
       storage: openStorage(this.#disk, gate, () => this.kill("process")),
+      createFile: this.#disk?.createFile,
       logger: createTraceLogger(world.trace, name, (event) => world.logged(event)),
     });
     Object.assign(started, { node, service: groupServiceOf(node) });
@@ -145,6 +147,13 @@ export class Member {
       process.node.stop();
       this.#world.clock.endOfTurn(() => this.#process === process && this.kill("process"));
     });
+  }
+
+  /** Replaces the disk with an earlier copy of it. The process must not be running. */
+  restoreDisk(copy: Disk): void {
+    this.#disk = copy;
+    this.diskLostAtMs = this.#world.clock.nowMs();
+    this.#world.trace.log(`node${this.slot} is rolled back`);
   }
 
   /** Replaces the disk with an empty one. The process must not be running. */

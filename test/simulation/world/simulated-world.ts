@@ -19,6 +19,8 @@ export abstract class SimulatedWorld {
   readonly listeners: ((message: PeerMessage, from: number, to: number) => void)[] = [];
   /** The total number of steps of all processes. */
   steps = 0;
+  /** Set once disks are restored beyond the guarantees, which ends the checks after each step. */
+  restoring = false;
   #violation: Violation | undefined;
 
   constructor(keepsTrace: boolean) {

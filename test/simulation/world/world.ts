@@ -56,6 +56,8 @@ export class World extends SimulatedWorld {
   readonly observers: ((process: SimulatedProcess) => void)[] = [];
   /** The lowest write quorum that was ever requested. */
   quorumMin: number;
+  /** The highest one. */
+  quorumMax: number;
   /** Downtime that only the wall clocks have seen, so that hours of it cost no steps. */
   skippedMs = 0;
   /** The names of the events that any node has logged. */
@@ -67,6 +69,7 @@ export class World extends SimulatedWorld {
     const { seed, nodes } = parameters;
     this.parameters = parameters;
     this.quorumMin = parameters.writeQuorum;
+    this.quorumMax = parameters.writeQuorum;
     this.#sabotage = sabotage;
     this.network = new FaultyNetwork({
       ...{ nodes, clock: this.clock, parameters: parameters.network },
@@ -120,6 +123,12 @@ export class World extends SimulatedWorld {
   stepped(process: SimulatedProcess): void {
     this.steps += 1;
     const { node, service, slot } = process;
+    const { disk } = this.member(slot);
+    if (node.group.rolledBack && disk?.isCopy !== true) {
+      this.broken("rollback", `${process.name} believes that it was rolled back`);
+    }
+    // Until a rolled-back node hears from another, it shows the data of its copy.
+    if (this.restoring || disk?.outdated) return;
     const { leader, follower } = node.group;
     const epoch = leader?.epoch ?? follower.core.holding.epoch;
     const { replica } = node.group;

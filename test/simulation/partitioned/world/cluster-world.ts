@@ -111,6 +111,7 @@ export class ClusterWorld extends SimulatedWorld {
   stepped(process: WorkerProcess): void {
     const { slot, worker, machine } = process;
     this.steps += 1;
+    if (this.restoring) return;
     const kept = machine.disk && machine.dropped.find(machine.disk);
     if (kept !== undefined) {
       this.broken("dropped", `${machine.id} still stores its dropped replica of partition ${kept}`);
@@ -120,6 +121,9 @@ export class ClusterWorld extends SimulatedWorld {
       return;
     }
     for (const [partition, group] of worker.node.groups) {
+      if (group.rolledBack) {
+        this.broken("rollback", `${machine.id} believes that it was rolled back`);
+      }
       if (!group.blank) {
         const { watch, copies } = this.#checkersOf(partition);
         const { copy } = group.record;

@@ -25,7 +25,7 @@ export function spreadKeys(partitions: number, keys: number): KeySpace {
 }
 
 /** The first key with this prefix that hashes to the partition. */
-function keyOf(name: string, partition: number, partitions: number): string {
+export function keyOf(name: string, partition: number, partitions: number): string {
   for (let attempt = 0; ; attempt++) {
     const key = attempt === 0 ? name : `${name}-${attempt}`;
     if (partitionOf(key, partitions) === partition) {

@@ -100,6 +100,7 @@ export class WorkerMachine implements WorkerSite {
       ...{ settings: settingsOf(this, parameters), clock, random },
       network: world.network.endpoint(started),
       storage: openStorage(this.#disk, gate, () => this.kill("process")),
+      createFile: this.#disk?.createFile,
       logger: createTraceLogger(trace, name),
       controller: controllerOf(world, started),
       forward: (node) => createForwardPort(world, started, node),
@@ -153,6 +154,13 @@ export class WorkerMachine implements WorkerSite {
       this.#world.clock.endOfTurn(() => this.#process === process && this.kill("process"));
     };
     gate.run(() => void end());
+  }
+
+  /** Replaces the disk with an earlier copy of it. The process must not be running. */
+  restoreDisk(copy: Disk): void {
+    this.#disk = copy;
+    this.diskLostAtMs = this.#world.clock.nowMs();
+    this.#world.trace.log(`${this.id} is rolled back`);
   }
 
   /** Replaces the disk with an empty one. The process must not be running. */

@@ -454,6 +454,7 @@ describe("a worker that answers at another worker's address", () => {
           memory: { dataLimitBytes: 0 },
           replicaCount: () => 1,
         }),
+        ...{ lineage: { epoch: 0, history: [] }, knownPositions: undefined, learnPositions() {} },
       },
     };
     const sender = new Sender(parts);

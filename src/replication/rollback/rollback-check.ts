@@ -1,0 +1,98 @@
+/**
+ * Passes the members' positions on, and checks this node against its own. A node judges only
+ * itself, because only it knows its current state; the others have reports that may be outdated.
+ */
+import type { KnownPositions, MemberPosition } from "../../api/group-record.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { VoteState } from "../election/vote-count.ts";
+import type { GroupState } from "../group-state.ts";
+import type { GroupMessage } from "../messages.ts";
+import { isRolledBack } from "./positions.ts";
+
+/** Why a node that was rolled back is not ready and serves no reads. */
+export const ROLLED_BACK =
+  "This node's data is older than what it had confirmed to its group, as after restoring a " +
+  "snapshot or a copy of DATA_DIR; it serves no reads and its vote does not count until a " +
+  "leader has rebuilt it, so leave it running and start the other nodes.";
+
+/**
+ * Stores the positions in a message from another node. Returns true if they show that this node
+ * was rolled back.
+ */
+export function revealsRollback(state: GroupState, message: GroupMessage): boolean {
+  const known = positionsIn(state, message);
+  if (known === undefined) return false;
+  if (state.kept.epoch > 0 && known.groupId !== state.record.identity?.groupId) return false;
+  state.learnPositions(known);
+  // While a snapshot is loaded, the entries that show how far this node got are not in memory.
+  if (state.blank || state.follower.core.loading || INJECTED_BUG === "rollback-unnoticed")
+    return false;
+  const { slot, incarnation, promised } = state.record;
+  const { synced, sequence, watermark } = state.voteState;
+  // The stored watermark trails the acknowledgements. The newest stored entry does not.
+  const reached = INJECTED_BUG === "rollback-by-watermark" ? watermark : sequence;
+  const own = { slot, incarnation, promised, synced, sequence: reached };
+  return isRolledBack(own, state.knownPositions?.members ?? []);
+}
+
+/** Whether this vote is behind its sender's known position, so that it must be requested again. */
+export function isSuspect({ knownPositions }: GroupState, vote: VoteState): boolean {
+  const voter = positionOf(vote, Number.POSITIVE_INFINITY);
+  const isBehind = voter !== undefined && isRolledBack(voter, knownPositions?.members ?? []);
+  return isBehind && INJECTED_BUG !== "rollback-unnoticed";
+}
+
+function positionOf(reply: VoteState, promised: number): MemberPosition | undefined {
+  const { blank, provenance, incarnation, synced, sequence } = reply;
+  if (blank || provenance === undefined) return undefined;
+  return { slot: provenance.slot, incarnation, promised, synced, sequence };
+}
+
+function positionsIn(state: GroupState, message: GroupMessage): KnownPositions | undefined {
+  switch (message.type) {
+    case "preVote":
+    case "lead":
+    case "positions":
+      return message.positions;
+    case "requestVote": {
+      const { positions, candidate: slot, incarnation, epoch: promised, blank } = message;
+      if (positions === undefined || blank) return positions;
+      // A candidate stores its own vote before it requests any.
+      const candidate = { slot, incarnation, promised, synced: 0, sequence: 0 };
+      return { ...positions, members: [...positions.members, candidate] };
+    }
+    case "state":
+      return reported(state, message.voteState, message.identity?.groupId, 0);
+    case "vote":
+      // A node of another group does not vote.
+      return reported(state, message.voteState, state.record.identity?.groupId, message.epoch);
+    default:
+      return undefined;
+  }
+}
+
+function reported(
+  state: GroupState,
+  reply: VoteState,
+  groupId: string | undefined,
+  promised: number,
+): KnownPositions | undefined {
+  if (groupId === undefined || reply.provenance === undefined) return undefined;
+  const members = [...reply.provenance.positions];
+  if (members.length === 0 && !state.options.pool.builds.upgraded) return undefined;
+  const voter = promised > 0 ? positionOf(reply, promised) : undefined;
+  // Its `sequence` may include entries that it has discarded, which a restart forgets.
+  if (voter !== undefined) members.push({ ...voter, sequence: 0 });
+  const { slot, incarnation, led } = state.record;
+  if (led > 0 && reply.synced === led && !state.blank) {
+    // This node led the sender's epoch, and a leader commits only what it has stored itself.
+    members.push({
+      slot,
+      incarnation,
+      promised: led,
+      synced: led,
+      sequence: reply.commitWatermark,
+    });
+  }
+  return { groupId, members };
+}

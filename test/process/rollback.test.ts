@@ -1,0 +1,143 @@
+/** Real data directories that are replaced by older copies, in a group and in a cluster. */
+import { afterEach, describe, expect, test } from "bun:test";
+import { cpSync, rmSync } from "node:fs";
+import type { ControllerStatus } from "../../src/api/status.ts";
+import { call } from "../support/call.ts";
+import { freePort, freePorts } from "../support/free-port.ts";
+import { type GroupNode, runKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { FULL_SUITE } from "../support/tier.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+type Env = Readonly<Record<string, string>>;
+/** The leader comes first. */
+type Three = [GroupNode, GroupNode, GroupNode];
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+const LOST = Array.from({ length: 20 }, (_, index) => `lost${index}`);
+
+let running: GroupNode[] = [];
+
+afterEach(async () => {
+  await Promise.all(running.map(kill));
+  running = [];
+});
+
+function start(env: Env): GroupNode {
+  const DATA_DIR = env.DATA_DIR ?? newDirectory();
+  const node = startNode({ HOST: "127.0.0.1", LOG_FORMAT: "json", ...env, DATA_DIR });
+  running.push(node);
+  return node;
+}
+
+async function kill(node: GroupNode): Promise<void> {
+  node.kill("SIGKILL");
+  await node.finished;
+}
+
+async function startGroup(): Promise<Three> {
+  const ports = freePorts(3);
+  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
+  const nodes = ports.map((port, index) =>
+    start({ NODE_ID: `node${index + 1}`, PORT: String(port), MEMBERS, FAILOVER_TIMEOUT: "1s" }),
+  );
+  await Promise.all(nodes.map(waitUntilReady));
+  return nodes as Three;
+}
+
+/** Starts a controller and three workers with one partition. */
+async function startCluster(): Promise<Three> {
+  const shared = { HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "2s", PARTITIONS: "1" };
+  const own = { ROLE: "controller", NODE_ID: "controller", CHECK_INTERVAL: "100ms" };
+  const { url } = start({ ...shared, ...own, PORT: String(freePort()) });
+  const workers = ["w1", "w2", "w3"].map((NODE_ID) =>
+    start({ ...shared, ROLE: "worker", NODE_ID, PORT: String(freePort()), CONTROLLER: url }),
+  );
+  const formed = async () => {
+    const [partition] = ((await call("GET", `${url}/status`)).body as ControllerStatus).partitions;
+    return partition?.state === "ok" ? partition : undefined;
+  };
+  const { primary } = await waitUntil(formed, { what: "the cluster to form" });
+  await Promise.all(workers.map(waitUntilReady));
+  return workers.sort((_, { id }) => (id === primary ? 1 : -1)) as Three;
+}
+
+/** Copies the directory like a VM snapshot. The returned function restores it after a kill. */
+function snapshot(node: GroupNode): () => Promise<void> {
+  const [directory, copy] = [node.env.DATA_DIR as string, newDirectory()];
+  node.kill("SIGSTOP");
+  cpSync(directory, copy, { recursive: true });
+  node.kill("SIGCONT");
+  return async () => {
+    await kill(node);
+    rmSync(directory, { recursive: true });
+    cpSync(copy, directory, { recursive: true });
+  };
+}
+
+const statusOf = async ({ url }: GroupNode) => (await call("GET", `${url}/status?data=false`)).body;
+const read = async ({ url }: GroupNode, key: string) =>
+  (await call("GET", `${url}/kv/${key}?level=local`)).status;
+
+async function change({ url }: GroupNode, method: "PUT" | "DELETE", key: string): Promise<void> {
+  const body = method === "PUT" ? { value: key } : undefined;
+  const succeeds = async () => (await call(method, `${url}/kv/${key}`, body)).status === 200;
+  await waitUntil(succeeds, { what: `${method} ${key}` });
+}
+
+async function untilAllHave(nodes: readonly GroupNode[], key: string, status: number) {
+  for (const node of nodes) {
+    const has = async () => (await statusOf(node)).upgraded && (await read(node, key)) === status;
+    await waitUntil(has, { what: `${node.id} to answer ${status} for ${key}` });
+  }
+}
+
+describe.each([
+  ["a group", startGroup, true],
+  ["a partitioned cluster", startCluster, FULL_SUITE],
+])("in %s", (_, startThree, runs) => {
+  test.if(runs)("a rolled-back follower is rebuilt, and a deleted key stays deleted", async () => {
+    const nodes = await startThree();
+    const [leader, follower] = nodes;
+    await change(leader, "PUT", "deleted");
+    await untilAllHave(nodes, "deleted", 200);
+    const restore = snapshot(follower);
+    await change(leader, "DELETE", "deleted");
+    // The tombstone is dropped only when the leader knows that every member has it.
+    await waitUntil(async () => (await statusOf(leader)).tombstones === 0, { what: "the purge" });
+    await restore();
+    const returned = start(follower.env);
+    await waitUntilReady(returned);
+    expect(await read(returned, "deleted")).toBe(404);
+    await waitUntil(() => returned.stdout().includes("replica.rolled_back"), { what: "the log" });
+    expect((await statusOf(returned)).possibleLoss).toEqual([]);
+  });
+
+  test.if(FULL_SUITE)(
+    "a returning leader saves the writes that were lost, for import",
+    async () => {
+      const nodes = await startThree();
+      const [leader, follower, away] = nodes;
+      await change(leader, "PUT", "deleted");
+      await untilAllHave(nodes, "deleted", 200);
+      await kill(away);
+      const restore = snapshot(follower);
+      await change(leader, "DELETE", "deleted");
+      for (const key of LOST) await change(leader, "PUT", key);
+      await kill(leader);
+      await restore();
+      const [other] = [start(follower.env), start(away.env)];
+      await change(other, "PUT", "since");
+
+      const returned = start(leader.env);
+      await untilAllHave([returned], "since", 200);
+      expect([await read(returned, "lost0"), await read(returned, "deleted")]).toEqual([404, 200]);
+      const [warning] = (await statusOf(returned)).possibleLoss;
+      expect(warning).toContain(`writes to ${LOST.length + 1} keys`);
+      const [, file = ""] = /kvnode import (\S+)$/.exec(warning) ?? [];
+      expect(await runKvnode(["import", file, "--node", other.url])).toMatchObject({ code: 0 });
+      for (const key of LOST) await untilAllHave([returned], key, 200);
+      await untilAllHave([returned], "deleted", 404);
+    },
+  );
+});

@@ -1,0 +1,20 @@
+/** Decides when a rollback in the middle of other faults is covered by the guarantees. */
+import { compareProgress } from "../../../src/replication/rollback/positions.ts";
+import type { Disk } from "../world/disk.ts";
+import type { Member } from "../world/member.ts";
+import type { World } from "../world/world.ts";
+
+/**
+ * Whether every other member has stored that this one got further than the copy, and the copy
+ * cannot elect itself before it hears from one of them.
+ */
+export function isKnownRollback(world: World, member: Member, copy: Disk): boolean {
+  const record = copy.recordOf(0);
+  if (record === undefined || world.quorumMax >= world.members.length - 1) return false;
+  const copied = { synced: record.synced, sequence: Math.max(record.watermark, copy.newest(0)) };
+  return world.members.every((other) => {
+    const known = other.disk?.recordOf(0)?.positions?.members ?? [];
+    const position = known.find(({ slot }) => slot === member.slot);
+    return other === member || (position !== undefined && compareProgress(position, copied) > 0);
+  });
+}

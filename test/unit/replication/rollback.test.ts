@@ -1,0 +1,269 @@
+/** Data directories that are restored from copies, and the writes that this can lose. */
+import { describe, expect, test } from "bun:test";
+import { transactionOf } from "../../../src/api/transaction.ts";
+import { silentLogger } from "../../../src/base/log.ts";
+import { Disk } from "../../simulation/world/disk.ts";
+import { kvErrorOf } from "../../support/kv-error.ts";
+import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
+import { deleteAt, putAt } from "../../support/writes.ts";
+
+/** Long enough for the followers to learn what each member has confirmed. */
+const SPREAD_MS = 1_000;
+const PROCESS = { alive: true, spend() {}, kill() {} };
+
+/** A group of three with W = 1, whose disks can be copied. It has the key `old`. */
+async function startThree(options: { failoverMs?: number; durable?: boolean } = {}) {
+  const { durable = true, ...settings } = options;
+  const disks = new Map(["leader", "follower1", "follower2"].map((id) => [id, new Disk()]));
+  const diskOf = (id: string) => disks.get(id) as Disk;
+  const errors: string[] = [];
+  const group = new MemoryCluster({
+    ...{ ...settings, followers: 2, writeQuorum: 1 },
+    ...(durable && { createStorage: (id: string) => diskOf(id).open(PROCESS) }),
+    createFile: (id, name) => diskOf(id).createFile(name),
+    logger: { ...silentLogger, error: (event) => errors.push(event) },
+  });
+  await group.start();
+  const [a, b, c] = [group.leader, group.follower(0), group.follower(1)];
+  const put = (at: Member, key: string, value = "1") =>
+    group.outcome(putAt(at.service, key, value));
+  const settle = () => group.clock.advance(SPREAD_MS);
+  await put(a, "old");
+  await settle();
+  return {
+    ...{ group, a, b, c, errors, put, settle },
+    disk: ({ settings: { nodeId } }: Member) => diskOf(nodeId),
+    /** Copies the disk now. The returned function stops the node and restores the copy. */
+    copy(member: Member) {
+      const copy = diskOf(member.settings.nodeId).copy();
+      return () => {
+        if (member.running) member.stop();
+        disks.set(member.settings.nodeId, copy);
+      };
+    },
+    async untilEqual() {
+      const running = [a, b, c].filter((member) => member.running);
+      const areReady = () => running.every(({ service }) => service.readiness().ready);
+      await group.untilHolds(() => areReady() && new Set(group.digests()).size === 1);
+    },
+    promote: (member: Member, force = false) => group.outcome(member.service.promote({ force })),
+  };
+}
+
+const valueAt = ({ service }: Member, key: string) => service.readLocal(key)?.value;
+const warningsOf = (...members: Member[]) =>
+  members.flatMap(({ service }) => service.status().possibleLoss);
+const linesOf = ({ files }: Disk) => [...files.values()].join("").trimEnd().split("\n");
+
+describe("a rolled-back node", () => {
+  test("is rebuilt as a new incarnation, each time the same copy is restored", async () => {
+    const { group, a, b, copy, errors, put, settle, untilEqual } = await startThree();
+    const incarnations = new Set([b.node.group.record.incarnation]);
+    const restores = [copy(b), copy(b)];
+    await group.outcome(deleteAt(a.service, "old"));
+    for (const restore of restores) {
+      await put(a, "new");
+      await settle();
+      restore();
+      b.start();
+      expect(b.service.readiness().ready).toBe(false);
+      await untilEqual();
+      expect(valueAt(b, "old")).toBeUndefined();
+      incarnations.add(b.node.group.record.incarnation);
+    }
+    expect(incarnations.size).toBe(3);
+    expect(errors).toEqual(["replica.rolled_back", "replica.rolled_back"]);
+  });
+
+  test("is detected by a restarted follower, and then neither serves nor counts", async () => {
+    const { group, a, b, c, copy, disk, promote, put, settle, untilEqual } = await startThree();
+    const restore = copy(b);
+    await put(a, "new");
+    await settle();
+    restore();
+    for (const member of [a, c]) member.stop();
+    for (const member of [b, c]) member.start();
+    expect(await kvErrorOf(() => promote(c))).toMatchObject({ code: "unsafe" });
+    b.stop();
+    b.start();
+    expect(await kvErrorOf(async () => valueAt(b, "old"))).toMatchObject({ code: "recovering" });
+    expect(b.service.readiness()).toMatchObject({ reason: expect.stringContaining("older than") });
+    await group.clock.advance(10_000);
+    expect(disk(b).read("old")?.value).toBe("1");
+    a.start();
+    await untilEqual();
+    expect([valueAt(b, "new"), ...warningsOf(a, b, c)]).toEqual(["1"]);
+  });
+
+  test("is detected if it has forgotten only a vote", async () => {
+    const { a, b, c, copy, promote, group } = await startThree();
+    const restore = copy(b);
+    a.stop();
+    const promoted = promote(c);
+    await group.untilHolds(() => c.node.group.leader !== undefined);
+    restore();
+    await promoted;
+    b.start();
+    await group.untilHolds(() => b.node.group.rolledBack);
+  });
+
+  test("that was the leader recovers the group from its followers", async () => {
+    const { a, b, c, copy, put, untilEqual } = await startThree();
+    const restore = copy(a);
+    await put(a, "new");
+    await put(a, "newer");
+    restore();
+    a.start();
+    await untilEqual();
+    expect([valueAt(a, "new"), valueAt(a, "newer"), ...warningsOf(a, b, c)]).toEqual(["1", "1"]);
+  });
+
+  test("can be forced to lead with its data if nothing else is left", async () => {
+    const { group, a, b, c, copy, promote, put, settle } = await startThree();
+    const restore = copy(b);
+    await put(a, "new");
+    await settle();
+    restore();
+    b.start();
+    await group.untilHolds(() => b.node.group.rolledBack);
+    for (const member of [a, c]) member.stop();
+    expect(await kvErrorOf(() => promote(b))).toMatchObject({ code: "unsafe" });
+    await promote(b, true);
+    expect([valueAt(b, "old"), warningsOf(b).length]).toEqual(["1", 1]);
+  });
+
+  test("is not confused with one that crashed before it stored its watermark", async () => {
+    const { a, b, c, disk, errors, put, untilEqual } = await startThree();
+    c.stop();
+    for (let count = 0; count < 7; count++) await put(a, "new", String(count));
+    expect(disk(b).recordOf(0)?.watermark).toBeLessThan(a.service.status().watermark);
+    b.stop();
+    b.start();
+    await untilEqual();
+    expect(errors).toEqual([]);
+  });
+});
+
+test.each([{}, { failoverMs: 1_000 }])(
+  "a group that is restored from copies of different ages continues from the newest (%j)",
+  async (options) => {
+    const { a, b, c, copy, put, settle, untilEqual } = await startThree(options);
+    const restores = [];
+    for (const member of [a, b, c]) {
+      await put(a, member.settings.nodeId);
+      await settle();
+      restores.push(copy(member));
+    }
+    for (const restore of restores) restore();
+    for (const member of [a, b, c]) member.start();
+    await untilEqual();
+    expect(a.service.status().keys).toBe(4);
+    expect(warningsOf(a, b, c)).toContainEqual(expect.stringContaining("too few votes"));
+  },
+);
+
+describe("writes that the group has lost", () => {
+  /** `a` commits the writes with `b`, which is then rolled back and elects `c` without them. */
+  async function lose(write: (three: Awaited<ReturnType<typeof startThree>>) => Promise<unknown>) {
+    const three = await startThree();
+    const { a, b, c, copy, promote, put } = three;
+    c.stop();
+    const restore = copy(b);
+    await write(three);
+    a.stop();
+    restore();
+    for (const member of [b, c]) member.start();
+    await promote(c);
+    await three.untilEqual();
+    // The new leader reuses the sequence numbers of the lost writes.
+    for (let count = 0; count < 10; count++) await put(c, "since", String(count));
+    return three;
+  }
+
+  test("are saved with deletes, TTLs and bytes, even two elections later", async () => {
+    const { a, b, disk, promote, untilEqual } = await lose(async ({ group, a, put }) => {
+      await put(a, "json", '{\n"a":1}');
+      await group.outcome(deleteAt(a.service, "old"));
+      const bytes = { key: "bytes", value: "\xff", type: "bytes", ttlMs: 3_600_000 } as const;
+      await group.outcome(a.service.execute(transactionOf({ do: "put", ...bytes })));
+    });
+    await promote(b);
+    a.start();
+    await untilEqual();
+    expect(linesOf(disk(a)).map((line) => JSON.parse(line))).toEqual([
+      { key: "json", value: { a: 1 } },
+      { key: "old", deleted: true },
+      { key: "bytes", base64: "/w==", ttl: expect.stringMatching(/^3\d{6}ms$/) },
+    ]);
+    const [name] = disk(a).files.keys();
+    expect(warningsOf(a)).toEqual([expect.stringContaining(`kvnode import ${name}`)]);
+    expect([valueAt(a, "json"), valueAt(a, "old")]).toEqual([undefined, "1"]);
+  });
+
+  test("are saved in several turns before their holder is elected again", async () => {
+    const large = JSON.stringify("x".repeat(100_000));
+    const { a, c, disk, promote, untilEqual } = await lose(async ({ a, put }) => {
+      for (let key = 0; key < 10; key++) await put(a, `lost${key}`, large);
+    });
+    c.stop();
+    a.start();
+    await promote(a);
+    await untilEqual();
+    expect([linesOf(disk(a)).length, valueAt(a, "lost0"), valueAt(a, "since")]).toEqual([
+      10,
+      undefined,
+      "9",
+    ]);
+  });
+
+  test("are kept until the file can be written", async () => {
+    const { group, a, disk, errors, untilEqual } = await lose(async ({ a, put, settle }) => {
+      await put(a, "lost");
+      await settle();
+    });
+    disk(a).refusesFiles = true;
+    a.start();
+    await group.clock.advance(10_000);
+    expect([disk(a).read("lost")?.value, a.service.readiness().ready]).toEqual(["1", false]);
+    expect(errors).toEqual(["lost_writes.unsaved"]);
+    disk(a).refusesFiles = false;
+    await untilEqual();
+    expect(linesOf(disk(a))).toEqual(['{"key":"lost","value":1}']);
+  });
+
+  test.each([false, true])(
+    "are reported after a forced election in memory (no room for a file: %p)",
+    async (refusesFiles) => {
+      const { group, a, b, c, disk, promote, put, settle, untilEqual } = await startThree({
+        durable: false,
+      });
+      group.stall(1);
+      await put(a, "lost");
+      await group.clock.advance(5_000);
+      a.stop();
+      group.stall(0);
+      group.resume(1);
+      await promote(c, true);
+      await settle();
+      disk(b).refusesFiles = refusesFiles;
+      group.resume(0);
+      await untilEqual();
+      const said = refusesFiles ? "could not be saved" : "kvnode import";
+      expect(warningsOf(b)).toEqual([expect.stringContaining(said)]);
+    },
+  );
+
+  test("do not include one that was never committed", async () => {
+    const { group, a, b, c, disk, promote, untilEqual } = await startThree();
+    for (const index of [0, 1]) group.stall(index);
+    await kvErrorOf(() => group.outcome(putAt(a.service, "uncommitted", "1")));
+    for (const member of [a, b, c]) member.stop();
+    for (const index of [0, 1]) group.resume(index);
+    for (const member of [b, c]) member.start();
+    await promote(b);
+    a.start();
+    await untilEqual();
+    expect([valueAt(a, "uncommitted"), disk(a).files.size]).toEqual([undefined, 0]);
+    expect(warningsOf(a, b, c)).toEqual([]);
+  });
+});
