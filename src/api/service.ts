@@ -6,7 +6,7 @@
 import type { ErrorCode } from "../base/errors.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { ExpiryStats } from "../entries/expiry-totals.ts";
-import type { ReadEntry } from "../entries/reading.ts";
+import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
 import type { BarrierReader, Freshness } from "./freshness.ts";
@@ -117,7 +117,7 @@ export interface KvService {
    */
   list(options: ListOptions, atLeader?: boolean): ListPage | Promise<ListPage>;
   /** Yields every live key in no particular order. Safe to consume slowly during writes. */
-  entries(): Iterable<ReadEntry>;
+  entries(purpose?: ReadPurpose): Iterable<ReadEntry>;
   status(): NodeStatus;
   counters?(): NodeCounters;
   /** TTL statistics for each replica on this node, covering the keys that `status` counts. */
@@ -189,7 +189,7 @@ export interface PartitionedService {
   /** Computes a local replica's digest in steps. Throws `not_member` if there is no replica. */
   digest(partition: number): Generator<undefined, PartitionDigest>;
   /** Like KvService.entries, for one local replica. Throws `not_member` if there is none. */
-  entries(partition: number): Iterable<ReadEntry>;
+  entries(partition: number, purpose?: ReadPurpose): Iterable<ReadEntry>;
   /** Whether the local replica of the partition has data that may be read. */
   hasReadableCopy(partition: number): boolean;
   /** URLs of the workers that should have a replica of the partition. */

@@ -9,6 +9,12 @@ export interface ReadEntry extends Value, Version {
   readonly ttlMs?: number | undefined;
 }
 
+/**
+ * After a restart, a listing omits the keys that only the node's own wall clock says have expired.
+ * A backup includes them, because that clock may be wrong.
+ */
+export type ReadPurpose = "listing" | "backup";
+
 /** Reads an entry at the current group time. Returns undefined if it has expired. */
 export function readAt(entry: Entry | undefined, clockMs: () => number): ReadEntry | undefined {
   const read = entry && readEntry(entry, clockMs);

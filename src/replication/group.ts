@@ -17,7 +17,13 @@ import { generationOf } from "../entries/epoch.ts";
 import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import { METADATA_KEY } from "../entries/group-metadata.ts";
 import type { QuorumState } from "../entries/quorum-entry.ts";
-import { type ReadEntry, readAll, readAt, readEntry } from "../entries/reading.ts";
+import {
+  type ReadEntry,
+  type ReadPurpose,
+  readAll,
+  readAt,
+  readEntry,
+} from "../entries/reading.ts";
 import type { ListOptions, Replica } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
 import { Acceptor } from "./election/acceptor.ts";
@@ -154,8 +160,8 @@ export class Group implements Participant {
   }
 
   /** Converts entries of this replica to the form that clients read, and skips expired ones. */
-  readAll(entries: Iterable<Entry>): Iterable<ReadEntry> {
-    return readAll(entries, this.#hiddenUpToMs);
+  readAll(entries: Iterable<Entry>, purpose: ReadPurpose = "listing"): Iterable<ReadEntry> {
+    return readAll(entries, purpose === "backup" ? this.#clockMs : this.#hiddenUpToMs);
   }
 
   /**

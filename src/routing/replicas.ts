@@ -1,7 +1,7 @@
 /** Totals and scans over all of a node's replicas. */
 import type { NodeCounters } from "../api/service.ts";
 import { Digest } from "../entries/digest.ts";
-import type { ReadEntry } from "../entries/reading.ts";
+import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
 import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";
 import { mergeOrdered } from "./ordered-merge.ts";
@@ -30,8 +30,8 @@ export function* digestOf(node: Node): Generator<undefined, { keys: number; dige
 }
 
 /** See KvService.entries. */
-export function* entriesOf({ groups }: Node): Generator<ReadEntry> {
-  for (const group of groups.values()) yield* group.readAll(group.replica.live());
+export function* entriesOf({ groups }: Node, purpose?: ReadPurpose): Generator<ReadEntry> {
+  for (const group of groups.values()) yield* group.readAll(group.replica.live(), purpose);
 }
 
 /** How many keys are read at once. The replicas may change between pages. */

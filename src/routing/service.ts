@@ -11,7 +11,7 @@ import type {
 } from "../api/transaction.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { ExpiryStats } from "../entries/expiry-totals.ts";
-import type { ReadEntry } from "../entries/reading.ts";
+import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
 import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
 import { behind, manyPartitions } from "./refusals.ts";
@@ -116,9 +116,9 @@ export class Service {
     }
   }
 
-  entries(): Iterable<ReadEntry> {
+  entries(purpose?: ReadPurpose): Iterable<ReadEntry> {
     this.#topology.checkReadable();
-    return entriesOf(this.#node);
+    return entriesOf(this.#node, purpose);
   }
 
   expiryStats(): readonly ExpiryStats[] {

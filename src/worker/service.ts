@@ -35,10 +35,10 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     status: () => workerStatusOf(parts),
     keys: () => keysOf(node),
     pull: (asked) => pull({ ...parts, timeoutMs: node.settings.replicationTimeoutMs }, asked),
-    entries(partition) {
+    entries(partition, purpose) {
       topology.checkReadable();
       const group = topology.copyOf(partition);
-      return group.readAll(group.replica.live());
+      return group.readAll(group.replica.live(), purpose);
     },
     *digest(partition) {
       const group = topology.copyOf(partition);

@@ -110,6 +110,7 @@ test.if(FULL_SUITE && !lacks("faketime"))("a leader's wrong clock expires nothin
   for (const reply of await redis.oneByOne(["GET long", "MGET none long", "EXISTS long"])) {
     expect(reply).toMatch(/^-[A-Z]+ This key may have expired/);
   }
+  expect((await call("GET", `${leader.url}/backup?level=local`)).text).toContain('"long"');
   const restarted = [leader, ...group.slice(1).map(({ env }) => nodes.start(env))];
   await Promise.all(restarted.map(expectSessionsGone));
   await stop(restarted);

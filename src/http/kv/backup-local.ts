@@ -28,10 +28,10 @@ export interface LocalBackupOptions {
 export async function localBackup(options: LocalBackupOptions): Promise<Watch> {
   const { service, partition } = options;
   const { partitioned } = service;
-  if (partitioned === undefined) return watchOf([pagesOf(service.entries())]);
+  if (partitioned === undefined) return watchOf([pagesOf(service.entries("backup"))]);
   if (partition === undefined) return watchOf(await findReplicas(partitioned, options));
   if (!partitioned.hasReadableCopy(partition)) throw noReplica(partition);
-  return watchOf([pagesOf(partitioned.entries(partition))]);
+  return watchOf([pagesOf(partitioned.entries(partition, "backup"))]);
 }
 
 /**
@@ -64,7 +64,9 @@ async function findReplicas(
   const { partitions = 0 } = partitioned.status().cluster ?? {};
   for (let partition = 0; partition < partitions; partition++) {
     const isHere = partitioned.hasReadableCopy(partition);
-    copies.push(isHere ? pagesOf(partitioned.entries(partition)) : await findRemote(partition));
+    copies.push(
+      isHere ? pagesOf(partitioned.entries(partition, "backup")) : await findRemote(partition),
+    );
   }
   return copies;
 }

@@ -1,4 +1,4 @@
-/** What fresh reads, watches and statistics see when the group clock jumps ahead. */
+/** What fresh reads, watches, backups and statistics see when the group clock jumps ahead. */
 import { expect, test } from "bun:test";
 import type { Freshness } from "../../../../src/api/freshness.ts";
 import type { Member } from "../../../support/memory-cluster.ts";
@@ -49,6 +49,16 @@ test("a watcher at a follower whose clock is ahead loses only the keys that expi
   await group.switchOn([group.leader]);
   await group.clock.advance(1_000);
   expect([...keys]).toEqual(["long"]);
+});
+
+test("a backup without a leader keeps the keys that a listing omits", async () => {
+  const group = await startGroup(2, 1);
+  const follower = group.follower(0);
+  await group.switchOff(DOWN_MS);
+  follower.wallAheadMs = YEAR_MS;
+  follower.start();
+  expect([...follower.service.entries()]).toEqual([]);
+  expect([...follower.service.entries("backup")]).toHaveLength(2);
 });
 
 test("the statistics on TTLs follow the jump at every node", async () => {
