@@ -1,0 +1,76 @@
+/** A node is away while sessions expire, and then returns. */
+import { expect, test } from "bun:test";
+import type { ReplicaUpkeep } from "../../src/api/status.ts";
+import { call } from "../support/call.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { DEPLOYMENTS, processFleet } from "../support/process-fleet.ts";
+import { FULL_SUITE } from "../support/tier.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+const { startThree } = processFleet();
+const LIMIT_BYTES = 4_096;
+const SESSIONS = 400;
+/** The kept keys fill several catch-up pages. */
+const LARGE = "v".repeat(100_000);
+
+/** The node's replica, or all of a worker's. */
+async function replicasOf({ url }: GroupNode): Promise<ReplicaUpkeep[]> {
+  const { body } = await call("GET", `${url}/status?data=false`);
+  return body.partitions ?? [body];
+}
+
+async function tombstoneBytesOf(node: GroupNode): Promise<number> {
+  return (await replicasOf(node)).reduce((sum, { tombstoneBytes = 0 }) => sum + tombstoneBytes, 0);
+}
+
+const digestOf = async ({ url }: GroupNode) => (await call("GET", `${url}/digest`)).body.digest;
+
+/** Retries while a partition's primary is being replaced. */
+function change(node: GroupNode, method: string, key: string, body?: object) {
+  const succeeds = async () => (await call(method, `${node.url}/kv/${key}`, body)).status === 200;
+  return waitUntil(succeeds, { what: `${method} ${key}` });
+}
+
+test.each(FULL_SUITE ? [...DEPLOYMENTS] : [DEPLOYMENTS[1]])(
+  "tombstones stay bounded for an absent node, which is ready once it is rebuilt (%s, %s)",
+  async (...deployment) => {
+    const [first, second, away] = await startThree(deployment, {
+      TOMBSTONE_MAX_BYTES: String(LIMIT_BYTES),
+      LOG_LEVEL: "debug",
+    });
+    const old = Array.from({ length: 20 }, (_, index) => `old${index}`);
+    await Promise.all(old.map((key) => change(first, "PUT", key, { value: 1 })));
+    await waitUntil(async () => (await digestOf(away)) === (await digestOf(first)), {
+      what: "the old keys to reach every node",
+    });
+    away.kill("SIGSTOP");
+    const isMissed = (node: GroupNode) => node.stdout().includes('"follower.lost"');
+    await waitUntil(() => isMissed(first) || isMissed(second), { what: "the link to close" });
+
+    await Promise.all(old.map((key) => change(first, "DELETE", key)));
+    for (let index = 0; index < 20; index++) {
+      await change(first, "PUT", `kept${index}`, { value: LARGE });
+      const sessions = Array.from({ length: SESSIONS / 20 }, (_, at) => `session${index}-${at}`);
+      await Promise.all(sessions.map((key) => change(first, "PUT", key, { value: 1, ttl: "1ms" })));
+    }
+    for (const node of [first, second]) {
+      const isSmall = async () =>
+        (await call("GET", `${node.url}/status?data=false`)).body.keys === 20 &&
+        (await tombstoneBytesOf(node)) <= LIMIT_BYTES;
+      await waitUntil(isSmall, { what: `${node.id} to purge its tombstones` });
+    }
+
+    const expected = await digestOf(first);
+    away.kill("SIGCONT");
+    await waitUntil(() => away.stdout().includes('"follower.stale"'), {
+      what: "the rebuild to start",
+      intervalMs: 1,
+    });
+    await waitUntil(async () => (await fetch(`${away.url}/ready`)).ok, {
+      what: "the node to be ready",
+      intervalMs: 1,
+    });
+    expect(await digestOf(away)).toBe(expected);
+    expect((await call("GET", `${away.url}/kv/old0`)).status).toBe(404);
+  },
+);

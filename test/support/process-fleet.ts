@@ -1,0 +1,67 @@
+/** Three real nodes that hold the same data: a group, or the workers of a partitioned cluster. */
+import { afterEach } from "bun:test";
+import { freePort, freePorts } from "./free-port.ts";
+import { type GroupNode, startNode, waitUntilReady } from "./kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "./temporary-directory.ts";
+
+export type Env = Readonly<Record<string, string>>;
+export type Three = [GroupNode, GroupNode, GroupNode];
+
+/** The four kinds of deployment, for `test.each`. */
+export const DEPLOYMENTS = [
+  ["group", "memory"],
+  ["group", "disk"],
+  ["cluster", "memory"],
+  ["cluster", "disk"],
+] as const;
+
+export type Deployment = (typeof DEPLOYMENTS)[number];
+
+const COMMON = { HOST: "127.0.0.1", LOG_FORMAT: "json" };
+const CLUSTER = { PARTITIONS: "4", HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "2s" };
+
+/** Call it at the top of a test file. Its processes are killed after each test. */
+export function processFleet() {
+  const newDirectory = temporaryDirectories(FAST_ROOT);
+  const running: GroupNode[] = [];
+  afterEach(() => Promise.all(running.splice(0).map(kill)));
+
+  function start(env: Env): GroupNode {
+    const node = startNode({ ...COMMON, ...env });
+    running.push(node);
+    return node;
+  }
+
+  /** Resolves when all three are ready. The first node of a group is its leader. */
+  async function startThree([kind, storage]: Deployment, env: Env = {}): Promise<Three> {
+    const ports = freePorts(3);
+    const shared = kind === "group" ? groupOf(ports) : startController();
+    const nodes = ports.map((port, index) => {
+      const place = { NODE_ID: `node${index + 1}`, PORT: String(port) };
+      const disk: Env = storage === "disk" ? { DATA_DIR: newDirectory() } : {};
+      return start({ ...shared, ...place, ...disk, ...env });
+    });
+    await Promise.all(nodes.map(waitUntilReady));
+    return nodes as Three;
+  }
+
+  /** Returns the settings of its workers. */
+  function startController(): Env {
+    const { url } = start({
+      ...{ ...CLUSTER, ROLE: "controller", NODE_ID: "controller", CHECK_INTERVAL: "100ms" },
+      ...{ PORT: String(freePort()), DATA_DIR: newDirectory() },
+    });
+    return { ...CLUSTER, ROLE: "worker", CONTROLLER: url };
+  }
+
+  return { start, startThree, newDirectory };
+}
+
+function groupOf(ports: readonly number[]): Env {
+  return { MEMBERS: ports.map((port) => `127.0.0.1:${port}`).join(), FAILOVER_TIMEOUT: "2s" };
+}
+
+export async function kill(node: GroupNode): Promise<void> {
+  node.kill("SIGKILL");
+  await node.finished;
+}
