@@ -54,9 +54,9 @@ export interface Storage {
   commit(changes: readonly GroupChange[]): void;
   /**
    * Yields a group's staging state. Commits may run between two entries, and an entry may be
-   * yielded twice. Throws StorageError if the disk fails. Only a durable storage has this method.
+   * yielded twice. Throws StorageError if the disk fails.
    */
-  staged?(group: number): Iterable<Entry>;
+  staged(group: number): Iterable<Entry>;
   /**
    * Returns unused disk space to the system, in short steps between which commits may run. Call it
    * about once a second, one pass at a time. `liveBytes` is the size of all live states in memory,

@@ -120,7 +120,7 @@ export class GroupState {
     this.options = options;
     this.#participant = participant;
     this.tombstoneLimits = new TombstoneLimits(options);
-    this.#room = roomOf({ ...options, stagesOnDisk: options.storage.staged !== undefined });
+    this.#room = roomOf({ ...options, stagesOnDisk: options.durable });
     const { stored, random, copy } = options;
     const blank = blankRecord(randomId(random), copy);
     const kept = stored === undefined ? blank : { ...blank, ...stored.record };

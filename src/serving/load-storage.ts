@@ -68,6 +68,7 @@ export async function loadStorage(options: LoadOptions): Promise<Storage> {
     durable: true,
     load: () => groups.splice(0),
     commit: (changes) => storage.commit(changes),
+    staged: (group) => storage.staged(group),
     compacting: (liveBytes) => storage.compacting(liveBytes),
     close: () => storage.close(),
   };

@@ -2,5 +2,5 @@
 import type { Storage } from "../api/storage.ts";
 
 export function createMemoryStorage(): Storage {
-  return { durable: false, load: () => [], commit() {}, close() {} };
+  return { durable: false, load: () => [], commit() {}, staged: () => [], close() {} };
 }

@@ -55,6 +55,7 @@ function createDisk(): { storage: Storage; full: boolean } {
     storage: {
       durable: true,
       load: () => [],
+      staged: () => [],
       close: () => {},
       commit: () => {
         if (disk.full) throw new StorageError("the disk is full");

@@ -3,11 +3,11 @@ import { expect, test } from "bun:test";
 import type { ReplicaUpkeep } from "../../src/api/status.ts";
 import { call } from "../support/call.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
-import { DEPLOYMENTS, processFleet } from "../support/process-fleet.ts";
+import { DEPLOYMENTS, kill, processFleet } from "../support/process-fleet.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-const { startThree } = processFleet();
+const { start, startThree } = processFleet();
 const LIMIT_BYTES = 4_096;
 const SESSIONS = 400;
 /** The kept keys fill several catch-up pages. */
@@ -33,8 +33,8 @@ function change(node: GroupNode, method: string, key: string, body?: object) {
 
 test.each(FULL_SUITE ? [...DEPLOYMENTS] : [DEPLOYMENTS[1]])(
   "tombstones stay bounded for an absent node, which is ready once it is rebuilt (%s, %s)",
-  async (...deployment) => {
-    const [first, second, away] = await startThree(deployment, {
+  async (kind, storage) => {
+    const [first, second, away] = await startThree([kind, storage], {
       TOMBSTONE_MAX_BYTES: String(LIMIT_BYTES),
       LOG_LEVEL: "debug",
     });
@@ -74,3 +74,36 @@ test.each(FULL_SUITE ? [...DEPLOYMENTS] : [DEPLOYMENTS[1]])(
     expect((await call("GET", `${away.url}/kv/old0`)).status).toBe(404);
   },
 );
+
+test.if(FULL_SUITE)("a full node is rebuilt without holding two states in memory", async () => {
+  const limits = { MAX_MEMORY: "160MiB", TOMBSTONE_MAX_BYTES: "1KiB", REPLICATION_TIMEOUT: "20s" };
+  const [leader, , away] = await startThree(["group", "disk"], limits);
+  const fill = async (prefix: string) => {
+    const keys: string[] = [];
+    const put = (key: string) => call("PUT", `${leader.url}/kv/${key}`, { value: LARGE });
+    while ((await put(`${prefix}${keys.length}`)).status !== 507) {
+      keys.push(`${prefix}${keys.length}`);
+    }
+    return keys;
+  };
+  const old = await fill("old");
+  await waitUntil(async () => (await digestOf(away)) === (await digestOf(leader)), {
+    what: "the old keys to reach every node",
+  });
+  await kill(away);
+  for (const key of old) await change(leader, "DELETE", key);
+  await fill("new");
+  await waitUntil(async () => (await tombstoneBytesOf(leader)) <= 1_024, { what: "the purge" });
+
+  const returned = start(away.env);
+  let peakShare = 0;
+  const isRebuilt = async () => {
+    const { ready, memory } = (await call("GET", `${returned.url}/status?data=false`)).body;
+    peakShare = Math.max(peakShare, memory.usedBytes / memory.limitBytes);
+    return ready;
+  };
+  await waitUntil(isRebuilt, { what: "the rebuild", intervalMs: 1 });
+  expect(returned.stdout()).toContain('"follower.stale"');
+  expect(peakShare).toBeLessThan(1.1);
+  expect(await digestOf(returned)).toBe(await digestOf(leader));
+});

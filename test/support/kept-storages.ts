@@ -30,7 +30,7 @@ export class KeptStorages {
         }
         storage.commit(changes);
       },
-      staged: (group) => storage.staged?.(group) ?? [],
+      staged: (group) => storage.staged(group),
       close: () => storage.close(),
     };
   };

@@ -27,6 +27,7 @@ export function measureStorage(storage: Storage, meter: StorageMeter): Storage {
   return {
     durable: true,
     load: () => storage.load(),
+    staged: (group) => storage.staged(group),
     close: () => storage.close(),
     commit(changes) {
       const startedAtMs = performance.now();

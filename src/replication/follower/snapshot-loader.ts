@@ -57,7 +57,7 @@ export class SnapshotLoader {
 
   #start(): void {
     const { storage, group } = this.#state.options;
-    this.#continue((storage.staged?.(group) ?? [])[Symbol.iterator]());
+    this.#continue(storage.staged(group)[Symbol.iterator]());
   }
 
   #continue(entries: Iterator<Entry>): void {

@@ -16,6 +16,7 @@ import { VirtualClock } from "../../support/virtual-clock.ts";
 
 /** Records only the order of the calls. */
 class RecordingStorage implements Storage {
+  readonly staged = () => [];
   readonly transactions: number[][] = [];
 
   readonly durable = true;

@@ -126,7 +126,10 @@ describe("a member that returns", () => {
   });
 
   test("and is stale builds its snapshot on disk if both states do not fit in memory", async () => {
-    const { cluster, events, away } = await replaceAllKeys({ tombstoneMaxBytes: 0, catchUpBytes: 500_000 });
+    const { cluster, events, away } = await replaceAllKeys({
+      tombstoneMaxBytes: 0,
+      catchUpBytes: 500_000,
+    });
     const peak = trackPeak(away);
     await cluster.untilEqual();
     expect(events).toContain("follower.stale");
