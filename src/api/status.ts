@@ -29,6 +29,8 @@ export interface NodeStatus extends ReplicaUpkeep {
   readonly followers: readonly FollowerStatus[];
   /** The node is empty: it has never been synced, or has lost its data. */
   readonly blank: boolean;
+  /** Present while it counts as empty because its data is older than what it had confirmed. */
+  readonly rolledBack?: true;
   /** The node's data survives a restart. */
   readonly durable: boolean;
   /** The highest epoch that it has voted for or followed. */

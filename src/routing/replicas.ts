@@ -31,7 +31,9 @@ export function* digestOf(node: Node): Generator<undefined, { keys: number; dige
 
 /** See KvService.entries. */
 export function* entriesOf({ groups }: Node, purpose?: ReadPurpose): Generator<ReadEntry> {
-  for (const group of groups.values()) yield* group.readAll(group.replica.live(), purpose);
+  for (const group of groups.values()) {
+    if (!group.rolledBack) yield* group.readAll(group.replica.live(), purpose);
+  }
 }
 
 /** How many keys are read at once. The replicas may change between pages. */
@@ -41,7 +43,7 @@ const PAGE_KEYS = 1_000;
 export function* keysOf({ groups }: Node): Generator<string> {
   for (let after: string | null = null; ; ) {
     const page: string[] = [];
-    const copies = [...groups.values()];
+    const copies = [...groups.values()].filter(({ rolledBack }) => !rolledBack);
     const range = { prefix: "", after };
     for (const { key } of mergeOrdered(copies.map(({ replica }) => replica.ordered(range)))) {
       page.push(key);

@@ -5,7 +5,7 @@ import type { TlsFlags } from "../access/credentials.ts";
 import { promoteCommand, quorumCommand } from "../advised-commands.ts";
 import type { Group } from "../group.ts";
 import { type Note, note } from "./notes.ts";
-import { type Answering, planRecovery, type Recovery, votersOf } from "./recovery.ts";
+import { type Answering, planRecovery, type Recovery, rolledBackOf, votersOf } from "./recovery.ts";
 
 const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
 
@@ -30,7 +30,7 @@ function adviceWithoutWaiting(group: Group, flags: TlsFlags): Note | undefined {
   const voters = votersOf(group.members);
   const leader = voters.find(({ address }) => address === group.leader?.address);
   if (leader !== undefined) return withLeader(planRecovery(group.members, leader), flags);
-  const [best] = voters;
+  const [best] = [...voters, ...rolledBackOf(group.members)];
   if (best === undefined) return leaderOutOfReach(group);
   const problem = group.leader ? "The leader's disk has failed" : "There is no leader";
   return (

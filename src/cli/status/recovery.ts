@@ -33,7 +33,14 @@ export function votersOf(members: readonly Member[]): Answering[] {
     .toSorted(newestFirst);
 }
 
-/** Plans the recovery with one of the voters as the leader. */
+/** Returns the members whose data an election uses only as a last resort. */
+export function rolledBackOf(members: readonly Member[]): Answering[] {
+  return members
+    .filter(isUsable)
+    .filter(({ address, status }) => status.rolledBack && status.members.includes(address));
+}
+
+/** Plans the recovery with a voter as the leader, or else a member that was rolled back. */
 export function planRecovery(members: readonly Member[], leader: Answering): Recovery {
   const { members: addresses, durable, epoch } = leader.status;
   const writeQuorum = leader.status.writeQuorum ?? 0;
@@ -46,18 +53,24 @@ export function planRecovery(members: readonly Member[], leader: Answering): Rec
   const assumed = voters
     .filter(({ status }) => status.epoch === epoch)
     .map(({ status }) => status.electionQuorum ?? status.writeQuorum ?? 0);
-  const votesLacking = Math.max(0, addresses.length - minOf(assumed) - voters.length);
+  const elections = assumed.length > 0 ? minOf(assumed) : writeQuorum;
+  const votesLacking = Math.max(0, addresses.length - elections - voters.length);
+  const wereRestored = silent.length === 0 && rolledBackOf(listed).length >= votesLacking;
 
   const empty = listed.filter(isUsable).filter(({ status }) => status.blank).length;
   const allReply = voters.length + empty === addresses.length;
-  const areAdmitted = allReply || voters.length > writeQuorum || empty > writeQuorum;
+  // A leader that was rolled back counts again once it is elected.
+  const [holders, waiting] = leader.status.blank
+    ? [voters.length + 1, empty - 1]
+    : [voters.length, empty];
+  const areAdmitted = allReply || holders > writeQuorum || waiting > writeQuorum;
   // The leader may reach followers that are unreachable from here.
   const connected = leader.status.followers.filter((follower) => follower.connected).length;
-  const followers = Math.max(connected, voters.length - 1 + (areAdmitted ? empty : 0));
+  const followers = Math.max(connected, holders - 1 + (areAdmitted ? waiting : 0));
   return {
     ...{ leader, silent, votesLacking, followers },
     // Without disks, no node can come back with more data, so an election only needs responses.
-    needsForce: votesLacking > 0 && (durable || silent.length > 0),
+    needsForce: votesLacking > 0 && (durable || silent.length > 0) && !wereRestored,
     followersLacking: Math.max(0, writeQuorum - followers),
   };
 }

@@ -87,7 +87,8 @@ function docOf(extra: StatusExtra) {
       "acknowledged, `lagMs` the age of the oldest one, and `queueBytes` the data in " +
       "flight; these may be out of date if it is not `connected`. `members` lists the " +
       "group's addresses as known to this node. A `blank` node has never been synced or has " +
-      "lost its data. `possibleLoss` describes any writes that may have been lost, and is " +
+      "lost its data, and also has `rolledBack` if it was started from an outdated copy. " +
+      "`possibleLoss` describes any writes that may have been lost, and is " +
       "normally empty. `node_type`, `data_count`, `data` and `data_truncated` are " +
       "compatibility fields. `data` contains up to 1,000 keys with their values; add " +
       "`?data=false` to omit it.",

@@ -5,6 +5,8 @@
  */
 
 import { type Assignment, type ClusterIdentity, isNewer } from "../../api/assignment.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import { maxOf } from "../../base/arrays.ts";
 import { refusal } from "../../base/errors.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { GroupState } from "../group-state.ts";
@@ -195,6 +197,7 @@ export class Roles {
   checkForRollback(message: GroupMessage): void {
     const state = this.#state;
     if (!revealsRollback(state, message)) {
+      this.#yieldToKnownEpoch(message);
       return;
     }
     state.options.logger.error("replica.rolled_back", { reason: ROLLED_BACK });
@@ -207,6 +210,22 @@ export class Roles {
     state.changed();
     // A leader admits an empty node only on a new link.
     leadership?.link.close("this node was rolled back");
+  }
+
+  /**
+   * After a restore, a leader may learn of a later epoch that all of its followers have forgotten.
+   * It must be elected above that epoch, or the members that it rebuilds would still be behind.
+   */
+  #yieldToKnownEpoch({ type }: GroupMessage): void {
+    const state = this.#state;
+    if (type !== "state" || state.leader === undefined) {
+      return;
+    }
+    const known = maxOf(state.knownPositions?.members.map(({ synced }) => synced) ?? [], 0);
+    if (known > state.leader.epoch && INJECTED_BUG !== "no-fence") {
+      state.update(see(state.record, known));
+      this.#leaderRole.stepDown();
+    }
   }
 
   /** Steps down because the process is shutting down, and never campaigns again. */

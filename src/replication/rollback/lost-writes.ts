@@ -105,14 +105,14 @@ export class LostWrites {
 
   *#steps(rescue: Rescue): Steps {
     if (!(yield* this.#lacksCommitted(rescue))) return;
-    const { durable, logger } = this.#state.options;
+    const { durable, createFile, logger } = this.#state.options;
     for (;;) {
       try {
         return yield* this.#save(rescue);
       } catch (error) {
         if (!(error instanceof StorageError)) throw error;
-        if (!durable) {
-          // Waiting would protect nothing, because a restart loses them too.
+        // Without a disk, waiting would protect nothing, because a restart loses them too.
+        if (!durable || createFile === undefined) {
           this.#warn(rescue, "writes", `They could not be saved: ${error.message}`);
           return;
         }

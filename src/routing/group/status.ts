@@ -30,6 +30,7 @@ export function statusOf(node: Node): NodeStatus {
     ...group.upkeep,
     followers: followers ?? [],
     blank: group.blank,
+    ...(group.rolledBack && { rolledBack: true }),
     durable,
     promised: generationOf(record.promised),
     members: record.identity?.members ?? [],

@@ -26,6 +26,7 @@ function adviceFor(shared: Own, ...nodes: readonly Own[]): string | undefined {
 
 const AUTOMATIC = { automaticFailover: true };
 const DOWN = undefined;
+const ROLLED_BACK = { blank: true, rolledBack: true } as const;
 
 test.each<[string, Own, Own[], RegExp]>([
   ["the newest node", {}, [DOWN, {}, { watermark: 5 }], /Start http:..a again.*http:..c$/],
@@ -34,6 +35,8 @@ test.each<[string, Own, Own[], RegExp]>([
   ["a failed disk", { writeQuorum: 2 }, [DOWN, { storageFailed: true }, {}], /a, and restore/],
   ["lost disks", { writeQuorum: 0 }, [{ blank: true }, {}, {}], /restore .*--force-unclean$/],
   ["no disks", { writeQuorum: 0, durable: false }, [{ blank: true }, {}, {}], /may be lost.*b$/],
+  ["only a rolled-back node", {}, [DOWN, ROLLED_BACK, DOWN], /b --force-unclean .* 0 .*force$/],
+  ["all restored", {}, [ROLLED_BACK, ROLLED_BACK, {}], /may be lost.*promote.*c$/],
   ["an election", AUTOMATIC, [DOWN, {}, {}], /enough nodes are running/],
   ["no election", { ...AUTOMATIC, writeQuorum: 2 }, [DOWN, {}, {}], /need more nodes: start/],
   ["two groups", {}, [DOWN, { groupId: "1" }, { groupId: "2" }], /different groups.*ones\.$/],

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { transactionOf } from "../../../src/api/transaction.ts";
 import { silentLogger } from "../../../src/base/log.ts";
+import type { Link } from "../../../src/replication/links/network.ts";
 import { Disk } from "../../simulation/world/disk.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
@@ -130,6 +131,32 @@ describe("a rolled-back node", () => {
     expect(await kvErrorOf(() => promote(b))).toMatchObject({ code: "unsafe" });
     await promote(b, true);
     expect([valueAt(b, "old"), warningsOf(b).length]).toEqual(["1", 1]);
+  });
+
+  test("does not stay behind an epoch that its new leader never saw", async () => {
+    const { group, a, b, c, copy, promote, put, settle, untilEqual } = await startThree();
+    c.stop();
+    const restore = copy(b);
+    for (const member of [b, a, b, a]) {
+      await promote(member);
+      await untilEqual();
+    }
+    await put(a, "new");
+    await settle();
+    const { positions } = a.node.group.record;
+    a.stop();
+    restore();
+    for (const member of [b, c]) member.start();
+    await promote(c);
+    await untilEqual();
+    // The old leader returns only for as long as it takes to send one message.
+    const link = { send() {}, close() {} } as unknown as Link;
+    const preVote = { type: "preVote", group: 0, copy: 0, generation: 0, positions } as const;
+    b.node.group.message(link, a.settings.address, preVote);
+    expect(b.node.group.rolledBack).toBe(true);
+    await group.untilHolds(() => c.node.group.leader === undefined);
+    a.start();
+    await untilEqual();
   });
 
   test("is not confused with one that crashed before it stored its watermark", async () => {
