@@ -43,8 +43,11 @@ export interface KeyForward {
 export interface ForwardPort extends KeyForward {
   /** Returns a page of keys from the partitions that the worker leads, in key order. */
   list(to: string, options: ListOptions): Promise<Sent<ListPage>>;
-  /** Returns the live entries in the worker's replica of the partition, in no particular order. */
-  dump(to: string, partition: number): Promise<Sent<readonly Entry[]>>;
+  /**
+   * Yields the live entries in the worker's replica of the partition, in no particular order and in
+   * parts. Anything but an answer is the last item.
+   */
+  dump(to: string, partition: number): AsyncIterable<Sent<readonly Entry[]>>;
   hold(to: string, call: HoldCall): Promise<Sent<Held>>;
   /** Watches the worker's replicas. Ends if the worker is unreachable or silent for too long. */
   watch(to: string, options: ReplicasWatchOptions): ReplicasWatch;

@@ -54,7 +54,7 @@ export interface LabConfig {
 
 export interface ListPage {
   readonly items: readonly ReadEntry[];
-  /** The `after` of the next page, or null on the last one. */
+  /** The `after` of the next page, or null on the last one. Any page may be short or empty. */
   readonly next: string | null;
   /** For a forwarded request: the partitions that these keys come from, with their generations. */
   readonly partitions?: readonly PartitionGeneration[];
@@ -116,8 +116,11 @@ export interface KvService {
    * promise if other nodes must be asked. `atLeader` asks the leader, if this node forwards.
    */
   list(options: ListOptions, atLeader?: boolean): ListPage | Promise<ListPage>;
-  /** Yields every live key in no particular order. Safe to consume slowly during writes. */
-  entries(purpose?: ReadPurpose): Iterable<ReadEntry>;
+  /**
+   * Yields every live key in no particular order. Safe to consume slowly during writes. It yields
+   * undefined while it passes deleted and expired keys, so that the caller can pause there too.
+   */
+  entries(purpose?: ReadPurpose): Iterable<ReadEntry | undefined>;
   status(): NodeStatus;
   counters?(): NodeCounters;
   /** TTL statistics for each replica on this node, covering the keys that `status` counts. */
@@ -184,12 +187,12 @@ export interface PartitionedService {
   readonly here: KvService;
   /** Throws `recovering` until the worker has joined a cluster. */
   partitionOf(key: string): number;
-  /** Yields the live keys of all local replicas in key order. Safe to consume slowly. */
-  keys(): Iterable<string>;
+  /** Like KvService.entries, for the keys of all local replicas in key order. */
+  keys(): Iterable<string | undefined>;
   /** Computes a local replica's digest in steps. Throws `not_member` if there is no replica. */
   digest(partition: number): Generator<undefined, PartitionDigest>;
   /** Like KvService.entries, for one local replica. Throws `not_member` if there is none. */
-  entries(partition: number, purpose?: ReadPurpose): Iterable<ReadEntry>;
+  entries(partition: number, purpose?: ReadPurpose): Iterable<ReadEntry | undefined>;
   /** Whether the local replica of the partition has data that may be read. */
   hasReadableCopy(partition: number): boolean;
   /** URLs of the workers that should have a replica of the partition. */

@@ -126,6 +126,20 @@ export function eachMember(
   }
 }
 
+/**
+ * For JSON that arrives in pieces: returns where the last complete member ends in the start of an
+ * object's body (the text after its opening brace), which is at a comma or the closing brace. It is
+ * -1 if no member is complete.
+ */
+export function endOfCompleteMembers(body: string): number {
+  let complete = -1;
+  for (;;) {
+    const end = endOfValue(body, complete + 1);
+    if (end >= body.length) return complete;
+    complete = end;
+  }
+}
+
 /** Returns the raw JSON of each element of a valid JSON array, in order. */
 export function elementTexts(text: string): string[] {
   const elements: string[] = [];

@@ -74,3 +74,58 @@ export function runAtOnce<T>(steps: Iterator<unknown, T>): T {
     if (step.done) return step.value;
   }
 }
+
+/** A job's write to a socket happens after the job, so the clock alone would admit too many. */
+const SHARED_JOBS_MAX = 256;
+
+/**
+ * One slice in each turn for any number of short jobs, such as those of thousands of watchers that
+ * one write has woken. The jobs that do not fit are retried in later turns, oldest first.
+ */
+export class SharedSlice {
+  static readonly #ofClock = new WeakMap<SliceClock, SharedSlice>();
+
+  /** The one that everything on this clock shares. */
+  static of(clock: SliceClock): SharedSlice {
+    const slice = SharedSlice.#ofClock.get(clock) ?? new SharedSlice(clock);
+    SharedSlice.#ofClock.set(clock, slice);
+    return slice;
+  }
+
+  readonly #clock: SliceClock;
+  readonly #waiting = new Set<() => void>();
+  /** Started by the first job of a turn. */
+  #current: TimeSlice | undefined;
+  #jobs = 0;
+
+  private constructor(clock: SliceClock) {
+    this.#clock = clock;
+  }
+
+  /** Whether a job may run now. If not, `retry` is called once in a later turn. */
+  admits(retry: () => void): boolean {
+    const isOver = this.#isOver();
+    if (isOver) this.#waiting.add(retry);
+    else this.#jobs += 1;
+    return !isOver;
+  }
+
+  #isOver(): boolean {
+    if (this.#current !== undefined) return this.#jobs === SHARED_JOBS_MAX || this.#current.over;
+    this.#current = new TimeSlice(this.#clock);
+    this.#clock.endOfTurn(() => void this.#renew());
+    return false;
+  }
+
+  async #renew(): Promise<void> {
+    this.#current = undefined;
+    this.#jobs = 0;
+    for (const retry of this.#waiting) {
+      if (this.#isOver()) return;
+      this.#waiting.delete(retry);
+      retry();
+      // A job usually continues in a microtask. Let it use its time before waking the next.
+      await undefined;
+    }
+  }
+}

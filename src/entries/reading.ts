@@ -1,5 +1,6 @@
 /** Entries as clients read them: with the version that they know, and a TTL for the expiry time. */
 import { type Entry, versionOf } from "./entry.ts";
+import { isInternal } from "./internal-keys.ts";
 import type { Value } from "./value.ts";
 import type { Version } from "./version.ts";
 
@@ -34,15 +35,14 @@ export function readEntry(entry: Entry, clockMs: () => number): ReadEntry {
   return { key, value, type, epoch, sequence, ttlMs };
 }
 
-/** Applies `readAt` to each entry, and skips tombstones and expired entries. */
-export function* readAll(
-  entries: Iterable<Entry>,
-  clockMs: () => number,
-): Generator<ReadEntry & { readonly value: string }> {
+/**
+ * Applies `readAt` to each entry. One that clients do not see is yielded without a value, so that
+ * the caller can pause within a long run of them.
+ */
+export function* readAll(entries: Iterable<Entry>, clockMs: () => number): Generator<ReadEntry> {
   for (const entry of entries) {
-    const read = readAt(entry, clockMs);
-    if (read?.value !== undefined) {
-      yield read as ReadEntry & { readonly value: string };
-    }
+    const { key, epoch, sequence } = entry;
+    const read = isInternal(key) ? undefined : readAt(entry, clockMs);
+    yield read ?? { key, value: undefined, epoch, sequence };
   }
 }

@@ -15,7 +15,7 @@ import { DigestWalk } from "./digest-walk.ts";
 import type { Entry } from "./entry.ts";
 import { ExpiryIndex } from "./expiry-index.ts";
 import type { ExpiryStats } from "./expiry-totals.ts";
-import { isInternal } from "./internal-keys.ts";
+import { INTERNAL_PREFIX, isInternal, LAST_INTERNAL_KEY } from "./internal-keys.ts";
 import { compareKeys } from "./key-order.ts";
 import { sizeOf, unpacked } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
@@ -32,6 +32,8 @@ export interface ListOptions {
   /** At most this many entries, ≥ 1. */
   readonly limit: number;
 }
+
+export type KeyRange = Omit<ListOptions, "limit">;
 
 export class Replica {
   readonly #store = new EntryStore();
@@ -277,29 +279,32 @@ export class Replica {
     }
   }
 
-  /** Live entries in key order, see key-order.ts. */
-  list({ limit, ...range }: ListOptions): Entry[] {
-    const page: Entry[] = [];
-    for (const entry of this.ordered(range)) {
-      page.push(entry);
-      if (page.length === limit) {
-        break;
+  /** Yields live entries in key order (see key-order.ts). Concurrent writes may be included. */
+  *ordered(range: KeyRange): Generator<Entry> {
+    for (const entry of this.walk(range)) {
+      if (entry.value !== undefined) {
+        yield entry;
       }
     }
-    return page;
   }
 
-  /** Like `list`, but lazy and unlimited. Concurrent writes may or may not be included. */
-  *ordered({ prefix, after }: Omit<ListOptions, "limit">): Generator<Entry> {
+  /** Like `ordered`, but includes tombstones, so that each step takes a short time. */
+  *walk({ prefix, after }: KeyRange): Generator<Entry> {
     this.flush();
     const from = after !== null && compareKeys(after, prefix) >= 0 ? after : prefix;
     for (const entry of this.#store.from(from)) {
-      const { key, value } = entry;
+      const { key } = entry;
       if (!key.startsWith(prefix)) {
-        break;
+        return;
       }
-      if (key !== after && value !== undefined && !isInternal(key)) {
-        yield entry;
+      if (!isInternal(key)) {
+        if (key !== after) {
+          yield entry;
+        }
+      } else if (key.startsWith(INTERNAL_PREFIX) && compareKeys(key, LAST_INTERNAL_KEY) < 0) {
+        // There may be half a million of these.
+        yield* this.walk({ prefix, after: LAST_INTERNAL_KEY });
+        return;
       }
     }
   }
@@ -325,15 +330,6 @@ export class Replica {
       spent += sizeOf(entry) + ENTRY_OVERHEAD;
     }
     return page;
-  }
-
-  /** Yields every live entry, in no order. Concurrent writes may or may not be included. */
-  *live(): Generator<Entry> {
-    for (const entry of this.all()) {
-      if (entry.value !== undefined && !isInternal(entry.key)) {
-        yield entry;
-      }
-    }
   }
 
   /**

@@ -39,6 +39,8 @@ export interface Plan {
   readonly operations: readonly Operation[];
   /** Builds the reply from one result per operation. May throw. */
   reply(results: readonly Found[], client: Client): Reply;
+  /** Set if the reply is an array with an item for each result. It can then be built in slices. */
+  readonly item?: ((found: Found, client: Client) => Reply) | undefined;
   /** Builds the reply if the transaction failed. By default that is one error. */
   replyToError?(error: unknown): Promise<Reply>;
 }

@@ -4,7 +4,9 @@
  */
 
 import type { Socket } from "bun";
+import { systemClock } from "../base/clock.ts";
 import { InvariantError } from "../base/invariant.ts";
+import { inOwnTurn, SLICE_MS } from "../base/time-slice.ts";
 import type { TextBytes } from "../base/utf8.ts";
 import { Client, type Plan, type Server } from "./client.ts";
 import { dispatch } from "./dispatch.ts";
@@ -124,7 +126,18 @@ export class Connection {
     if (this.#finished) return;
     const { client } = this;
     let units = 0;
+    let endsAtMs = 0;
     while (!this.#busy && !client.quits && !this.#outbox.blocked) {
+      // A short reply can be expensive too, such as that of STRLEN on a large value.
+      if (units > 0) {
+        const nowMs = performance.now();
+        endsAtMs ||= nowMs + SLICE_MS;
+        if (nowMs > endsAtMs) {
+          this.#busy = true;
+          inOwnTurn(systemClock, this.#proceed);
+          break;
+        }
+      }
       if (units > GATHERED_UNITS_MAX) {
         this.#busy = true;
         setImmediate(this.#answered, "");

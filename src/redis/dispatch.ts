@@ -11,6 +11,7 @@ import { commandOf, keysOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
 import { type Args, type Parser, ProtocolError } from "./parser.ts";
 import { Pipeline } from "./pipeline.ts";
+import { replyTo } from "./plans.ts";
 import { type Reply, ReplyError } from "./reply.ts";
 
 /** Detects an HTTP request, whose body a web page could fill with commands. */
@@ -50,7 +51,7 @@ export function dispatch(
     if (quick !== undefined) return quick;
     const plan = command.plan(args, client);
     const found = command.local ? client.keyspace.readHere(plan.operations) : undefined;
-    if (found !== undefined) return plan.reply(found, client);
+    if (found !== undefined) return replyTo(plan, found, client);
     const pipeline = following.peek() && merge(plan, args, client, following);
     if (pipeline !== undefined) return pipeline;
     return command.divisible && plan.operations.length > 1 ? runApart(plan, client) : plan;
@@ -108,9 +109,9 @@ function planOf(args: Args, client: Client): Plan | undefined {
   }
 }
 
-async function runApart({ operations, reply }: Plan, client: Client): Promise<Reply> {
+async function runApart(plan: Plan, client: Client): Promise<Reply> {
   try {
-    return reply(await client.keyspace.runPerPartition(operations), client);
+    return replyTo(plan, await client.keyspace.runPerPartition(plan.operations), client);
   } catch (error) {
     return errorReply(error);
   }

@@ -3,6 +3,8 @@ import { joined, type Reply } from "./reply.ts";
 
 /** Up to this size, copying replies in a loop is faster than joining and encoding them. */
 const SHORT_BYTES = 32;
+/** A larger reply is written by itself, because joining it with others would copy it. */
+const LARGE_UNITS = 4 * 1024 * 1024;
 const scratch = Buffer.alloc(SHORT_BYTES);
 /** Views of the scratch buffer's first bytes, indexed by length. */
 const VIEWS = Array.from({ length: SHORT_BYTES + 1 }, (_, bytes) => scratch.subarray(0, bytes));
@@ -29,7 +31,10 @@ export class Outbox {
   }
 
   add(reply: Reply): void {
+    const isLarge = reply.length > LARGE_UNITS;
+    if (isLarge) this.flush();
     this.#gathered.push(reply);
+    if (isLarge) this.flush();
   }
 
   /** Writes all added replies in one call. */

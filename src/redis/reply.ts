@@ -1,5 +1,7 @@
 /** Replies in RESP 2 and 3 (https://redis.io/docs/latest/develop/reference/protocol-spec). */
 
+import { systemClock } from "../base/clock.ts";
+import { TimeSlice } from "../base/time-slice.ts";
 import { isAscii } from "../base/utf8.ts";
 
 /** An encoded reply. A string is sent as UTF-8, so most replies need no buffer. */
@@ -58,4 +60,28 @@ export function joined(replies: readonly Reply[]): Reply {
   if (replies.length === 1) return replies[0] as Reply;
   if (replies.every((reply) => typeof reply === "string")) return replies.join("");
   return Buffer.concat(replies.map((one) => (typeof one === "string" ? Buffer.from(one) : one)));
+}
+
+/** This much is copied in about a millisecond. */
+const COPIED_BYTES = 1024 * 1024;
+
+/** Like `joined`, for replies that may add up to hundreds of megabytes. */
+export async function joinedInSlices(replies: readonly Reply[]): Promise<Reply> {
+  if (replies.reduce((sum, { length }) => sum + length, 0) <= COPIED_BYTES) return joined(replies);
+  const slice = new TimeSlice(systemClock);
+  let length = 0;
+  for (const reply of replies) {
+    length += Buffer.byteLength(reply);
+    if (slice.over) await slice.next();
+  }
+  const whole = Buffer.allocUnsafe(length);
+  let end = 0;
+  for (const reply of replies) {
+    const bytes = typeof reply === "string" ? Buffer.from(reply) : reply;
+    for (let from = 0; from < bytes.length; from += COPIED_BYTES) {
+      end += bytes.copy(whole, end, from, Math.min(bytes.length, from + COPIED_BYTES));
+      if (slice.over) await slice.next();
+    }
+  }
+  return whole;
 }

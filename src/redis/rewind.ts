@@ -6,6 +6,7 @@
 
 import type { Operation } from "../engine/types/operations.ts";
 import { mayWrite } from "../engine/types/operations.ts";
+import { compareKeys } from "../entries/key-order.ts";
 import type { Found } from "./keyspace.ts";
 
 /** A key that a command created (`made`) or deleted. */
@@ -45,6 +46,25 @@ export class Rewind {
   /** Advances past the next changes. */
   pass(changes: readonly Change[]): void {
     for (const { key, made } of changes) this.#note(key, !made);
+  }
+
+  /**
+   * Returns a function that turns each page of a listing into what it was at this position. It must
+   * get the pages in order, each with the key at which it ends, or null for the last.
+   */
+  pagesAfter(after: string | null): (keys: readonly string[], end: string | null) => string[] {
+    const isAhead = (key: string) => after === null || compareKeys(key, after) > 0;
+    // In descending order, so that the next one is last.
+    const removed = [...this.removed].filter(isAhead).sort((one, other) => compareKeys(other, one));
+    return (keys, end) => {
+      const page = keys.filter((key) => !this.made.has(key) && !this.removed.has(key));
+      for (let key = removed.at(-1); key !== undefined; key = removed.at(-1)) {
+        if (end !== null && compareKeys(key, end) > 0) break;
+        page.push(key);
+        removed.pop();
+      }
+      return page.sort(compareKeys);
+    };
   }
 
   /** Creations and deletions of a key alternate, so two changes cancel out. */

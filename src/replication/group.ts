@@ -11,8 +11,8 @@ import type { ReplicaUpkeep } from "../api/status.ts";
 import type { GroupChange, StorageError } from "../api/storage.ts";
 import type { WatchOptions } from "../api/watch.ts";
 import type { KvError } from "../base/errors.ts";
+import { SharedSlice } from "../base/time-slice.ts";
 import { type BodyBytes, expiryAt } from "../entries/body.ts";
-import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import { METADATA_KEY } from "../entries/group-metadata.ts";
@@ -24,7 +24,7 @@ import {
   readAt,
   readEntry,
 } from "../entries/reading.ts";
-import type { ListOptions, Replica } from "../entries/replica.ts";
+import type { KeyRange, Replica } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
 import { Acceptor } from "./election/acceptor.ts";
 import { Roles } from "./election/roles.ts";
@@ -154,14 +154,17 @@ export class Group implements Participant {
     return expiresAtMs !== undefined && expiresAtMs <= this.#hiddenUpToMs() ? undefined : body;
   }
 
-  /** Returns a page of this replica's live entries; see Replica.list. */
-  list(options: ListOptions): Entry[] {
-    return this.#state.shown.list(options);
+  /** Yields this replica's keys in order. Deleted and expired ones have no value. */
+  walk(range: KeyRange): Iterable<ReadEntry> {
+    return readAll(this.#state.shown.walk(range), this.#hiddenUpToMs);
   }
 
-  /** Converts entries of this replica to the form that clients read, and skips expired ones. */
-  readAll(entries: Iterable<Entry>, purpose: ReadPurpose = "listing"): Iterable<ReadEntry> {
-    return readAll(entries, purpose === "backup" ? this.#clockMs : this.#hiddenUpToMs);
+  /** Yields this replica's live entries; see KvService.entries. */
+  *entries(purpose: ReadPurpose = "listing"): Generator<ReadEntry | undefined> {
+    const clockMs = purpose === "backup" ? this.#clockMs : this.#hiddenUpToMs;
+    for (const entry of readAll(this.replica.all(), clockMs)) {
+      yield entry.value === undefined ? undefined : entry;
+    }
   }
 
   /**
@@ -180,7 +183,7 @@ export class Group implements Participant {
 
   /** Starts watching committed changes. This works on any member of the group. */
   watch(options: WatchOptions): GroupWatch {
-    this.#feed ??= new Feed(this.#feedSource());
+    this.#feed ??= new Feed(this.#feedSource(), SharedSlice.of(this.#state.options.clock));
     return this.#feed.watch(options);
   }
 

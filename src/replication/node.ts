@@ -94,6 +94,7 @@ export interface NodeParts {
 
 export class Node {
   readonly settings: NodeSettings;
+  readonly clock: Clock;
   readonly lab: LabSettings;
   readonly journal: Journal;
   readonly disk: DiskMonitor;
@@ -127,6 +128,7 @@ export class Node {
     const { nodeId, address, cluster, role, writeQuorum } = settings;
     this.#parts = parts;
     this.settings = settings;
+    this.clock = parts.clock;
     this.lab = { minDelayMs: settings.minDelayMs, maxDelayMs: settings.maxDelayMs };
     this.durable = storage.durable;
     this.memory = new Memory(settings, parts.logger, parts.residentBytes);

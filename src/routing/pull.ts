@@ -12,6 +12,7 @@ import { partitionIn } from "../api/placement.ts";
 import type { Clock } from "../base/clock.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import { withoutHttps } from "../base/loopback.ts";
+import { TimeSlice } from "../base/time-slice.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { toJson } from "../entries/value.ts";
@@ -44,26 +45,41 @@ export async function pull(
 ): Promise<number> {
   const { node, clock, timeoutMs } = options;
   const to = addressOf(options, asked.source);
-  const newer: Entry[] = [];
+  const slice = new TimeSlice(clock);
+  const isAwaited = (one: Wanted) => isNewer(one, copyFor(options, one.key)?.replica.get(one.key));
+  let awaited: Wanted[] = [];
   for await (const entries of fetchEntries(options, to, asked.keys)) {
+    const injected: Entry[] = [];
     for (const entry of entries) {
-      const group = copyFor(options, entry.key);
+      const { key, epoch, sequence } = entry;
+      const group = copyFor(options, key);
       // A primary already has everything, and accepts no injected entries.
-      const isWanted = group !== undefined && group.leader === undefined;
-      if (isWanted && isNewer(entry, group.replica.get(entry.key))) {
-        newer.push(entry);
+      if (group !== undefined && group.leader === undefined && isAwaited(entry)) {
+        awaited.push({ key, epoch, sequence });
+        if (epoch === 0) injected.push(entry);
       }
     }
+    await Promise.all(injected.map((entry) => put(options, entry)));
+    if (slice.over) await slice.next();
   }
-  await Promise.all(newer.filter(({ epoch }) => epoch === 0).map((entry) => put(options, entry)));
+  const newer = awaited.length;
   const deadlineMs = clock.nowMs() + timeoutMs;
-  const arrived = () =>
-    newer.filter((entry) => !isNewer(entry, copyFor(options, entry.key)?.replica.get(entry.key)));
-  while (arrived().length < newer.length && clock.nowMs() < deadlineMs && !node.stopping) {
+  for (;;) {
+    const left: Wanted[] = [];
+    for (const one of awaited) {
+      if (isAwaited(one)) left.push(one);
+      if (slice.over) await slice.next();
+    }
+    awaited = left;
+    if (left.length === 0 || clock.nowMs() >= deadlineMs || node.stopping) {
+      return newer - left.length;
+    }
     await new Promise<void>((resolve) => clock.after(POLL_INTERVAL_MS, resolve));
   }
-  return arrived().length;
 }
+
+/** A version of a key that the source has. */
+type Wanted = Version & { readonly key: string };
 
 function copyFor({ node, map }: PullOptions, key: string) {
   const { cluster } = map;
@@ -88,7 +104,7 @@ function addressOf({ map, node }: PullOptions, source: string): string {
   );
 }
 
-/** Fetches one partition at a time, so that at most one is duplicated in memory. */
+/** Yields the source's entries in small parts. */
 async function* fetchEntries(
   options: PullOptions,
   to: string,
@@ -97,7 +113,7 @@ async function* fetchEntries(
   const { forward, node } = options;
   if (keys === undefined) {
     for (const partition of [...node.groups.keys()]) {
-      yield answerOf(await forward.dump(to, partition), to) ?? [];
+      for await (const sent of forward.dump(to, partition)) yield answerOf(sent, to) ?? [];
     }
     return;
   }

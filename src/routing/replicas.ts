@@ -1,9 +1,10 @@
 /** Totals and scans over all of a node's replicas. */
-import type { NodeCounters } from "../api/service.ts";
+import type { ListPage, NodeCounters } from "../api/service.ts";
 import { Digest } from "../entries/digest.ts";
 import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
 import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";
+import { listPage } from "./list-page.ts";
 import { mergeOrdered } from "./ordered-merge.ts";
 
 /** Adds up a number over the replicas. */
@@ -30,31 +31,28 @@ export function* digestOf(node: Node): Generator<undefined, { keys: number; dige
 }
 
 /** See KvService.entries. */
-export function* entriesOf({ groups }: Node, purpose?: ReadPurpose): Generator<ReadEntry> {
+export function* entriesOf(
+  { groups }: Node,
+  purpose?: ReadPurpose,
+): Generator<ReadEntry | undefined> {
   for (const group of groups.values()) {
-    if (!group.rolledBack) yield* group.readAll(group.replica.live(), purpose);
+    if (!group.rolledBack) yield* group.entries(purpose);
   }
 }
 
 /** How many keys are read at once. The replicas may change between pages. */
 const PAGE_KEYS = 1_000;
 
-/** Yields the live keys of all local replicas, in order. It is safe to consume during writes. */
-export function* keysOf({ groups }: Node): Generator<string> {
-  for (let after: string | null = null; ; ) {
-    const page: string[] = [];
-    const copies = [...groups.values()].filter(({ rolledBack }) => !rolledBack);
+/** See PartitionedService.keys. */
+export function* keysOf({ groups, clock }: Node): Generator<string | undefined> {
+  let after: string | null = null;
+  do {
     const range = { prefix: "", after };
-    for (const { key } of mergeOrdered(copies.map(({ replica }) => replica.ordered(range)))) {
-      page.push(key);
-      if (page.length === PAGE_KEYS) {
-        break;
-      }
-    }
-    yield* page;
-    if (page.length < PAGE_KEYS) {
-      return;
-    }
-    after = page[page.length - 1] ?? null;
-  }
+    const copies = [...groups.values()].filter(({ rolledBack }) => !rolledBack);
+    const walks = copies.map((group) => group.walk(range));
+    const { items, next }: ListPage = listPage(mergeOrdered(walks), PAGE_KEYS, clock);
+    if (items.length === 0 && next !== null) yield undefined;
+    for (const { key } of items) yield key;
+    after = next;
+  } while (after !== null);
 }

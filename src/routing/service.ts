@@ -116,7 +116,7 @@ export class Service {
     }
   }
 
-  entries(purpose?: ReadPurpose): Iterable<ReadEntry> {
+  entries(purpose?: ReadPurpose): Iterable<ReadEntry | undefined> {
     this.#topology.checkReadable();
     return entriesOf(this.#node, purpose);
   }

@@ -5,8 +5,8 @@ import type { LabConfig, ListPage } from "../api/service.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { invariant } from "../base/invariant.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
-import type { Entry } from "../entries/entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
+import { dumpOverHttp } from "./http-dump.ts";
 import type { HttpSender } from "./http-sender.ts";
 import { watchOverHttp } from "./http-watch.ts";
 import { readEntry } from "./read-entry.ts";
@@ -20,8 +20,7 @@ export function createHttpForward(
       return http.send(to, { method: "PATCH", path: "/config", body }, readConfig);
     },
     list: (to, options) => http.send(to, { method: "GET", path: listPath(options) }, readListPage),
-    dump: (to, partition) =>
-      http.send(to, { method: "GET", path: `/dump?partition=${partition}` }, readDump),
+    dump: (to, partition) => dumpOverHttp(to, partition, http),
     hold: (to, call) => {
       const request = { method: "POST", path: "/hold", body: JSON.stringify(call) };
       return http.sendIfSupported(to, request, JSON.parse);
@@ -54,17 +53,4 @@ function readListPage(body: string): ListPage {
     next: JSON.parse(members.get("next") ?? "null"),
     partitions: JSON.parse(members.get("partitions") ?? "[]"),
   };
-}
-
-function readDump(body: string): Entry[] {
-  return [...memberTexts(body)].map(([key, text]) => {
-    const members = memberTexts(text);
-    const number = (name: string) => Number(members.get(name));
-    return {
-      key,
-      value: members.get("value"),
-      epoch: number("epoch"),
-      sequence: number("version"),
-    };
-  });
 }

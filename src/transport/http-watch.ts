@@ -81,7 +81,7 @@ function readEvent(line: string): ReplicaEvent {
 }
 
 /** Awaits the promise, and closes the connection if that takes longer than the limit. */
-async function within<T>(
+export async function within<T>(
   limitMs: number,
   promise: Promise<T>,
   connection: AbortController,

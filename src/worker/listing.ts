@@ -14,6 +14,7 @@ import { compareKeys } from "../entries/key-order.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Node } from "../replication/node.ts";
+import { listPage } from "../routing/list-page.ts";
 import { mergeOrdered } from "../routing/ordered-merge.ts";
 
 const PAUSE_MS = 50;
@@ -32,23 +33,21 @@ export interface ListingOptions {
 }
 
 /** Returns a page from the partitions that this worker leads, without injected entries. */
-export function listLed({ groups }: Node, { prefix, after, limit }: ListOptions): ListPage {
+export function listLed({ groups, clock }: Node, { limit, ...range }: ListOptions): ListPage {
   const partitions: PartitionGeneration[] = [];
   const sources: Iterable<ReadEntry>[] = [];
   for (const [partition, group] of groups) {
     const { leader } = group;
     if (leader !== undefined) {
       partitions.push({ partition, generation: generationOf(leader.epoch) });
-      sources.push(group.readAll(leader.replica.ordered({ prefix, after })));
+      sources.push(group.walk(range));
     }
   }
-  const items: ReadEntry[] = [];
-  for (const entry of mergeOrdered(sources)) {
-    if (entry.epoch === 0) continue;
-    if (items.length === limit) return { items, next: items.at(-1)?.key ?? null, partitions };
-    items.push(entry);
-  }
-  return { items, next: null, partitions };
+  return { ...listPage(hideInjected(mergeOrdered(sources)), limit, clock), partitions };
+}
+
+function* hideInjected(entries: Iterable<ReadEntry>): Generator<ReadEntry> {
+  for (const entry of entries) yield entry.epoch === 0 ? { ...entry, value: undefined } : entry;
 }
 
 /** Rejects with `recovering` if some partitions have no primary for too long. */

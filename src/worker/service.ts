@@ -37,8 +37,7 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     pull: (asked) => pull({ ...parts, timeoutMs: node.settings.replicationTimeoutMs }, asked),
     entries(partition, purpose) {
       topology.checkReadable();
-      const group = topology.copyOf(partition);
-      return group.readAll(group.replica.live(), purpose);
+      return topology.copyOf(partition).entries(purpose);
     },
     *digest(partition) {
       const group = topology.copyOf(partition);

@@ -25,11 +25,12 @@ function* members(count: number, failsAt?: number): Iterable<string> {
 }
 
 const answers: Readonly<Record<string, () => Response>> = {
-  "/none": () => streamMembers("{", members(0), "}"),
-  "/some": () => streamMembers("{", members(500), "}"),
-  "/endless": () => streamMembers("{", members(Number.POSITIVE_INFINITY), "}"),
-  "/fails-at-once": () => streamMembers("{", members(9, 0), "}"),
-  "/fails-midway": () => streamMembers("{", members(500, 300), "}"),
+  "/none": () => streamMembers(members(0), { head: "{", member: String, tail: "}" }),
+  "/some": () => streamMembers(members(500), { head: "{", member: String, tail: "}" }),
+  "/endless": () =>
+    streamMembers(members(Number.POSITIVE_INFINITY), { head: "{", member: String, tail: "}" }),
+  "/fails-at-once": () => streamMembers(members(9, 0), { head: "{", member: String, tail: "}" }),
+  "/fails-midway": () => streamMembers(members(500, 300), { head: "{", member: String, tail: "}" }),
   "/other": () => new Response("served"),
 };
 const server = Bun.serve({

@@ -18,6 +18,7 @@ import type { CalledService } from "../../src/routing/calls/methods.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { Worker, type WorkerSettings } from "../../src/worker/worker.ts";
 import { linkedForward } from "./linked-forward.ts";
+import { liveOf } from "./live-entries.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 
 export interface MemoryPartitionedOptions {
@@ -277,11 +278,13 @@ export class MemoryPartitioned extends VirtualWorld {
       }
       return asked;
     };
+    const placeOf = (to: string) => this.place(to);
     return {
       ...linkedForward({ node, network, clock, timeoutMs: FORWARD_TIMEOUT_MS }),
       list: (to, options) => send(to, (service) => service.list(options)),
-      dump: (to, partition) =>
-        send(to, () => [...this.place(to).service.partitioned.entries(partition)]),
+      async *dump(to, partition) {
+        yield send(to, () => liveOf(placeOf(to).service.partitioned.entries(partition)));
+      },
       hold: (to, call) => send(to, () => this.place(to).service.partitioned.hold(call)),
       watch: (to, options) => {
         const place = this.place(to);

@@ -22,7 +22,7 @@ export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" 
   const { service } = parts;
 
   const keys = answering(parts, toError, () =>
-    streamMembers('{"keys":[', quoted(own.keys()), "]}"),
+    streamMembers(own.keys(), { head: '{"keys":[', member: quote, tail: "]}" }),
   );
 
   const replicate = answering(parts, toError, async (request) => {
@@ -45,10 +45,6 @@ export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" 
     .get("/keys", keys, { detail: KEYS_DOC })
     .post("/replicate/*", replicate, { parse: "none", detail: REPLICATE_KEY_DOC })
     .post("/pull", pull, { parse: "none", detail: PULL_DOC });
-}
-
-function* quoted(keys: Iterable<string>): Iterable<string> {
-  for (const key of keys) yield quote(key);
 }
 
 function readSource(text: string | undefined): string {

@@ -4,7 +4,7 @@
  */
 
 import { Elysia } from "elysia";
-import type { KvService } from "../../api/service.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
 import { toJson } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { noteAudited } from "../access/audit.ts";
@@ -52,7 +52,7 @@ export function putAdmin(parts: HttpParts) {
   });
 
   const store = answering(parts, adminError, () =>
-    streamMembers('{"store":{', storeMembers(service), "}}"),
+    streamMembers(service.entries(), { head: '{"store":{', member: storeMember, tail: "}}" }),
   );
 
   return new Elysia({ name: "put-admin" })
@@ -62,8 +62,8 @@ export function putAdmin(parts: HttpParts) {
     .get("/admin/store", store, { detail: STORE_DOC });
 }
 
-function* storeMembers(service: KvService): Iterable<string> {
-  for (const entry of service.entries()) yield `${quote(entry.key)}:${toJson(entry).value}`;
+function storeMember(entry: ReadEntry): string {
+  return `${quote(entry.key)}:${toJson(entry).value}`;
 }
 
 const putError: ErrorForm = (error) => {

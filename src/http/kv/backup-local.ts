@@ -12,6 +12,8 @@ import type { ProxyRequest } from "../forwarding/proxy.ts";
 
 /** Approximate size of one page, in UTF-16 units. */
 const PAGE_UNITS = 64 * 1024;
+/** What a deleted or expired key counts toward that size, so that a page's work is limited too. */
+const SKIPPED_UNITS = 16;
 
 type Pages = Iterable<readonly ReadEntry[]> | AsyncIterable<readonly ReadEntry[]>;
 
@@ -80,12 +82,12 @@ function noReplica(partition: number): KvError {
   );
 }
 
-function* pagesOf(entries: Iterable<ReadEntry>): Generator<readonly ReadEntry[]> {
+function* pagesOf(entries: Iterable<ReadEntry | undefined>): Generator<readonly ReadEntry[]> {
   let page: ReadEntry[] = [];
   let units = 0;
   for (const entry of entries) {
-    page.push(entry);
-    units += entry.key.length + (entry.value?.length ?? 0);
+    if (entry !== undefined) page.push(entry);
+    units += entry === undefined ? SKIPPED_UNITS : entry.key.length + (entry.value?.length ?? 0);
     if (units < PAGE_UNITS) continue;
     yield page;
     [page, units] = [[], 0];

@@ -6,7 +6,9 @@ import { Elysia } from "elysia";
 import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup.ts";
 import type { KvService } from "../../api/service.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
+import { systemClock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
@@ -15,10 +17,10 @@ import type { HttpParts } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
 import { strictQuery } from "../request/query.ts";
 import { jsonOf, NO_STORE, quote } from "../response/answers.ts";
-import { yieldToEventLoop } from "../response/stream.ts";
 import { valueField } from "../response/transaction-text.ts";
 import { localBackup } from "./backup-local.ts";
 import { partitionOfQuery } from "./contents.ts";
+import { listPastEmptyPages } from "./list.ts";
 
 const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 
@@ -64,7 +66,7 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
       // Only a confirmed leader knows that there are no keys: a follower may lag.
       const leading = service.here ?? service;
       await leading.readLinearizable("restore");
-      const { items, next } = await leading.list(FIRST_KEY);
+      const { items, next } = await listPastEmptyPages(leading, FIRST_KEY);
       if (items.length === 0 && next === null) return jsonOf({ empty: true });
       throw refusal(
         "not_empty",
@@ -145,7 +147,7 @@ class BackupText {
   /** Leaves most of the node's time for reads and writes. */
   async #pause(): Promise<void> {
     const pause = this.#currentPause();
-    if (pause === undefined) return yieldToEventLoop();
+    if (pause === undefined) return new TimeSlice(systemClock).next();
     const pauseMs = Math.min(pause.msMax, pause.times * this.#pageMs);
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }

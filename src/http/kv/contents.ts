@@ -1,6 +1,8 @@
 /** `GET /digest` and `GET /dump`: a node's contents, as a hash or in full. */
 import { Elysia } from "elysia";
+import { systemClock } from "../../base/clock.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
+import { runInSlices, TimeSlice } from "../../base/time-slice.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { STORED } from "../openapi/kv-docs.ts";
@@ -9,7 +11,7 @@ import type { HttpParts } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
 import { queryOf, strictQuery } from "../request/query.ts";
 import { jsonOf, quote } from "../response/answers.ts";
-import { streamMembers, yieldToEventLoop } from "../response/stream.ts";
+import { streamMembers } from "../response/stream.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 
 /** A worker covers all of its replicas, or one if `partition` is given. */
@@ -25,7 +27,8 @@ export function contents({ service }: HttpParts) {
         const query = strictQuery(request.url, partitioned === undefined ? [] : ["partition"]);
         const partition = partitionOfQuery(query);
         const own = partition === undefined ? undefined : partitioned?.digest(partition);
-        return jsonOf(await runInSteps<object>(own ?? service.digest()));
+        const steps = own ?? service.digest();
+        return jsonOf(await runInSlices<object>(steps, new TimeSlice(systemClock)));
       },
       {
         detail: describeRoute({
@@ -50,7 +53,7 @@ export function contents({ service }: HttpParts) {
         // This is also a compatibility endpoint, so unknown parameters are ignored.
         const partition = partitioned && partitionOfQuery(queryOf(request.url, ["partition"]));
         const own = partition === undefined ? undefined : partitioned?.entries(partition);
-        return streamMembers("{", members(own ?? service.entries()), "}");
+        return streamMembers(own ?? service.entries(), { head: "{", member: dumped, tail: "}" });
       },
       {
         detail: describeRoute({
@@ -101,19 +104,8 @@ export function partitionOfQuery(query: ReadonlyMap<string, string>): number | u
   });
 }
 
-/** Runs a generator to completion, and serves other requests between its steps. */
-async function runInSteps<T>(steps: Generator<undefined, T>): Promise<T> {
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-    await yieldToEventLoop();
-  }
-}
-
-function* members(entries: Iterable<ReadEntry>): Iterable<string> {
-  for (const entry of entries) {
-    const { key, sequence, epoch } = entry;
-    const valueText = `${valueField(entry)},"version":${sequence},"epoch":${generationOf(epoch)}`;
-    yield `${quote(key)}:{${valueText}${ttlField(entry)}}`;
-  }
+function dumped(entry: ReadEntry): string {
+  const { key, sequence, epoch } = entry;
+  const valueText = `${valueField(entry)},"version":${sequence},"epoch":${generationOf(epoch)}`;
+  return `${quote(key)}:{${valueText}${ttlField(entry)}}`;
 }

@@ -1,7 +1,10 @@
 /** `GET /kv?prefix=&after=&limit=`: live keys in order, a page at a time. */
 import { Elysia } from "elysia";
 import type { KeyService, ListPage } from "../../api/service.ts";
+import { systemClock } from "../../base/clock.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
+import type { ListOptions } from "../../entries/replica.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { LIST_DOC } from "../openapi/kv-docs.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
@@ -19,21 +22,36 @@ const PAGE_TEXT_BUDGET = 8 * 1024 * 1024;
 export function list(parts: HttpParts) {
   return new Elysia({ name: "list" }).get(
     "/kv",
-    ({ request }) => {
-      const page = readPage(keysFor(request, parts).service, request.url);
-      return page instanceof Promise ? page.then(answerPage) : answerPage(page);
+    async ({ request }) => {
+      const { service } = keysFor(request, parts);
+      return answerPage(await listPastEmptyPages(service, readOptions(request.url)));
     },
     { detail: LIST_DOC },
   );
 }
 
-function readPage(service: KeyService, url: string): ListPage | Promise<ListPage> {
+/** Continues past a long run of deleted or expired keys, to the next key or to the end. */
+export async function listPastEmptyPages(
+  service: Pick<KeyService, "list">,
+  options: ListOptions,
+): Promise<ListPage> {
+  const slice = new TimeSlice(systemClock);
+  let page = await service.list(options);
+  // A page that names its partitions goes to another worker. The next might cover different ones.
+  while (page.items.length === 0 && page.next !== null && page.partitions === undefined) {
+    await slice.next();
+    page = await service.list({ ...options, after: page.next });
+  }
+  return page;
+}
+
+function readOptions(url: string): ListOptions {
   const parameters = strictQuery(url, ["prefix", "after", "limit"]);
-  return service.list({
+  return {
     prefix: parameters.get("prefix") ?? "",
     after: parameters.get("after") ?? null,
     limit: readLimit(parameters.get("limit")),
-  });
+  };
 }
 
 function answerPage(page: ListPage): Response {

@@ -1,4 +1,6 @@
 /** Streams large JSON objects in chunks, so that the whole store is never one string in memory. */
+import { systemClock } from "../../base/clock.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
 import { NO_STORE } from "./answers.ts";
 
 /** The approximate length of one chunk. */
@@ -6,43 +8,56 @@ const CHUNK_TEXT = 64 * 1024;
 
 const encoder = new TextEncoder();
 
+/** The text around and for the items of a response. */
+export interface MemberFormat<T> {
+  readonly head: string;
+  readonly member: (item: T) => string;
+  readonly tail: string;
+}
+
 /**
- * Streams `head`, the comma-separated `members` (each `"name":value`), and `tail`. The first chunk
- * is built synchronously, so an early error from the source can still become an error response. The
- * iteration ends if the client disconnects.
+ * Streams `head`, the comma-separated members (such as `"name":value`) for `items`, and `tail`.
+ * Undefined items are skipped. The first chunk is built synchronously, so an early error from the
+ * source can still become an error response. The iteration ends if the client disconnects.
  */
-export function streamMembers(head: string, members: Iterable<string>, tail: string): Response {
-  const iterator = members[Symbol.iterator]();
+export function streamMembers<T>(
+  items: Iterable<T | undefined>,
+  { head, member, tail }: MemberFormat<T>,
+): Response {
+  const iterator = items[Symbol.iterator]();
+  const slice = new TimeSlice(systemClock);
   let separator = "";
   let done = false;
 
-  function nextChunk(start: string): Uint8Array {
+  function nextText(start: string): string {
     let text = start;
-    while (text.length < CHUNK_TEXT) {
-      const member = iterator.next();
-      if (member.done === true) {
+    do {
+      const item = iterator.next();
+      if (item.done === true) {
         done = true;
-        text += tail;
-        break;
+        return text + tail;
       }
-      text += separator + member.value;
+      if (item.value === undefined) continue;
+      text += separator + member(item.value);
       separator = ",";
-    }
-    return encoder.encode(text);
+    } while (text.length < CHUNK_TEXT && !slice.over);
+    return text;
   }
 
-  const first = nextChunk(head);
+  const first = nextText(head);
   const headers = { "content-type": "application/json", "cache-control": NO_STORE };
-  if (done) return new Response(first, { headers });
-  let waiting: Uint8Array | undefined = first;
+  if (done) return new Response(encoder.encode(first), { headers });
   const body = new ReadableStream<Uint8Array>({
+    start: (controller) => controller.enqueue(encoder.encode(first)),
     async pull(controller) {
-      // Without this, a fast reader would block all other requests until it had everything.
-      if (waiting === undefined) await yieldToEventLoop();
-      if (done) return;
-      const chunk = waiting ?? nextChunk("");
-      waiting = undefined;
-      controller.enqueue(chunk);
+      let text = "";
+      while (text === "") {
+        // Without this, a fast reader would block all other requests until it had everything.
+        await slice.next();
+        if (done) return;
+        text = nextText("");
+      }
+      controller.enqueue(encoder.encode(text));
       if (done) controller.close();
     },
     cancel() {
@@ -51,9 +66,4 @@ export function streamMembers(head: string, members: Iterable<string>, tail: str
     },
   });
   return new Response(body, { headers });
-}
-
-/** Resolves after other pending requests have had a turn. Use it between the steps of long work. */
-export function yieldToEventLoop(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
 }

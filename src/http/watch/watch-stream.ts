@@ -1,4 +1,6 @@
 /** Turns a watch into an endless response body that is produced at the client's pace. */
+import { systemClock } from "../../base/clock.ts";
+import { SharedSlice } from "../../base/time-slice.ts";
 
 /** Any kind of watch. */
 interface Watching<Event> {
@@ -16,6 +18,8 @@ export interface WatchStreamOptions<Event> {
 }
 
 const encoder = new TextEncoder();
+/** One write may wake thousands of watchers, and a fast reader never has to wait. */
+const slice = SharedSlice.of(systemClock);
 
 export function streamOf<Event>(
   watching: Watching<Event>,
@@ -42,6 +46,11 @@ export function streamOf<Event>(
         clearInterval(timer);
         controller.close();
         return;
+      }
+      for (;;) {
+        const later = Promise.withResolvers<void>();
+        if (slice.admits(later.resolve)) break;
+        await later.promise;
       }
       controller.enqueue(bytesOf(events));
     },

@@ -1,13 +1,15 @@
 /** MULTI, EXEC and WATCH. They run as one transaction, with the watched keys as preconditions. */
 
 import type { Condition } from "../../api/transaction.ts";
+import { systemClock } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
 import { toKey } from "../arguments.ts";
 import type { Client, Command, Commands, Plan, Queue } from "../client.ts";
 import { errorReply } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { bytesOf, repliesTo } from "../plans.ts";
-import { array, nil, OK, type Reply, ReplyError } from "../reply.ts";
+import { joinedInSlices, nil, OK, type Reply, ReplyError } from "../reply.ts";
 import { type Change, Rewind, tested } from "../rewind.ts";
 
 const IMMEDIATE = { arity: 1, needs: "read", immediate: true } as const;
@@ -86,13 +88,15 @@ async function execute(_: Args, client: Client): Promise<Reply> {
   if (results === undefined) return nil(client.protocol, "*");
   const replies = repliesTo(plans, results, client);
   const rewind = new Rewind(changes.flat());
+  const slice = new TimeSlice(systemClock);
   for (const [index, { command, args }] of queue.commands.entries()) {
     rewind.pass(changes[index] ?? []);
     const run = command.runInMulti ?? command.run;
     if (run === undefined) continue;
     replies[index] = await Promise.try(run, args, client, rewind).catch(afterwards);
+    if (slice.over) await slice.next();
   }
-  return array(replies);
+  return joinedInSlices([`*${replies.length}\r\n`, ...replies]);
 }
 
 /** Wraps a plan so that its `reply` also records the keys it created and deleted in `changes`. */

@@ -1,14 +1,13 @@
 /** Commands that iterate over keys. A token with a prefix sees only its own keys. */
 
-import { setImmediate as nextTurn } from "node:timers/promises";
-import { pushAll } from "../../base/arrays.ts";
-import { compareKeys } from "../../entries/key-order.ts";
+import { systemClock } from "../../base/clock.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
 import { toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import { compileGlob, prefixOfGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
-import { array, bulk, integer, type Reply, ReplyError } from "../reply.ts";
+import { bulk, integer, joined, joinedInSlices, type Reply, ReplyError } from "../reply.ts";
 import type { Rewind } from "../rewind.ts";
 
 /** Pages are small because the store's list includes the values. */
@@ -18,9 +17,11 @@ interface Range {
   readonly pattern: string;
   readonly after: string | null;
   readonly limit: number;
+  /** Set inside MULTI. */
+  readonly rewind: Rewind | undefined;
 }
 
-const ALL: Range = { pattern: "*", after: null, limit: Number.POSITIVE_INFINITY };
+const ALL = { pattern: "*", after: null, limit: Number.POSITIVE_INFINITY };
 
 export const SCANS: Commands = {
   scan: { arity: -2, needs: "read", lists: true, run: scan },
@@ -45,19 +46,27 @@ async function scan(
   }
   const { cursors } = client.server;
   const after = cursors.keyOf(Number(cursor));
-  const { found, next } = await collect(client, rewind, { pattern, after, limit });
-  const nextCursor = next === null ? 0 : cursors.after(next);
-  return array([bulk(String(nextCursor)), array(type === "string" ? found.map(bulk) : [])]);
+  const found = new KeyArray();
+  const next = await walk(client, { pattern, after, limit, rewind }, (page) => {
+    if (type === "string") found.add(page);
+  });
+  return found.reply(`*2\r\n${bulk(String(next === null ? 0 : cursors.after(next)))}`);
 }
 
 async function keys([, pattern = ""]: Args, client: Client, rewind?: Rewind): Promise<Reply> {
-  return array((await collect(client, rewind, { ...ALL, pattern })).found.map(bulk));
+  const found = new KeyArray();
+  await walk(client, { ...ALL, pattern, rewind }, (page) => found.add(page));
+  return found.reply();
 }
 
 async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
   const { service } = client.server;
   if (service.partitioned !== undefined || client.token?.prefix) {
-    return integer((await collect(client, rewind, ALL)).found.length);
+    let total = 0;
+    await walk(client, { ...ALL, rewind }, (page) => {
+      total += page.length;
+    });
+    return integer(total);
   }
   await client.keyspace.untilCountable();
   const added = rewind ? rewind.made.size - rewind.removed.size : 0;
@@ -65,45 +74,46 @@ async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
   return integer(Math.max(0, service.status().keys - added));
 }
 
-/** Returns the matches among the next `limit` keys, and the key after which to continue. */
-async function collect(client: Client, rewind: Rewind | undefined, range: Range) {
-  const { pattern, after } = range;
-  const glob = compileGlob(pattern);
-  const matches = (key: string) => pattern === "*" || glob(Buffer.from(key).toString("latin1"));
-  const { found, next } = await walk(client, range, matches);
-  if (rewind === undefined) return { found, next };
-  // A MULTI may contain thousands of scans, and each iterates over all keys that it deletes.
-  await ownTurn();
-  const isInPage = (key: string) =>
-    (after === null || compareKeys(key, after) > 0) &&
-    (next === null || compareKeys(key, next) <= 0);
-  const removed = [...rewind.removed].filter((key) => isInPage(key) && matches(key));
-  const kept = found.filter((key) => !rewind.made.has(key) && !rewind.removed.has(key));
-  return { found: [...kept, ...removed].sort(compareKeys), next };
-}
+/** An array reply that is encoded as it grows, because encoding a million keys takes too long. */
+class KeyArray {
+  readonly #parts: Reply[] = [];
+  #length = 0;
 
-/** Resolves when the step that is last in the queue may run. */
-let lastTurn = Promise.resolve();
+  add(page: readonly string[]): void {
+    if (page.length === 0) return;
+    this.#length += page.length;
+    this.#parts.push(joined(page.map(bulk)));
+  }
+
+  reply(before = ""): Promise<Reply> {
+    return joinedInSlices([`${before}*${this.#length}\r\n`, ...this.#parts]);
+  }
+}
 
 /**
- * Resolves in a turn of the event loop in which no other scan continues. However many scans are
- * pipelined or run on other connections, heartbeats and writes wait for one page at most.
+ * Passes the matches among the next `limit` keys to `take`, in order, a page at a time. Returns the
+ * key after which to continue.
  */
-function ownTurn(): Promise<void> {
-  lastTurn = lastTurn.then(() => nextTurn());
-  return lastTurn;
-}
-
-async function walk(client: Client, range: Range, matches: (key: string) => boolean) {
-  const prefix = prefixOfGlob(range.pattern);
-  const found: string[] = [];
+async function walk(client: Client, range: Range, take: (page: readonly string[]) => void) {
+  const { pattern, rewind } = range;
+  const slice = new TimeSlice(systemClock);
+  // However many scans are pipelined or run on other connections, only one runs in each turn.
+  await slice.next();
+  const prefix = prefixOfGlob(pattern);
+  const glob = compileGlob(pattern);
+  const matches = (key: string) => pattern === "*" || glob(Buffer.from(key).toString("latin1"));
+  const undo = rewind?.pagesAfter(range.after);
   let { after } = range;
   for (let left = range.limit; ; ) {
-    await ownTurn();
     const page = await client.keyspace.list({ prefix, after, limit: Math.min(left, PAGE_MAX) });
-    pushAll(found, page.items.map(({ key }) => key).filter(matches));
+    const listed = page.items.map(({ key }) => key);
     after = page.next;
-    left -= PAGE_MAX;
-    if (after === null || left <= 0) return { found, next: after };
+    left -= listed.length;
+    const all = undo?.(listed, after) ?? listed;
+    for (let from = 0; from === 0 || from < all.length; from += PAGE_MAX) {
+      take(all.slice(from, from + PAGE_MAX).filter(matches));
+      if (slice.over) await slice.next();
+    }
+    if (after === null || left <= 0) return after;
   }
 }

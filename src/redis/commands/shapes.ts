@@ -41,13 +41,18 @@ export function writing(
 }
 
 /** A command that applies the same operation to each of its keys. */
-export function forEachKey(does: "get" | "delete", reply: Plan["reply"]): Command {
+export function forEachKey(
+  does: "get" | "delete",
+  reply: Plan["reply"],
+  item?: Plan["item"],
+): Command {
   return {
     ...{ arity: -2, needs: does === "get" ? "read" : "write", keys: [1, -1, 1], divisible: true },
     local: does === "get",
     plan: (args) => ({
       operations: args.slice(1).map((arg) => ({ do: does, key: toKey(arg) })),
       reply,
+      item,
     }),
   };
 }

@@ -36,9 +36,7 @@ const remove = forEachKey("delete", (all) => integer(all.filter(({ existed }) =>
 
 export const STRINGS: Commands = {
   get: { ...reading(valueOrNil), fastPath: getStored },
-  mget: forEachKey("get", (all, client) =>
-    array(all.map((one) => valueOrNil(counted(one, client), client))),
-  ),
+  mget: forEachKey("get", (all, client) => array(all.map((one) => readValue(one, client))), readValue),
   exists: forEachKey("get", (all, client) =>
     integer(all.filter((one) => counted(one, client).value !== undefined).length),
   ),
@@ -57,6 +55,10 @@ export const STRINGS: Commands = {
   del: remove,
   unlink: remove,
 };
+
+function readValue(found: Found, client: Client): Reply {
+  return valueOrNil(counted(found, client), client);
+}
 
 function getStored(args: Args, client: Client): Reply | undefined {
   const stored = client.keyspace.peek(toKey(args[1]));

@@ -8,10 +8,10 @@
  */
 import type { Entry } from "../../entries/entry.ts";
 import { compareKeys } from "../../entries/key-order.ts";
-import type { ListOptions, Replica } from "../../entries/replica.ts";
+import type { KeyRange, Replica } from "../../entries/replica.ts";
 
 /** The part of a replica that reads use. */
-export type Shown = Pick<Replica, "get" | "list"> & Partial<Pick<Replica, "peek">>;
+export type Shown = Pick<Replica, "get" | "walk"> & Partial<Pick<Replica, "peek">>;
 
 export class Before implements Shown {
   /** The view contains everything up to this sequence number. */
@@ -61,25 +61,20 @@ export class Before implements Shown {
     return entry?.epoch === 0 && entry.value === undefined ? undefined : entry;
   }
 
-  list({ limit, ...range }: ListOptions): Entry[] {
-    const changed = this.#changed.ordered(range);
+  /** See Replica.walk. */
+  *walk(range: KeyRange): Generator<Entry> {
+    const changed = this.#changed.walk(range);
     let next = changed.next();
-    const page: Entry[] = [];
-    for (const entry of this.#replica.ordered(range)) {
-      while (!next.done && compareKeys(next.value.key, entry.key) <= 0 && page.length < limit) {
-        page.push(next.value);
-        next = changed.next();
+    for (const entry of this.#replica.walk(range)) {
+      for (; !next.done && compareKeys(next.value.key, entry.key) < 0; next = changed.next()) {
+        yield next.value;
       }
-      if (page.length === limit) {
-        return page;
-      }
-      if (this.#changed.get(entry.key) === undefined) {
-        page.push(entry);
+      if (next.done || next.value.key !== entry.key) {
+        yield entry;
       }
     }
-    for (; !next.done && page.length < limit; next = changed.next()) {
-      page.push(next.value);
+    for (; !next.done; next = changed.next()) {
+      yield next.value;
     }
-    return page;
   }
 }

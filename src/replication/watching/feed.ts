@@ -15,6 +15,7 @@
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { NOW, type WatchOptions } from "../../api/watch.ts";
+import type { SharedSlice } from "../../base/time-slice.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
@@ -44,6 +45,7 @@ const PAGE_BUDGET = 64 * 1024;
 
 export class Feed implements WatchedFeed {
   readonly #source: FeedSource;
+  readonly #slice: SharedSlice;
   readonly #watches = new Watches();
   #replica: Replica | undefined;
   #epoch = 0;
@@ -59,8 +61,10 @@ export class Feed implements WatchedFeed {
   /** Set if a watcher is ahead of this node and is waiting for it to catch up. */
   #awaited = false;
 
-  constructor(source: FeedSource) {
+  /** All scans of a process share `slice`. */
+  constructor(source: FeedSource, slice: SharedSlice) {
     this.#source = source;
+    this.#slice = slice;
   }
 
   /** Whether there are no watchers. */
@@ -153,7 +157,7 @@ export class Feed implements WatchedFeed {
   }
 
   /** Returns the next page for a watcher at this position, or undefined if it must wait. */
-  scan(position: number, prefix: string): Page | undefined {
+  scan(position: number, prefix: string, retry: () => void): Page | undefined {
     const replica = this.#replica;
     if (replica === undefined || !this.started) {
       return undefined;
@@ -161,6 +165,9 @@ export class Feed implements WatchedFeed {
     const upTo = this.#position;
     if (position > upTo) {
       this.#awaited = true;
+      return undefined;
+    }
+    if (position < upTo && !this.#slice.admits(retry)) {
       return undefined;
     }
     const page = replica.above(position, upTo, PAGE_BUDGET);

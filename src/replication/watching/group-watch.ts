@@ -4,7 +4,6 @@
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
-import { pushAll } from "../../base/arrays.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { BEGUN } from "./token.ts";
@@ -42,8 +41,8 @@ export interface Feed {
   read(entries: Iterable<Entry>): ReadEntry[];
   /** Returns the key's committed entry. */
   committedAt(key: string): Entry | undefined;
-  /** Returns undefined if the watcher must wait. */
-  scan(position: number, prefix: string): Page | undefined;
+  /** Returns undefined if the watcher must wait, either for `retry` or to be woken. */
+  scan(position: number, prefix: string, retry: () => void): Page | undefined;
   leave(watch: GroupWatch): void;
 }
 
@@ -69,7 +68,7 @@ export interface GroupWatchOptions {
 }
 
 /** The size of a buffer. */
-interface Size {
+export interface Size {
   readonly entries: number;
   readonly units: number;
 }
@@ -93,8 +92,13 @@ export class GroupWatch implements Watch {
   #owesGap: boolean;
   #waiting: WatchEvent[] = [];
   #waitingSize = NOTHING;
-  /** The changes that a scan has collected for a client with a complete state. */
-  #gathered: Entry[] = [];
+  /**
+   * The changes that a scan has collected for a client with a complete state, oldest first. A key
+   * that changes again during the scan keeps only its later entry.
+   */
+  readonly #gathered = new Map<string, Entry>();
+  /** The client's own position while a scan collects changes for it. */
+  #gatheredFrom: number | undefined;
   #gatheredSize = NOTHING;
   #closed = false;
   #historyId: string;
@@ -172,18 +176,16 @@ export class GroupWatch implements Watch {
   }
 
   /** Signals that the feed has advanced, so a scan can continue. */
-  wake(): void {
-    this.onWake();
-  }
+  readonly wake = (): void => this.onWake();
 
-  /** Queues a committed write that matches this watch. */
-  notify(event: WatchEvent): void {
+  /** Queues a committed write that matches this watch. `size` is that of its entries. */
+  notify(event: WatchEvent, size: Size): void {
     const isOther = ({ key }: Entry) => this.#exact && key !== this.prefix;
     if (!this.#live || (event.type === "changes" && event.entries.every(isOther))) {
       return;
     }
     this.#waiting.push(event);
-    this.#waitingSize = grown(this.#waitingSize, event.type === "changes" ? event.entries : []);
+    this.#waitingSize = sum(this.#waitingSize, size);
     if (isAbove(this.#waitingSize, this.#waitingMax) && this.#waiting.length > 1) {
       this.scanAgain();
     }
@@ -199,6 +201,7 @@ export class GroupWatch implements Watch {
       this.#waiting = [];
       this.#waitingSize = NOTHING;
     }
+    this.#position = this.#gatheredFrom ?? this.#position;
     this.#gather(undefined);
     if (this.#historyId !== this.#feed.historyId) {
       this.#historyId = this.#feed.historyId;
@@ -238,7 +241,7 @@ export class GroupWatch implements Watch {
     if (isFirst) {
       this.#begunAt = feed.forgotten;
     }
-    const page = feed.scan(this.#position, this.prefix);
+    const page = feed.scan(this.#position, this.prefix, this.wake);
     if (page === undefined) {
       return [];
     }
@@ -252,7 +255,7 @@ export class GroupWatch implements Watch {
         return [this.#reset()];
       }
       this.#position = position;
-      return live ? this.#caughtUp(token, [this.#gathered]) : [];
+      return live ? this.#caughtUp(token, [[...this.#gathered.values()]]) : [];
     }
     const begin = isFirst ? BEGUN : feed.token(this.#position);
     this.#position = position;
@@ -267,11 +270,16 @@ export class GroupWatch implements Watch {
   /** Collects these changes. With undefined, discards all collected changes. */
   #gather(entries: readonly Entry[] | undefined): void {
     if (entries === undefined) {
-      this.#gathered = [];
+      this.#gathered.clear();
+      this.#gatheredFrom = undefined;
       this.#gatheredSize = NOTHING;
     } else {
-      pushAll(this.#gathered, entries);
-      this.#gatheredSize = grown(this.#gatheredSize, entries);
+      this.#gatheredFrom ??= this.#position;
+      for (const entry of entries) {
+        this.#gathered.delete(entry.key);
+        this.#gathered.set(entry.key, entry);
+      }
+      this.#gatheredSize = sum(this.#gatheredSize, sizeOfEntries(entries));
     }
   }
 
@@ -305,9 +313,14 @@ export class GroupWatch implements Watch {
   }
 }
 
-function grown({ entries, units }: Size, more: readonly Entry[]): Size {
-  const moreUnits = more.reduce((sum, { value = "" }) => sum + value.length, 0);
-  return { entries: entries + more.length, units: units + moreUnits };
+/** How much of a watcher's buffer these entries take. */
+export function sizeOfEntries(entries: readonly Entry[]): Size {
+  const units = entries.reduce((total, { value = "" }) => total + value.length, 0);
+  return { entries: entries.length, units };
+}
+
+function sum(one: Size, other: Size): Size {
+  return { entries: one.entries + other.entries, units: one.units + other.units };
 }
 
 function isAbove(size: Size, max: Size): boolean {

@@ -5,12 +5,12 @@
 import type { WatchEvent } from "../../api/watch.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
-import type { GroupWatch } from "./group-watch.ts";
+import { type GroupWatch, sizeOfEntries } from "./group-watch.ts";
 
 export class Watches {
   readonly #byPrefix = new Map<string, Set<GroupWatch>>();
-  /** The lengths of all watched prefixes. */
-  #lengths: readonly number[] = [];
+  /** How many of the watched prefixes have each length. */
+  readonly #lengths = new Map<number, number>();
 
   get size(): number {
     return this.#byPrefix.size;
@@ -21,7 +21,7 @@ export class Watches {
     const others = this.#byPrefix.get(prefix);
     if (others === undefined) {
       this.#byPrefix.set(prefix, new Set([watch]));
-      this.#measure();
+      this.#count(prefix, 1);
     } else {
       others.add(watch);
     }
@@ -32,7 +32,7 @@ export class Watches {
     watches?.delete(watch);
     if (watches?.size === 0) {
       this.#byPrefix.delete(watch.prefix);
-      this.#measure();
+      this.#count(watch.prefix, -1);
     }
   }
 
@@ -43,7 +43,7 @@ export class Watches {
     for (const entry of write) {
       const { key } = entry;
       if (!isInternal(key)) {
-        for (const length of this.#lengths) {
+        for (const length of this.#lengths.keys()) {
           const prefix = key.slice(0, length);
           if (prefix.length === length && this.#byPrefix.has(prefix)) {
             wanted ??= new Map();
@@ -59,8 +59,9 @@ export class Watches {
     }
     for (const [prefix, entries] of wanted ?? []) {
       const event = make(entries);
+      const size = sizeOfEntries(entries);
       for (const watch of this.#byPrefix.get(prefix) ?? []) {
-        watch.notify(event);
+        watch.notify(event, size);
       }
     }
   }
@@ -87,7 +88,12 @@ export class Watches {
     }
   }
 
-  #measure(): void {
-    this.#lengths = [...new Set([...this.#byPrefix.keys()].map(({ length }) => length))];
+  #count({ length }: string, change: 1 | -1): void {
+    const prefixes = (this.#lengths.get(length) ?? 0) + change;
+    if (prefixes === 0) {
+      this.#lengths.delete(length);
+    } else {
+      this.#lengths.set(length, prefixes);
+    }
   }
 }

@@ -6,6 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import type { Node } from "../../replication/node.ts";
 import { cutOffError } from "../../replication/watching/contact.ts";
+import { listPage } from "../list-page.ts";
 import { type PullMap, pull } from "../pull.ts";
 import { keysOf } from "../replicas.ts";
 import { type LeaderCall, RoutedRequest } from "../routed-request.ts";
@@ -60,7 +61,7 @@ export function createForwardingService(
   return Object.assign(new Service(node, topology, router), { ...shared, ...forwarding });
 }
 
-function groupRanges({ group }: Node, topology: GroupTopology): Ranges {
+function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
   function watch(options: WatchOptions) {
     topology.checkReadable();
     if (options.requireLeader && group.cutOff) throw cutOffError();
@@ -70,10 +71,7 @@ function groupRanges({ group }: Node, topology: GroupTopology): Ranges {
     watch,
     list(options) {
       topology.checkReadable();
-      const found = group.list({ ...options, limit: options.limit + 1 });
-      const page = found.slice(0, options.limit);
-      const next = found.length > page.length ? (page.at(-1)?.key ?? null) : null;
-      return { items: [...group.readAll(page)], next };
+      return listPage(group.walk(options), options.limit, clock);
     },
     async moment() {
       // A leader that was deposed without noticing would lack the writes acknowledged since.

@@ -10,6 +10,7 @@ import type { Random } from "../../../src/base/random.ts";
 import type { ReadEntry } from "../../../src/entries/reading.ts";
 import { toJson } from "../../../src/entries/value.ts";
 import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
+import { liveOf } from "../../support/live-entries.ts";
 import { createStream, pick, untilNextMs } from "../draw.ts";
 import type { SimulatedProcess } from "../world/member.ts";
 import type { World } from "../world/world.ts";
@@ -144,7 +145,9 @@ export class Watcher {
 
   #differenceTo({ service }: SimulatedProcess): string {
     // Compare the JSON, because protocol 3 does not tell a string from its JSON.
-    const current = new Map([...service.entries()].map((each) => [each.key, toJson(each).value]));
+    const current = new Map(
+      liveOf(service.entries()).map((each) => [each.key, toJson(each).value]),
+    );
     const held = new Map([...this.#known].map(([key, each]) => [key, toJson(each).value]));
     const keys = new Set([...current.keys(), ...held.keys()]);
     return [...keys]

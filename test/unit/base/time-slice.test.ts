@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { runInSlices, TimeSlice } from "../../../src/base/time-slice.ts";
+import { runInSlices, SharedSlice, SLICE_MS, TimeSlice } from "../../../src/base/time-slice.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 
 function* work(clock: TurnClock, stepsMs: readonly number[], done = () => {}) {
@@ -48,4 +48,24 @@ test("work that fails does not hold up other work", async () => {
   ]);
   await clock.runTurns();
   expect((await results).map(({ status }) => status)).toEqual(["rejected", "fulfilled"]);
+});
+
+test.each([
+  ["slow", SLICE_MS / 4, 4],
+  ["free", 0, 256],
+])("%s jobs that share a slice run oldest first, some in each turn", async (_, jobMs, perTurn) => {
+  const clock = new TurnClock();
+  const all = Array.from({ length: 600 }, (_, job) => job);
+  const ran: number[] = [];
+  for (const job of all) {
+    const run = () => {
+      if (!SharedSlice.of(clock).admits(run)) return;
+      clock.spend(jobMs);
+      ran.push(job);
+    };
+    run();
+  }
+  expect(ran).toHaveLength(perTurn);
+  expect(await clock.runTurns()).toHaveLength(Math.ceil(all.length / perTurn));
+  expect(ran).toEqual(all);
 });

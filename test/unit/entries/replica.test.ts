@@ -5,6 +5,7 @@ import type { Entry } from "../../../src/entries/entry.ts";
 import { QUORUM_KEY } from "../../../src/entries/quorum-entry.ts";
 import { DROPPED_AT_ONCE, Replica } from "../../../src/entries/replica.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
+import { liveOf } from "../../support/live-entries.ts";
 
 const KEYS = ["a", "a/", "a/b", "ab", "b", "\uffff", "😀", "😀/x", "z"];
 const EVERYTHING = 1_000_000;
@@ -101,7 +102,7 @@ describe("a replica", () => {
         .filter(({ key }) => after === null || Buffer.from(key).compare(Buffer.from(after)) > 0)
         .sort(byBytes)
         .slice(0, limit);
-      expect(replicaOf(one).list({ prefix, after, limit })).toEqual(should);
+      expect([...replicaOf(one).ordered({ prefix, after }).take(limit)]).toEqual(should);
     });
     fc.assert(property, { numRuns: 1_000 });
   });
@@ -109,7 +110,7 @@ describe("a replica", () => {
   test("returns every live entry once", () => {
     const property = fc.property(arrivals, ({ one }) => {
       const should = newest(one).filter(({ value }) => value !== undefined);
-      expect([...replicaOf(one).live()].sort(bySequence)).toEqual(should.sort(bySequence));
+      expect(liveOf(replicaOf(one).all()).sort(bySequence)).toEqual(should.sort(bySequence));
     });
     fc.assert(property, { numRuns: 100 });
   });
@@ -155,7 +156,7 @@ describe("a replica", () => {
       expect(KEYS.filter((key) => replica.get(key) !== undefined).sort()).toEqual(
         left.map(({ key }) => key).sort(),
       );
-      const listed = replica.list({ prefix: "", after: null, limit: 100 });
+      const listed = [...replica.ordered({ prefix: "", after: null })];
       expect(listed.sort(bySequence)).toEqual(left.filter(({ value }) => value !== undefined));
     });
     fc.assert(property, { numRuns: 300 });
@@ -282,7 +283,7 @@ describe("manually inserted entries", () => {
   test("are listed, but are not part of a catch-up", () => {
     const replica = replicaOf([byHand("a", 1), byHand("a", 3), byHand("a", 2)]);
     expect(replica.get("a")).toMatchObject({ sequence: 3 });
-    expect(replica.list({ prefix: "", after: null, limit: 9 })).toHaveLength(1);
+    expect([...replica.ordered({ prefix: "", after: null })]).toHaveLength(1);
     expect(replica.above(0, EVERYTHING, EVERYTHING)).toEqual([]);
   });
 });
@@ -296,7 +297,7 @@ describe("a replica that adopts another leader's state", () => {
     replica.replace(older);
     expect(replica.get("a")).toEqual(older);
     expect(replica.above(0, EVERYTHING, EVERYTHING)).toEqual([older]);
-    expect(replica.list({ prefix: "", after: null, limit: 9 })).toEqual([older]);
+    expect([...replica.ordered({ prefix: "", after: null })]).toEqual([older]);
     expect(replica.digest().toHex()).toBe(replicaOf([older]).digest().toHex());
   });
 
@@ -319,7 +320,7 @@ describe("a replica that adopts another leader's state", () => {
     expect(replica.above(0, EVERYTHING, EVERYTHING)).toEqual([other]);
     expect(replica.keys).toBe(1);
     expect(replica.apply(older)).toBe(true);
-    expect(replica.list({ prefix: "a", after: null, limit: 9 })).toEqual([older]);
+    expect([...replica.ordered({ prefix: "a", after: null })]).toEqual([older]);
   });
 
   test("remembers the highest sequence number that it ever held", () => {
@@ -347,8 +348,7 @@ describe("the group's internal entry", () => {
   test("is excluded from lists, counts and digests", () => {
     const replica = replicaOf([key, quorum]);
     expect(replica.keys).toBe(1);
-    expect(replica.list({ prefix: "", after: null, limit: 9 })).toEqual([key]);
-    expect([...replica.live()]).toEqual([key]);
+    expect([...replica.ordered({ prefix: "", after: null })]).toEqual([key]);
     expect(replica.digest().toHex()).toBe(replicaOf([key]).digest().toHex());
   });
 

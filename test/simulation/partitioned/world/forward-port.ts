@@ -8,6 +8,7 @@ import type { Version } from "../../../../src/entries/version.ts";
 import type { Node } from "../../../../src/replication/node.ts";
 import { Callee } from "../../../../src/routing/calls/callee.ts";
 import { linkedForward } from "../../../support/linked-forward.ts";
+import { liveOf } from "../../../support/live-entries.ts";
 import type { Returned } from "./calls.ts";
 import type { Surroundings, WorkerProcess } from "./surroundings.ts";
 
@@ -51,11 +52,12 @@ export function createForwardPort(
         const page = await service.list(options);
         return { ...page, items: page.items.map(asOverHttp) };
       }),
-    dump: (to, partition) =>
-      send(to, async (_service, { worker }) => {
+    async *dump(to, partition) {
+      yield send(to, async (_service, { worker }) => {
         const entries = worker.service.partitioned.entries(partition);
-        return [...entries].map(asOverHttp);
-      }),
+        return liveOf(entries).map(asOverHttp);
+      });
+    },
     hold: (to, call) =>
       send(to, async (_service, { worker }) => worker.service.partitioned.hold(call)),
     watch: () => {

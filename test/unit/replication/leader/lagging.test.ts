@@ -5,6 +5,7 @@ import { Replica } from "../../../../src/entries/replica.ts";
 import { Follower } from "../../../../src/replication/follower/follower.ts";
 import { Leader } from "../../../../src/replication/leader/leader.ts";
 import { NOTHING } from "../../../../src/replication/leader/progress.ts";
+import { liveOf } from "../../../support/live-entries.ts";
 
 const KEYS = 60;
 /** The minimum number of entries in a page, and how many are written while it is sent. */
@@ -42,7 +43,7 @@ test("a follower that keeps falling behind still advances to newer states", () =
   for (let round = 0; round < 500; round++) {
     turnPage();
     for (let beside = 0; beside < WRITES_PER_PAGE; beside++) write();
-    const values = follower.shown.list({ prefix: "", after: null, limit: KEYS });
+    const values = liveOf(follower.shown.walk({ prefix: "", after: null }));
     const sequences = values.map(({ value }) => Number(value));
     if (sequences.length === KEYS) {
       // The state is consistent: it has the latest writes of one moment, without gaps.

@@ -1,7 +1,9 @@
 /** A watcher that resumes after being connected to a node that was ahead of this one. */
 import { expect, test } from "bun:test";
+import { SharedSlice } from "../../../../src/base/time-slice.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Feed } from "../../../../src/replication/watching/feed.ts";
+import { TurnClock } from "../../../support/turn-clock.ts";
 
 test("a watcher that is ahead of this node waits, then gets only new changes", async () => {
   const replica = new Replica();
@@ -11,7 +13,10 @@ test("a watcher that is ahead of this node waits, then gets only new changes", a
     source.committed = sequence;
     feed.turn();
   };
-  const feed = new Feed(Object.assign(source, { read: <T>(entries: Iterable<T>) => [...entries] }));
+  const feed = new Feed(
+    Object.assign(source, { read: <T>(entries: Iterable<T>) => [...entries] }),
+    SharedSlice.of(new TurnClock()),
+  );
   take(1);
   const watch = feed.watch({ prefix: "", after: "life.2" });
   expect(await watch.next()).toEqual([{ type: "catching-up" }]);

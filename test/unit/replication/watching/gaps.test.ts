@@ -4,6 +4,7 @@ import type { WatchEvent } from "../../../../src/api/watch.ts";
 import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../../../support/bank.ts";
 import { followWatch } from "../../../support/follow-watch.ts";
 import { heldAfter } from "../../../support/held-after.ts";
+import { liveOf } from "../../../support/live-entries.ts";
 import { MemoryCluster } from "../../../support/memory-cluster.ts";
 
 const EVERYTHING = { prefix: "", after: undefined };
@@ -31,7 +32,7 @@ function audit(events: readonly WatchEvent[]) {
 }
 
 function stored({ leader }: MemoryCluster) {
-  return new Map([...leader.service.entries()].map(({ key, value }) => [key, String(value)]));
+  return new Map(liveOf(leader.service.entries()).map(({ key, value }) => [key, String(value)]));
 }
 
 describe("a watcher of bank transfers sees a constant total", () => {
