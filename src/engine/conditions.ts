@@ -16,8 +16,9 @@ export function checkConditions(
 ): void {
   checkUnchanged(conditions, replica);
   for (const condition of conditions) {
-    const item = view.get(condition.key);
-    if (!holds(condition, item)) throw conditionFailed(condition.key, item);
+    const { key, value } = condition;
+    const item = value === undefined ? view.live(view.outline(key)) : view.get(key);
+    if (!holds(condition, item)) throw conditionFailed(key, view.get(key));
   }
 }
 

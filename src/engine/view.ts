@@ -53,15 +53,22 @@ export class View {
 
   /** Returns undefined if the key does not exist or has expired. */
   get(key: string): Item | undefined {
-    const stored = this.stored(key);
+    return this.live(this.#written(key) ?? this.#committed(key));
+  }
+
+  /**
+   * What is stored for the key, even if that is a tombstone or has expired. The value may be
+   * replaced by an empty one, because decoding thousands of large ones would block the node.
+   */
+  outline(key: string): Write | undefined {
+    return this.#written(key) ?? this.#asRead(this.#source.replica.outline(key));
+  }
+
+  /** Returns undefined for a tombstone or a key that has expired. */
+  live(stored: Write | undefined): Item | undefined {
     if (stored?.value === undefined) return undefined;
     const { expiresAtMs } = stored;
     return expiresAtMs !== undefined && expiresAtMs <= this.clockMs ? undefined : (stored as Item);
-  }
-
-  /** Like `get`, but includes a tombstone and a key that has expired. */
-  stored(key: string): Write | undefined {
-    return this.#writes.get(key) ?? this.#earlier?.get(key) ?? this.#committed(key);
   }
 
   /** Sets the key's value. It gets the batch's version, unless it keeps `clientVersion`. */
@@ -92,18 +99,25 @@ export class View {
     return typeof ttlMs === "number" ? Math.ceil(this.clockMs + ttlMs) : undefined;
   }
 
+  #written(key: string): Write | undefined {
+    return this.#writes.get(key) ?? this.#earlier?.get(key);
+  }
+
   #committed(key: string): Write | undefined {
     const known = this.#read?.get(key);
     if (known !== undefined) return known;
-    const entry = this.#source.replica.get(key);
-    if (entry === undefined || isHidden(entry, this.#source)) return undefined;
-    const { value, type, expiresAtMs, epoch, sequence } = entry;
-    if (expiresAtMs !== undefined) this.#source.downtime.checkExpiry(expiresAtMs);
-    const clientVersion = versionOf(entry);
-    const read = { key, value, type, expiresAtMs, clientVersion, epoch, sequence };
+    const read = this.#asRead(this.#source.replica.get(key));
+    if (read === undefined) return undefined;
     this.#read ??= new ByKey();
     this.#read.set(read);
     return read;
+  }
+
+  #asRead(entry: Entry | undefined): Entry | undefined {
+    if (entry === undefined || isHidden(entry, this.#source)) return undefined;
+    const { key, value, type, expiresAtMs, epoch, sequence } = entry;
+    if (expiresAtMs !== undefined) this.#source.downtime.checkExpiry(expiresAtMs);
+    return { key, value, type, expiresAtMs, clientVersion: versionOf(entry), epoch, sequence };
   }
 }
 

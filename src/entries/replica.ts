@@ -9,7 +9,7 @@
  * resurrect the key. The leader decides when tombstones are dropped (replication/leader/purge.ts).
  */
 
-import type { BodyBytes } from "./body.ts";
+import { type BodyBytes, readBody, valueStartAt } from "./body.ts";
 import type { Digest } from "./digest.ts";
 import { DigestWalk } from "./digest-walk.ts";
 import type { Entry } from "./entry.ts";
@@ -189,6 +189,18 @@ export class Replica {
     this.flush();
     const number = this.#store.find(key);
     return number === NO_RECORD ? undefined : this.#store.entry(number, key);
+  }
+
+  /** Like `get`, but any value is empty, which takes the same time however large it is. */
+  outline(key: string): Entry | undefined {
+    this.flush();
+    const number = this.#store.find(key);
+    if (number === NO_RECORD) {
+      return undefined;
+    }
+    const { bytes, bodyStart } = this.#store.body(number);
+    const version = { epoch: this.#store.epoch(number), sequence: this.#store.sequence(number) };
+    return readBody({ bytes, bodyStart, bodyEnd: valueStartAt(bytes, bodyStart) }, key, version);
   }
 
   /** Like `get`, without decoding the entry. The bytes are valid only until the next write. */

@@ -95,6 +95,8 @@ export class Client {
   readonly watched = new Map<string, Condition>();
   /** The memory used by the queue and the watched keys. */
   heldBytes = 0;
+  /** How many arguments those have. */
+  heldArgs = 0;
   /** No further commands will run. */
   quits = false;
   /** The client has stopped sending, and may have disconnected. */
@@ -141,6 +143,7 @@ export class Client {
     this.queue = undefined;
     this.watched.clear();
     this.heldBytes = 0;
+    this.heldArgs = 0;
   }
 }
 

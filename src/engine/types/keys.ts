@@ -25,9 +25,9 @@ export type KeyOperation =
 export const KEY_COMMANDS: Commands<KeyOperation> = {
   delete: {
     run({ key }, view) {
-      const stored = view.stored(key);
+      const stored = view.outline(key);
       const result = absent(key);
-      result.existed = view.get(key) !== undefined;
+      result.existed = view.live(stored) !== undefined;
       // An expired key gets a tombstone too: the next leader's clock may be behind and revive it.
       if (stored?.value !== undefined) view.delete(key);
       else if (stored !== undefined) result.tombstone = stored.clientVersion ?? OWN_VERSION;
@@ -54,7 +54,7 @@ export const KEY_COMMANDS: Commands<KeyOperation> = {
   test: {
     readOnly: true,
     run(test, view) {
-      const item = view.get(test.key);
+      const item = view.live(view.outline(test.key));
       if (item === undefined ? test.is === "absent" : passes(test, item, view.clockMs)) {
         return item === undefined ? absent(test.key) : described(item, view);
       }

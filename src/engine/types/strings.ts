@@ -39,7 +39,9 @@ export const STRING_COMMANDS: Commands<StringOperation> = {
     isBlind: ({ keepsTtl }) => !keepsTtl,
     run(put, view) {
       const { key, ttlMs, keepsTtl } = put;
-      const expiresAtMs = keepsTtl ? view.get(key)?.expiresAtMs : view.expiryOf(ttlMs);
+      const expiresAtMs = keepsTtl
+        ? view.live(view.outline(key))?.expiresAtMs
+        : view.expiryOf(ttlMs);
       return described(view.put(key, put, expiresAtMs), view);
     },
     codec: {

@@ -7,7 +7,7 @@ import { TimeSlice } from "../../base/time-slice.ts";
 import { toKey } from "../arguments.ts";
 import type { Client, Command, Commands, Plan, Queue } from "../client.ts";
 import { errorReply } from "../errors.ts";
-import type { Args } from "../parser.ts";
+import { type Args, COMMAND_ARGS_MAX, tooManyArgs } from "../parser.ts";
 import { bytesOf, repliesTo } from "../plans.ts";
 import { joinedInSlices, nil, OK, type Reply, ReplyError } from "../reply.ts";
 import { type Change, Rewind, tested } from "../rewind.ts";
@@ -35,7 +35,9 @@ function hold(client: Client, args: Args): void {
   const bytes = client.heldBytes + bytesOf(args);
   const refusal = client.refuseSize(bytes);
   if (refusal !== undefined) throw refusal;
+  if (client.heldArgs + args.length > COMMAND_ARGS_MAX) throw tooManyArgs();
   client.heldBytes = bytes;
+  client.heldArgs += args.length;
 }
 
 function begin(_: Args, client: Client): Reply {

@@ -36,7 +36,11 @@ const remove = forEachKey("delete", (all) => integer(all.filter(({ existed }) =>
 
 export const STRINGS: Commands = {
   get: { ...reading(valueOrNil), fastPath: getStored },
-  mget: forEachKey("get", (all, client) => array(all.map((one) => readValue(one, client))), readValue),
+  mget: forEachKey(
+    "get",
+    (all, client) => array(all.map((one) => readValue(one, client))),
+    readValue,
+  ),
   exists: forEachKey("get", (all, client) =>
     integer(all.filter((one) => counted(one, client).value !== undefined).length),
   ),

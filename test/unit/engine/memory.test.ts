@@ -21,7 +21,7 @@ function fullWith(operations: Operation[], eviction: Eviction = "none"): ManualL
 }
 
 function keysOf({ replica }: ManualLeader): string[] {
-  return replica.list({ prefix: "", after: null, limit: 100 }).map(({ key }) => key);
+  return [...replica.ordered({ prefix: "", after: null })].map(({ key }) => key);
 }
 
 describe("a full group", () => {

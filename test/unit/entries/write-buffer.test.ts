@@ -30,6 +30,7 @@ const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = 
   expiredKeys: (it) => it.expiredKeys(1_000, 9),
   expiredInternalKeys: (it) => it.expiredInternalKeys(1_000, 9),
   get: (it) => it.get("a"),
+  outline: (it) => it.outline("a"),
   peek: (it) => it.peek("a")?.bodyEnd,
   sequenceOf: (it) => it.sequenceOf("a"),
   apply: (it) => it.apply({ key: "a", value: "0", epoch: 1, sequence: 2 }),
