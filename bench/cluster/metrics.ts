@@ -5,12 +5,12 @@ import { fetchOptions, type Security } from "./security.ts";
 const CALL_MS_MAX = 20_000;
 
 export class Metrics {
-  readonly #samples: readonly (readonly [name: string, value: number])[];
+  readonly #samples: readonly (readonly [name: string, labels: string, value: number])[];
 
   private constructor(text: string) {
     this.#samples = text.split("\n").flatMap((line) => {
-      const sample = /^([a-z_:]+)(?:\{[^}]*\})? (\S+)/i.exec(line);
-      return sample === null ? [] : [[sample[1] ?? "", Number(sample[2])] as const];
+      const sample = /^([a-z_:]+)(\{[^}]*\})? (\S+)/i.exec(line);
+      return sample ? [[sample[1] ?? "", sample[2] ?? "", Number(sample[3])] as const] : [];
     });
   }
 
@@ -24,9 +24,9 @@ export class Metrics {
     }
   }
 
-  /** The sum over all label sets; 0 if the metric is missing. */
-  sum(name: string): number {
-    return this.#values(name).reduce((sum, value) => sum + value, 0);
+  /** The sum over all label sets that contain `label`; 0 if the metric is missing. */
+  sum(name: string, label = ""): number {
+    return this.#values(name, label).reduce((sum, value) => sum + value, 0);
   }
 
   /** The maximum over all label sets; 0 if the metric is missing. */
@@ -34,7 +34,9 @@ export class Metrics {
     return Math.max(0, ...this.#values(name));
   }
 
-  #values(name: string): number[] {
-    return this.#samples.filter(([each]) => each === name).map(([, value]) => value);
+  #values(name: string, label = ""): number[] {
+    return this.#samples.flatMap(([each, labels, value]) =>
+      each === name && labels.includes(label) ? value : [],
+    );
   }
 }

@@ -8,6 +8,7 @@
  */
 import { max } from "simple-statistics";
 import type { Group } from "../cluster/group.ts";
+import { Metrics } from "../cluster/metrics.ts";
 import { residentBytes } from "../cluster/process-use.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import type { Session } from "../runner/session.ts";
@@ -35,7 +36,9 @@ const PURGE_MS_MAX = 15_000;
 /** The leader counts as purging once it keeps fewer than this share of the tombstones. */
 const KEPT_SHARE = 0.75;
 /** The lower limit of TOMBSTONE_MAX_AGE, per key. */
-const AGE_MS_PER_KEY = 0.005;
+const AGE_MS_PER_KEY = 0.008;
+/** A rebuild that has begun this often is not going to finish. */
+const REBUILD_ATTEMPTS_MAX = 4;
 
 export class LongRun {
   readonly #session: Session;
@@ -77,6 +80,7 @@ export class LongRun {
     const sizes = await load(session, deployment, options);
     using monitor = new Monitor(group, options.dayMs);
     using traffic = new Traffic(deployment, options);
+    session.signal.addEventListener("abort", () => traffic[Symbol.dispose]());
     const { samples, stallsMs } = monitor;
     const record: RunRecord = { ...sizes, samples, stallsMs, times: [], work: {} };
     records.push(record);
@@ -106,16 +110,14 @@ export class LongRun {
   async #week(week: number): Promise<void> {
     const { dayMs } = this.#options;
     this.#monitor.phase = weekName(week);
+    await this.#sleep((7 - LONG_ABSENCE_DAYS - SLOTS.length) * dayMs);
     const { slot: leader } = await this.#group.findLeader();
     const rebuilds = this.#record.times.filter(({ what }) => what === "rebuild");
     // At large sizes, one rebuild takes longer than all the weeks.
     if (rebuilds.some(({ seconds }) => 1_000 * seconds > 7 * dayMs)) {
       await this.#sleep(LONG_ABSENCE_DAYS * dayMs);
     } else {
-      const slot = (leader + week) % SLOTS.length;
-      await this.#whileAway(slot, () => this.#untilPurged());
-      await this.#time("rebuild", () => this.#traffic.caughtUp(slot));
-      await this.#traffic.audit(slot);
+      await this.#longAbsence((leader + week) % SLOTS.length);
     }
     for (const slot of SLOTS) {
       const dayEndsMs = performance.now() + dayMs;
@@ -123,7 +125,25 @@ export class LongRun {
       await this.#traffic.audit(slot);
       await this.#sleep(dayEndsMs - performance.now());
     }
-    await this.#sleep((7 - LONG_ABSENCE_DAYS - SLOTS.length) * dayMs);
+  }
+
+  async #longAbsence(slot: number): Promise<void> {
+    const group = this.#group;
+    const snapshots = async () =>
+      (await Metrics.of(group.addressOf(slot))).sum("kvnode_events_total", '"follower.stale"');
+    const before = await snapshots();
+    await this.#whileAway(slot, () => this.#untilPurged());
+    const caughtUp = this.#time("rebuild", () => this.#traffic.caughtUp(slot));
+    let attempts = 0;
+    for (let done = false; !done; attempts = (await snapshots()) - before) {
+      if (attempts >= REBUILD_ATTEMPTS_MAX) {
+        throw new BenchError(`The rebuild of node${slot} keeps starting again; raise --day-ms.`);
+      }
+      done = await Promise.race([caughtUp.then(() => true), Bun.sleep(1_000).then(() => false)]);
+    }
+    // Its socket buffers may have held all that it missed.
+    if (attempts === 0) this.#record.times.pop();
+    await this.#traffic.audit(slot);
   }
 
   async #whileAway(slot: number, wait: () => Promise<void>): Promise<void> {
@@ -137,7 +157,10 @@ export class LongRun {
   async #untilPurged(): Promise<void> {
     const { sessions } = this.#traffic;
     const before = sessions.started;
-    await this.#sleep(LONG_ABSENCE_DAYS * this.#options.dayMs);
+    const { dayMs, failoverMs } = this.#options;
+    // Until its link is closed, a frozen node still receives deletes.
+    const staleMs = failoverMs + tombstoneAgeMs(this.#options) + 1_000;
+    await this.#sleep(Math.max(LONG_ABSENCE_DAYS * dayMs, staleMs));
     const deadlineMs =
       performance.now() + tombstoneAgeMs(this.#options) / KEPT_SHARE + PURGE_MS_MAX;
     for (; ; await this.#sleep(100)) {
@@ -198,6 +221,8 @@ export class LongRun {
   async #time(what: Timed, work: () => Promise<void>): Promise<void> {
     const startedMs = performance.now();
     await work();
+    this.#session.signal.throwIfAborted();
+    if (this.#traffic.closed) return;
     const seconds = (performance.now() - startedMs) / 1_000;
     this.#record.times.push({ what, seconds });
     const where = `${count(this.#options.keys)} keys, ${this.#monitor.phase}`;

@@ -52,6 +52,7 @@ export class Traffic implements Disposable {
   }
 
   violated(what: string, example: string): void {
+    if (this.closed) return;
     const known = this.#violations.get(what) ?? { times: 0, example };
     known.times += 1;
     this.#violations.set(what, known);
@@ -89,6 +90,7 @@ export class Traffic implements Disposable {
     };
     let version: string | null | undefined;
     const holds = async () => {
+      if (this.closed) return true;
       version ??= (await this.client()?.put(MARKER_KEY, slot, { idempotencyKey: null }))?.version;
       return (
         !!version && (await succeeds(`/kv/${MARKER_KEY}?atleast=${version}`)) && succeeds("/ready")
