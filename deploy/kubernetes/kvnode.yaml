@@ -71,8 +71,8 @@ spec:
             - { name: DATA_DIR, value: /data }
             - { name: WRITE_QUORUM, value: "1" }
             - { name: FAILOVER_TIMEOUT, value: 2s }
-          # Every node holds all data in memory: raise the request as the data grows. There is no
-          # memory limit, because all three nodes would reach it at the same moment.
+          # Every node holds all data in memory: raise the request as the data grows. If you add a
+          # memory limit, a node refuses new data at 70% of it (MAX_MEMORY).
           resources: { requests: { cpu: 500m, memory: 512Mi } }
           securityContext:
             allowPrivilegeEscalation: false

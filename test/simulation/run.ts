@@ -12,6 +12,7 @@ import { pick } from "./draw.ts";
 import { drawParameters } from "./draw-parameters.ts";
 import { Faults } from "./faults/faults.ts";
 import { FreshReads } from "./fresh-reads.ts";
+import { FullMemory } from "./full-memory.ts";
 import { HotKeyClients } from "./hot-keys/clients.ts";
 import { formatParameters, type Parameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
@@ -74,6 +75,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   const recovery = new Recovery(world, clients);
   const transactions = new TransactionClients(world);
   const freshReads = new FreshReads(world);
+  const fullMemory = new FullMemory(world);
   for (const member of world.members) {
     member.start();
   }
@@ -91,6 +93,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   transactions.start();
   freshReads.start();
   hotKeys.start();
+  fullMemory.start();
   faults.start();
   world.runUntil(() => false, parameters.faultsMs);
   clients.stop();
@@ -98,6 +101,8 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   freshReads.stop();
   hotKeys.stop();
   const stopReviving = faults.heal();
+  fullMemory.stop();
+  faults.heal();
   world.runUntil(
     () => clients.inFlight + transactions.inFlight + hotKeys.inFlight === 0,
     ANSWERS_MS,
@@ -106,6 +111,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   recovery.untilEqual();
   playOutages(world, { recovery, faults });
   const values = recovery.readAll();
+  fullMemory.conclude();
   const undecided = transactions.conclude() + hotKeys.conclude();
   evictRecords(world);
   stopLooking();

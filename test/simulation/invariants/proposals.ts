@@ -6,6 +6,7 @@ import type { Proposer } from "../../../src/api/proposer.ts";
 import { isRecordKey, recordedMs } from "../../../src/engine/request-record.ts";
 import type { Entry, Write } from "../../../src/entries/entry.ts";
 import { METADATA_KEY, metadataOf } from "../../../src/entries/group-metadata.ts";
+import { isInternal } from "../../../src/entries/internal-keys.ts";
 import { formatVersion, type Version } from "../../../src/entries/version.ts";
 import type { Rule } from "./violation.ts";
 
@@ -38,6 +39,7 @@ export class Proposals {
       const stored = writes.find(({ key }) => key === METADATA_KEY);
       const { clockMs, forgottenMs } = metadataOf(stored as Entry | undefined);
       this.#checkCutoff(leader, writes, forgottenMs);
+      if (waiter === undefined) this.#checkRemovals(leader, writes);
       const sequence = propose(writes, waiter);
       if (stored === undefined) this.#checkClock(leader, writes, times);
       else times.push({ sequence, clockMs });
@@ -69,6 +71,16 @@ export class Proposals {
       const what = committed === undefined ? "none" : `one that is ${Math.round(ageMs)} ms old`;
       const message = `${key} got a TTL without the clock, and its leader has committed ${what}`;
       this.#broken("clock", message, key);
+    }
+  }
+
+  /** For a batch that no client has requested. */
+  #checkRemovals(leader: Proposer, writes: readonly Write[]): void {
+    for (const { key } of writes.filter(({ key }) => !isInternal(key))) {
+      const entry = leader.replica.get(key);
+      if (entry?.expiresAtMs === undefined || !leader.isCommitted(entry.sequence)) {
+        this.#broken("evicted", `${key} is removed although it has no committed TTL`, key);
+      }
     }
   }
 

@@ -26,6 +26,7 @@ export const RULES = {
   once: "a request with an idempotency key is applied at most once, and never after it is voided",
   expiry: "a key with a TTL expires on time and never early, even across elections",
   downtime: "TTLs run while the group is down, and one wrong wall clock expires nothing early",
+  evicted: "only a key with a committed TTL is evicted",
   lock: "SET NX gives a lock to one client, and WATCH detects a key that was created and deleted",
   watch: "a watch delivers only committed writes, and ends with the state of the store",
   equal: "all replicas converge after the faults heal",

@@ -22,6 +22,7 @@ export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "clock-uncommitted",
   "clock-old",
   "cutoff-apart",
+  "evicted-uncommitted",
   "added-in-doubles",
   "largest-report",
   "downtime-shown",

@@ -16,6 +16,7 @@ import type { Trace } from "../trace.ts";
 import { Disk, openStorage } from "./disk.ts";
 import type { Host } from "./faulty-link.ts";
 import type { FaultyNetwork } from "./faulty-network.ts";
+import { memorySettingsOf } from "./memory-limits.ts";
 import { NodeClock } from "./node-clock.ts";
 import { ProcessGate } from "./process-gate.ts";
 import { createTraceLogger } from "./trace-logger.ts";
@@ -186,6 +187,7 @@ function settingsOf({ parameters }: Surroundings, slot: number): NodeSettings {
     ...{ writeQuorum, minDelayMs, maxDelayMs, replicationTimeoutMs, linkQueueBytes, pendingBytes },
     ...parameters.limits,
     thriftAfterTurns: 0,
+    ...memorySettingsOf(parameters, slot),
     failoverMs,
   };
 }

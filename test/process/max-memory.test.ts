@@ -1,0 +1,127 @@
+/** Real nodes at the lowest MAX_MEMORY, which holds about 13 MiB of data. */
+import { describe, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { connect } from "../../src/client/connect.ts";
+import { dial, redisNodes } from "../redis/nodes.ts";
+import { bulk, OK, times } from "../redis/wire.ts";
+import { untilLogged } from "../support/guarded-nodes.ts";
+import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
+import { FULL_SUITE } from "../support/tier.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+const { nodes, directory } = redisNodes();
+const MIB = 1024 ** 2;
+const SMALL = { MAX_MEMORY: "128MiB" };
+const VALUE = "v".repeat(64 * 1024);
+const OOM = /^-OOM The node \w+(, which the write quorum needs,)? has reached its MAX_MEMORY of/;
+
+/** Writes `k0`, `k1` and so on until one is refused. Returns how many were accepted in a row. */
+async function fill(node: GroupNode): Promise<number> {
+  using wire = dial(node);
+  for (let count = 0; ; count += 8) {
+    const replies = await wire.pipelined(times(8, (at) => ["SET", `k${count + at}`, VALUE]));
+    const refused = replies.findIndex((reply) => reply !== OK);
+    if (refused >= 0) {
+      expect(replies[refused]).toMatch(OOM);
+      return count + refused;
+    }
+  }
+}
+
+async function statusOf(node: GroupNode) {
+  return (await nodes.ask(node, "GET /status?data=false")).body;
+}
+
+async function kill(node: GroupNode): Promise<void> {
+  node.kill("SIGKILL");
+  await node.finished;
+}
+
+async function expectRoomAfterDeletes(node: GroupNode): Promise<void> {
+  using wire = dial(node);
+  for (const reply of await wire.pipelined(times(50, (at) => `DEL k${at}`))) {
+    expect(reply).toBe(":1\r\n");
+  }
+  await waitUntil(async () => (await wire.ask(["SET", "new", VALUE])) === OK, { what: "room" });
+}
+
+test("a full node refuses growth in every API, and nothing else", async () => {
+  const node = await nodes.alone(SMALL);
+  await fill(node);
+  using wire = dial(node);
+  const mixed = ["SET a 1", "GET a", "STRLEN k0", "EXPIRE k0 100", ["SET", "k1", VALUE]];
+  expect(await wire.pipelined(mixed)).toEqual([
+    ...[expect.stringMatching(OOM), "$-1\r\n", `:${VALUE.length}\r\n`, ":1\r\n", OK],
+  ]);
+  expect((await wire.pipelined(["MULTI", "SET a 1", "EXEC"]))[2]).toMatch(OOM);
+  expect(await wire.ask("CONFIG GET maxmemory")).toEndWith(bulk(String(128 * MIB)));
+
+  const body = { key: "a", value: 1 };
+  const put = await nodes.ask(node, "PUT /kv/a", { body: { value: 1 } });
+  expect(put).toMatchObject({ status: 507, body: { error: "out_of_memory", outcome: "refused" } });
+  for (const call of ["POST /set", "POST /put", "POST /write"]) {
+    expect((await nodes.ask(node, call, { body })).status).toBe(507);
+  }
+  const refusal = { code: "out_of_memory", outcome: "refused" };
+  await expect(connect(node.url).put("a", 1)).rejects.toMatchObject(refusal);
+  for (const command of ["put a 1", "import -"]) {
+    const args = [...command.split(" "), "--node", node.url];
+    const { code, stderr } = await runKvnode(args, { stdin: JSON.stringify(body) });
+    expect([code, stderr]).toEqual([1, expect.stringContaining("delete keys or raise MAX_MEMORY")]);
+  }
+  await untilLogged(node, "memory.full");
+  await expectRoomAfterDeletes(node);
+});
+
+test("a full group with eviction accepts every SET EX", async () => {
+  const { leader, follower } = await nodes.pair({ ...SMALL, EVICTION: "expiring" });
+  using wire = dial(follower);
+  await wire.ask("SET kept 1");
+  const replies = await wire.pipelined(times(500, (at) => ["SETEX", `k${at}`, "9000", VALUE]));
+  expect(new Set(replies)).toEqual(new Set([OK]));
+  expect(await wire.pipelined(["EXISTS kept k499", "EXISTS k0"])).toEqual([":2\r\n", ":0\r\n"]);
+  const { keys, memory } = await statusOf(leader);
+  expect(keys).toBeWithin(190, 230);
+  expect(memory).toMatchObject({ evictedKeys: 501 - keys, refusedWrites: 0 });
+});
+
+describe.each(["in memory", "on disk"])("%s", (mode) => {
+  const stored = () => (mode === "on disk" ? { DATA_DIR: directory() } : {});
+
+  test.if(FULL_SUITE)("a full group survives a follower's restart and a failover", async () => {
+    const env = { MAX_MEMORY: "256MiB", FAILOVER_TIMEOUT: "2s" };
+    const [first, second, third] = await nodes.group(() => ({ ...env, ...stored() }));
+    expect((await fill(first)) * VALUE.length).toBeGreaterThan((256 * MIB) / 5);
+    const { keys } = await statusOf(first);
+    const expectWithinLimit = ({ pid }: GroupNode) => {
+      if (process.platform !== "linux") return;
+      const peak = /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
+      expect(Number(peak) / 1024).toBeLessThan(1.25 * 256);
+    };
+    const restart = async (node: GroupNode) => {
+      expectWithinLimit(node);
+      await kill(node);
+      const again = nodes.start(node.env);
+      await nodes.ready(again);
+      return again;
+    };
+    const restarted = await restart(third);
+    const all = [await restart(first), second, restarted];
+    await nodes.ready(...all);
+    for (const node of all) expect((await statusOf(node)).keys).toBe(keys);
+    expect((await nodes.ask(second, "PUT /kv/a", { body: { value: 1 } })).status).toBe(507);
+    await expectRoomAfterDeletes(second);
+    for (const node of all) expectWithinLimit(node);
+    await Promise.all(all.map(kill));
+  });
+
+  test.if(FULL_SUITE)("a full cluster keeps its keys, and takes writes after deletes", async () => {
+    const ofWorker = () => ({ ...SMALL, ...stored() });
+    const { controller, workers } = await nodes.cluster(directory(), {}, ofWorker);
+    const count = await fill(workers[0]);
+    using wire = dial(workers[1]);
+    expect(await wire.ask(["EXISTS", ...times(count, (at) => `k${at}`)])).toBe(`:${count}\r\n`);
+    await expectRoomAfterDeletes(workers[1]);
+    await Promise.all([controller, ...workers].map(kill));
+  });
+});

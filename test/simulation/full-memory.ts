@@ -1,0 +1,102 @@
+/**
+ * Makes nodes full at random, by adding ballast to their memory estimate, while a client writes
+ * keys with a TTL and removes the TTL from some. Leaders then refuse writes, evict keys and pause
+ * followers. No guarantee may suffer, and a key without a TTL must never be evicted.
+ */
+import type { Random } from "../../src/base/random.ts";
+import type { Operation } from "../../src/engine/types/operations.ts";
+import { type Memory, marginOf } from "../../src/replication/memory.ts";
+import { between, chance, createStream, pick, untilNextMs } from "./draw.ts";
+import { memorySettingsOf } from "./world/memory-limits.ts";
+import { callNode } from "./world/node-call.ts";
+import type { World } from "./world/world.ts";
+
+/** How far above its limit a node is taken, in margins. A negative number means not at all. */
+const EXCESS = [-1, -1, 0.1, 0.1, 2, 5];
+const CHANGES_PER_SECOND = 6;
+const WRITES_PER_SECOND = 40;
+const TTL_MS = 3_600_000;
+
+export class FullMemory {
+  readonly #world: World;
+  readonly #random: Random;
+  readonly #ballast = new Map<Memory, number>();
+  /** The keys whose TTL was removed, as the client was told. */
+  readonly #persisted: string[] = [];
+  #count = 0;
+  #working = false;
+
+  constructor(world: World) {
+    this.#world = world;
+    this.#random = createStream(world.parameters.seed, "full memory");
+  }
+
+  start(): void {
+    this.#working = memorySettingsOf(this.#world.parameters, 0).maxMemoryBytes !== undefined;
+    if (this.#working) {
+      this.#repeat(CHANGES_PER_SECOND, () => this.#fillNode());
+      this.#repeat(WRITES_PER_SECOND, () => this.#write());
+    }
+  }
+
+  stop(): void {
+    this.#working = false;
+    for (const memory of this.#ballast.keys()) this.#setBallast(memory, 0);
+  }
+
+  /** Called when the replicas have converged. */
+  conclude(): void {
+    const replica = this.#world.leader?.node.group.replica;
+    const key = replica && this.#persisted.find((key) => replica.get(key)?.value === undefined);
+    if (key !== undefined) {
+      this.#world.broken("evicted", `${key} is gone although its TTL was removed`, key);
+    }
+  }
+
+  #repeat(perSecond: number, act: () => void): void {
+    this.#world.clock.after(untilNextMs(this.#random, perSecond), () => {
+      if (this.#working) {
+        act();
+        this.#repeat(perSecond, act);
+      }
+    });
+  }
+
+  #fillNode(): void {
+    const world = this.#world;
+    const { process } = world.member(between(this.#random, 0, world.members.length - 1));
+    const excess = pick(this.#random, EXCESS);
+    if (process !== undefined) {
+      const { memory } = process.node;
+      const bytes = memory.dataLimitBytes + Math.ceil(excess * marginOf(memory.limitBytes));
+      world.trace.log(
+        `${process.name} ${excess < 0 ? "has room" : `is full by ${excess} margins`}`,
+      );
+      this.#setBallast(memory, excess < 0 ? 0 : bytes);
+    }
+  }
+
+  #setBallast(memory: Memory, bytes: number): void {
+    memory.add(bytes - (this.#ballast.get(memory) ?? 0));
+    this.#ballast.set(memory, bytes);
+  }
+
+  #write(): void {
+    const key = `session${this.#count++}`;
+    const persists = chance(this.#random, 0.5);
+    this.#send({ do: "put", key, value: "1", ttlMs: TTL_MS }, () => {
+      if (persists) this.#send({ do: "renew", key, ttlMs: null }, () => this.#persisted.push(key));
+    });
+  }
+
+  #send(operation: Operation, acknowledged: () => void): void {
+    const world = this.#world;
+    callNode(world, {
+      slot: world.leader?.slot ?? 0,
+      latency: this.#random.next(),
+      perform: (process) =>
+        world.serviceOf(process).execute({ conditions: [], operations: [operation] }),
+      ended: (end) => typeof end === "object" && "answer" in end && acknowledged(),
+    });
+  }
+}
