@@ -12,9 +12,12 @@
  */
 import { edenGC } from "bun:jsc";
 import type { Clock } from "./clock.ts";
+import type { ResidentLimit } from "./resident-limit.ts";
 
 /** At half this value, collections took more time in total. At double, p99 was higher. */
 const COLLECT_EVERY_BYTES = 6_000_000;
+/** A check of the resident memory takes a few microseconds. */
+const CHECK_EVERY_BYTES = 1_000_000;
 /** The approximate garbage from one request and its response, excluding large values. */
 export const REQUEST_GARBAGE_BYTES = 3_000;
 /** The approximate garbage from one message between nodes, excluding its own bytes. */
@@ -25,10 +28,13 @@ export const MESSAGE_GARBAGE_BYTES = 500;
 const REST_PER_COLLECTION = 19;
 
 export class YoungGarbage {
+  /** It is checked within a turn, because a single turn can bring many large values. */
+  limit: ResidentLimit | undefined;
   readonly #clock: Pick<Clock, "nowMs" | "endOfTurn">;
   readonly #collect: () => void;
   #bytes = 0;
   #totalBytes = 0;
+  #checkAtBytes = 0;
   #scheduled = false;
   #restUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -46,6 +52,10 @@ export class YoungGarbage {
   made(bytes: number): void {
     this.#bytes += bytes;
     this.#totalBytes += bytes;
+    if (this.#totalBytes >= this.#checkAtBytes) {
+      this.#checkAtBytes = this.#totalBytes + CHECK_EVERY_BYTES;
+      this.limit?.check();
+    }
     if (this.#bytes >= COLLECT_EVERY_BYTES && !this.#scheduled) {
       this.#scheduled = true;
       this.#clock.endOfTurn(() => this.#run());

@@ -14,6 +14,8 @@ const MIB = 1024 ** 2;
 const PROCESS_BYTES = 112 * MIB;
 /** The memory that one byte of `Replica.bytes` takes, with its garbage and allocator slack. */
 const DATA_FACTOR = 1.2;
+/** Room for garbage between two collections. It grows with the data, so a small limit has some. */
+const SLACK = { share: 0.2, bytesMax: 32 * MIB };
 /** The share of the data limit by which a node may exceed it before it counts as overfull. */
 const MARGIN_SHARE = 1 / 16;
 /** Limits this close count as equal, because the defaults of similar machines differ a little. */
@@ -27,12 +29,15 @@ export interface MemorySettings {
 
 /** How many `Replica.bytes` fit within this MAX_MEMORY. */
 export function dataLimitOf(limitBytes: number): number {
-  return Math.floor((limitBytes - PROCESS_BYTES) / DATA_FACTOR);
+  const bytes = limitBytes - PROCESS_BYTES;
+  const withFullSlack = (bytes - SLACK.bytesMax) / DATA_FACTOR;
+  return Math.floor(Math.max(withFullSlack, bytes / (DATA_FACTOR + SLACK.share)));
 }
 
 /** The MAX_MEMORY that this many `Replica.bytes` need. */
 export function limitFor(dataBytes: number): number {
-  return Math.ceil(PROCESS_BYTES + DATA_FACTOR * dataBytes);
+  const slackBytes = Math.min(SLACK.bytesMax, SLACK.share * dataBytes);
+  return Math.ceil(PROCESS_BYTES + DATA_FACTOR * dataBytes + slackBytes);
 }
 
 /** By how many `Replica.bytes` a node with this MAX_MEMORY may exceed it in normal operation. */

@@ -22,6 +22,7 @@ const ROW_GARBAGE_BYTES = 400;
 export interface LoadOptions {
   readonly directory: string | undefined;
   readonly nodeId: string;
+  readonly maxMemoryBytes: number;
   readonly logger: Logger;
   readonly garbage: YoungGarbage;
   /** Ends the load, which then rejects with the signal's reason. */
@@ -32,10 +33,10 @@ export interface LoadOptions {
 
 /** Uses memory storage if there is no directory. Rejects with StorageError if it is unusable. */
 export async function loadStorage(options: LoadOptions): Promise<Storage> {
-  const { directory, nodeId, logger, signal, report } = options;
+  const { directory, nodeId, maxMemoryBytes, logger, signal, report } = options;
   if (directory === undefined) return createMemoryStorage();
   const bytes = storedBytes(directory);
-  if (bytes < LARGE_BYTES) return openSqliteStorage({ directory, nodeId });
+  if (bytes < LARGE_BYTES) return openSqliteStorage({ directory, nodeId, maxMemoryBytes });
 
   const slice = new TimeSlice(systemClock, LOAD_SLICE_MS);
   async function run(steps: Iterable<unknown>): Promise<void> {
@@ -48,7 +49,7 @@ export async function loadStorage(options: LoadOptions): Promise<Storage> {
   logger.info("node.loading", { directory, bytes });
   report("checking the database");
   const storage = await openSqliteStorageInSteps(
-    { directory, nodeId },
+    { directory, nodeId, maxMemoryBytes },
     {
       signal,
       replay(steps) {

@@ -5,6 +5,7 @@ import type { OnLinkRules } from "../api/link-rules.ts";
 import type { KvService } from "../api/service.ts";
 import type { CreateFile, Storage } from "../api/storage.ts";
 import { sharpenSleeps, systemClock } from "../base/clock.ts";
+import { ResidentLimit } from "../base/resident-limit.ts";
 import {
   MESSAGE_GARBAGE_BYTES,
   REQUEST_GARBAGE_BYTES,
@@ -74,6 +75,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   let progress = "";
   const metrics = createMetrics({ ...configured, events: logger.counts });
   const garbage = new YoungGarbage(systemClock);
+  garbage.limit = new ResidentLimit({ limitBytes: configured.maxMemoryBytes, clock: systemClock });
   const meter = collecting(garbage, metrics.links);
   const faults = injectFaults(onLinkRules);
   const sockets = createPeerSockets((link) => (served as Served).node.accept(link), meter, faults);
@@ -91,7 +93,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const report = (phrase: string) => {
         progress = phrase;
       };
-      const loading = loadStorage({ directory, nodeId, logger, garbage, signal, report });
+      const loading = loadStorage({ ...configured, directory, logger, garbage, signal, report });
       const storage = await loading.catch(failStartup);
       closeLast(storage);
       const settings = withListeningPort(configured, port);

@@ -18,9 +18,16 @@ import type { Tables } from "./tables.ts";
 
 /** A span is half the size of the database, within these limits; see `#measure`. */
 const SPAN_BYTES_MIN = 8 * 1024 * 1024;
-export const SPAN_BYTES_MAX = 32 * 1024 * 1024;
+const SPAN_BYTES_MAX = 32 * 1024 * 1024;
+/** Two spans are in memory, where small entries take several times their size. */
+const SPAN_MEMORY_SHARE = 1 / 64;
 /** A checkpoint should finish by the time the current span is this full. */
 const DONE_AT = 0.75;
+
+/** The maximum size of a span in a process with this memory limit. */
+export function spanBytesFor(maxMemoryBytes = Number.POSITIVE_INFINITY): number {
+  return Math.min(SPAN_BYTES_MAX, Math.floor(SPAN_MEMORY_SHARE * maxMemoryBytes));
+}
 
 /** The checkpoint of the previous span. */
 interface Checkpoint {

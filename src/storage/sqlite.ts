@@ -22,7 +22,7 @@ import type { DirectoryLock } from "./directory-lock.ts";
 import { toOpeningError, toStorageError } from "./disk-error.ts";
 import { FLUSHES_DRIVE } from "./drive.ts";
 import type { LoggedChange } from "./log-record.ts";
-import { LoggedCommits, SPAN_BYTES_MAX } from "./logged-commits.ts";
+import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";
 import { type Connected, Reconnecting } from "./reconnecting.ts";
 import { recordFromJson, recordToJson } from "./record-json.ts";
 import { BODY_VERSION } from "./schema.ts";
@@ -39,6 +39,8 @@ export interface SqliteOptions extends DatabaseOptions {
   readonly nodeId: string;
   /** Limits the size of each of the two log files, for tests. 0 disables the log. */
   readonly spanBytesMax?: number;
+  /** MAX_MEMORY, which lowers the default of `spanBytesMax`. */
+  readonly maxMemoryBytes?: number;
   /** Lets tests compact small files. */
   readonly compactionLimits?: CompactionLimits;
 }
@@ -111,7 +113,7 @@ class SqliteStorage implements Storage {
 
   constructor(opened: Opened) {
     const { path: databasePath, options } = opened;
-    const { spanBytesMax = FLUSHES_DRIVE ? 0 : SPAN_BYTES_MAX } = options;
+    const { spanBytesMax = FLUSHES_DRIVE ? 0 : spanBytesFor(options.maxMemoryBytes) } = options;
     this.#opened = opened;
     this.#connection = new Reconnecting((before) => connect(opened, before));
     const { tables } = this.#connection.get();

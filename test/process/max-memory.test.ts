@@ -1,4 +1,4 @@
-/** Real nodes at the lowest MAX_MEMORY, which holds about 13 MiB of data. */
+/** Real nodes at the lowest MAX_MEMORY, which holds about 11 MiB of data. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { connect } from "../../src/client/connect.ts";
@@ -59,7 +59,7 @@ test("a full node refuses growth in every API, and nothing else", async () => {
   const body = { key: "a", value: 1 };
   const put = await nodes.ask(node, "PUT /kv/a", { body: { value: 1 } });
   expect(put).toMatchObject({ status: 507, body: { error: "out_of_memory", outcome: "refused" } });
-  for (const call of ["POST /set", "POST /put", "POST /write"]) {
+  for (const call of ["POST /set", "PUT /put/a", "POST /write"]) {
     expect((await nodes.ask(node, call, { body })).status).toBe(507);
   }
   const refusal = { code: "out_of_memory", outcome: "refused" };
@@ -81,7 +81,7 @@ test("a full group with eviction accepts every SET EX", async () => {
   expect(new Set(replies)).toEqual(new Set([OK]));
   expect(await wire.pipelined(["EXISTS kept k499", "EXISTS k0"])).toEqual([":2\r\n", ":0\r\n"]);
   const { keys, memory } = await statusOf(leader);
-  expect(keys).toBeWithin(190, 230);
+  expect(keys).toBeWithin(170, 210);
   expect(memory).toMatchObject({ evictedKeys: 501 - keys, refusedWrites: 0 });
 });
 

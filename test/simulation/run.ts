@@ -102,7 +102,6 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   hotKeys.stop();
   const stopReviving = faults.heal();
   fullMemory.stop();
-  faults.heal();
   world.runUntil(
     () => clients.inFlight + transactions.inFlight + hotKeys.inFlight === 0,
     ANSWERS_MS,
