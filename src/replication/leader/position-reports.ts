@@ -51,6 +51,8 @@ export class PositionReports {
       const slot = this.#slots.get(incarnation);
       return learner || !synced || slot === undefined ? [] : [at(slot, incarnation, watermark)];
     });
+    // Until one is synced, they must keep the position that this node had before its election.
+    if (followers.length === 0) return [];
     return [at(leadership.slot, leadership.incarnation, commitWatermark), ...followers];
   }
 }

@@ -7,7 +7,7 @@ import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { VoteState } from "../election/vote-count.ts";
 import type { GroupState } from "../group-state.ts";
 import type { GroupMessage } from "../messages.ts";
-import { isRolledBack } from "./positions.ts";
+import { compareProgress, isRolledBack } from "./positions.ts";
 
 /** Why a node that was rolled back is not ready and serves no reads. */
 export const ROLLED_BACK =
@@ -32,7 +32,24 @@ export function revealsRollback(state: GroupState, message: GroupMessage): boole
   // The stored watermark trails the acknowledgements. The newest stored entry does not.
   const reached = INJECTED_BUG === "rollback-by-watermark" ? watermark : sequence;
   const own = { slot, incarnation, promised, synced, sequence: reached };
-  return isRolledBack(own, state.knownPositions?.members ?? []);
+  return isRolledBack(own, state.knownPositions?.members ?? []) || wonUnchecked(state, known);
+}
+
+/**
+ * A candidate that needs only its own vote can win before it hears from anyone, which puts it ahead
+ * of its known position. Until it takes writes, its history still shows what it had.
+ */
+function wonUnchecked({ leader, record }: GroupState, { members }: KnownPositions): boolean {
+  const ended = record.history?.at(-1);
+  if (leader === undefined || ended === undefined) return false;
+  if (leader.open || record.forcedEpoch === leader.epoch) return false;
+  const had = { synced: ended.epoch, sequence: ended.last };
+  return members.some(
+    (one) =>
+      one.incarnation === record.incarnation &&
+      one.synced < leader.epoch &&
+      compareProgress(one, had) > 0,
+  );
 }
 
 /** Whether this vote is behind its sender's known position, so that it must be requested again. */

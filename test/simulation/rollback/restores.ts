@@ -88,14 +88,14 @@ class Restores<S extends Site> {
     const members = this.#stage.sites.filter((site) => this.#groupOf(site)?.blank === false);
     const others = members.filter((site) => site !== leader);
     pick(this.#random, [
-      () => this.#restoreOne(members, early, members.length - quorum.elections),
+      () => this.#restoreOne(members, early),
       () => this.#restoreUnseen(leader, others, quorum.writes),
       () => this.#restoreAll(members, early),
     ])();
   }
 
   /** The others know that it had confirmed more, even if all of them restart. */
-  #restoreOne(members: readonly S[], early: readonly Acknowledged[], votes: number): void {
+  #restoreOne(members: readonly S[], early: readonly Acknowledged[]): void {
     const site = pick(this.#random, members);
     const { incarnation } = this.#groupOf(site)?.record ?? {};
     const copy = this.#copy(site);
@@ -107,11 +107,10 @@ class Restores<S extends Site> {
     site.restoreDisk(copy);
     for (const one of restarted) one.start();
     this.#recover();
-    // A candidate that needs only its own vote may win before it hears from anyone.
-    if (votes > 1 && writes.length > 0 && this.#groupOf(site)?.record.incarnation === incarnation) {
+    if (writes.length > 0 && this.#groupOf(site)?.record.incarnation === incarnation) {
       this.#world.broken("rollback", `node ${site.slot} was rolled back and still counts`);
     }
-    this.#check(writes, votes === 1);
+    this.#check(writes, false);
   }
 
   /** Only the leader knows, and the others elect a new one without it. */

@@ -12,14 +12,16 @@ import { deleteAt, putAt } from "../../support/writes.ts";
 const SPREAD_MS = 1_000;
 const PROCESS = { alive: true, spend() {}, kill() {} };
 
-/** A group of three with W = 1, whose disks can be copied. It has the key `old`. */
-async function startThree(options: { failoverMs?: number; durable?: boolean } = {}) {
+/** A group of three with W = 1 by default, whose disks can be copied. It has the key `old`. */
+async function startThree(
+  options: { failoverMs?: number; durable?: boolean; writeQuorum?: number } = {},
+) {
   const { durable = true, ...settings } = options;
   const disks = new Map(["leader", "follower1", "follower2"].map((id) => [id, new Disk()]));
   const diskOf = (id: string) => disks.get(id) as Disk;
   const errors: string[] = [];
   const group = new MemoryCluster({
-    ...{ ...settings, followers: 2, writeQuorum: 1 },
+    ...{ followers: 2, writeQuorum: 1, ...settings },
     ...(durable && { createStorage: (id: string) => diskOf(id).open(PROCESS) }),
     createFile: (id, name) => diskOf(id).createFile(name),
     logger: { ...silentLogger, error: (event) => errors.push(event) },
@@ -117,6 +119,21 @@ describe("a rolled-back node", () => {
     a.start();
     await untilEqual();
     expect([valueAt(a, "new"), valueAt(a, "newer"), ...warningsOf(a, b, c)]).toEqual(["1", "1"]);
+  });
+
+  test("that has elected itself alone steps down before its followers lose anything", async () => {
+    const { group, a, b, c, copy, put, settle, untilEqual } = await startThree({ writeQuorum: 2 });
+    const restore = copy(a);
+    await put(a, "new");
+    await settle();
+    restore();
+    for (const member of [b, c]) member.stop();
+    a.start();
+    await group.untilHolds(() => a.node.group.leader !== undefined);
+    await settle();
+    for (const member of [b, c]) member.start();
+    await untilEqual();
+    expect([valueAt(a, "new"), ...warningsOf(a, b, c)]).toEqual(["1"]);
   });
 
   test("can be forced to lead with its data if nothing else is left", async () => {
