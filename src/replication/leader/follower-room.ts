@@ -9,8 +9,13 @@ import type { MemoryMessage } from "../messages.ts";
 
 export type Report = Pick<MemoryMessage, "limitBytes" | "dataBytes" | "replicaBytes">;
 
-/** A follower that the quorum needs may exceed its limit by this many margins, so deletes work. */
-const NEEDED_MARGINS = 3;
+/**
+ * By how many margins a follower may exceed its limit. One that has restarted must be able to get
+ * back what it held, and one that the quorum needs must confirm deletes.
+ */
+const MARGINS = { growing: 1, returning: 2, needed: 3 };
+/** Resuming at a lower level than pausing prevents flapping. */
+const RESUME_MARGINS = 0.5;
 /** A follower that lacks less than this share of its replica counts as up to date. */
 const LEVEL_SHARE = 1 / 16;
 
@@ -22,6 +27,8 @@ export function roomAt({ limitBytes, dataBytes, replicaBytes }: Report, leaderBy
 export interface PauseInput {
   /** The `Replica.bytes` of the leader's replica. */
   readonly leaderBytes: number;
+  /** By how much the leader's own node exceeds a limit that is no higher than the follower's. */
+  readonly excessBytes: number;
   readonly learner: boolean;
   /** Whether the quorum needs this follower. */
   readonly needed: boolean;
@@ -33,13 +40,13 @@ export interface PauseInput {
 
 /** Whether sending the follower more data would take it too far above its limit. */
 export function mustPause(report: Report, input: PauseInput): boolean {
-  const { leaderBytes, learner, needed, refuses, paused } = input;
+  const { leaderBytes, excessBytes, learner, needed, refuses, paused } = input;
   // Even far above its limit, a follower gets the deletes that make its replica smaller.
   const lackedBytes = leaderBytes - report.replicaBytes;
   if (lackedBytes <= (refuses && !learner ? LEVEL_SHARE * report.replicaBytes : 0)) {
     return false;
   }
-  // A move must not fill its target. Resuming at a lower level than pausing prevents flapping.
-  const margins = needed ? NEEDED_MARGINS : learner || paused ? 0 : 1;
-  return -roomAt(report, leaderBytes) > margins * marginOf(report.limitBytes);
+  const unneeded = learner || refuses ? MARGINS.returning : MARGINS.growing;
+  const margins = needed ? MARGINS.needed : unneeded - (paused ? RESUME_MARGINS : 0);
+  return -roomAt(report, leaderBytes) > excessBytes + margins * marginOf(report.limitBytes);
 }

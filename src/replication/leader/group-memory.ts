@@ -182,14 +182,19 @@ export class GroupMemory implements MemoryPressure {
   #mustPause({ index, report, acknowledged, paused }: Reporter, needed: boolean): boolean {
     const { leader, leadership } = this.#parts;
     const progress = leader.followers[index];
-    // What fits in the leader also fits in a follower with the same limit and no other replicas.
-    const isAsLarge = !leader.assigned && report.limitBytes >= this.#own.limitBytes;
-    if (isAsLarge || progress?.connected !== true || !(acknowledged || progress.streaming)) {
+    if (progress?.connected !== true || !(acknowledged || progress.streaming)) {
       return false;
     }
-    const leaderBytes = leadership.replica.bytes;
-    const { learner } = progress;
-    return mustPause(report, { leaderBytes, learner, needed, refuses: this.full, paused });
+    // What fits in the leader's node also fits in one with the same limit.
+    const isAsLarge = report.limitBytes >= this.#own.limitBytes;
+    if (isAsLarge && !leader.assigned) {
+      return false;
+    }
+    return mustPause(report, {
+      leaderBytes: leadership.replica.bytes,
+      excessBytes: isAsLarge ? Math.max(0, -this.#own.roomBytes) : 0,
+      ...{ learner: progress.learner, needed, refuses: this.full, paused },
+    });
   }
 
   #setPaused(reporter: Reporter, paused: boolean): void {

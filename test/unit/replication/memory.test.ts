@@ -11,7 +11,7 @@ import { MemoryCluster } from "../../support/memory-cluster.ts";
 import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import type { VirtualWorld } from "../../support/virtual-world.ts";
-import { deleteAt } from "../../support/writes.ts";
+import { deleteAt, putAt } from "../../support/writes.ts";
 
 const VALUE = JSON.stringify("v".repeat(9_900));
 const HOUR_MS = 3_600_000;
@@ -185,6 +185,21 @@ describe("a partitioned cluster", () => {
     expect(cluster.place("w2").service.partitioned.status().memory?.full).toBe(true);
     await remove(at, 30);
     expect(await write(at, [200, 220])).toEqual([]);
+  });
+
+  test("gives a worker that restarts empty all its replicas again, however full", async () => {
+    const { cluster, held, at } = await clusterOf([roomFor(400), roomFor(400), roomFor(400)]);
+    await write(at, [0, 390]);
+    // Writes that arrive together take the workers well above their limits.
+    const burst = Array.from({ length: 100 }, (_, n) => putAt(at[1], `burst${n}`, VALUE));
+    await cluster.outcome(Promise.allSettled(burst));
+    const before = held();
+    expect(before[0]).toBeGreaterThan(430);
+    cluster.place("w3").stop();
+    await cluster.clock.runUntil(() => false, 20_000);
+    cluster.place("w3").start();
+    await cluster.untilReady();
+    await cluster.untilHolds(() => held().join() === before.join());
   });
 
   test("evicts across partitions and workers without refusing a write", async () => {
