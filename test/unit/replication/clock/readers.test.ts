@@ -1,6 +1,7 @@
 /** What fresh reads, watches, backups and statistics see when the group clock jumps ahead. */
 import { expect, test } from "bun:test";
 import type { Freshness } from "../../../../src/api/freshness.ts";
+import type { ReadPurpose } from "../../../../src/entries/reading.ts";
 import type { Member } from "../../../support/memory-cluster.ts";
 import { MINUTE_MS, restartableGroups, shownAt, YEAR_MS } from "./restartable-group.ts";
 
@@ -57,8 +58,10 @@ test("a backup without a leader keeps the keys that a listing omits", async () =
   await group.switchOff(DOWN_MS);
   follower.wallAheadMs = YEAR_MS;
   follower.start();
-  expect([...follower.service.entries()]).toEqual([]);
-  expect([...follower.service.entries("backup")]).toHaveLength(2);
+  const keysFor = (purpose: ReadPurpose) =>
+    [...follower.service.entries(purpose)].flatMap((entry) => entry?.key ?? []).sort();
+  expect(keysFor("listing")).toEqual([]);
+  expect(keysFor("backup")).toEqual(["long", "short"]);
 });
 
 test("the statistics on TTLs follow the jump at every node", async () => {
