@@ -1,0 +1,127 @@
+/** Real nodes with the shipped settings return memory and disk space once keys are gone. */
+import { afterEach, expect, test } from "bun:test";
+import { join } from "node:path";
+import { Redis } from "ioredis";
+import { createSeededRandom } from "../../src/base/random.ts";
+import { RUNTIME_ENVIRONMENT } from "../../src/base/runtime-environment.ts";
+import { storedBytes } from "../../src/storage/data-directory.ts";
+import { freePorts } from "../support/free-port.ts";
+import {
+  endProcesses,
+  type GroupNode,
+  runKvnode,
+  startNode,
+  waitUntilReady,
+} from "../support/kvnode-process.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { FULL_SUITE } from "../support/tier.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+const MIB = 1024 ** 2;
+/** 78 MiB in records that share segments and pages, and many times what the runtime varies by. */
+const KEYS = Array.from({ length: 5_000 }, (_, at) => `key${at}`);
+const VALUE = "x".repeat(16 * 1024);
+const DATA_BYTES = KEYS.length * VALUE.length;
+/** What a process takes for compiled code and buffers once it has been busy. */
+const WARM_BYTES = 64 * MIB;
+const random = createSeededRandom(1);
+const SURVIVORS = new Set(KEYS.filter(() => random.next() < 0.1));
+const DOOMED = KEYS.filter((key) => !SURVIVORS.has(key));
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+let redis: Redis;
+afterEach(async () => {
+  redis.disconnect();
+  await endProcesses();
+});
+
+type Shape = "group" | "partitioned cluster";
+
+/** Starts two nodes, which in a cluster hold `replicas` copies of each partition. */
+async function start(shape: Shape, options: { durable: boolean; replicas?: number }) {
+  const { durable, replicas = 2 } = options;
+  const [controllerPort, redisPort = 0, ...ports] = freePorts(4);
+  const addresses = ports.map((port) => `127.0.0.1:${port}`);
+  const directory = newDirectory();
+  const common = { ...RUNTIME_ENVIRONMENT, HOST: "127.0.0.1" };
+  const controller = `127.0.0.1:${controllerPort}`;
+  const cluster = { PARTITIONS: "8", REPLICAS: `${replicas}`, WRITE_QUORUM: `${replicas}` };
+  const worker = { ...cluster, ROLE: "worker", CONTROLLER: controller };
+  const roles =
+    shape === "group"
+      ? [{ ROLE: "leader", FOLLOWERS: `${addresses[1]}` }, { ROLE: "follower" }]
+      : [worker, worker];
+  if (shape !== "group") {
+    startNode({
+      ...{ ...common, ...cluster, ROLE: "controller", NODE_ID: "controller" },
+      ...{ PORT: `${controllerPort}`, WORKERS: addresses.join(), CHECK_INTERVAL: "100ms" },
+      DATA_DIR: join(directory, "controller"),
+    });
+  }
+  const nodes = roles.map((role, at) =>
+    startNode({
+      ...{ ...common, ...role, NODE_ID: `node${at}`, PORT: `${ports[at]}` },
+      ...(at === 0 && { REDIS_PORT: `${redisPort}` }),
+      ...(durable && { DATA_DIR: join(directory, `node${at}`) }),
+    }),
+  );
+  await Promise.all(nodes.map(waitUntilReady));
+  redis = new Redis(redisPort, "127.0.0.1");
+  const emptyBytes = Math.max(...(await Promise.all(nodes.map(residentBytes))));
+  await forAll(KEYS, (key) => redis.set(key, VALUE));
+  return { nodes, controller, emptyBytes };
+}
+
+async function forAll(keys: readonly string[], send: (key: string) => Promise<unknown>) {
+  for (let at = 0; at < keys.length; at += 100) {
+    await Promise.all(keys.slice(at, at + 100).map(send));
+  }
+}
+
+async function residentBytes({ url }: GroupNode): Promise<number> {
+  const response = await fetch(`${url}/status?data=false`);
+  return ((await response.json()) as { memory: { residentBytes: number } }).memory.residentBytes;
+}
+
+/** Polls rarely, so that the node stays idle. */
+function fallsTo(limitBytes: number, what: string, read: () => number | Promise<number>) {
+  const hasFallen = async () => {
+    const bytes = await read();
+    if (bytes > limitBytes) throw new Error(`it is ${Math.round(bytes / MIB)} MiB`);
+    return true;
+  };
+  const mebibytes = Math.round(limitBytes / MIB);
+  return waitUntil(hasFallen, { what: `${what} to fall to ${mebibytes} MiB`, intervalMs: 200 });
+}
+
+for (const [shape, durable, how] of [
+  ["group", true, "deletes"],
+  ["group", false, "expiry"],
+  ["partitioned cluster", true, "expiry"],
+  ["partitioned cluster", false, "deletes"],
+] as const) {
+  const name = `a ${shape} ${durable ? "on disk" : "in memory"} shrinks after ${how}`;
+  test.if(FULL_SUITE || (shape === "group" && durable))(name, async () => {
+    const { nodes, emptyBytes } = await start(shape, { durable });
+    for (const node of nodes) expect(await residentBytes(node)).toBeGreaterThan(1.3 * DATA_BYTES);
+    await forAll(DOOMED, (key) => (how === "deletes" ? redis.del(key) : redis.pexpire(key, 200)));
+    const leftBytes = SURVIVORS.size * VALUE.length;
+    for (const node of nodes) {
+      const limitBytes = emptyBytes + WARM_BYTES + leftBytes;
+      await fallsTo(limitBytes, `the memory of ${node.id}`, () => residentBytes(node));
+      const { DATA_DIR } = node.env;
+      if (DATA_DIR === undefined) continue;
+      await fallsTo(2 * leftBytes + MIB, `the files of ${node.id}`, () => storedBytes(DATA_DIR));
+    }
+    await forAll([...SURVIVORS], async (key) => expect(await redis.get(key)).toBe(VALUE));
+  });
+}
+
+test.if(FULL_SUITE)("a worker whose partitions have moved away shrinks", async () => {
+  const options = { durable: true, replicas: 1 };
+  const { nodes, controller, emptyBytes } = await start("partitioned cluster", options);
+  const drained = nodes[1] as GroupNode;
+  expect(await runKvnode(["drain", drained.id, "--node", controller])).toMatchObject({ code: 0 });
+  await fallsTo(emptyBytes + WARM_BYTES, "the memory", () => residentBytes(drained));
+  await fallsTo(3 * MIB, "the files", () => storedBytes(drained.env.DATA_DIR as string));
+});
