@@ -291,6 +291,12 @@ export class Replica {
     }
   }
 
+  /** Like `all`, in key order. Concurrent writes may or may not be included. */
+  *sorted(): Generator<Entry> {
+    this.flush();
+    yield* this.#store.from("");
+  }
+
   /** Yields live entries in key order (see key-order.ts). Concurrent writes may be included. */
   *ordered(range: KeyRange): Generator<Entry> {
     for (const entry of this.walk(range)) {

@@ -372,7 +372,7 @@ export class GroupState {
     if (this.options.durable) {
       this.stage(change);
     }
-    if (core.dropping) {
+    if (core.busy) {
       this.schedule();
     }
     this.#keeper.describe(this.holding);

@@ -31,6 +31,7 @@ import { Changes } from "./changes.ts";
 import type { Compared, Comparison, FollowerSummary, Holding, Target } from "./holding.ts";
 import { OverlayState, Snapshot } from "./incoming.ts";
 import { AMPLE_ROOM, type Room } from "./room.ts";
+import { SortedStaging } from "./sorted-staging.ts";
 import { Watermark } from "./watermark.ts";
 
 export class Follower {
@@ -53,6 +54,7 @@ export class Follower {
   #ackDue = false;
   #restarted = false;
   #loaded = false;
+  #hasLeader = false;
   /**
    * Asked before the current state is replaced, and again with each heartbeat until it agrees. Only
    * an overlay has a `lookup`, because a full snapshot may lack the tombstones of deleted keys.
@@ -82,7 +84,14 @@ export class Follower {
 
   /** The memory of what is kept next to `replica` during a catch-up; see Replica.bytes. */
   get stagedBytes(): number {
-    return (this.#incoming?.replica.bytes ?? 0) + (this.#before?.bytes ?? 0);
+    const built = this.#incoming?.replica;
+    const unstaged = this.#unstaged?.replica;
+    const extraBytes = unstaged === undefined || unstaged === built ? 0 : unstaged.bytes;
+    return (built?.bytes ?? 0) + extraBytes + (this.#before?.bytes ?? 0);
+  }
+
+  get #unstaged(): SortedStaging | undefined {
+    return this.#incoming instanceof Snapshot ? this.#incoming.unstaged : undefined;
   }
 
   /** What clients read. It never contains a partial batch (before.ts). */
@@ -124,9 +133,9 @@ export class Follower {
     return this.#incoming instanceof Snapshot && this.#incoming.place === "loading";
   }
 
-  /** Whether the next turn has more tombstones to drop. */
-  get dropping(): boolean {
-    return this.#dropper.busy;
+  /** Whether the next turn has more tombstones to drop or entries to stage. */
+  get busy(): boolean {
+    return this.#dropper.busy || (this.#hasLeader && this.#unstaged?.collecting === false);
   }
 
   /**
@@ -184,6 +193,7 @@ export class Follower {
           ? undefined
           : new OverlayState(epoch, this.#createReplica(), base, { keeps, ...this.#room });
     }
+    this.#hasLeader = true;
     this.#incoming?.reconnected();
     if (this.synced) {
       this.#keepShown();
@@ -193,8 +203,9 @@ export class Follower {
     this.#ackDue = false;
   }
 
-  /** Stops dropping tombstones, because a vote must describe a state that stays as it is. */
+  /** Stops dropping and staging, because a vote must describe a state that stays as it is. */
   unfollow(): void {
+    this.#hasLeader = false;
     this.#dropper.allow(undefined);
   }
 
@@ -218,6 +229,10 @@ export class Follower {
     }
     const { commitWatermark = 0, horizon = 0 } = page;
     const incoming = this.#incoming;
+    if (this.#unstaged !== undefined && page.upTo > target.watermark.value) {
+      // A complete snapshot that gets more pages is inconsistent again until the last one.
+      target.jumped = false;
+    }
     const bypasses =
       incoming instanceof OverlayState && incoming.replica.bytes > this.#room.overlayBytes;
     if (target === this.#base && page.upTo > target.watermark.value) {
@@ -238,6 +253,7 @@ export class Follower {
       incoming.horizon = Math.max(incoming.horizon, horizon);
     }
     this.#makeRoom();
+    this.#deferStaging();
     target.commitWatermark = Math.max(target.commitWatermark, commitWatermark);
     target.pagedTo = Math.max(target.pagedTo, page.upTo);
     this.#leaderSequence = Math.max(this.#leaderSequence, page.needs);
@@ -354,6 +370,7 @@ export class Follower {
 
   /** Returns what must be stored before any reply is sent, or undefined if nothing changed. */
   takeChange(): Change | undefined {
+    this.#stageSorted();
     if (this.#loaded && this.#incoming !== undefined) {
       this.#loaded = false;
       this.#changeOver(this.#incoming);
@@ -423,7 +440,38 @@ export class Follower {
     const helps = this.#room.stagesOnDisk && this.replica.bytes > 0;
     if (helps && incoming instanceof Snapshot && incoming.place === "memory") {
       incoming.place = "disk";
+      incoming.unstaged?.start();
       incoming.replica = this.#createReplica();
+    }
+  }
+
+  /** Stops staging a snapshot's entries as they arrive, once it has become large. */
+  #deferStaging(): void {
+    const snapshot = this.#incoming;
+    const { stagesOnDisk, stagingBytes } = this.#room;
+    const isInMemory = snapshot instanceof Snapshot && snapshot.place === "memory";
+    if (
+      stagesOnDisk &&
+      isInMemory &&
+      !snapshot.wasDeferred &&
+      snapshot.replica.bytes > stagingBytes
+    ) {
+      snapshot.wasDeferred = true;
+      snapshot.unstaged = new SortedStaging(snapshot.replica);
+    }
+  }
+
+  /** Stages the next deferred entries. After the last ones, the snapshot may be complete. */
+  #stageSorted(): void {
+    const snapshot = this.#incoming;
+    if (!this.#hasLeader || !(snapshot instanceof Snapshot) || snapshot.unstaged === undefined) {
+      return;
+    }
+    snapshot.unstaged.continue(this.#room.stagingBytes, (entry) => this.#changes.stage(entry));
+    if (snapshot.unstaged.done) {
+      snapshot.unstaged = undefined;
+      this.#advance(snapshot);
+      this.#ackDue = true;
     }
   }
 
@@ -453,7 +501,9 @@ export class Follower {
     } else if (!(target instanceof Snapshot)) {
       target.replica.apply(entry);
     } else if (target.place === "disk" || target.replica.apply(entry)) {
-      this.#changes.stage(entry);
+      if (target.unstaged?.collecting !== true) {
+        this.#changes.stage(entry);
+      }
     }
   }
 
@@ -475,6 +525,10 @@ export class Follower {
     }
     const incoming = this.#incoming;
     if (incoming === undefined || target !== incoming || !incoming.complete) {
+      return;
+    }
+    if (this.#unstaged !== undefined) {
+      this.#unstaged.start();
       return;
     }
     const lookup = (key: string) => incoming.replica.get(key);

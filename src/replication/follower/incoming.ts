@@ -15,6 +15,7 @@ import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Compared, Comparison, Holding, Jump, Target } from "./holding.ts";
 import type { Room } from "./room.ts";
+import type { SortedStaging } from "./sorted-staging.ts";
 import { Watermark } from "./watermark.ts";
 
 /** The number of keys per comparison, which limits the size of the request and the reply. */
@@ -38,6 +39,10 @@ export class Snapshot implements Target {
    * they are only on disk, and are loaded once all have arrived.
    */
   place: "memory" | "disk" | "loading" = "memory";
+  /** Set while some of its entries are not staged on disk yet. */
+  unstaged: SortedStaging | undefined;
+  /** Staging is deferred only once, so that repeated catch-ups can't postpone the end forever. */
+  wasDeferred = false;
 
   constructor(epoch: number, replica: Replica, since: number) {
     this.epoch = epoch;

@@ -7,6 +7,8 @@ export interface Room {
   readonly overlayBytes: number;
   /** The size of the divergent entries above which a snapshot replaces the comparison. */
   readonly divergentBytes: number;
+  /** A larger snapshot is staged in key order, this much in each turn; see SortedStaging. */
+  readonly stagingBytes: number;
   /** Whether the process still has room, now that this replica keeps that many extra bytes. */
   fits(extraBytes: number): boolean;
 }
@@ -19,6 +21,7 @@ export const AMPLE_ROOM: Room = {
   stagesOnDisk: false,
   overlayBytes: MIB,
   divergentBytes: 16 * MIB,
+  stagingBytes: MIB / 2,
   fits: () => true,
 };
 
@@ -32,7 +35,8 @@ export interface RoomOptions {
 export function roomOf({ memory, stagesOnDisk, catchUpBytes }: RoomOptions): Room {
   if (catchUpBytes !== undefined) {
     const fits = (extraBytes: number) => extraBytes <= catchUpBytes;
-    return { stagesOnDisk, overlayBytes: catchUpBytes / 4, divergentBytes: catchUpBytes, fits };
+    const [overlayBytes, stagingBytes] = [catchUpBytes / 4, catchUpBytes / 4];
+    return { stagesOnDisk, overlayBytes, divergentBytes: catchUpBytes, stagingBytes, fits };
   }
   const fits = () => memory.dataBytes <= memory.dataLimitBytes + EXCESS_SHARE * memory.limitBytes;
   return { ...AMPLE_ROOM, stagesOnDisk, fits };

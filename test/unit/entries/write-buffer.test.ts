@@ -37,6 +37,7 @@ const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = 
   replace: (it) => it.replace({ key: "a", value: "0", epoch: 1, sequence: 1 }),
   forget: (it) => it.forget("a"),
   all: (it) => [...it.all()],
+  sorted: (it) => [...it.sorted()],
   walk: (it) => [...it.walk(RANGE)],
   ordered: (it) => [...it.ordered(RANGE)],
   above: (it) => it.above(0, ALL, ALL),

@@ -1,0 +1,47 @@
+/**
+ * Stages a large snapshot on disk in key order, after it has been built in memory.
+ *
+ * Pages arrive in sequence order. Once the disk's index of keys is large, each entry staged in that
+ * order rewrites an index page of its own, which costs five times the CPU time and thirty times the
+ * I/O. A snapshot counts only when it is adopted, so staging it late risks nothing.
+ */
+import type { Entry } from "../../entries/entry.ts";
+import { sizeOf } from "../../entries/packed-entry.ts";
+import { ENTRY_BYTES, type Replica } from "../../entries/replica.ts";
+
+export class SortedStaging {
+  readonly replica: Replica;
+  /** Set by `start`. */
+  #entries: Iterator<Entry> | undefined;
+  #done = false;
+
+  constructor(replica: Replica) {
+    this.replica = replica;
+  }
+
+  /** Whether new entries are left to this. From `start` on they must be staged as they arrive. */
+  get collecting(): boolean {
+    return this.#entries === undefined;
+  }
+
+  get done(): boolean {
+    return this.#done;
+  }
+
+  start(): void {
+    this.#entries ??= this.replica.sorted();
+  }
+
+  /** Passes the next entries to `stage`: at least one, and about `bytesMax` of them. */
+  continue(bytesMax: number, stage: (entry: Entry) => void): void {
+    for (let bytes = 0; this.#entries !== undefined && bytes <= bytesMax; ) {
+      const next = this.#entries.next();
+      if (next.done === true) {
+        this.#done = true;
+        return;
+      }
+      stage(next.value);
+      bytes += sizeOf(next.value) + ENTRY_BYTES;
+    }
+  }
+}
