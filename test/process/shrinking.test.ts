@@ -18,8 +18,9 @@ import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const MIB = 1024 ** 2;
-/** 78 MiB in records that share segments and pages, and many times what the runtime varies by. */
-const KEYS = Array.from({ length: 5_000 }, (_, at) => `key${at}`);
+/** Neighbors share a hash tag, because a pipeline waits whenever the partition changes. */
+const KEYS = Array.from({ length: 5_000 }, (_, at) => `{${Math.floor(at / 100)}}/${at}`);
+/** 78 MiB in all, in records that are small enough to share segments. */
 const VALUE = "x".repeat(16 * 1024);
 const DATA_BYTES = KEYS.length * VALUE.length;
 /** What a process takes for compiled code and buffers once it has been busy. */
@@ -35,7 +36,7 @@ afterEach(async () => {
   await endProcesses();
 });
 
-type Shape = "group" | "partitioned cluster";
+type Shape = "group" | "cluster";
 
 /** Starts two nodes, which in a cluster hold `replicas` copies of each partition. */
 async function start(shape: Shape, options: { durable: boolean; replicas?: number }) {
@@ -94,34 +95,55 @@ function fallsTo(limitBytes: number, what: string, read: () => number | Promise<
   return waitUntil(hasFallen, { what: `${what} to fall to ${mebibytes} MiB`, intervalMs: 200 });
 }
 
-for (const [shape, durable, how] of [
-  ["group", true, "deletes"],
-  ["group", false, "expiry"],
-  ["partitioned cluster", true, "expiry"],
-  ["partitioned cluster", false, "deletes"],
-] as const) {
-  const name = `a ${shape} ${durable ? "on disk" : "in memory"} shrinks after ${how}`;
-  test.if(FULL_SUITE || (shape === "group" && durable))(name, async () => {
-    const { nodes, emptyBytes } = await start(shape, { durable });
-    for (const node of nodes) expect(await residentBytes(node)).toBeGreaterThan(1.3 * DATA_BYTES);
-    await forAll(DOOMED, (key) => (how === "deletes" ? redis.del(key) : redis.pexpire(key, 200)));
-    const leftBytes = SURVIVORS.size * VALUE.length;
-    for (const node of nodes) {
-      const limitBytes = emptyBytes + WARM_BYTES + leftBytes;
-      await fallsTo(limitBytes, `the memory of ${node.id}`, () => residentBytes(node));
-      const { DATA_DIR } = node.env;
-      if (DATA_DIR === undefined) continue;
-      await fallsTo(2 * leftBytes + MIB, `the files of ${node.id}`, () => storedBytes(DATA_DIR));
-    }
-    await forAll([...SURVIVORS], async (key) => expect(await redis.get(key)).toBe(VALUE));
-  });
+interface Case {
+  readonly shape: Shape;
+  readonly durable: boolean;
+  readonly how: "deletes" | "expiry";
 }
+
+async function checkShrinks({ shape, durable, how }: Case): Promise<void> {
+  const { nodes, emptyBytes } = await start(shape, { durable });
+  for (const node of nodes) expect(await residentBytes(node)).toBeGreaterThan(1.3 * DATA_BYTES);
+  await forAll(DOOMED, (key) => (how === "deletes" ? redis.del(key) : redis.pexpire(key, 200)));
+  const leftBytes = SURVIVORS.size * VALUE.length;
+  for (const node of nodes) {
+    const limitBytes = emptyBytes + WARM_BYTES + leftBytes;
+    await fallsTo(limitBytes, `the memory of ${node.id}`, () => residentBytes(node));
+    const { DATA_DIR } = node.env;
+    if (DATA_DIR === undefined) continue;
+    await fallsTo(2 * leftBytes + MIB, `the files of ${node.id}`, () => storedBytes(DATA_DIR));
+  }
+  await forAll([...SURVIVORS], async (key) => expect(await redis.get(key)).toBe(VALUE));
+}
+
+test("a group on disk shrinks after deletes", () =>
+  checkShrinks({ shape: "group", durable: true, how: "deletes" }));
+
+test.if(FULL_SUITE)("a group in memory shrinks after expiry", () =>
+  checkShrinks({ shape: "group", durable: false, how: "expiry" }),
+);
+
+test.if(FULL_SUITE)("a cluster on disk shrinks after expiry", () =>
+  checkShrinks({ shape: "cluster", durable: true, how: "expiry" }),
+);
+
+test.if(FULL_SUITE)("a cluster in memory shrinks after deletes", () =>
+  checkShrinks({ shape: "cluster", durable: false, how: "deletes" }),
+);
 
 test.if(FULL_SUITE)("a worker whose partitions have moved away shrinks", async () => {
   const options = { durable: true, replicas: 1 };
-  const { nodes, controller, emptyBytes } = await start("partitioned cluster", options);
+  const { nodes, controller, emptyBytes } = await start("cluster", options);
   const drained = nodes[1] as GroupNode;
   expect(await runKvnode(["drain", drained.id, "--node", controller])).toMatchObject({ code: 0 });
   await fallsTo(emptyBytes + WARM_BYTES, "the memory", () => residentBytes(drained));
   await fallsTo(3 * MIB, "the files", () => storedBytes(drained.env.DATA_DIR as string));
+
+  // The partitions were large enough to be staged in key order.
+  const receiver = nodes[0] as GroupNode;
+  redis.disconnect();
+  receiver.kill("SIGKILL");
+  await receiver.finished;
+  await waitUntilReady(startNode(receiver.env));
+  expect(await (await fetch(`${receiver.url}/digest`)).json()).toMatchObject({ keys: KEYS.length });
 });
