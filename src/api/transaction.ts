@@ -21,9 +21,13 @@ export const BATCH_BYTES_MAX = 4 * 1024 * 1024;
  */
 export const TOUCHED_BYTES_MAX = 80 * 1024 * 1024;
 
-/** The error for exceeding TOUCHED_BYTES_MAX. */
-export function touchesTooMuch(): KvError {
-  return refusal("too_large", "These values exceed 80 MiB in total; request fewer at once.");
+/** The same limit for every other transaction, which blocks the node while it is evaluated. */
+export const BATCH_TOUCHED_BYTES_MAX = 128 * 1024 * 1024;
+
+/** The error for exceeding one of these limits. */
+export function touchesTooMuch(bytesMax = TOUCHED_BYTES_MAX): KvError {
+  const limit = `${bytesMax / 1024 ** 2} MiB`;
+  return refusal("too_large", `These values exceed ${limit} in total; request fewer at once.`);
 }
 
 /** The error for exceeding MAX_VALUE_BYTES. */
@@ -66,7 +70,7 @@ export interface Transaction {
    * transaction's version, and with it one round of replication.
    */
   readonly unversioned?: boolean | undefined;
-  /** Limits the total size of the values that it reads and writes. */
+  /** Limits the total size of the values that it reads and writes, instead of the default. */
   readonly bytesMax?: number | undefined;
   /** If it writes nothing, makes `acks` count the followers that have all writes up to here. */
   readonly holdersOf?: number | undefined;

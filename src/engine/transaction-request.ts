@@ -2,7 +2,7 @@
 import type { Recovery } from "../api/engine.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer } from "../api/proposer.ts";
-import { type Transaction, type TransactionAnswer, touchesTooMuch } from "../api/transaction.ts";
+import { BATCH_TOUCHED_BYTES_MAX, type Transaction, type TransactionAnswer, touchesTooMuch } from "../api/transaction.ts";
 import { isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";
 import { type Earlier, findEarlier, recordKeysOf, remember } from "./idempotency.ts";
@@ -128,7 +128,8 @@ export class TransactionRequest implements Request {
   }
 }
 
-function runOperations({ operations, bytesMax }: Transaction, view: View): DraftResult[] {
+function runOperations(transaction: Transaction, view: View): DraftResult[] {
+  const { operations, bytesMax = BATCH_TOUCHED_BYTES_MAX } = transaction;
   const results: DraftResult[] = [];
   for (const operation of operations) {
     if (view.skipped > 0) {
@@ -137,7 +138,7 @@ function runOperations({ operations, bytesMax }: Transaction, view: View): Draft
       continue;
     }
     results.push(commandOf(operation.do).run(operation, view));
-    if (bytesMax !== undefined && view.touchedBytes > bytesMax) throw touchesTooMuch();
+    if (view.touchedBytes > bytesMax) throw touchesTooMuch(bytesMax);
   }
   return results;
 }

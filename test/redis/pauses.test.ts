@@ -80,6 +80,18 @@ test("a long MGET reply is whole, and the next reply follows it", async () => {
   expect(replies === `*7\r\n${bulk(LARGE).repeat(6)}$-1\r\n+PONG\r\n`).toBe(true);
 });
 
+test("a batch streams large results, and is refused whole above its limit", async () => {
+  const batchOf = (gets: number) => {
+    const body = { do: [{ add: "batches", by: 1 }, ...times(gets, () => ({ get: "large" }))] };
+    return nodes.ask(leader, "POST /batch", { body });
+  };
+  expect(await batchOf(140)).toMatchObject({ status: 413, body: { error: "too_large" } });
+  const { results } = (await batchOf(9)).body;
+  expect(results[0].value).toBe(1);
+  expect(results.filter(({ value }: { value: unknown }) => value === LARGE)).toHaveLength(9);
+  await askOnce(["DEL batches"]);
+});
+
 test("a pull reads a dump that is streamed", async () => {
   const group = await nodes.group({});
   using wire = dial(group[0]);

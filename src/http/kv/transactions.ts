@@ -15,6 +15,7 @@ import { conditionsOf, onceOf, requestIdOf } from "../request/preconditions.ts";
 import { strictQuery } from "../request/query.ts";
 import { ttlOf, ttlOfJson } from "../request/ttl.ts";
 import { quote, writtenText } from "../response/answers.ts";
+import { streamMembers } from "../response/stream.ts";
 import {
   confirmedFields,
   resultText,
@@ -23,6 +24,9 @@ import {
   versionText,
 } from "../response/transaction-text.ts";
 import { keyOfPath } from "./keys.ts";
+
+/** A batch's response with more than this in values is streamed, as encoding it takes long. */
+const STREAMED_UNITS = 8 * 1024 * 1024;
 
 /** Runs one operation with the preconditions and idempotency key in the request's headers. */
 export function executeOne(
@@ -71,11 +75,12 @@ export function transactions(parts: HttpParts) {
     const asked = readBatch(await readBody(request, limits), parts.maxValueBytes);
     const { writes } = keysFor(request, parts);
     const answer = await writes.execute(onceOf(request, asked));
-    return writtenText(
-      `{"version":${versionText(answer.version)},` +
-        `"results":[${answer.results.map(resultText).join(",")}],` +
-        `${confirmedFields(answer, nodeOf(answer))}}`,
-    );
+    const { version, results } = answer;
+    const head = `{"version":${versionText(version)},"results":[`;
+    const tail = `],${confirmedFields(answer, nodeOf(answer))}}`;
+    const units = results.reduce((sum, { value = "" }) => sum + value.length, 0);
+    if (units > STREAMED_UNITS) return streamMembers(results, { head, member: resultText, tail });
+    return writtenText(head + results.map(resultText).join(",") + tail);
   }
 
   async function settle(request: Request): Promise<Response> {

@@ -38,13 +38,6 @@ export function readBatch(text: string, maxValueBytes: number): Omit<Transaction
       field: "do",
     });
   }
-  if (operations.length > OPERATIONS_MAX || conditions.length > OPERATIONS_MAX) {
-    throw invalidRequest(
-      `A batch can have at most ${OPERATIONS_MAX} operations and as many conditions; split ` +
-        "it into several.",
-      { field: operations.length > OPERATIONS_MAX ? "do" : "if" },
-    );
-  }
   return { conditions, operations };
 }
 
@@ -54,6 +47,13 @@ function listOf(fields: Fields, name: string): Fields[] {
   const value: unknown = JSON.parse(text);
   const isList = Array.isArray(value) && value.every((item) => isObject(item));
   if (!isList) throw invalidRequest(`"${name}" must be a list of objects.`, { field: name });
+  if (value.length > OPERATIONS_MAX) {
+    throw invalidRequest(
+      `A batch can have at most ${OPERATIONS_MAX} operations and as many conditions; split ` +
+        "it into several.",
+      { field: name },
+    );
+  }
   return elementTexts(text).map((item) => memberTexts(item));
 }
 
