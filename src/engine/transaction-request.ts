@@ -2,7 +2,12 @@
 import type { Recovery } from "../api/engine.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer } from "../api/proposer.ts";
-import { BATCH_TOUCHED_BYTES_MAX, type Transaction, type TransactionAnswer, touchesTooMuch } from "../api/transaction.ts";
+import {
+  BATCH_TOUCHED_BYTES_MAX,
+  type Transaction,
+  type TransactionAnswer,
+  touchesTooMuch,
+} from "../api/transaction.ts";
 import { isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";
 import { type Earlier, findEarlier, recordKeysOf, remember } from "./idempotency.ts";

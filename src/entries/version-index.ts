@@ -43,6 +43,8 @@ export class VersionIndex {
   /** The first sequence of each block. */
   readonly #firsts: number[] = [];
   #size = 0;
+  /** The block of the last removal, as a hint. */
+  #lastRemovedAt = 0;
   /** The block in which `#find` found its pair. A field avoids an allocation per write. */
   #found = 0;
 
@@ -74,6 +76,7 @@ export class VersionIndex {
   remove(sequence: number, number: number): void {
     const place = this.#find(sequence, number);
     const at = this.#found;
+    this.#lastRemovedAt = at;
     const block = this.#blocks[at] as Block;
     block.numbers[place] = HOLE;
     block.live -= 1;
@@ -111,6 +114,11 @@ export class VersionIndex {
     const low = lowOf(sequence);
     let at = this.#blockOf(sequence);
     let place = placeOf(this.#blocks[at], low, number);
+    if (place < 0) {
+      // A large batch fills many blocks, and its keys are often removed in the same order.
+      place = placeOf(this.#blocks[this.#lastRemovedAt], low, number);
+      at = place < 0 ? at : this.#lastRemovedAt;
+    }
     while (place < 0) {
       // Pairs with the same sequence number may continue in the previous block.
       at -= 1;

@@ -52,22 +52,22 @@ async function askOnce(lines: readonly (string | readonly string[])[]): Promise<
   return (await wire.rest()).slice(0, -OK.length);
 }
 
-test("KEYS * returns every key in order", async () => {
+test("KEYS * returns every key in order while other clients are served", async () => {
   const expected = `*${KEYS + 1}\r\n${[...times(KEYS, keyAt), "large"].map(bulk).join("")}`;
   expect((await besidePings(() => askOnce(["KEYS *"]))) === expected).toBe(true);
 });
 
-test("a SCAN with a huge COUNT may match nothing", async () => {
+test("other clients are served during a SCAN with a huge COUNT that matches nothing", async () => {
   const reply = await besidePings(() => askOnce(["SCAN 0 MATCH *none COUNT 1000000000"]));
   expect(reply).toBe(`*2\r\n${bulk("0")}*0\r\n`);
 });
 
-test("a pipeline of expensive commands with short replies", async () => {
+test("other clients are served during a pipeline of expensive commands", async () => {
   const replies = await besidePings(() => askOnce(times(1_000, () => "STRLEN large")));
   expect(replies).toBe(`:${LARGE.length}\r\n`.repeat(1_000));
 });
 
-test("a watch of a prefix that no key has", async () => {
+test("other clients are served while a watch looks for a prefix that no key has", async () => {
   await besidePings(async () => {
     const { body } = await nodes.open(leader, "GET /watch?prefix=none");
     for await (const bytes of body ?? []) if (Buffer.from(bytes).includes("caught-up")) return;

@@ -5,6 +5,7 @@
  * A watcher first *scans*: it receives the entries above its position, one page at a time, oldest
  * first. Once it has everything that is committed it is *live* and receives each write as it
  * commits. A watcher that reads too slowly goes back to scanning, so no backlog is kept for it.
+ * All scans of a process share one time slice in each turn, and continue in later turns.
  *
  * When the replica switches to another leader's state, every watcher scans from its position.
  * Committed writes are also in the new state, at the same or a higher sequence number.

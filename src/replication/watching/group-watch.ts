@@ -180,8 +180,7 @@ export class GroupWatch implements Watch {
 
   /** Queues a committed write that matches this watch. `size` is that of its entries. */
   notify(event: WatchEvent, size: Size): void {
-    const isOther = ({ key }: Entry) => this.#exact && key !== this.prefix;
-    if (!this.#live || (event.type === "changes" && event.entries.every(isOther))) {
+    if (!this.#live || (this.#exact && !concerns(event, this.prefix))) {
       return;
     }
     this.#waiting.push(event);
@@ -311,6 +310,10 @@ export class GroupWatch implements Watch {
     this.#gather(undefined);
     return { type: "reset", token: this.#feed.token(0) };
   }
+}
+
+function concerns(event: WatchEvent, key: string): boolean {
+  return event.type !== "changes" || event.entries.some((entry) => entry.key === key);
 }
 
 /** How much of a watcher's buffer these entries take. */
