@@ -173,7 +173,7 @@ groups:
           action: Start the workers that are down, or add a worker.
 
       # increase() misses an event that came before a process was first scraped. So in this rule
-      # and the next two, every event of a process that started within the window counts as well.
+      # and the next three, every event of a process that started within the window counts as well.
       - alert: KvnodeFault
         expr: |
           increase(kvnode_events_total{event=~"http.failed|redis.failed"}[10m]) > 0
@@ -183,6 +183,15 @@ groups:
         annotations:
           summary: "A request to {{ $labels.instance }} failed because of a bug in kvnode."
           action: "Please report it, with the stack trace of `{{ $labels.event }}` from the node's log."
+      - alert: KvnodeRolledBack
+        expr: |
+          increase(kvnode_events_total{event="replica.rolled_back"}[1h]) > 0
+          or kvnode_events_total{event="replica.rolled_back"} > 0
+            unless ignoring (event) process_start_time_seconds == process_start_time_seconds offset 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} started from a VM snapshot or an old copy of its data."
+          action: "Leave it running, and its leader rebuilds it. Run `kvnode status --node {{ $labels.instance }}` to check for lost writes, and find out what restored it."
       # A node repeats this event every hour.
       - alert: KvnodeCertificateExpiring
         expr: |

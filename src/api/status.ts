@@ -29,8 +29,6 @@ export interface NodeStatus extends ReplicaUpkeep {
   readonly followers: readonly FollowerStatus[];
   /** The node is empty: it has never been synced, or has lost its data. */
   readonly blank: boolean;
-  /** Present while it counts as empty because its data is older than what it had confirmed. */
-  readonly rolledBack?: true;
   /** The node's data survives a restart. */
   readonly durable: boolean;
   /** The highest epoch that it has voted for or followed. */
@@ -43,6 +41,8 @@ export interface NodeStatus extends ReplicaUpkeep {
   readonly groupId?: string | null;
   /** The quorum that elections assume. It is below `writeQuorum` while a change is pending. */
   readonly electionQuorum?: number | null;
+  /** Its state comes from an epoch that it led itself, so it needs fewer votes to lead again. */
+  readonly ledLast?: boolean;
   /** Human-readable reports of what may have been lost, and on which nodes. Normally empty. */
   readonly possibleLoss: readonly string[];
   /** FAILOVER_TIMEOUT is set. Absent on workers and on earlier releases. */
@@ -113,6 +113,8 @@ export interface ReplicaUpkeep {
   readonly catchingUp?: boolean;
   /** It is catching up by receiving a snapshot. */
   readonly rebuilding?: boolean;
+  /** Its data is older than what it had confirmed, so it counts as empty until it is rebuilt. */
+  readonly rolledBack?: boolean;
 }
 
 export interface PartitionGeneration {

@@ -130,7 +130,7 @@ export class Group implements Participant {
   get upkeep(): Required<ReplicaUpkeep> {
     const { tombstones, tombstoneBytes } = this.replica;
     const { catchingUp, rebuilding } = this.follower.core;
-    return { tombstones, tombstoneBytes, catchingUp, rebuilding };
+    return { tombstones, tombstoneBytes, catchingUp, rebuilding, rolledBack: this.rolledBack };
   }
 
   /** Reads a key from this replica. Throws if it may have expired while this node was down. */

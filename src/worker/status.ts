@@ -62,6 +62,7 @@ export function upkeepOf(node: Node): Required<ReplicaUpkeep> {
     tombstoneBytes: sumOver(node, ({ upkeep }) => upkeep.tombstoneBytes),
     catchingUp: following.some(({ upkeep }) => upkeep.catchingUp),
     rebuilding: following.some(({ upkeep }) => upkeep.rebuilding),
+    rolledBack: node.groups.values().some(({ rolledBack }) => rolledBack),
   };
 }
 

@@ -306,45 +306,50 @@ describe("alerts of a single node", () => {
 
   const resources = [
     ...["MemoryFilling", "MemoryHigh", "MemoryAboveLimit", "OutOfMemory", "Evicting"],
-    ...["TombstonesHigh", "DiskSlow", "Stalling"],
+    ...["TombstonesHigh", "DiskSlow", "Stalling", "RolledBack"],
   ];
-  scenario("that runs out of memory or time", { alerts: resources }, async (expectAlerts) => {
-    const [url = ""] = newUrls(1);
-    await start(url, { DATA_DIR: newDirectory() });
-    await untilReady([url]);
-    const real = adjusted(await scrape([url]), {
-      ...{ kvnode_memory_limit_bytes: 1_000, kvnode_memory_used_bytes: 550 },
-      ...{ process_resident_memory_bytes: 600, kvnode_storage_commit_seconds_count: 0 },
-    });
-    const healthy = { scrape: real, minutes: 60 };
-    type Values = Record<string, number>;
-    const at = (values: Values, minutes = 20) => ({ scrape: adjusted(real, values), minutes });
-    const rising = (values: Values, minutes = 20) => ({ ...at(values, minutes), since: real });
-    const commits = (seconds: number) =>
-      rising({
-        kvnode_storage_commit_seconds_count: 1,
-        kvnode_storage_commit_seconds_sum: seconds,
+  scenario(
+    "that is short of memory, slow or rolled back",
+    { alerts: resources },
+    async (expectAlerts) => {
+      const [url = ""] = newUrls(1);
+      await start(url, { DATA_DIR: newDirectory() });
+      await untilReady([url]);
+      const real = adjusted(await scrape([url]), {
+        ...{ kvnode_memory_limit_bytes: 1_000, kvnode_memory_used_bytes: 550 },
+        ...{ process_resident_memory_bytes: 600, kvnode_storage_commit_seconds_count: 0 },
       });
-    const stall = { kvnode_event_loop_stalled_seconds_total: 3 };
-    const longStall = { ...stall, kvnode_event_loop_longest_stall_seconds: 3 };
-    const cases: [alerts: string[], ...Phase[]][] = [
-      // A single import is not a trend, and a single stall is not a pattern.
-      [[], at({ kvnode_memory_used_bytes: 790 }, 60)],
-      [[], at(longStall, 1), at(stall)],
-      [[], commits(0.04)],
-      [["MemoryFilling"], rising({ kvnode_memory_used_bytes: 551 }, 60)],
-      [["MemoryHigh"], at({ kvnode_memory_used_bytes: 810 })],
-      [["MemoryAboveLimit"], at({ process_resident_memory_bytes: 1_300 })],
-      [["OutOfMemory"], at({ kvnode_out_of_memory_total: 1 }, 1)],
-      [["Evicting"], at({ kvnode_evicted_keys_total: 1 }, 1)],
-      [["TombstonesHigh"], at({ kvnode_tombstone_bytes: 110 })],
-      [["DiskSlow"], commits(0.06)],
-      [["DiskSlow"], at({ kvnode_storage_slow: 1 })],
-      [["Stalling"], rising({ kvnode_event_loop_stalled_seconds_total: 0.5 })],
-      [["Stalling"], at({ kvnode_event_loop_longest_stall_seconds: 1 })],
-    ];
-    for (const [alerts, ...phases] of cases) await expectAlerts([healthy, ...phases], alerts);
-  });
+      const healthy = { scrape: real, minutes: 60 };
+      type Values = Record<string, number>;
+      const at = (values: Values, minutes = 20) => ({ scrape: adjusted(real, values), minutes });
+      const rising = (values: Values, minutes = 20) => ({ ...at(values, minutes), since: real });
+      const commits = (seconds: number) =>
+        rising({
+          kvnode_storage_commit_seconds_count: 1,
+          kvnode_storage_commit_seconds_sum: seconds,
+        });
+      const stall = { kvnode_event_loop_stalled_seconds_total: 3 };
+      const longStall = { ...stall, kvnode_event_loop_longest_stall_seconds: 3 };
+      const cases: [alerts: string[], ...Phase[]][] = [
+        // A single import is not a trend, and a single stall is not a pattern.
+        [[], at({ kvnode_memory_used_bytes: 790 }, 60)],
+        [[], at(longStall, 1), at(stall)],
+        [[], commits(0.04)],
+        [["MemoryFilling"], rising({ kvnode_memory_used_bytes: 551 }, 60)],
+        [["MemoryHigh"], at({ kvnode_memory_used_bytes: 810 })],
+        [["MemoryAboveLimit"], at({ process_resident_memory_bytes: 1_300 })],
+        [["OutOfMemory"], at({ kvnode_out_of_memory_total: 1 }, 1)],
+        [["Evicting"], at({ kvnode_evicted_keys_total: 1 }, 1)],
+        [["TombstonesHigh"], at({ kvnode_tombstone_bytes: 110 })],
+        [["RolledBack"], at({ "replica.rolled_back": 1 }, 1)],
+        [["DiskSlow"], commits(0.06)],
+        [["DiskSlow"], at({ kvnode_storage_slow: 1 })],
+        [["Stalling"], rising({ kvnode_event_loop_stalled_seconds_total: 0.5 })],
+        [["Stalling"], at({ kvnode_event_loop_longest_stall_seconds: 1 })],
+      ];
+      for (const [alerts, ...phases] of cases) await expectAlerts([healthy, ...phases], alerts);
+    },
+  );
 
   scenario("with a bug", { alerts: ["Fault"] }, async (expectAlerts) => {
     const [url = ""] = newUrls(1);

@@ -66,11 +66,13 @@ export async function scrape(
   return values;
 }
 
-/** Returns the scrape of one node with other values for these metrics, which it must export. */
+/** Returns the scrape of one node with other values for metrics or events that it exports. */
 export function adjusted(real: Scrape, changes: Readonly<Record<string, number>>): Scrape {
   const values = new Map(real);
   for (const [name, value] of Object.entries(changes)) {
-    const series = real.keys().find((one) => one.startsWith(`${name}{`));
+    const series = real
+      .keys()
+      .find((one) => one.startsWith(`${name}{`) || one.includes(`event="${name}"`));
     if (series === undefined) throw new Error(`the node does not export ${name}`);
     values.set(series, value);
   }

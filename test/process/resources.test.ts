@@ -102,6 +102,7 @@ test("a partitioned cluster shows evictions, disks and stalls", async () => {
     kvnode_evicted_keys_total: info.evicted_keys,
     kvnode_storage_slow: "0",
     kvnode_rebuilding: "0",
+    kvnode_rolled_back: "0",
   });
   expect(await metricsOf(controller)).toHaveProperty("kvnode_event_loop_stalls_total");
   const { stdout, stderr } = await status(controller);

@@ -14,13 +14,17 @@ export function warningsOf({ problem }: ControllerStatus, { statuses }: WorkerRe
     // The table of partitions already shows what those reasons refer to.
     ...reportsOf(workers, (own) => notReady(own).filter((why) => !why.includes("kvnode status"))),
     ...resourceWarnings(workers),
-    // A worker may report a loss for each of hundreds of partitions.
-    ...reportsOf(workers, ({ possibleLoss }) =>
-      possibleLoss.length === 0
-        ? []
-        : ["warning: Acknowledged writes may be lost; see possibleLoss in the worker's /status."],
-    ),
+    ...reportsOf(workers, ({ possibleLoss }) => lossWarnings(possibleLoss)),
   ];
+}
+
+/** Hundreds of partitions may report a loss, so only those that name a file are listed. */
+function lossWarnings(losses: readonly string[]): string[] {
+  return losses.map((loss) =>
+    loss.includes("kvnode import")
+      ? `warning: ${loss}`
+      : "warning: Acknowledged writes may be lost; see possibleLoss in the worker's /status.",
+  );
 }
 
 /** Completes the controller's advice, which knows nothing of the workers' disks. */

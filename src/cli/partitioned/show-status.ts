@@ -11,6 +11,13 @@ import type { WorkerReports } from "./worker-reports.ts";
 /** The most partitions that are listed without --partitions. */
 const PARTITIONS_SHOWN = 10;
 
+/** What some of a worker's replicas may be going through, the most serious first. */
+const ACTIVITIES = [
+  ["rolledBack", "rolled back"],
+  ["rebuilding", "rebuilding"],
+  ["catchingUp", "catching up"],
+] as const;
+
 /**
  * Prints the workers, a summary, and the unhealthy partitions. With `all`, it lists every
  * partition.
@@ -93,7 +100,7 @@ function rowOfWorker(worker: WorkerView, { statuses, loading }: WorkerReports): 
   const { id, address, partitions, primaries, heartbeatAgeMs, status } = worker;
   const age = heartbeatAgeMs === null ? "never" : `${showAge(heartbeatAgeMs)} ago`;
   const own = statuses.get(id);
-  const activity = own?.rebuilding ? "rebuilding" : own?.catchingUp && "catching up";
+  const activity = ACTIVITIES.find(([field]) => own?.[field])?.[1];
   const state = loading.includes(id)
     ? colors.yellow("loading its data")
     : paintWorker(status) + (activity ? colors.yellow(`, ${activity}`) : "");

@@ -104,7 +104,7 @@ function withoutLeader(problem: string, plan: Recovery, flags: TlsFlags): Note {
     );
   }
   if (votesLacking > 0) {
-    return advise(`, and too many nodes have lost their data. To go on, ${ACCEPT_LOSS}`);
+    return advise(`, and too many nodes have lost data. To go on, ${ACCEPT_LOSS}`);
   }
   const canReturn = durable && last !== null && silent.includes(last);
   return advise(canReturn ? `. Start ${last} again, or promote a node` : ". Promote a node");
@@ -115,7 +115,7 @@ function bringBack({ leader, silent }: Recovery, needed: number): string {
   // A node without a disk returns empty, and admitting it may take a reply from every member.
   const start = `start ${leader.status.durable ? anyOf(silent, needed) : list(silent)}`;
   if (silent.length >= needed) return start;
-  const restore = "restore the disks of the nodes that are empty or failing";
+  const restore = "restore the disks of the nodes that are empty, rolled back or failing";
   return silent.length === 0 ? restore : `${start}, and ${restore}`;
 }
 

@@ -33,16 +33,16 @@ export function votersOf(members: readonly Member[]): Answering[] {
     .toSorted(newestFirst);
 }
 
-/** Returns the members whose data an election uses only as a last resort. */
+/** Returns the members that were rolled back. They count as empty, but can still lead. */
 export function rolledBackOf(members: readonly Member[]): Answering[] {
   return members
     .filter(isUsable)
     .filter(({ address, status }) => status.rolledBack && status.members.includes(address));
 }
 
-/** Plans the recovery with a voter as the leader, or else a member that was rolled back. */
+/** Plans the recovery with a voter or a rolled-back member as the leader. */
 export function planRecovery(members: readonly Member[], leader: Answering): Recovery {
-  const { members: addresses, durable, epoch } = leader.status;
+  const { members: addresses, durable } = leader.status;
   const writeQuorum = leader.status.writeQuorum ?? 0;
   // A node that has moved is reachable from here, but not at the address that the others use.
   const listed = members.filter(({ address }) => addresses.includes(address));
@@ -50,29 +50,37 @@ export function planRecovery(members: readonly Member[], leader: Answering): Rec
     return !listed.some(({ address, status }) => address === one && status !== undefined);
   });
   const voters = votersOf(listed);
-  const assumed = voters
-    .filter(({ status }) => status.epoch === epoch)
-    .map(({ status }) => status.electionQuorum ?? status.writeQuorum ?? 0);
-  const elections = assumed.length > 0 ? minOf(assumed) : writeQuorum;
-  const votesLacking = Math.max(0, addresses.length - elections - voters.length);
-  const wereRestored = silent.length === 0 && rolledBackOf(listed).length >= votesLacking;
+  const votesLacking = Math.max(0, votesNeeded(leader, voters) - voters.length);
 
-  const empty = listed.filter(isUsable).filter(({ status }) => status.blank).length;
-  const allReply = voters.length + empty === addresses.length;
-  // A leader that was rolled back counts again once it is elected.
-  const [holders, waiting] = leader.status.blank
-    ? [voters.length + 1, empty - 1]
-    : [voters.length, empty];
-  const areAdmitted = allReply || holders > writeQuorum || waiting > writeQuorum;
+  const others = listed
+    .filter(isUsable)
+    .filter(({ address }) => address !== leader.address)
+    .filter(({ address, status }) => status.blank || status.members.includes(address));
+  const empty = others.filter(({ status }) => status.blank).length;
+  const withData = others.length - empty;
+  const allReply = 1 + others.length === addresses.length;
+  const areAdmitted = allReply || withData >= writeQuorum || empty > writeQuorum;
   // The leader may reach followers that are unreachable from here.
   const connected = leader.status.followers.filter((follower) => follower.connected).length;
-  const followers = Math.max(connected, holders - 1 + (areAdmitted ? waiting : 0));
+  const followers = Math.max(connected, withData + (areAdmitted ? empty : 0));
+  // If all nodes have no disks or were restored from copies, no better data can turn up.
+  const isAllThere = allReply && (!durable || rolledBackOf(listed).length >= votesLacking);
   return {
     ...{ leader, silent, votesLacking, followers },
-    // Without disks, no node can come back with more data, so an election only needs responses.
-    needsForce: votesLacking > 0 && (durable || silent.length > 0) && !wereRestored,
+    needsForce: votesLacking > 0 && !isAllThere,
     followersLacking: Math.max(0, writeQuorum - followers),
   };
+}
+
+function votesNeeded(candidate: Answering, voters: readonly Answering[]): number {
+  const { members, epoch, ledLast, writeQuorum } = candidate.status;
+  const assumed = [candidate, ...voters]
+    .filter(({ status }) => status.epoch === epoch)
+    .map(({ status }) => status.electionQuorum ?? status.writeQuorum ?? 0);
+  const votes = members.length - minOf(assumed);
+  // The last leader only has to rule out that another node has led since.
+  const leadsAgain = ledLast && voters.every(({ status }) => status.promised <= epoch);
+  return leadsAgain ? Math.min(votes, (writeQuorum ?? 0) + 1) : votes;
 }
 
 function isUsable(member: Member): member is Answering {
@@ -80,5 +88,6 @@ function isUsable(member: Member): member is Answering {
 }
 
 function newestFirst({ status: one }: Answering, { status: other }: Answering): number {
-  return other.epoch - one.epoch || other.watermark - one.watermark;
+  const byLeadership = Number(other.ledLast ?? false) - Number(one.ledLast ?? false);
+  return other.epoch - one.epoch || byLeadership || other.watermark - one.watermark;
 }

@@ -9,7 +9,7 @@ import { type Note, note, reportsOf } from "./notes.ts";
 /** The fields that group members and workers have in common. Earlier releases lack most. */
 export const RESOURCE_FIELDS = [
   ...(["memory", "disk", "stalls"] as const),
-  ...(["tombstones", "tombstoneBytes", "catchingUp", "rebuilding"] as const),
+  ...(["tombstones", "tombstoneBytes", "catchingUp", "rebuilding", "rolledBack"] as const),
 ];
 
 export type NodeResources = Pick<

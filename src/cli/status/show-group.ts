@@ -95,9 +95,9 @@ function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
     return own.ready === false ? colors.red("rejects writes") : colors.green("leading");
   }
   if (own.role === "leader") return colors.yellow("in an older epoch");
+  if (own.rolledBack) return colors.red("rolled back");
   if (own.role === "candidate") return colors.yellow("requesting votes");
   if (own.rebuilding) return colors.yellow("rebuilding");
-  if (own.rolledBack) return colors.red("rolled back");
   if (own.blank) return colors.yellow("empty: no data yet");
   if (leader === undefined) {
     return own.ready

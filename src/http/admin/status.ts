@@ -87,7 +87,7 @@ function docOf(extra: StatusExtra) {
       "acknowledged, `lagMs` the age of the oldest one, and `queueBytes` the data in " +
       "flight; these may be out of date if it is not `connected`. `members` lists the " +
       "group's addresses as known to this node. A `blank` node has never been synced or has " +
-      "lost its data, and also has `rolledBack` if it was started from an outdated copy. " +
+      "lost its data, and `rolledBack` is true if it was started from an outdated copy. " +
       "`possibleLoss` describes any writes that may have been lost, and is " +
       "normally empty. `node_type`, `data_count`, `data` and `data_truncated` are " +
       "compatibility fields. `data` contains up to 1,000 keys with their values; add " +
@@ -118,6 +118,7 @@ export const UPKEEP_EXAMPLE = {
   tombstoneBytes: 0,
   catchingUp: false,
   rebuilding: false,
+  rolledBack: false,
 };
 
 /** An example of the field `memory`. */
@@ -164,6 +165,7 @@ const EXAMPLE = {
   names: { "http://127.0.0.1:5001": "follower1" },
   groupId: "5f0c1d2e3a4b5c6d",
   electionQuorum: 3,
+  ledLast: true,
   possibleLoss: [],
   automaticFailover: false,
   storageFailed: false,
@@ -193,6 +195,7 @@ const FIELDS = {
     nullable: true,
     description: "The quorum that elections assume. It is lower while a change is pending.",
   },
+  ledLast: { description: "Whether the node's state comes from an epoch that it led itself." },
   durable: { description: "Whether the node's data survives a restart." },
   automaticFailover: { description: "Whether FAILOVER_TIMEOUT is set." },
   storageFailed: { description: "Whether the node's disk is full or failing." },

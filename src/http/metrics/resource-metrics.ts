@@ -41,6 +41,10 @@ const RESOURCES: MetricTable<NodeStatus> = {
     help: "1 while a replica on this node receives a full snapshot, else 0.",
     read: ({ rebuilding }) => rebuilding,
   },
+  kvnode_rolled_back: {
+    help: "1 while a replica on this node is known to be restored from an old copy, else 0.",
+    read: ({ rolledBack }) => rolledBack,
+  },
   kvnode_storage_slow: {
     help: "1 while commits keep taking 100 ms or longer, else 0.",
     read: ({ disk, durable }) => (durable ? disk?.slow : undefined),

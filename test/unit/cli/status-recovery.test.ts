@@ -5,15 +5,14 @@
 import { expect, test } from "bun:test";
 import type { Group, Member as Seen } from "../../../src/cli/group.ts";
 import { recoveryAdvice } from "../../../src/cli/status/advice.ts";
-import { votersOf } from "../../../src/cli/status/recovery.ts";
+import { rolledBackOf, votersOf } from "../../../src/cli/status/recovery.ts";
 import { readinessFields, statusFields } from "../../../src/http/admin/status.ts";
-import { KeptStorages } from "../../support/kept-storages.ts";
+import { Disk } from "../../simulation/world/disk.ts";
 import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { FULL_SUITE } from "../../support/tier.ts";
 import { putAt } from "../../support/writes.ts";
 
-type Fate = "up" | "down" | "emptied" | "disk failed";
+type Fate = "up" | "down" | "emptied" | "disk failed" | "rolled back";
 
 interface Setup {
   readonly nodes: number;
@@ -22,40 +21,53 @@ interface Setup {
   readonly automatic: boolean;
 }
 
-const newDirectory = temporaryDirectories(FAST_ROOT);
+const PROCESS = { alive: true, spend() {}, kill() {} };
 /** Long enough for every election and admission that can happen without help. */
 const SETTLE_MS = 8_000;
 
 class Scenario {
   readonly cluster: MemoryCluster;
   readonly members: readonly Member[];
-  readonly #disks: KeptStorages | undefined;
+  readonly #disks = new Map<string, Disk>();
 
   constructor({ nodes, writeQuorum, durable, automatic }: Setup) {
-    this.#disks = durable ? new KeptStorages(newDirectory()) : undefined;
     this.cluster = new MemoryCluster({
       ...{ followers: nodes - 1, writeQuorum },
       ...(automatic && { failoverMs: 2_000 }),
-      ...(this.#disks && { createStorage: this.#disks.create }),
+      ...(durable && { createStorage: (id: string) => this.#diskOf(id).open(PROCESS) }),
+      createFile: (id, name) => this.#diskOf(id).createFile(name),
     });
     this.members = [this.cluster.leader, ...this.cluster.followers];
+  }
+
+  #diskOf(id: string): Disk {
+    if (!this.#disks.has(id)) this.#disks.set(id, new Disk());
+    return this.#disks.get(id) as Disk;
   }
 
   /** The first fate is the leader's. */
   async suffer(fates: readonly Fate[]): Promise<void> {
     const having = (...some: Fate[]) =>
       this.members.filter((_, at) => some.includes(fates[at] ?? "up"));
-    for (const { settings } of having("disk failed")) this.#disks?.fail(settings.nodeId);
-    await this.cluster.outcome(
-      Promise.try(() => this.cluster.write("before", "1")).catch(() => {}),
-    );
-    await this.cluster.clock.runUntil(() => false, 100);
-    for (const member of having("down", "emptied")) member.stop();
-    for (const member of having("emptied")) {
-      this.#disks?.lose(member.settings.nodeId);
+    const diskOf = ({ settings }: Member) => this.#diskOf(settings.nodeId);
+    const replacements = new Map([
+      ...having("rolled back").map((member) => [member, diskOf(member).copy()] as const),
+      ...having("emptied").map((member) => [member, new Disk()] as const),
+    ]);
+    await this.#tryToWrite();
+    for (const member of having("disk failed")) diskOf(member).conditions.full = true;
+    await this.#tryToWrite();
+    for (const member of [...having("down"), ...replacements.keys()]) member.stop();
+    for (const [member, disk] of replacements) {
+      this.#disks.set(member.settings.nodeId, disk);
       member.start();
     }
     await this.settle();
+  }
+
+  async #tryToWrite(): Promise<void> {
+    await this.cluster.outcome(Promise.try(() => this.cluster.write("a", "1")).catch(() => {}));
+    await this.cluster.clock.runUntil(() => false, 1_000);
   }
 
   async settle(): Promise<void> {
@@ -83,13 +95,19 @@ class Scenario {
     for (const command of commands) {
       if (command.includes("--force")) {
         const unforced = this.#run(command.replace(/ --force.*/, ""));
-        expect(await unforced.then(() => `needless: ${command}`).catch(() => "")).toBe("");
+        if (
+          await unforced.then(
+            () => true,
+            () => false,
+          )
+        )
+          throw new Error(`needless: ${command}`);
       }
       await this.#run(command);
       await this.settle();
     }
     // With a quorum of 0, a write would succeed even if an empty node were still shut out.
-    if (lowers) expect(this.group.members.filter(isShutOut).map(({ url }) => url)).toEqual([]);
+    if (lowers && this.group.members.some(isShutOut)) throw new Error("a node is still empty");
     const leader = this.#serviceAt(this.group.leader?.address);
     await this.cluster.outcome(putAt(leader, "after", "1"));
   }
@@ -113,7 +131,6 @@ class Scenario {
 
   [Symbol.dispose](): void {
     for (const member of this.members) if (member.running) member.stop();
-    this.#disks?.closeAll();
   }
 }
 
@@ -138,21 +155,28 @@ const SETUPS = (FULL_SUITE ? [2, 3, 4, 5] : [3])
     ),
   )
   .filter(({ nodes, writeQuorum, durable }) => {
-    // Runs with files are ten times slower.
+    // Disks multiply the combinations, so most sizes have them only at the default quorum.
     return !durable || writeQuorum === Math.floor(nodes / 2) || (FULL_SUITE && nodes <= 3);
   });
 
 test.each(SETUPS)("the advice restores writes: %j", async (setup) => {
   const fates: Fate[] = ["up", "down", "emptied"];
-  if (setup.durable && setup.nodes <= 3) fates.push("disk failed");
+  if (setup.durable && setup.nodes <= 3) fates.push("disk failed", "rolled back");
   const failures: string[] = [];
   for (const ofLeader of fates) {
     for (const ofFollowers of combinations(fates, setup.nodes - 1)) {
       using scenario = new Scenario(setup);
       await scenario.cluster.start();
       await scenario.suffer([ofLeader, ...ofFollowers]);
-      if (votersOf(scenario.group.members).length === 0) continue;
-      await scenario.followAdvice().catch((error: Error) => {
+      const { members } = scenario.group;
+      if (votersOf(members).length + rolledBackOf(members).length === 0) continue;
+      const known = rolledBackOf(members).length;
+      const followed = scenario.followAdvice().catch(async (error: Error) => {
+        // Without FAILOVER_TIMEOUT, the election may be the first contact that reveals a rollback.
+        if (rolledBackOf(scenario.group.members).length <= known) throw error;
+        await scenario.followAdvice();
+      });
+      await followed.catch((error: Error) => {
         failures.push(`leader ${ofLeader}, followers ${ofFollowers}: ${error.message}`);
       });
     }
