@@ -319,10 +319,10 @@ describe("alerts of a single node", () => {
         ...{ kvnode_memory_limit_bytes: 1_000, kvnode_memory_used_bytes: 550 },
         ...{ process_resident_memory_bytes: 600, kvnode_storage_commit_seconds_count: 0 },
       });
-      const healthy = { scrape: real, minutes: 60 };
+      const healthy = { scrape: real, minutes: 1 };
       type Values = Record<string, number>;
-      const at = (values: Values, minutes = 20) => ({ scrape: adjusted(real, values), minutes });
-      const rising = (values: Values, minutes = 20) => ({ ...at(values, minutes), since: real });
+      const at = (values: Values, minutes = 16) => ({ scrape: adjusted(real, values), minutes });
+      const rising = (values: Values, minutes = 16) => ({ ...at(values, minutes), since: real });
       const commits = (seconds: number) =>
         rising({
           kvnode_storage_commit_seconds_count: 1,
@@ -332,10 +332,10 @@ describe("alerts of a single node", () => {
       const longStall = { ...stall, kvnode_event_loop_longest_stall_seconds: 3 };
       const cases: [alerts: string[], ...Phase[]][] = [
         // A single import is not a trend, and a single stall is not a pattern.
-        [[], at({ kvnode_memory_used_bytes: 790 }, 60)],
+        [[], at({}, 20), at({ kvnode_memory_used_bytes: 790 }, 35)],
         [[], at(longStall, 1), at(stall)],
         [[], commits(0.04)],
-        [["MemoryFilling"], rising({ kvnode_memory_used_bytes: 551 }, 60)],
+        [["MemoryFilling"], rising({ kvnode_memory_used_bytes: 551 }, 25)],
         [["MemoryHigh"], at({ kvnode_memory_used_bytes: 810 })],
         [["MemoryAboveLimit"], at({ process_resident_memory_bytes: 1_300 })],
         [["OutOfMemory"], at({ kvnode_out_of_memory_total: 1 }, 1)],

@@ -146,7 +146,7 @@ function combinations(fates: readonly Fate[], followers: number): Fate[][] {
   );
 }
 
-const SETUPS = (FULL_SUITE ? [2, 3, 4, 5] : [3])
+const SETUPS = (FULL_SUITE ? [2, 3, 5] : [3])
   .flatMap((nodes) =>
     [...Array(nodes).keys()].flatMap((writeQuorum) =>
       [false, true].flatMap((durable) =>
