@@ -11,8 +11,10 @@ import type { Clock } from "./clock.ts";
 
 /** Memory is collected at this multiple of the limit, which leaves room for a burst below 1.25. */
 const CEILING = 1.1;
+/** Above this multiple, the data itself does not fit, and collecting again would only cost time. */
+const HOPELESS = 1.25;
 /** The pause after a collection that did not get below the ceiling, as a multiple of its length. */
-const REST_PER_FAILURE = 99;
+const REST = { near: 4, hopeless: 99 };
 
 export interface ResidentLimitParts {
   readonly limitBytes: number;
@@ -36,10 +38,11 @@ export class ResidentLimit {
     const startedAtMs = clock.nowMs();
     if (startedAtMs < this.#restUntilMs || residentBytes() <= ceilingBytes) return;
     (this.#parts.collect ?? collect)();
-    // The data itself may be above the limit, and collecting again would only cost time.
-    if (residentBytes() > ceilingBytes) {
+    const leftBytes = residentBytes();
+    if (leftBytes > ceilingBytes) {
+      const rest = leftBytes > HOPELESS * limitBytes ? REST.hopeless : REST.near;
       const endedAtMs = clock.nowMs();
-      this.#restUntilMs = endedAtMs + (endedAtMs - startedAtMs) * REST_PER_FAILURE;
+      this.#restUntilMs = endedAtMs + (endedAtMs - startedAtMs) * rest;
     }
   }
 }

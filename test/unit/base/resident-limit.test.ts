@@ -27,6 +27,11 @@ test("memory is collected each time it is well above the limit", () => {
   expect([growTo(105), growTo(115), growTo(115)]).toEqual([0, 1, 2]);
 });
 
+test("a collection that frees too little is repeated after a short pause", () => {
+  const growTo = processWith(112);
+  expect([growTo(115), growTo(120, 20), growTo(120, 20)]).toEqual([1, 1, 2]);
+});
+
 test("a process whose data exceeds the limit collects only rarely", () => {
   const growTo = processWith(200);
   expect([growTo(210), growTo(220, 500), growTo(220, 500)]).toEqual([1, 1, 2]);
