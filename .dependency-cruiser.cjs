@@ -41,8 +41,8 @@ const PURE_BASE =
 const PURE_REPLICATION =
   "^src/replication/(" +
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
-  "clock/reports|" +
-  "follower/(follower|before|changes|incoming|room|watermark|holding)|" +
+  "clock/reports|membership/steps|" +
+  "follower/(follower|before|changes|incoming|room|sorted-staging|watermark|holding)|" +
   "tombstone-(dropper|limits)|" +
   "rollback/(positions|history|missing-writes)|" +
   "election/(preference|vote-count|votes|state-merge))\\.ts$";

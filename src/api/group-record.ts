@@ -5,31 +5,23 @@
  * Within one incarnation, `promised`, `led` and `synced` only increase. So do the watermarks,
  * except when the replica adopts another leader's state.
  */
-import type { Version } from "../entries/version.ts";
+import type { IncarnationRecord } from "../entries/incarnation-record.ts";
 
-/**
- * A member's incarnation ID, as recorded by another member. The version orders these records: it is
- * the epoch of the admitting leader and the number of that admission. A candidate that lost its
- * data has its own incarnation recorded, with its epoch and sequence 0.
- */
-export interface IncarnationRecord extends Version {
-  /** The member's position in the group, or its worker's number. */
-  readonly slot: number;
-  /** The member's incarnation ID. */
-  readonly incarnation: string;
-}
+export type { IncarnationRecord };
 
 /** The properties that are fixed when a group is created. They are the same on every member. */
 export interface GroupIdentity {
   /** A random ID that distinguishes this group from another with the same members. */
   readonly groupId: string;
   /**
-   * The members' URLs. Without a controller, a node's index is its slot, slot 0 was the first
-   * leader, and the slots never change. With one, these are the last leader's generation.
+   * The first members' URLs. A node's index is its slot, and slot 0 was the first leader. Later
+   * members are in the quorum entry. With a controller, these are the last leader's generation.
    */
   readonly members: readonly string[];
   /** The initial write quorum. A quorum entry (see quorum-entry.ts) overrides it. */
   readonly firstQuorum: number;
+  /** Whether `firstQuorum` was not set explicitly, and so follows the number of voters. */
+  readonly defaultQuorum?: boolean | undefined;
 }
 
 /** What the group clock and a node's wall clock showed at one moment. */

@@ -39,6 +39,16 @@ const HORIZON_BUGS = {
   "horizon-forgotten": "a replica that was built from a snapshot does not inherit its horizon",
 } as const;
 
+/** Bugs in membership changes. */
+const MEMBERSHIP_BUGS = {
+  "two-changes": "a change of members starts before the previous one is complete",
+  "joining-counts": "a new member counts toward the quorum before it has caught up",
+  "joint-skipped": "the quorum is computed from the new members alone as soon as they are proposed",
+  "joint-left-early": "a change completes before a quorum of the new voters holds all writes",
+  "removed-gets-votes": "members vote for a node that was removed",
+  "read-by-one-half": "during a change of members, only the new voters confirm a read",
+} as const;
+
 /** Bugs in preconditions, batches, TTLs, idempotency keys and watches. */
 const TRANSACTION_BUGS = {
   "decided-on-uncommitted": "preconditions and batches are evaluated against uncommitted writes",
@@ -105,6 +115,7 @@ export const CLUSTER_BUGS = {
 export const INJECTED_BUGS = {
   ...GROUP_BUGS,
   ...HORIZON_BUGS,
+  ...MEMBERSHIP_BUGS,
   ...TRANSACTION_BUGS,
   ...BARRIER_BUGS,
   ...ENGINE_BUGS,

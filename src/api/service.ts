@@ -11,6 +11,7 @@ import type { ListOptions } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
 import type { BarrierReader, Freshness } from "./freshness.ts";
 import type { Held, HoldCall } from "./hold.ts";
+import type { MemberService } from "./members.ts";
 import type { NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "./watch.ts";
@@ -130,6 +131,8 @@ export interface KvService {
    * the next write. Workers of a partitioned cluster do not implement it.
    */
   traceWrite?(): WriteTrace | undefined;
+  /** Absent on workers, whose replicas the controller assigns. */
+  readonly members?: MemberService;
   config(): LabConfig;
   /**
    * Leader only (else `not_leader`). The change is atomic; `invalid_request` names an invalid

@@ -59,6 +59,8 @@ export interface NodeStatus extends ReplicaUpkeep {
 
 /** A leader's view of one follower. */
 export interface FollowerStatus {
+  /** Set if it does not count toward the write quorum, because it is joining or read-only. */
+  readonly learner?: boolean;
   readonly node: string;
   readonly address: string;
   readonly connected: boolean;

@@ -131,6 +131,10 @@ const OF_NODES_AND_WORKERS = {
     "A follower is sent no data, because it would exceed its MAX_MEMORY. Raise that to at least " +
     "`neededBytes`, or delete keys.",
   "follower.resumed": "The data fits in a paused follower again, and it is catching up.",
+  "member.promoted": "A new member has caught up and becomes a voter.",
+  "member.demoted": "A member that is being removed stops being a voter.",
+  "member.moved": "A member has returned at another address.",
+  "member.removed": "This node was removed from its group, and can be stopped.",
   "follower.stale":
     "This follower missed deletes whose tombstones are purged, so it is rebuilt from a snapshot.",
   "follower.admitted": "An empty follower was admitted and is being brought up to date.",

@@ -1,6 +1,7 @@
 /** Applies defaults and runs the checks that involve more than one setting. */
 
 import { join, resolve } from "node:path";
+import { DEFAULT_WRITE_QUORUM, defaultWriteQuorum } from "../base/default-quorum.ts";
 import { formatDuration } from "../base/duration.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import { defaultAddress } from "./address.ts";
@@ -22,7 +23,6 @@ import type { Parsed, Resolved } from "./table.ts";
 const MIB = 1024 ** 2;
 const DEFAULT_PORT = 5000;
 /** A group's quorum counts followers. A partition's counts replicas, including the primary. */
-const DEFAULT_QUORUM = 3;
 const DEFAULT_REPLICA_QUORUM = 2;
 const DEFAULT_PARTITIONS = 64;
 const DEFAULT_REPLICAS = 3;
@@ -84,6 +84,7 @@ function resolveGroupNode(
     settings: {
       ...{ role, ...common, ...replicaSettings.settings },
       ...{ followers, members: parsed.MEMBERS, writeQuorum: quorum.value },
+      defaultQuorum: parsed.WRITE_QUORUM === undefined,
       ...{ failoverMs: parsed.FAILOVER_TIMEOUT, readLevel: parsed.READ_LEVEL },
     },
     notes: { ...replicaSettings.notes, WRITE_QUORUM: quorum.note },
@@ -180,8 +181,8 @@ function resolveQuorum(
   followers: number,
   { WRITE_QUORUM: requested, FAILOVER_TIMEOUT: failoverMs }: Parsed,
 ): Quorum<number> {
-  // Half the nodes, so that writes continue when a minority is lost, with or without the leader.
-  const byDefault = failoverMs === undefined ? DEFAULT_QUORUM : Math.floor((followers + 1) / 2);
+  const byDefault =
+    failoverMs === undefined ? DEFAULT_WRITE_QUORUM : defaultWriteQuorum(followers + 1, true);
   const value = requested ?? byDefault;
   if (role === "follower" || value <= followers) return { value, note: "" };
   if (requested !== undefined) {
@@ -190,7 +191,7 @@ function resolveQuorum(
         `${followers}, the number of followers in FOLLOWERS.`,
     );
   }
-  const note = ` (the default ${DEFAULT_QUORUM} exceeds the number of followers)`;
+  const note = ` (the default ${DEFAULT_WRITE_QUORUM} exceeds the number of followers)`;
   return { value: followers, note };
 }
 

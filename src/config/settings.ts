@@ -76,6 +76,8 @@ export interface GroupNodeSettings extends CommonSettings, ReplicaSettings {
   readonly role: "leader" | "follower";
   /** Distinct `http://host:port` addresses. A follower ignores its own list. */
   readonly followers: readonly string[];
+  /** Whether WRITE_QUORUM is unset. */
+  readonly defaultQuorum: boolean;
   /** The current addresses of all members. If undefined, the stored addresses apply. */
   readonly members?: readonly string[] | undefined;
   /** How many followers must acknowledge a write. On a leader, at most the number of followers. */

@@ -5,7 +5,8 @@
  * Integers are assigned to the members round-robin: with six members, slot 0 leads in 1, 7, 13 …,
  * and slot 1 in 2, 8, 14 …. A node that loses its data forgets the epochs it has used and might
  * reuse one, so a candidate adds a random 24-bit fraction. The node that bootstraps a group needs
- * no fraction, because the group has no earlier epoch.
+ * no fraction, because the group has no earlier epoch. The fraction also separates candidates that
+ * disagree about the members, or whose slots are a multiple of EPOCH_MODULUS apart.
  *
  * In a partitioned cluster, the controller assigns each integer (a generation) to one node, and the
  * candidate chooses only the fraction.
@@ -18,6 +19,9 @@
 
 /** The time of epoch 1, 2026-12-01. No group with a clock-based first epoch is older. */
 export const FIRST_EPOCH_MS = 1_796_083_200_000;
+
+/** How many integers are dealt in one round once a group's members have changed. */
+export const EPOCH_MODULUS = 32;
 
 /** Every epoch is a multiple of 1 / FRACTION_STEPS. */
 export const FRACTION_STEPS = 2 ** 24;

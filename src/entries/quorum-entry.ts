@@ -18,6 +18,7 @@
  * second step. A new leader can't, because it does not know whether that step happened somewhere.
  */
 import type { Entry } from "./entry.ts";
+import type { Membership } from "./membership.ts";
 
 /** Clients can't address it, as keys are never empty. Listings, counts and digests exclude it. */
 export const QUORUM_KEY = "";
@@ -29,10 +30,13 @@ export interface QuorumState {
   readonly elections: number;
   /** The requested quorum. Once the change is complete, all three numbers are equal. */
   readonly target: number;
+  /** The members that these numbers refer to, if they have ever changed. */
+  readonly membership?: Membership | undefined;
 }
 
 /** The names in the entry's value, which are part of the file format and the protocol. */
-type StoredQuorum = Record<"writes" | "takeovers" | "target", number>;
+type StoredQuorum = Record<"writes" | "takeovers" | "target", number> &
+  Pick<QuorumState, "membership">;
 
 /** A quorum that is not being changed. */
 export function stableQuorum(followers: number): QuorumState {
@@ -62,8 +66,13 @@ export function isStable({ writes, elections, target }: QuorumState): boolean {
 }
 
 /** Encodes the value of the entry at QUORUM_KEY. */
-export function quorumToValue({ writes, elections, target }: QuorumState): string {
-  return JSON.stringify({ writes, takeovers: elections, target } satisfies StoredQuorum);
+export function quorumToValue({ writes, elections, target, membership }: QuorumState): string {
+  return JSON.stringify({
+    writes,
+    takeovers: elections,
+    target,
+    membership,
+  } satisfies StoredQuorum);
 }
 
 /** Decodes the quorum entry. Without one, it returns the group's initial quorum. */
@@ -71,6 +80,6 @@ export function quorumOf(entry: Entry | undefined, firstQuorum: number): QuorumS
   if (entry?.value === undefined) {
     return stableQuorum(firstQuorum);
   }
-  const { writes, takeovers, target } = JSON.parse(entry.value) as StoredQuorum;
-  return { writes, elections: takeovers, target };
+  const { writes, takeovers, target, membership } = JSON.parse(entry.value) as StoredQuorum;
+  return { writes, elections: takeovers, target, ...(membership && { membership }) };
 }

@@ -23,7 +23,7 @@ import type { Replica } from "../entries/replica.ts";
 import { ClockKeeper } from "./clock/clock-keeper.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 import type { VoteState } from "./election/vote-count.ts";
-import { see, withIncarnationRecords } from "./election/votes.ts";
+import { newestIncarnationRecords, see, withIncarnationRecords } from "./election/votes.ts";
 import type { Shown } from "./follower/before.ts";
 import { GroupFollower } from "./follower/group-follower.ts";
 import type { Holding } from "./follower/holding.ts";
@@ -32,6 +32,7 @@ import type { Journal, Participant } from "./journal.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 import type { LabSettings } from "./leader/leadership.ts";
 import type { LinkPool } from "./links/link-pool.ts";
+import { Roster } from "./membership/roster.ts";
 import type { Memory } from "./memory.ts";
 import type { HelloMessage } from "./messages.ts";
 import type { Pace } from "./pace.ts";
@@ -52,7 +53,11 @@ export interface GroupOptions extends TombstoneLimitsOptions {
   readonly copy: number;
   /** Set if this node bootstraps the group. `members` lists all URLs, this node's first. */
   readonly bootstrap:
-    | { readonly members: readonly string[]; readonly writeQuorum: number }
+    | {
+        readonly members: readonly string[];
+        readonly writeQuorum: number;
+        readonly defaultQuorum?: boolean | undefined;
+      }
     | undefined;
   readonly stored: StoredGroup | undefined;
   /** The stored data of this group belongs to an older replica number and must be discarded. */
@@ -112,6 +117,7 @@ export class GroupState {
   #follower: GroupFollower;
   #assigned: GroupAssignment | undefined;
   #afterwards: (() => void)[] = [];
+  readonly roster: Roster = new Roster(this);
   readonly losses = new PossibleLosses();
   readonly lostWrites: LostWrites = new LostWrites(this);
 
@@ -211,7 +217,8 @@ export class GroupState {
   learnPositions({ groupId, members: heard }: KnownPositions): void {
     const { record } = this;
     const known = record.positions?.groupId === groupId ? record.positions.members : [];
-    const members = mergePositions(known, heard, 2 * (record.identity?.members ?? heard).length);
+    const size = Math.max(this.roster.members.length, record.identity ? 0 : heard.length);
+    const members = mergePositions(known, heard, 2 * size);
     if (members !== known) {
       this.update({ ...record, positions: { groupId, members } });
     }
@@ -251,6 +258,8 @@ export class GroupState {
     const { incarnation, before, led, incarnationRecords, forcedEpoch } = this.record;
     const { slot, history = [], rolledBack } = this.record;
     const positions = this.knownPositions?.members ?? [];
+    const { quorum } = this;
+    const inherited = quorum.membership?.incarnationRecords;
     return {
       blank: epoch === 0,
       incarnation,
@@ -262,8 +271,11 @@ export class GroupState {
       sequence: Math.max(replica.newest, watermark),
       forcedEpoch,
       horizon: replica.horizon,
-      quorum: this.quorum,
-      incarnationRecords,
+      quorum,
+      incarnationRecords:
+        inherited === undefined
+          ? incarnationRecords
+          : newestIncarnationRecords([...incarnationRecords, ...inherited]),
       provenance: slot < 0 ? undefined : { slot, positions, history, rolledBack },
     };
   }

@@ -16,7 +16,7 @@ import { type BodyBytes, expiryAt } from "../entries/body.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import { METADATA_KEY } from "../entries/group-metadata.ts";
-import type { QuorumState } from "../entries/quorum-entry.ts";
+import { QUORUM_KEY, type QuorumState } from "../entries/quorum-entry.ts";
 import {
   type ReadEntry,
   type ReadPurpose,
@@ -37,6 +37,8 @@ import type { Participant } from "./journal.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 import type { Link } from "./links/network.ts";
 import type { PeerLinks } from "./links/peer-links.ts";
+import { moveMembers } from "./members.ts";
+import type { Roster } from "./membership/roster.ts";
 import type { DialerMessage, StateMessage } from "./messages.ts";
 import { Contact } from "./watching/contact.ts";
 import { Feed, type FeedSource } from "./watching/feed.ts";
@@ -93,6 +95,30 @@ export class Group implements Participant {
 
   get replica(): Replica {
     return this.#state.replica;
+  }
+
+  get roster(): Roster {
+    return this.#state.roster;
+  }
+
+  get hasQuorumEntry(): boolean {
+    return this.replica.get(QUORUM_KEY) !== undefined;
+  }
+
+  /** Applies MEMBERS to a stored group. */
+  moveMembers(members: readonly string[]): void {
+    const state = this.#state;
+    const { address, logger } = state.options;
+    const { recorded } = state.roster;
+    const result = recorded
+      ? state.roster.configure(members, recorded)
+      : moveMembers(state.record, { members, address });
+    if (typeof result === "string") {
+      logger.warn("settings.differ", { reason: result });
+    } else if (result !== undefined && result !== state.record) {
+      state.update(result);
+      state.schedule();
+    }
   }
 
   get blank(): boolean {
@@ -304,6 +330,7 @@ export class Group implements Participant {
     this.#memoryReports.send(this.#countedBytes, true);
     const { tombstoneLimits, options, holding } = this.#state;
     tombstoneLimits.tick(options.clock.nowMs(), holding.commitWatermark);
+    this.roster.tick();
     this.#roles.tick();
     this.#contact.check();
     if (this.cutOff) {
@@ -387,6 +414,9 @@ export class Group implements Participant {
 
   /** Handles a member's state that arrived outside of any campaign. */
   overheard(message: StateMessage): void {
+    if (message.identity?.groupId === this.record.identity?.groupId) {
+      this.roster.hear(message.voteState.quorum.membership);
+    }
     this.#roles.checkForRollback(message);
   }
 

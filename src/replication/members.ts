@@ -27,15 +27,15 @@ export function inPlace(addresses: readonly string[]): readonly Member[] {
  * node for a while, so the slot of this node's own advertised address takes precedence.
  */
 export function ownSlot(
-  members: readonly string[],
+  members: readonly Member[],
   slot: number,
   addresses: { readonly address: string; readonly dialer: string },
 ): number {
   const { address, dialer } = addresses;
-  const place = members.indexOf(address);
+  const place = members.find((member) => member.address === address)?.slot ?? -1;
+  const dialed = members.find((member) => member.slot === slot)?.address ?? "";
   // Without ADDRESS, every node advertises the same loopback address.
-  const isConfigured =
-    address !== dialer && (!isLoopback(address) || isLoopback(members[slot] ?? ""));
+  const isConfigured = address !== dialer && (!isLoopback(address) || isLoopback(dialed));
   return place >= 0 && isConfigured ? place : slot;
 }
 
@@ -81,6 +81,11 @@ export function configuredMembers(
 /** Returns advice for members that have moved, as part of a sentence. */
 export function howToMove(members: readonly string[]): string {
   return `start each node of the group once with MEMBERS=${members.join(",")}`;
+}
+
+/** Returns the command that adds the node at this address to the group of these members. */
+export function howToJoin(members: readonly string[], address: string): string {
+  return `kvnode member add ${address} --node ${members[0]}`;
 }
 
 /** The settings of a group, either configured on a node or stored in the group. */

@@ -15,6 +15,7 @@ import type {
   KnownPositions,
 } from "../api/group-record.ts";
 import type { Entry } from "../entries/entry.ts";
+import type { Membership } from "../entries/membership.ts";
 import type { FetchedPage } from "./election/state-merge.ts";
 import type { VoteState } from "./election/vote-count.ts";
 import type { Building, Compared, Comparison } from "./follower/holding.ts";
@@ -102,6 +103,9 @@ interface OfEpoch {
 /** Announces the sender as the leader of this epoch. Answered by `state`. */
 export interface LeadMessage extends OfEpoch {
   readonly type: "lead";
+  /** The leader's slot, and the members if they have ever changed. Absent in protocol 3. */
+  readonly leaderSlot?: number | undefined;
+  readonly membership?: Membership | undefined;
   readonly identity: GroupIdentity;
   /** The receiver's slot. */
   readonly slot: number;
@@ -149,9 +153,26 @@ export interface PositionsMessage extends OfEpoch {
   readonly positions: KnownPositions;
 }
 
+/** Asks a follower to campaign at once, because its leader is being removed. It has no answer. */
+export interface CampaignMessage extends OfEpoch {
+  readonly type: "campaign";
+}
+
+/** Tells a member that the sender has moved to the address in its `hello`. It has no answer. */
+export interface AnnounceMessage {
+  readonly type: "announce";
+  readonly group: number;
+  readonly groupId: string;
+  /** The sender's slot and incarnation. */
+  readonly slot: number;
+  readonly incarnation: string;
+}
+
 /** Requests a vote in this epoch. Answered by `vote` or `fenced`. */
 export interface RequestVoteMessage extends OfEpoch {
   readonly type: "requestVote";
+  /** See LeadMessage. */
+  readonly membership?: Membership | undefined;
   readonly identity: GroupIdentity;
   /** The receiver's slot. */
   readonly slot: number;
@@ -299,6 +320,8 @@ export type DialerMessage =
   | PreVoteMessage
   | LeadMessage
   | UpgradedMessage
+  | CampaignMessage
+  | AnnounceMessage
   | PositionsMessage
   | RequestVoteMessage
   | FetchMessage

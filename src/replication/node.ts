@@ -30,7 +30,8 @@ import { Builds, instanceOf } from "./links/builds.ts";
 import { LinkPool } from "./links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "./links/network.ts";
 import { SILENCE_MAX_MS } from "./links/peer-connection.ts";
-import { moveMembers } from "./members.ts";
+import { type Probed, probe } from "./membership/probe.ts";
+import { REMOVED } from "./membership/roster.ts";
 import { Memory, type MemorySettings } from "./memory.ts";
 import type { HelloMessage } from "./messages.ts";
 import { Pace } from "./pace.ts";
@@ -57,6 +58,8 @@ export interface NodeSettings extends MemorySettings, TombstoneSettings {
   readonly members?: readonly string[] | undefined;
   /** The initial write quorum of a new group. */
   readonly writeQuorum: number;
+  /** Whether `writeQuorum` is the default, which follows the number of voters. */
+  readonly defaultQuorum?: boolean | undefined;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
   readonly replicationTimeoutMs: number;
@@ -168,25 +171,19 @@ export class Node {
       const members = [address, ...settings.followers];
       this.#add(ONLY_GROUP, {
         copy: 0,
-        bootstrap: role === "leader" ? { members, writeQuorum } : undefined,
-        stored: this.#moved(this.#takeStored(ONLY_GROUP)),
+        bootstrap:
+          role === "leader"
+            ? { members, writeQuorum, defaultQuorum: settings.defaultQuorum }
+            : undefined,
+        stored: this.#takeStored(ONLY_GROUP),
       });
+      if (settings.members !== undefined) this.group.moveMembers(settings.members);
     }
   }
 
-  /** Applies MEMBERS to the stored group. The new addresses are stored with the first turn. */
-  #moved(stored: StoredGroup | undefined): StoredGroup | undefined {
-    const { members, address } = this.settings;
-    if (stored === undefined || members === undefined) {
-      return stored;
-    }
-    const record = moveMembers(stored.record, { members, address });
-    if (typeof record === "string") {
-      this.#parts.logger.warn("settings.differ", { reason: record });
-      return stored;
-    }
-    this.journal.schedule(once({ group: stored.group, record }));
-    return { ...stored, record };
+  /** Asks the node at this address for its state, before it is added to the group. */
+  probe(address: string): Promise<Probed> {
+    return probe(address, { ...this.#parts, hello: this.#hello });
   }
 
   /** The only group of a node that is not a worker. */
@@ -211,7 +208,8 @@ export class Node {
 
   /** Why this follower's data may be stale, if it may be. */
   get warning(): string | undefined {
-    return this.notMember ?? this.#leaderless.warning;
+    const isRemoved = this.settings.role !== "worker" && this.group.roster.removed;
+    return isRemoved ? REMOVED : (this.notMember ?? this.#leaderless.warning);
   }
 
   /**
@@ -383,7 +381,7 @@ export class Node {
   }
 
   #lookForLeader(): void {
-    if (this.settings.role === "worker") {
+    if (this.settings.role === "worker" || this.group.roster.removed) {
       return;
     }
     const { clock, logger } = this.#parts;

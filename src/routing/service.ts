@@ -25,7 +25,7 @@ export type Ranges = Pick<KvService, "list" | "watch" | "moment">;
 
 /** The requests about the node itself. */
 export type Admin = Required<Omit<KvService, keyof Service | keyof Ranges | Optional>>;
-type Optional = "here" | "copies" | "partitioned" | "readBarrier" | "traceWrite";
+type Optional = "here" | "copies" | "partitioned" | "readBarrier" | "traceWrite" | "members";
 
 const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
   writes: false,

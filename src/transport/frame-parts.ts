@@ -12,6 +12,7 @@ import type {
 import {
   COUNT,
   type Codec,
+  constant,
   EPOCH,
   FLAG,
   FrameError,
@@ -25,8 +26,9 @@ import {
 import { SEALED_ENTRY } from "../compat/protocol-3.ts";
 import { isValidBody } from "../entries/body.ts";
 import type { Entry } from "../entries/entry.ts";
+import { isMembership, type Membership } from "../entries/membership.ts";
 import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
-import { QUORUM_KEY } from "../entries/quorum-entry.ts";
+import { QUORUM_KEY, type QuorumState } from "../entries/quorum-entry.ts";
 import type { Provenance, VoteState } from "../replication/election/vote-count.ts";
 import type { Building } from "../replication/follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "../replication/leader/progress.ts";
@@ -87,11 +89,34 @@ function validated({ write, read }: Codec<Entry>): Codec<Entry> {
  * The quorum entry is validated here, because every node parses it whenever it reports its state.
  */
 function isQuorum(value: string | undefined): boolean {
-  const match = /^\{"writes":(\d{1,2}),"takeovers":(\d{1,2}),"target":(\d{1,2})\}$/.exec(
-    value ?? "",
-  );
-  return match !== null && Number(match[2]) <= Number(match[1]);
+  const match = QUORUM_VALUE.exec(value ?? "");
+  const hasValidMembers = match?.[4] === undefined || membershipIn(match[4]) !== undefined;
+  return match !== null && Number(match[2]) <= Number(match[1]) && hasValidMembers;
 }
+
+const QUORUM_VALUE =
+  /^\{"writes":(\d{1,2}),"takeovers":(\d{1,2}),"target":(\d{1,2})(?:,"membership":(.+))?\}$/s;
+
+function membershipIn(json: string): Membership | undefined {
+  try {
+    const value: unknown = JSON.parse(json);
+    return isMembership(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The same JSON as in the quorum entry. */
+export const MEMBERSHIP = optional<Membership>({
+  write: (to, membership) => to.text(JSON.stringify(membership)),
+  read(from) {
+    const membership = membershipIn(from.text());
+    if (membership === undefined) {
+      throw new FrameError("a membership is invalid");
+    }
+    return membership;
+  },
+});
 
 /** A list of entries, in the current protocol or in the old one. */
 export const ENTRIES = list(validated(ENTRY), SMALLEST_ENTRY_BYTES);
@@ -112,18 +137,24 @@ const KEY: Codec<string> = {
 /** A list of keys or other short strings. */
 export const TEXTS = list(KEY, SMALLEST_TEXT_BYTES);
 
-const ANY_IDENTITY = fields<GroupIdentity>({ groupId: NAME, members: TEXTS, firstQuorum: UINT32 });
+const IDENTITY_FIELDS = { groupId: NAME, members: TEXTS, firstQuorum: UINT32 };
 
-export const IDENTITY: Codec<GroupIdentity> = {
-  write: ANY_IDENTITY.write,
-  read(from) {
-    const identity = ANY_IDENTITY.read(from);
-    if (identity.firstQuorum >= Math.max(1, identity.members.length)) {
-      throw new FrameError("the quorum is larger than its group");
-    }
-    return identity;
-  },
-};
+function identityOf(defaultQuorum: Codec<boolean | undefined>): Codec<GroupIdentity> {
+  const { write, read } = fields<GroupIdentity>({ ...IDENTITY_FIELDS, defaultQuorum });
+  return {
+    write,
+    read(from) {
+      const identity = read(from);
+      if (identity.firstQuorum >= Math.max(1, identity.members.length)) {
+        throw new FrameError("the quorum is larger than its group");
+      }
+      return identity;
+    },
+  };
+}
+
+export const IDENTITY = identityOf(optional(FLAG));
+export const OLD_IDENTITY = identityOf(constant(undefined));
 
 export const INCARNATION_RECORDS = list(
   fields<IncarnationRecord>({ slot: UINT32, incarnation: NAME, epoch: EPOCH, sequence: COUNT }),
@@ -163,6 +194,8 @@ const PROVENANCE = fields<Provenance>({
   ),
 });
 
+const QUORUM_FIELDS = { writes: UINT32, elections: UINT32, target: UINT32 };
+
 /** The fields of a vote in both protocols. */
 const VOTE_FIELDS = {
   blank: FLAG,
@@ -174,13 +207,14 @@ const VOTE_FIELDS = {
   commitWatermark: COUNT,
   sequence: COUNT,
   forcedEpoch: EPOCH,
-  quorum: fields({ writes: UINT32, elections: UINT32, target: UINT32 }),
+  quorum: fields(QUORUM_FIELDS),
   incarnationRecords: INCARNATION_RECORDS,
 };
 
 export const OLD_VOTE_STATE = fields<Omit<VoteState, "horizon" | "provenance">>(VOTE_FIELDS);
 export const VOTE_STATE = fields<VoteState>({
   ...VOTE_FIELDS,
+  quorum: fields<QuorumState>({ ...QUORUM_FIELDS, membership: MEMBERSHIP }),
   horizon: NEW_COUNT,
   provenance: optional(PROVENANCE),
 });

@@ -41,9 +41,11 @@ import {
   IDENTITY,
   INCARNATION_RECORDS,
   KNOWN_POSITIONS,
+  MEMBERSHIP,
   NEW_COUNT,
   OLD_ACK,
   OLD_ENTRIES,
+  OLD_IDENTITY,
   OLD_PAGE,
   OLD_VOTE_STATE,
   PAGE,
@@ -167,6 +169,7 @@ const REQUEST_VOTE = {
 };
 
 const POSITIONS = { positions: optional(KNOWN_POSITIONS) };
+const OLD_MEMBERS = { identity: OLD_IDENTITY, membership: constant(undefined) };
 const NO_POSITIONS = { positions: constant(undefined) };
 
 /** The fields of `state` in both protocols. */
@@ -184,9 +187,15 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   hello: plain("hello", { cluster: NAME, instance: NAME, node: NAME, address: NAME }),
   refuse: plain("refuse", { reason: NAME }),
   preVote: plain("preVote", { ...PRE_VOTE, defers: optional(FLAG), ...POSITIONS }),
-  lead: inEpoch("lead", { ...LEAD, history: optional(HISTORY), ...POSITIONS }),
+  lead: inEpoch("lead", {
+    ...LEAD,
+    history: optional(HISTORY),
+    ...POSITIONS,
+    leaderSlot: optional(UINT32),
+    membership: MEMBERSHIP,
+  }),
   state: inEpoch("state", { ...STATE, upgraded: FLAG, clock: CLOCK }),
-  requestVote: inEpoch("requestVote", { ...REQUEST_VOTE, ...POSITIONS }),
+  requestVote: inEpoch("requestVote", { ...REQUEST_VOTE, ...POSITIONS, membership: MEMBERSHIP }),
   vote: inEpoch("vote", { number: COUNT, voteState: VOTE_STATE, clock: CLOCK }),
   fenced: inEpoch("fenced", { promised: EPOCH }),
   fetch: inEpoch("fetch", { above: COUNT }),
@@ -217,6 +226,8 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   memory: inEpoch("memory", { limitBytes: COUNT, dataBytes: COUNT, replicaBytes: COUNT }),
   pause: inEpoch("pause", { neededBytes: COUNT }),
   positions: inEpoch("positions", { positions: KNOWN_POSITIONS }),
+  campaign: inEpoch("campaign", {}),
+  announce: plain("announce", { group: UINT32, groupId: NAME, slot: UINT32, incarnation: NAME }),
 };
 
 const KINDS = Object.keys(MESSAGES) as readonly Kind[];
@@ -227,12 +238,19 @@ const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
   ...MESSAGES,
   ...withEntries(OLD_ENTRIES),
   preVote: plain("preVote", { ...PRE_VOTE, defers: constant(undefined), ...NO_POSITIONS }),
-  lead: inEpoch("lead", { ...LEAD, history: constant(undefined), ...NO_POSITIONS }),
-  requestVote: inEpoch("requestVote", { ...REQUEST_VOTE, ...NO_POSITIONS }),
+  lead: inEpoch("lead", {
+    ...LEAD,
+    history: constant(undefined),
+    ...NO_POSITIONS,
+    ...OLD_MEMBERS,
+    leaderSlot: constant(undefined),
+  }),
+  requestVote: inEpoch("requestVote", { ...REQUEST_VOTE, ...NO_POSITIONS, ...OLD_MEMBERS }),
   ping: plain("ping", { disk: constant(undefined) }),
   pong: plain("pong", { receivedBytes: COUNT, disk: constant(undefined) }),
   state: inEpoch("state", {
     ...STATE,
+    identity: optional(OLD_IDENTITY),
     voteState: OLD_VOTE_STATE,
     upgraded: constant(false),
     clock: constant(undefined),

@@ -57,7 +57,29 @@ const identity = fc
   });
 const note = { slot: uint32, incarnation: name, epoch, sequence: count };
 const incarnationRecords = fc.array(fc.record(note), { maxLength: 4 });
-const quorum = fc.record({ writes: uint32, elections: uint32, target: uint32 });
+const roles = fc.constantFrom("joining", "voter", "leaving", "removing", "read-only");
+const slots = fc.array(fc.nat(9), { maxLength: 4 });
+const membership = fc.option(
+  fc.record({
+    ...{ revision: fc.nat(9), nextSlot: fc.nat(9), defaultQuorum: fc.boolean() },
+    members: fc
+      .array(fc.record({ address: name, name, role: roles }), { maxLength: 4 })
+      .map((others) =>
+        [{ address: "", name: "", role: "voter" as const }, ...others].map((each, slot) => ({
+          ...each,
+          slot,
+        })),
+      ),
+    outgoing: fc.option(fc.record({ slots, writeQuorum: fc.nat(9) }), { nil: undefined }),
+    ...{
+      formerAddresses: fc.array(name, { maxLength: 2 }),
+      formerNames: fc.array(name, { maxLength: 2 }),
+    },
+    incarnationRecords: fc.constant([]),
+  }),
+  { nil: undefined },
+);
+const quorum = fc.record({ writes: uint32, elections: uint32, target: uint32, membership });
 const clock = fc.option(fc.record({ epoch, clockMs: count, timeOfDayMs: count }), {
   nil: undefined,
 });
@@ -123,6 +145,13 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     ...vouching,
     history: fc.option(history, { nil: undefined }),
     positions,
+    leaderSlot: fc.option(uint32, { nil: undefined }),
+    membership,
+  }),
+  campaign: fc.record({ type: fc.constant("campaign"), ...scope }),
+  announce: fc.record({
+    type: fc.constant("announce"),
+    ...{ group: uint32, groupId: name, slot: uint32, incarnation: name },
   }),
   state: fc.record({
     type: fc.constant("state"),
@@ -148,6 +177,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   positions: fc.record({ type: fc.constant("positions"), ...scope, positions: knownPositions }),
   requestVote: fc.record({
     type: fc.constant("requestVote"),
+    membership,
     positions,
     ...scope,
     identity,

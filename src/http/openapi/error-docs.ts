@@ -136,6 +136,15 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     "This node is stopping and accepts no more writes; try again when it is back.",
     "refused",
   ],
+  unknown_member: ["node9 is not a member; name one of node1 (http://node1:5000).", "refused"],
+  cannot_join: [
+    "The node at http://node4:5000 runs an earlier release; upgrade it first.",
+    "refused",
+  ],
+  change_in_progress: [
+    "The write quorum is still being changed; wait for that, or set it back with kvnode quorum.",
+    "refused",
+  ],
   out_of_memory: [
     "The node leader has reached its MAX_MEMORY of 2GiB; delete keys or raise MAX_MEMORY.",
     "refused",

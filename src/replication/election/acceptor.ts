@@ -7,11 +7,13 @@
 import type { GroupIdentity } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { generationOf } from "../../entries/epoch.ts";
+import { isRemoved } from "../../entries/membership.ts";
 import type { FlowMessage } from "../follower/group-follower.ts";
 import type { GroupState } from "../group-state.ts";
 import type { Link } from "../links/network.ts";
-import { ownSlot } from "../members.ts";
+import { inPlace, ownSlot } from "../members.ts";
 import type {
+  AnnounceMessage,
   BarrierMessage,
   DialerMessage,
   FetchMessage,
@@ -70,6 +72,15 @@ export class Acceptor {
         return;
       case "recordIncarnation":
         this.#onRecordIncarnation(link, message);
+        return;
+      case "campaign":
+        if (this.#state.follower.leadership?.link === link) {
+          // The leader's last entries may be in this turn's inbox.
+          this.#state.afterwards(() => this.#roles.succeed());
+        }
+        return;
+      case "announce":
+        this.#onAnnounce(address, message);
         return;
       case "positions":
         // Group.message has put them into the record.
@@ -130,11 +141,28 @@ export class Acceptor {
     });
   }
 
+  /** A member that is reachable at its known address has not moved. */
+  #onAnnounce(address: string, message: AnnounceMessage): void {
+    const { roster, leader, follower, options } = this.#state;
+    const index = this.#roles.links?.indexOf(message.slot) ?? -1;
+    const isReachable = leader
+      ? leader.followerView(index).connected
+      : follower.leadership !== undefined;
+    if (options.copy === 0 && options.pool.builds.upgraded && !isReachable) {
+      roster.announced(message, address);
+    }
+  }
+
   #onRequestVote(link: Link, address: string, message: RequestVoteMessage): void {
     const { epoch, identity, candidate, incarnation, blank, number } = message;
     const state = this.#state;
     const slot = this.#slotIn(message, address);
     if (this.#isForeign(identity) || isOutside(message)) {
+      return;
+    }
+    if (this.#isRemoved(candidate)) {
+      // The reply tells it so.
+      state.afterwards(() => this.#sendState(link, 0));
       return;
     }
     const requestVote = { epoch, blank: blank ? { slot: candidate, incarnation } : undefined };
@@ -191,6 +219,15 @@ export class Acceptor {
       state.afterwards(() => this.#sendState(link, epoch));
       return;
     }
+    if (this.#isRemoved(message.leaderSlot)) {
+      return;
+    }
+    if (message.membership !== undefined && slot !== message.slot) {
+      // The leader takes this node for another member, and rejects it when it sees its slot.
+      state.update(state.kept.epoch > 0 ? state.record : { ...state.record, identity, slot });
+      state.afterwards(() => this.#sendState(link, epoch));
+      return;
+    }
     const followed = state.follower.leadership?.epoch ?? 0;
     if (this.#fences(link, epoch) || isOutside(message)) {
       return;
@@ -216,6 +253,7 @@ export class Acceptor {
     const isForced = follower.core.summary.synced < forcedEpoch;
     const keeps = isForced || hidesLoss ? 0 : Math.min(message.vouched, shared);
     state.expect(successor);
+    state.roster.led(message.membership);
     follower.follow({ link, epoch, address }, keeps);
     this.#leaderAddress = address;
     state.afterwards(() => this.#sendState(link, epoch));
@@ -290,10 +328,27 @@ export class Acceptor {
     return true;
   }
 
-  /** Returns this node's slot. Without a controller, the sender knows it only by its address. */
-  #slotIn({ identity, slot, copy }: LeadMessage | RequestVoteMessage, dialer: string): number {
-    const { address } = this.#state.options;
-    return copy > 0 ? slot : ownSlot(identity.members, slot, { address, dialer });
+  /**
+   * Returns this node's slot. Without a controller, the sender knows it only by its address. Once
+   * the members have changed, the slot of a node with data is fixed, because roles depend on it.
+   */
+  #slotIn(message: LeadMessage | RequestVoteMessage, dialer: string): number {
+    const { identity, slot, copy, membership } = message;
+    const { options, kept, record, roster } = this.#state;
+    if (copy > 0) {
+      return slot;
+    }
+    if (kept.epoch > 0 && (membership ?? roster.recorded) !== undefined) {
+      return record.slot;
+    }
+    const members = membership?.members ?? inPlace(identity.members);
+    return ownSlot(members, slot, { address: options.address, dialer });
+  }
+
+  /** A removed node still knows the group's ID, and would otherwise depose the leader. */
+  #isRemoved(slot: number | undefined): boolean {
+    const isKnown = slot !== undefined && INJECTED_BUG !== "removed-gets-votes";
+    return isKnown && isRemoved(this.#state.roster.recorded, slot);
   }
 
   /** Returns true the first time it is called for a link. */
@@ -309,7 +364,12 @@ export class Acceptor {
   }
 }
 
-/** Without a controller, a slot must be an index into the member list. */
-function isOutside({ copy, slot, identity }: LeadMessage | RequestVoteMessage): boolean {
-  return copy === 0 && slot >= identity.members.length;
+/** Without a controller, a slot must be one that the group has assigned. */
+function isOutside({
+  copy,
+  slot,
+  identity,
+  membership,
+}: LeadMessage | RequestVoteMessage): boolean {
+  return copy === 0 && slot >= (membership?.nextSlot ?? identity.members.length);
 }

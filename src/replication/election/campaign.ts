@@ -7,6 +7,7 @@ import type { GroupRecord } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { randomId } from "../../base/random.ts";
 import { epochWithin, firstEpoch, firstSequence } from "../../entries/epoch.ts";
+import { isVoter } from "../../entries/membership.ts";
 import type { GroupState } from "../group-state.ts";
 import { configuredMembers, inPlace, type Member } from "../members.ts";
 import { everybody } from "./vote-count.ts";
@@ -48,16 +49,20 @@ export function copyOf({ assigned }: Campaign, slot: number): number {
   return assigned?.copies.get(slot) ?? 0;
 }
 
-/** Builds a campaign for a group without a controller, in which all members vote. */
+/**
+ * Builds a campaign for a group without a controller. If its members have changed, the votes say
+ * so, and VoteCount replaces the electorates.
+ */
 export function campaignAmong(
   state: GroupState,
-  { members: addresses, slot }: { readonly members: readonly string[]; readonly slot: number },
+  { members, slot }: Pick<Campaign, "members" | "slot">,
   why: Pick<Campaign, "manual" | "bootstrap"> = {},
 ): Campaign {
-  const members = inPlace(addresses);
-  const moved = movedMembers(state);
+  const { record, roster } = state;
+  const moved = roster.recorded === undefined ? movedMembers(state) : undefined;
+  const founders = record.identity?.members ?? members;
   const automatic = why.manual === undefined && state.options.failoverMs !== undefined;
-  return { members, slot, electorates: everybody(members.length), moved, automatic, ...why };
+  return { members, slot, electorates: everybody(founders.length), moved, automatic, ...why };
 }
 
 /**
@@ -67,18 +72,24 @@ export function campaignAmong(
  */
 export function automaticCampaign(state: GroupState, isDue: boolean): Campaign | undefined {
   const { address, bootstrap } = state.options;
-  const { identity, slot, led } = state.record;
+  const { slot, led } = state.record;
   const synced = state.kept.epoch;
   if (synced > 0) {
-    const campaigns = identity !== undefined && (led === synced || isDue);
-    return campaigns ? campaignAmong(state, { members: identity.members, slot }) : undefined;
+    const campaigns = (led === synced || isDue) && mayLead(state);
+    return campaigns ? campaignAmong(state, { members: state.roster.electors, slot }) : undefined;
   }
   if (bootstrap === undefined) {
     return undefined;
   }
-  const known = identity?.members.indexOf(address) ?? -1;
-  const members = identity === undefined || known < 0 ? bootstrap.members : identity.members;
-  return campaignAmong(state, { members, slot: Math.max(0, known) }, { bootstrap });
+  const { electors } = state.roster;
+  const own = electors.find((member) => member.address === address);
+  const members = own === undefined ? inPlace(bootstrap.members) : electors;
+  return campaignAmong(state, { members, slot: own?.slot ?? 0 }, { bootstrap });
+}
+
+function mayLead({ roster }: GroupState): boolean {
+  const { own, removed } = roster;
+  return (own !== undefined && isVoter(own) && !removed) || INJECTED_BUG === "removed-gets-votes";
 }
 
 /** Returns this worker's campaign if the controller has assigned it as primary. */
@@ -151,8 +162,13 @@ export function newGroup({ record, assigned, options }: GroupState): NewGroup | 
   if (bootstrap === undefined) {
     return undefined;
   }
-  const { members, writeQuorum } = bootstrap;
-  const identity = { groupId: randomId(random), members, firstQuorum: writeQuorum };
+  const { members, writeQuorum: firstQuorum, defaultQuorum } = bootstrap;
+  const identity = {
+    groupId: randomId(random),
+    members,
+    firstQuorum,
+    ...(defaultQuorum && { defaultQuorum }),
+  };
   const epoch = firstEpoch({ timeOfDayMs, seen });
   return { epoch, sequence: 0, record: { ...record, identity, slot: 0 } };
 }

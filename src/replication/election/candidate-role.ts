@@ -4,10 +4,12 @@
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import { refusal } from "../../base/errors.ts";
 import { LeaderClock } from "../clock/leader-clock.ts";
 import type { GroupState } from "../group-state.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import type { Member } from "../members.ts";
+import { REMOVED } from "../membership/roster.ts";
 import { type Campaign, newGroup } from "./campaign.ts";
 import { Candidate, type Outcome } from "./candidate.ts";
 import type { Elected } from "./leader-role.ts";
@@ -131,18 +133,32 @@ export class CandidateRole {
         this.#bootstrapGroup();
         return;
       case "join": {
-        const { identity } = outcome;
-        const slot = identity.members.indexOf(state.options.address);
+        const { identity, slot } = outcome;
         state.update({ ...state.record, identity, slot });
         this.stop();
         this.#parts.onJoined();
         return;
       }
+      case "widen":
+        this.#widen();
+        return;
       case "fail":
         this.fail(outcome.reason);
         return;
       case "withdraw":
         this.stop();
+    }
+  }
+
+  /** Starts the campaign again with the voters that it has heard of. */
+  #widen(): void {
+    const { roster } = this.#state;
+    const campaign = this.#candidate?.campaign;
+    if (roster.removed && INJECTED_BUG !== "removed-gets-votes") {
+      this.fail(refusal("not_member", REMOVED));
+    } else if (campaign !== undefined) {
+      this.stop();
+      this.start({ ...campaign, members: roster.electors });
     }
   }
 

@@ -11,11 +11,13 @@
  * writes.
  */
 
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { KvError } from "../../base/errors.ts";
-import { epochWithin, nextEpoch } from "../../entries/epoch.ts";
+import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/epoch.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
 import type { GroupState } from "../group-state.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
+import type { Member } from "../members.ts";
 import type {
   AnswerMessage,
   FencedMessage,
@@ -109,6 +111,10 @@ export class Candidate {
     return this.#campaign.manual !== undefined;
   }
 
+  get campaign(): Campaign {
+    return this.#campaign;
+  }
+
   get leaderClock(): LeaderClock {
     return this.#options.leaderClock;
   }
@@ -152,6 +158,9 @@ export class Candidate {
 
   message(index: number, message: AnswerMessage): void {
     const slot = this.#links.slotOf(index);
+    if (this.#hears(message)) {
+      return;
+    }
     this.#options.leaderClock.receive(message);
     if (message.type === "state") {
       this.#onState(slot, message);
@@ -178,6 +187,8 @@ export class Candidate {
     const { stepMs, sourceMs } = this.#timeouts;
     if (this.manual && this.#nowMs - this.#startedMs > MANUAL_MS_MAX) {
       this.#options.onOutcome({ step: "fail", reason: this.#waitsFor });
+    } else if (this.#widens()) {
+      return;
     } else if (this.#phase === "pre-vote") {
       this.#links.peers.forEach((_, index) => {
         this.#preVote.query(index);
@@ -191,6 +202,35 @@ export class Candidate {
     } else if (this.#phase === "voting") {
       this.#count();
     }
+  }
+
+  /** Takes note of a reply's membership. Returns true if that has ended this campaign. */
+  #hears(message: AnswerMessage): boolean {
+    const { record, roster } = this.#state;
+    const isOurs =
+      message.type === "vote" ||
+      (message.type === "state" && message.identity?.groupId === record.identity?.groupId);
+    const membership = isOurs ? message.voteState.quorum.membership : undefined;
+    roster.hear(membership);
+    return membership !== undefined && this.#widens();
+  }
+
+  /** Ends the campaign if there are voters that it has no link to, or if this node was removed. */
+  #widens(): boolean {
+    const { roster, record } = this.#state;
+    const { assigned, members, slot } = this.#campaign;
+    if (assigned !== undefined || record.slot !== slot || record.identity === undefined) {
+      return false;
+    }
+    const isLinked = (elector: Member) =>
+      members.some((member) => member.slot === elector.slot && member.address === elector.address);
+    const isRemoved = roster.removed && INJECTED_BUG !== "removed-gets-votes";
+    const mayRestart = this.#phase === "pre-vote" || this.#phase === "voting";
+    const ends = mayRestart && (isRemoved || !roster.electors.every(isLinked));
+    if (ends) {
+      this.#options.onOutcome({ step: "widen" });
+    }
+    return ends;
   }
 
   // Step 1: the pre-vote.
@@ -276,8 +316,10 @@ export class Candidate {
     const { members, slot, assigned } = this.#campaign;
     const random = this.#state.options.random.next();
     const seen = Math.max(this.#state.record.promised, this.#seen, this.#preVote.promised);
+    // Slots are not reused, so they outgrow the number of members.
+    const modulus = this.#state.roster.newest === undefined ? members.length : EPOCH_MODULUS;
     return assigned === undefined
-      ? nextEpoch({ seen, slot, members: members.length, random })
+      ? nextEpoch({ seen, slot, members: modulus, random })
       : epochWithin({ generation: assigned.generation, seen, random });
   }
 
@@ -298,6 +340,7 @@ export class Candidate {
       candidate: this.#campaign.slot,
       incarnation,
       blank: this.#state.blank,
+      membership: this.#state.roster.newest,
       positions: this.#state.knownPositions,
     });
   }

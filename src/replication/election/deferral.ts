@@ -6,11 +6,13 @@
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import { memberAt } from "../../entries/membership.ts";
 import type { GroupState } from "../group-state.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
 import type { StateMessage } from "../messages.ts";
 import { advantageOf, type Contender } from "./preference.ts";
 import { electionTimeouts } from "./timeouts.ts";
+import type { VoteState } from "./vote-count.ts";
 
 /**
  * A candidate waits one period for each better member, so that the second best goes ahead of it if
@@ -51,6 +53,7 @@ export class Deferral {
     const own: Contender = { voteState: state.voteState, disk: disk.status };
     const better = [...answers]
       .filter(([, { identity }]) => identity?.groupId === state.record.identity?.groupId)
+      .filter(([slot, { voteState }]) => mayLead(slot, voteState))
       .map(([slot, { voteState }]) => ({ slot, voteState, disk: links.at(slot)?.disk }))
       .filter((other) => advantageOf(other, own) !== undefined);
     const [first] = better;
@@ -73,4 +76,9 @@ export class Deferral {
     }
     return true;
   }
+}
+
+/** Whether the member would campaign, and stay leader. */
+function mayLead(slot: number, { quorum: { membership } }: VoteState): boolean {
+  return membership === undefined || memberAt(membership, slot)?.role === "voter";
 }

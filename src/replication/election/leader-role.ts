@@ -7,7 +7,7 @@ import type { LeaderClock } from "../clock/leader-clock.ts";
 import type { GroupState } from "../group-state.ts";
 import { GroupLeader } from "../leader/group-leader.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
-import { inPlace, type Member } from "../members.ts";
+import type { Member } from "../members.ts";
 import type { ElectionTimer } from "./election-timer.ts";
 import { SlowLeader } from "./slow-leader.ts";
 import type { Inherited } from "./state-merge.ts";
@@ -84,9 +84,13 @@ export class LeaderRole {
     const { slot, incarnation, forcedEpoch } = state.record;
     this.#manual = manual;
     const assignment = state.assigned?.assignment;
-    const members = assignment?.members ?? inPlace(identity.members);
-    // Members of earlier generations had to vote, but they do not become followers.
-    const links = assignment === undefined ? voterLinks : this.#parts.linksTo(members, slot);
+    const members = assignment?.members ?? state.roster.members;
+    // Former members had to vote but do not become followers, and for learners it is the reverse.
+    const others = members.filter((member) => member.slot !== slot);
+    const isLinked = ({ slot, address }: Member) => voterLinks.at(slot)?.address === address;
+    const areSame = others.length === voterLinks.peers.length && others.every(isLinked);
+    const links =
+      assignment === undefined && areSame ? voterLinks : this.#parts.linksTo(members, slot);
     this.#links = links;
     const leader = new GroupLeader(
       {
@@ -94,9 +98,17 @@ export class LeaderRole {
         members: members.map((member) => member.slot),
         copies: new Map(assignment?.members.map((member) => [member.slot, member.copy])),
       },
-      { ...options, links, leaderClock, host: state, fenced: (promised) => this.#fenced(promised) },
+      {
+        ...options,
+        links,
+        leaderClock,
+        host: state,
+        fenced: (promised) => this.#fenced(promised),
+        handOverTo: (follower) => this.#handOverTo(follower),
+      },
     );
     state.leader = leader;
+    state.roster.led(undefined);
     if (links !== voterLinks) {
       links.start();
       voterLinks.stop();
@@ -187,6 +199,20 @@ export class LeaderRole {
     this.#links = undefined;
     this.#parts.backOff();
     state.schedule();
+  }
+
+  #handOverTo(follower: number): void {
+    const { leader, options } = this.#state;
+    if (leader === undefined || leader.handsOver) {
+      return;
+    }
+    leader.handOver(() => {
+      if (this.#state.leader === leader && !this.#stopped) {
+        const { epoch } = leader;
+        this.#links?.peers[follower]?.send({ type: "campaign", group: options.group, epoch });
+        this.stepDown();
+      }
+    });
   }
 
   /** A follower has voted in a higher epoch. */

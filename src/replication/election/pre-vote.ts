@@ -8,9 +8,11 @@ import type { GroupIdentity } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { maxOf } from "../../base/arrays.ts";
 import type { KvError } from "../../base/errors.ts";
+import { isVoter } from "../../entries/membership.ts";
 import type { GroupState } from "../group-state.ts";
 import { notEnoughReplicas } from "../leader/refusals.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
+import { inPlace } from "../members.ts";
 import type { StateMessage } from "../messages.ts";
 import { type AssignedElection, type Campaign, copyOf } from "./campaign.ts";
 import { Deferral } from "./deferral.ts";
@@ -20,11 +22,12 @@ import {
   conflict,
   ledWithoutThisNode,
   notMember,
+  notVoter,
   tooFewNodes,
   unsafeElection,
 } from "./refusals.ts";
 import { electionTimeouts } from "./timeouts.ts";
-import { type ElectionDecision, hasData, VoteCount } from "./vote-count.ts";
+import { type ElectionDecision, hasData, newestMembership, VoteCount } from "./vote-count.ts";
 
 /** How long an assigned primary waits for the previous leader to commit its pending writes. */
 export const LAST_LEADER_MS = HANDOVER_MS + 150;
@@ -45,7 +48,9 @@ export type PreVoteEnd =
   /**
    * This empty node belongs to a group that the others have stored. It campaigns again as a member.
    */
-  | { readonly step: "join"; readonly identity: GroupIdentity }
+  | { readonly step: "join"; readonly identity: GroupIdentity; readonly slot: number }
+  /** A reply names voters that this campaign has not contacted, so it starts again with them. */
+  | { readonly step: "widen" }
   /**
    * No member has state, so a new group is created. `silent` lists the slots that did not reply.
    */
@@ -213,12 +218,22 @@ export class PreVote {
         return { step: "wait", reason: this.#tooFewBlank(decision.blank, required) };
       case "recover": {
         const { identity } = decision;
-        if (state.record.identity?.groupId === identity.groupId) {
+        const ofGroup = [...this.#answers.values()].filter(
+          (reply) => reply.identity?.groupId === identity.groupId,
+        );
+        const membership = newestMembership(ofGroup.map(({ voteState }) => voteState));
+        const members = membership?.members.filter(isVoter) ?? inPlace(identity.members);
+        const own = members.find((member) => member.address === address);
+        const isKnown = state.record.identity?.groupId === identity.groupId;
+        if (isKnown && (membership === undefined || own?.slot === campaign.slot)) {
           return this.#dryRun();
         }
-        return campaign.assigned === undefined && identity.members.includes(address)
-          ? { step: "join", identity }
-          : { step: "wait", reason: notMember(identity, address) };
+        if (campaign.assigned !== undefined || own === undefined) {
+          const addresses = members.map((member) => member.address);
+          return { step: "wait", reason: notMember(addresses, address) };
+        }
+        state.roster.led(membership);
+        return { step: "join", identity, slot: own.slot };
       }
     }
   }
@@ -281,6 +296,9 @@ export function whyUnsafe(
   decision: Extract<ElectionDecision, { step: "wait" }>,
   { campaign, state }: Omit<PreVoteOptions, "links">,
 ): KvError {
+  if (decision.notVoter) {
+    return notVoter();
+  }
   if (decision.tooFewReachable) {
     const silent = addressesOf(campaign, decision.missing);
     return tooFewNodes(silent, decision.needed - decision.counted.length - decision.blank.length);
@@ -319,10 +337,16 @@ function takeAnswer(answers: Map<number, StateMessage>, slot: number, reply: Sta
  */
 export function livingLeader(answers: Answers, ownAddress: string): string | undefined {
   const ack = [...answers.values()].find(
-    ({ leader, identity }) =>
-      leader !== "" && leader !== ownAddress && identity?.members.includes(ownAddress),
+    (reply) =>
+      reply.leader !== "" && reply.leader !== ownAddress && addressesIn(reply).includes(ownAddress),
   );
   return ack?.leader;
+}
+
+/** The addresses of all members, according to this reply. */
+export function addressesIn({ identity, voteState }: StateMessage): readonly string[] {
+  const { membership } = voteState.quorum;
+  return membership?.members.map(({ address }) => address) ?? identity?.members ?? [];
 }
 
 export type BootstrapDecision =

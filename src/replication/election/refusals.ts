@@ -1,9 +1,8 @@
 /** The errors that explain why a node has not become leader. */
 
-import type { GroupIdentity } from "../../api/group-record.ts";
 import { type ErrorCode, KvError } from "../../base/errors.ts";
 import { anyOf, list } from "../../base/words.ts";
-import { howToMove } from "../members.ts";
+import { howToJoin, howToMove } from "../members.ts";
 
 /** This node has no replies from the other members yet. `required` is the write quorum. */
 export function lookingForLeader(required: number): KvError {
@@ -90,6 +89,13 @@ export function blankElection(members: readonly string[]): KvError {
   });
 }
 
+export function notVoter(): KvError {
+  return refused("unsafe", "This node is not a voter of its group; promote one that is.", {
+    missing: [],
+    needed: 0,
+  });
+}
+
 /** Another candidate or another `promote` request came first. */
 export function superseded(): KvError {
   return refused(
@@ -130,12 +136,11 @@ export function ledWithoutThisNode(leader: string): KvError {
 }
 
 /** The other nodes have stored a group that does not include this node. */
-export function notMember({ members }: GroupIdentity, address: string): KvError {
+export function notMember(members: readonly string[], address: string): KvError {
   return refused(
     "recovering",
     `This node is empty, and the other nodes hold data of the group ${members.join(", ")}, ` +
-      `to which ${address} does not belong. Check ADDRESS and FOLLOWERS; a new group needs ` +
-      "new, empty directories for all of its nodes.",
+      `to which ${address} does not belong. To join it, run: ${howToJoin(members, address)}`,
     { members },
   );
 }

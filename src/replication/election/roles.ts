@@ -12,6 +12,7 @@ import { generationOf } from "../../entries/epoch.ts";
 import type { GroupState } from "../group-state.ts";
 import { PeerLinks } from "../links/peer-links.ts";
 import type { Member } from "../members.ts";
+import { REMOVED } from "../membership/roster.ts";
 import type { GroupMessage } from "../messages.ts";
 import { ROLLED_BACK, revealsRollback } from "../rollback/rollback-check.ts";
 import { assignedCampaign, automaticCampaign, campaignAmong } from "./campaign.ts";
@@ -19,7 +20,7 @@ import type { Candidate } from "./candidate.ts";
 import { CandidateRole } from "./candidate-role.ts";
 import { ElectionTimer } from "./election-timer.ts";
 import { applyAssignment, LeaderRole } from "./leader-role.ts";
-import { blankElection } from "./refusals.ts";
+import { blankElection, notVoter } from "./refusals.ts";
 import { SettingsCheck } from "./settings-check.ts";
 import { see } from "./votes.ts";
 
@@ -108,10 +109,28 @@ export class Roles {
     }
     const { identity, slot } = state.record;
     if (state.kept.epoch === 0 || identity === undefined) {
-      throw blankElection(identity?.members ?? []);
+      throw blankElection(state.roster.voterAddresses);
     }
-    const campaign = campaignAmong(state, { members: identity.members, slot }, { manual });
-    return this.#candidateRole.promote(campaign);
+    const { removed, own, electors } = state.roster;
+    if (removed && INJECTED_BUG !== "removed-gets-votes") {
+      throw refusal("not_member", REMOVED);
+    }
+    if (own?.role === "read-only") {
+      throw notVoter();
+    }
+    return this.#candidateRole.promote(
+      campaignAmong(state, { members: electors, slot }, { manual }),
+    );
+  }
+
+  /** Campaigns at once because the leader has asked for it. If that fails, the leader resumes. */
+  succeed(): void {
+    const { record, roster, leader, blank } = this.#state;
+    if (leader === undefined && !blank && !this.#stopped && !this.#leaderRole.retired) {
+      const place = { members: roster.electors, slot: record.slot };
+      const campaign = campaignAmong(this.#state, place, { manual: { force: false } });
+      this.#candidateRole.promote(campaign).catch(() => {});
+    }
   }
 
   /** Applies the controller's assignment, which makes this node a primary, follower or learner. */

@@ -26,6 +26,10 @@ export class SettingsCheck {
       return;
     }
     this.#done = true;
+    if (quorum.membership !== undefined) {
+      // After a change of members, the settings that the group was created with must differ.
+      return;
+    }
     const writeQuorum = quorum.target;
     const moved = movedMembers(this.#state);
     for (const reason of settingsThatDiffer(bootstrap, { ...identity, writeQuorum }, moved)) {

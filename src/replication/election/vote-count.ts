@@ -34,7 +34,8 @@ import type {
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { maxOf, minOf } from "../../base/arrays.ts";
 import { generationOf } from "../../entries/epoch.ts";
-import type { QuorumState } from "../../entries/quorum-entry.ts";
+import { type Membership, votersOf } from "../../entries/membership.ts";
+import { type QuorumState, stableQuorum } from "../../entries/quorum-entry.ts";
 import { compareProgress } from "../rollback/positions.ts";
 import { newestIncarnationRecords } from "./votes.ts";
 
@@ -107,6 +108,8 @@ export type ElectionDecision =
        * Too few nodes are reachable for the new leader to commit writes; see Campaign.automatic.
        */
       readonly tooFewReachable?: true;
+      /** The newest membership does not allow the candidate to lead. */
+      readonly notVoter?: true;
     }
   /** This node was the last leader and no other has led since, so its state is the group's. */
   | ({ readonly step: "again" } & StateMerge)
@@ -138,6 +141,8 @@ interface Tally {
   readonly forAgain: number;
   /** How many nodes must be reachable, empty or not; see Campaign.automatic. */
   readonly together: number;
+  /** How many are. */
+  readonly present: number;
 }
 
 export class VoteCount {
@@ -257,10 +262,13 @@ export class VoteCount {
       0,
     );
     const newest = [...counted].filter(([, answer]) => answer.synced === epoch);
-    const quorums = newest.map(([, answer]) => answer.quorum);
-    const tallies = this.#electorates.map((slots) => this.#tally(slots, counted, quorums));
-    const present = 1 + this.#received.size;
-    const alone = this.#quorate && tallies.find(({ together }) => present < together);
+    const electorates = this.#electoratesOf(newest);
+    const tallies = electorates.map(({ slots, quorums }) => this.#tally(slots, counted, quorums));
+    const mayLead = electorates[0]?.slots.includes(this.#slot) || this.#assigned;
+    if (!mayLead && INJECTED_BUG !== "removed-gets-votes") {
+      return { ...this.#wait({ needed: 1, counted: [] }), notVoter: true };
+    }
+    const alone = this.#quorate && tallies.find(({ present, together }) => present < together);
     if (alone) {
       return { ...this.#wait({ ...alone, needed: alone.together }), tooFewReachable: true };
     }
@@ -276,7 +284,7 @@ export class VoteCount {
     const rolledBack = short === undefined ? [] : this.#rolledBack();
     // If all nodes were restored from copies, no better data can turn up.
     const wereRestored = tallies.every(({ counted: { length }, needed }, at) => {
-      const slots = this.#electorates[at] ?? [];
+      const slots = electorates[at]?.slots ?? [];
       return length + rolledBack.filter(([slot]) => slots.includes(slot)).length >= needed;
     });
     const proceeds = options.force === true || (everybody && (this.#inMemory || wereRestored));
@@ -314,11 +322,17 @@ export class VoteCount {
   /** The valid votes, by slot. */
   #counted(): Map<number, VoteState> {
     const counted = new Map<number, VoteState>();
+    // Members then differ in their roles, so a node at another member's address can't vote for it.
+    const hasChanged = [this.#own, ...this.#received.values().map(({ answer }) => answer)].some(
+      ({ quorum }) => quorum.membership !== undefined,
+    );
     if (hasState(this.#own)) {
       counted.set(this.#slot, this.#own);
     }
     for (const [slot, { answer }] of this.#received) {
-      if (hasState(answer) && !this.#inDoubt(slot)) {
+      const isOther =
+        hasChanged && answer.provenance !== undefined && answer.provenance.slot !== slot;
+      if (hasState(answer) && !isOther && !this.#inDoubt(slot)) {
         counted.set(slot, answer);
       }
     }
@@ -334,9 +348,33 @@ export class VoteCount {
   }
 
   #missing(): number[] {
-    return [...new Set(this.#electorates.flat())].filter((slot) => {
+    const counted = [...this.#counted()];
+    const epoch = maxOf(counted.map(([, { synced }]) => synced));
+    const electorates = this.#electoratesOf(counted.filter(([, { synced }]) => synced === epoch));
+    return [...new Set(electorates.flatMap(({ slots }) => slots))].filter((slot) => {
       return slot !== this.#slot && (!this.#received.has(slot) || this.#inDoubt(slot));
     });
+  }
+
+  /**
+   * Returns the sets of voters that must each have a quorum, with the write quorums that the
+   * sources report for them. If the members have changed, the sources' newest membership decides,
+   * because it will be in the merged state. Its new voters come first.
+   */
+  #electoratesOf(
+    sources: readonly Source[],
+  ): { slots: readonly number[]; quorums: QuorumState[] }[] {
+    const answers = (sources.length > 0 ? sources : this.#rolledBack()).map(([, answer]) => answer);
+    const membership = newestMembership(answers);
+    const quorums = sources
+      .map(([, { quorum }]) => quorum)
+      .filter((quorum) => quorum.membership?.revision === membership?.revision);
+    if (membership === undefined) {
+      return this.#electorates.map((slots) => ({ slots, quorums }));
+    }
+    const { outgoing } = membership;
+    const previous = outgoing && { ...outgoing, quorums: [stableQuorum(outgoing.writeQuorum)] };
+    return [{ slots: votersOf(membership), quorums }, ...(previous ? [previous] : [])];
   }
 
   /** Computes C and R for an electorate from the quorums that the most up-to-date voters report. */
@@ -357,6 +395,7 @@ export class VoteCount {
       needed: recordsNeeded ? together : votes,
       forAgain: Math.min(lessForAgain(copies), votes),
       together,
+      present: slots.filter((slot) => slot === this.#slot || this.#received.has(slot)).length,
     };
   }
 
@@ -419,6 +458,15 @@ export class VoteCount {
       0,
     );
   }
+}
+
+/** Returns the membership with the highest revision among the members with the newest state. */
+export function newestMembership(states: readonly VoteState[]): Membership | undefined {
+  const revisionOf = ({ quorum }: VoteState) => quorum.membership?.revision ?? 0;
+  const newest = states
+    .map(withKeptData)
+    .sort((one, other) => other.synced - one.synced || revisionOf(other) - revisionOf(one));
+  return newest[0]?.quorum.membership;
 }
 
 /** The single electorate of a group without a controller: all of its members. */

@@ -2,13 +2,16 @@
  * Checks whether a node without a leader is a member of the group in its settings. A leader dials
  * only its members, so any other node would wait forever without learning why. The check sends
  * `preVote` to the configured nodes, which changes nothing there. The result is only reported.
- * The replies also show a node without a leader whether it was rolled back.
+ * The replies also show whether this node was rolled back or removed, or must announce that it has
+ * moved.
  */
-import type { GroupRecord } from "../../api/group-record.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
-import { isSamePlace } from "../../base/loopback.ts";
+import { isLoopback, isSamePlace } from "../../base/loopback.ts";
+import { memberAt } from "../../entries/membership.ts";
+import { addressesIn } from "../election/pre-vote.ts";
 import type { Link, Network } from "../links/network.ts";
+import { howToJoin } from "../members.ts";
 import type { StateMessage } from "../messages.ts";
 import type { Node } from "../node.ts";
 
@@ -58,7 +61,8 @@ export class MembershipCheck {
 
   #tick(): void {
     const { node, clock } = this.#parts;
-    if ((node.group.leader ?? node.group.follower.leadership) !== undefined) {
+    const { leader, follower, roster } = node.group;
+    if ((leader ?? follower.leadership) !== undefined || roster.removed) {
       this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
       this.#hangUp();
       return;
@@ -81,7 +85,8 @@ export class MembershipCheck {
         }
         if (message.type === "state") {
           node.group.overheard(message);
-          peer.verdict = whyNotMember(message, node.group.record, node.settings.address);
+          announceMove(link, message, node);
+          peer.verdict = whyNotMember(message, node);
           this.#report();
         }
       },
@@ -109,41 +114,51 @@ export class MembershipCheck {
 }
 
 /** The other nodes listed in this node's settings or data directory. */
-function namedNodes({ settings, group: { record } }: Node): string[] {
-  const { address, members = [], followers, role } = settings;
-  const stored = record.identity?.members ?? [];
-  const own = ownAddresses(record, address);
+function namedNodes(node: Node): string[] {
+  const { settings, group } = node;
+  const { members = [], followers, role } = settings;
+  const stored = group.roster.members.map(({ address }) => address);
+  const own = ownAddresses(node);
   return [...new Set([...members, ...(role === "leader" ? followers : []), ...stored])].filter(
     (other) => !own.some((one) => isSamePlace(one, other)),
   );
 }
 
 /** Without ADDRESS, a node's default address differs from the one that its group has stored. */
-function ownAddresses({ identity, slot }: GroupRecord, address: string): string[] {
-  return [address, identity?.members[slot] ?? address];
+function ownAddresses({ settings: { address }, group }: Node): string[] {
+  return [address, group.roster.own?.address ?? address];
+}
+
+/** Tells the peer this node's address if it expects this node's data directory at another one. */
+function announceMove(link: Link, reply: StateMessage, { group, settings }: Node): void {
+  const { identity, slot, incarnation } = group.record;
+  const { membership } = reply.voteState.quorum;
+  const expected = membership ? memberAt(membership, slot)?.address : reply.identity?.members[slot];
+  if (!reply.upgraded || group.blank || identity === undefined || expected === undefined) return;
+  // Without ADDRESS, a node advertises a loopback address, which the others can't use.
+  const isUsable = !isLoopback(settings.address) || isLoopback(expected);
+  if (isUsable && !isSamePlace(expected, settings.address)) {
+    link.send({ type: "announce", group: 0, groupId: identity.groupId, slot, incarnation });
+  }
 }
 
 /**
  * Returns undefined if this node is a member, or if the peer has no leader and may be out of date.
  */
-function whyNotMember(
-  { identity, leader }: StateMessage,
-  record: GroupRecord,
-  address: string,
-): string | undefined {
-  if (identity === undefined || leader === "") return undefined;
-  const { members, groupId } = identity;
+function whyNotMember(reply: StateMessage, node: Node): string | undefined {
+  const { identity, leader } = reply;
+  const { record, roster } = node.group;
+  const { address } = node.settings;
+  if (identity === undefined || leader === "" || roster.removed) return undefined;
+  const members = addressesIn(reply);
   const verdict = `This node (${address}) is not a member of the group of ${members.join(", ")}`;
-  if (record.synced > 0 && record.identity?.groupId !== groupId) {
+  if (record.synced > 0 && record.identity?.groupId !== identity.groupId) {
     return (
       `${verdict}: it holds the data of another group. Correct its DATA_DIR, MEMBERS or ` +
-      "FOLLOWERS; only a node with an empty DATA_DIR can take the place of a member."
+      "FOLLOWERS; only a node with an empty DATA_DIR can join."
     );
   }
-  const own = ownAddresses(record, address);
+  const own = ownAddresses(node);
   if (members.some((member) => own.some((one) => isSamePlace(one, member)))) return undefined;
-  return (
-    `${verdict}, and a running group can't grow. To replace a member, put this node's address ` +
-    "in that member's position in MEMBERS on every node, and restart them one by one."
-  );
+  return `${verdict}. To join it, run: ${howToJoin([leader], address)}`;
 }

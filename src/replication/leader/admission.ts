@@ -27,6 +27,7 @@
  */
 import type { IncarnationRecord } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { Electorate } from "../../entries/membership.ts";
 
 /** A node that may now catch up and then acknowledge writes. */
 export interface Admitted {
@@ -68,7 +69,8 @@ interface Newcomer {
 
 export class Admissions {
   readonly #slot: number;
-  readonly #members: readonly number[];
+  #members: readonly number[];
+  #outgoing: Electorate | undefined;
   readonly #epoch: number;
   readonly #bootstrapped: boolean;
   /** The newest incarnation of each slot. */
@@ -88,6 +90,17 @@ export class Admissions {
     this.#members = options.members;
     this.#epoch = options.epoch;
     this.#bootstrapped = options.bootstrapped;
+  }
+
+  /** Changes the voters. In a joint configuration, each half must store a record. */
+  setVoters(members: readonly number[], outgoing: Electorate | undefined): void {
+    this.#members = members;
+    this.#outgoing = outgoing;
+    for (const slot of this.#newcomers.keys()) {
+      if (!members.includes(slot) && !outgoing?.slots.includes(slot)) {
+        this.#newcomers.delete(slot);
+      }
+    }
   }
 
   /**
@@ -187,7 +200,7 @@ export class Admissions {
       if (newcomer.reported || !newcomer.connected) {
         continue;
       }
-      newcomer.because ??= this.#isRecorded(newcomer, writes + 1) ? "noted" : undefined;
+      newcomer.because ??= this.#isRecorded(newcomer, writes) ? "noted" : undefined;
       const { because, incarnation } = newcomer;
       if (because !== undefined) {
         newcomer.reported = true;
@@ -197,9 +210,15 @@ export class Admissions {
     return admitted;
   }
 
-  #isRecorded({ recordedBy, blank }: Newcomer, copies: number): boolean {
-    const all = recordedBy.size + blank.size === this.#members.length;
-    return recordedBy.size >= copies || all || INJECTED_BUG === "no-notes";
+  #isRecorded({ recordedBy, blank }: Newcomer, writes: number): boolean {
+    const isRecordedIn = ({ slots, writeQuorum }: Electorate) =>
+      slots.filter((slot) => recordedBy.has(slot)).length > writeQuorum ||
+      slots.every((slot) => recordedBy.has(slot) || blank.has(slot));
+    const halves = [{ slots: this.#members, writeQuorum: writes }, this.#outgoing];
+    return (
+      halves.every((half) => half === undefined || isRecordedIn(half)) ||
+      INJECTED_BUG === "no-notes"
+    );
   }
 
   /** Admits nodes without records if more were empty at once than the write quorum tolerates. */

@@ -4,6 +4,7 @@
  * quorum tolerates.
  */
 
+import { votersOf } from "../../entries/membership.ts";
 import type { VoteState } from "../election/vote-count.ts";
 import type { IncarnationRecordedMessage } from "../messages.ts";
 import { Admissions } from "./admission.ts";
@@ -33,7 +34,8 @@ export class GroupAdmission {
     const incarnationRecord = this.#admissions.begin(
       links.slotOf(index),
       incarnation,
-      this.#mayBeKnown(index),
+      // A member that was added later has had state without being admitted.
+      this.#mayBeKnown(index) || this.#parts.leader.quorum.membership !== undefined,
     );
     this.#incarnations.set(index, incarnation);
     host.recordIncarnation(incarnationRecord, () => this.#admit());
@@ -93,6 +95,14 @@ export class GroupAdmission {
     this.#admissions.forget(this.#parts.links.slotOf(index));
   }
 
+  votersChanged(): void {
+    const { membership } = this.#parts.leader.quorum;
+    if (membership !== undefined) {
+      this.#admissions.setVoters(votersOf(membership), membership.outgoing);
+      this.#admit();
+    }
+  }
+
   /** Resends the record requests that are still unanswered. */
   resend(): void {
     if (this.#incarnations.size > 0) {
@@ -118,8 +128,8 @@ export class GroupAdmission {
   }
 
   #isMember(index: number): boolean {
-    const { links, leadership } = this.#parts;
-    return leadership.members.includes(links.slotOf(index));
+    const { learner = true, outgoing = false } = this.#parts.leader.followers[index] ?? {};
+    return !learner || outgoing;
   }
 
   #admit(): void {

@@ -15,6 +15,8 @@ import type { KvError } from "../../base/errors.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../follower/holding.ts";
+import { MemberChanges } from "../membership/member-changes.ts";
+import { memberIsChanging } from "../membership/refusals.ts";
 import type {
   AcknowledgeMessage,
   AnswerMessage,
@@ -38,6 +40,8 @@ export interface FollowerView {
   readonly synced: boolean;
   readonly watermark: number;
   readonly lagEntries: number;
+  /** See Progress.share. */
+  readonly progress: number;
   readonly lagMs: number;
   readonly queueBytes: number;
   readonly full: boolean;
@@ -45,6 +49,7 @@ export interface FollowerView {
 
 export class GroupLeader {
   readonly leadership: Leadership;
+  readonly memberChanges: MemberChanges;
   readonly #options: GroupLeaderOptions;
   readonly #leader: Leader<Waiter>;
   readonly #clients: Clients;
@@ -70,7 +75,9 @@ export class GroupLeader {
     this.#sender = sender;
     this.#pages = pages;
     this.#clients = new Clients({ ...parts, sender });
-    this.#joining = new Joining({ ...parts, sender, pages });
+    const onRemoved = (index: number) => this.#clients.memory.peerDown(index);
+    this.#joining = new Joining({ ...parts, sender, pages }, onRemoved);
+    this.memberChanges = new MemberChanges({ ...parts, sender }, this.#joining);
     this.#barriers = new BarrierAnswers({ ...parts, sender });
   }
 
@@ -87,7 +94,9 @@ export class GroupLeader {
   /** Whether a write quorum of followers is connected, up to date or not. */
   get reachesQuorum(): boolean {
     const { followers, writeQuorum } = this.#leader;
-    return followers.filter(({ connected }) => connected).length >= writeQuorum;
+    return (
+      followers.filter(({ connected, learner }) => connected && !learner).length >= writeQuorum
+    );
   }
 
   /** The index and slot of each follower and learner. */
@@ -106,6 +115,7 @@ export class GroupLeader {
       synced: progress?.synced ?? false,
       watermark,
       lagEntries: this.sequence - watermark,
+      progress: progress?.share ?? 0,
       lagMs: this.#sender.lagMs(watermark),
       queueBytes: this.#sender.queueBytes(follower),
       full: this.#clients.memory.isFull(follower),
@@ -167,6 +177,10 @@ export class GroupLeader {
    * not set.
    */
   changeQuorum(target: number, force: boolean): Promise<void> {
+    const { changing } = this.memberChanges;
+    if (changing !== undefined && !force) {
+      throw memberIsChanging(changing);
+    }
     return this.#clients.changeQuorum(target, force);
   }
 
@@ -197,6 +211,7 @@ export class GroupLeader {
     if (this.#options.leaderClock.start(this.leadership.members.length)) {
       this.engine.storeClock();
     }
+    this.memberChanges.start();
     this.#joining.start();
     this.#options.links.peers.forEach((peer, index) => {
       if (peer.connected) {
@@ -226,6 +241,7 @@ export class GroupLeader {
       this.engine.tick();
     }
     this.#sender.purge.tick();
+    this.memberChanges.tick();
     if (!this.#sender.quiet) {
       this.#sender.requestHeartbeat();
     }
@@ -323,6 +339,7 @@ export class GroupLeader {
       this.#pages.advance(index);
     }
     this.#clients.reads.confirm();
+    this.memberChanges.progressed();
   }
 
   #onCompare(index: number, message: CompareMessage): void {
@@ -358,6 +375,7 @@ export class GroupLeader {
       tracer.stored(givenOut, committed, this.#options.clock.nowMs());
     }
     this.#clients.committed(committed);
+    this.memberChanges.progressed();
   }
 
   /** Called after the turn's messages are sent. */

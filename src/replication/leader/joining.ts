@@ -9,6 +9,8 @@ import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { hasData } from "../election/vote-count.ts";
+import type { PeerLink } from "../links/peer-link.ts";
+import type { Member } from "../members.ts";
 import type { IncarnationRecordedMessage, StateMessage } from "../messages.ts";
 import { GroupAdmission } from "./group-admission.ts";
 import type { PagingParts } from "./page-sender.ts";
@@ -24,7 +26,10 @@ export class Joining {
   /** The learners by index. They come after the members, and indexes are never reused. */
   readonly #learners = new Map<number, AssignedReplica>();
 
-  constructor(parts: PagingParts) {
+  readonly #onRemoved: (index: number) => void;
+
+  constructor(parts: PagingParts, onRemoved: (index: number) => void = () => {}) {
+    this.#onRemoved = onRemoved;
     this.#parts = parts;
     this.#admission = new GroupAdmission(parts);
     this.#upgrade = new UpgradeCheck(parts);
@@ -40,7 +45,7 @@ export class Joining {
   setLearners(learners: readonly AssignedReplica[]): void {
     for (const [index, known] of this.#learners) {
       if (!learners.some((learner) => isSameCopy(learner, known))) {
-        this.#removeLearner(index);
+        this.disconnect(index);
       }
     }
     for (const learner of learners) {
@@ -95,7 +100,8 @@ export class Joining {
     this.#positions.onState(message);
     const { leader, pages } = this.#parts;
     const { epoch } = leader;
-    const isLearner = this.#learners.has(index);
+    const { learner, outgoing } = leader.followers[index] ?? {};
+    const isLearner = learner === true && !outgoing;
     if (voteState.synced === epoch && building?.epoch !== epoch) {
       const { watermark } = voteState;
       this.#admission.synced(index);
@@ -112,28 +118,63 @@ export class Joining {
     }
   }
 
-  #removeLearner(index: number): void {
+  /** Closes the link to a follower for good. */
+  disconnect(index: number): void {
     const { leader, sender, links } = this.#parts;
     this.#learners.delete(index);
     this.#upgrade.left(index);
+    this.#admission.peerDown(index);
     sender.connectionLost(index);
-    leader.removeLearner(index);
+    leader.removeFollower(index);
     links.remove(index);
+    this.#onRemoved(index);
   }
 
-  #addLearner(learner: AssignedReplica): void {
+  /** Opens a link to a new learner and returns its index. It may already be connected. */
+  connect(member: Member): number {
     const { leader, sender, links } = this.#parts;
     // Add the learner before its link, which closes at once if two addresses point to one node.
     leader.addLearner();
-    const index = links.add(learner);
-    const peer = links.peers[index];
-    if (peer !== undefined) {
-      this.#learners.set(index, learner);
-      sender.add(peer);
-      if (peer.connected) {
-        this.peerUp(index);
-      }
+    const index = links.add(member);
+    sender.add(links.peers[index] as PeerLink);
+    return index;
+  }
+
+  /** Called when the voters are set. `added` holds the indexes that `connect` has returned. */
+  votersChanged(added: readonly number[]): void {
+    const { leader, links } = this.#parts;
+    this.#admission.votersChanged();
+    for (const index of added.filter((at) => links.peers[at]?.connected)) {
+      this.peerUp(index);
     }
+    leader.followers.forEach(({ connected, incarnation }, index) => {
+      if (connected) this.#isAtOwnAddress(index, this.#positions.slotOf(incarnation));
+    });
+  }
+
+  #addLearner(learner: AssignedReplica): void {
+    const index = this.connect(learner);
+    this.#learners.set(index, learner);
+    if (this.#parts.links.peers[index]?.connected) {
+      this.peerUp(index);
+    }
+  }
+
+  /**
+   * Once the members can differ in their roles, one must not answer for another. Rejects the
+   * follower and returns false if it claims another slot than that of its address.
+   */
+  #isAtOwnAddress(index: number, claimed: number | undefined): boolean {
+    const { leader, links } = this.#parts;
+    const isOwn = claimed === undefined || claimed === links.slotOf(index);
+    if (isOwn || leader.quorum.membership === undefined) {
+      return true;
+    }
+    links.peers[index]?.reject(
+      "it is another member of this group, or was removed from it; correct the address or its " +
+        "DNS entry, or start the node with an empty DATA_DIR",
+    );
+    return false;
   }
 
   /**
@@ -149,6 +190,9 @@ export class Joining {
           "this address, or let it join by starting it with another DATA_DIR (without one, " +
           "just restart it)",
       );
+      return false;
+    }
+    if (!this.#isAtOwnAddress(index, voteState.provenance?.slot)) {
       return false;
     }
     if (INJECTED_BUG !== "by-address" && !this.#recognizes(index, voteState.incarnation)) {
@@ -208,6 +252,8 @@ export class Joining {
       copy: this.#copyOf(index),
       vouched: sequence - inherited,
       forcedEpoch,
+      leaderSlot: leadership.slot,
+      membership: this.#parts.leader.quorum.membership,
       history: host.lineage.history,
       positions: host.knownPositions,
     });

@@ -28,7 +28,13 @@ import {
 } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Compared, Comparison } from "../follower/holding.ts";
-import { type PendingWrite, PendingWrites, type ReleasedWrite } from "./pending-writes.ts";
+import {
+  FOLLOWERS_MAX,
+  type OutgoingVoters,
+  type PendingWrite,
+  PendingWrites,
+  type ReleasedWrite,
+} from "./pending-writes.ts";
 import { type Acknowledgement, type CatchUpPage, type Held, Progress } from "./progress.ts";
 
 export interface LeaderOptions {
@@ -65,6 +71,9 @@ export class Leader<Waiter> {
   #quorumSequence: number;
   /** The quorum assumed by a candidate that has not seen a change started by this leader. */
   #assumed: number;
+  /** Describes the arguments of the last `setVoters`. */
+  #voters = "";
+  #outgoing: OutgoingVoters | undefined;
 
   constructor(options: LeaderOptions) {
     this.epoch = options.epoch;
@@ -76,7 +85,7 @@ export class Leader<Waiter> {
     this.#assumed = options.quorum.writes;
     this.assigned = options.assigned ?? false;
     const { followerCount: length } = options;
-    this.#followers = Array.from({ length }, () => new Progress({ learner: false }));
+    this.#followers = Array.from({ length }, (_, lane) => new Progress({ learner: false, lane }));
     this.#pending = this.#inherit(options.sequence - options.inherited, options.sequence);
   }
 
@@ -142,12 +151,54 @@ export class Leader<Waiter> {
 
   /** Adds a learner at the next index. */
   addLearner(): void {
-    this.#followers.push(new Progress({ learner: true }));
+    const isFree = (lane: number) =>
+      this.#followers.every((each) => each.removed || each.lane !== lane);
+    const lane = Array.from({ length: FOLLOWERS_MAX }, (_, at) => at).find(isFree) ?? -1;
+    this.#followers.push(new Progress({ learner: true, lane }));
   }
 
-  /** Removes a learner. Its index is not reused. */
-  removeLearner(index: number): void {
-    invariant(this.#progress(index).learner, "a learner");
+  /** Makes the followers with these indexes the voters, and all others learners. */
+  setVoters(voters: readonly number[], outgoing: OutgoingVoters | undefined): void {
+    const description = JSON.stringify([voters, this.#quorum.membership?.revision, outgoing]);
+    if (description === this.#voters) {
+      return;
+    }
+    this.#voters = description;
+    this.#outgoing = outgoing;
+    this.#followers.forEach((follower, index) => {
+      const isOutgoing = outgoing?.followers.includes(index) ?? false;
+      follower.setRole({ learner: !voters.includes(index), outgoing: isOutgoing });
+    });
+    const lanesOf = (indexes: readonly number[]) => indexes.map((at) => this.#progress(at).lane);
+    const previous = outgoing && { ...outgoing, followers: lanesOf(outgoing.followers) };
+    this.#pending.setVoters(lanesOf(voters), this.#quorum.writes, previous);
+  }
+
+  /** Accepts a step of a membership change. The caller must call `setVoters` in the same turn. */
+  changeMembers(quorum: QuorumState, nowMs: number): Entry {
+    this.#assumed = quorum.writes;
+    return this.#acceptEntry(quorum, nowMs);
+  }
+
+  get hasQuorumEntry(): boolean {
+    return this.#quorumSequence > 0;
+  }
+
+  /** Whether everything up to the last quorum entry is committed. */
+  get quorumCommitted(): boolean {
+    return this.commitWatermark >= this.#quorumSequence;
+  }
+
+  /** Whether a write quorum of the voters has everything up to the last quorum entry. */
+  get quorumHeld(): boolean {
+    const holders = this.#followers.filter(
+      ({ learner, synced, watermark }) => !learner && synced && watermark >= this.#quorumSequence,
+    );
+    return holders.length >= this.#quorum.writes;
+  }
+
+  /** Removes a follower. Its index is not reused. */
+  removeFollower(index: number): void {
     this.#forget(index).remove();
   }
 
@@ -206,14 +257,8 @@ export class Leader<Waiter> {
 
   /** Accepts and returns the final entry of a quorum change, if it is safe to do so now. */
   completeQuorumChange(nowMs: number): Entry | undefined {
-    const { writes, target } = this.#quorum;
-    if (isStable(this.#quorum) || this.commitWatermark < this.#quorumSequence) {
-      return undefined;
-    }
-    const holders = this.#followers.filter(
-      ({ learner, synced, watermark }) => !learner && synced && watermark >= this.#quorumSequence,
-    ).length;
-    return holders < writes ? undefined : this.#completeChangeTo(target, nowMs);
+    const isDue = !isStable(this.#quorum) && this.quorumCommitted && this.quorumHeld;
+    return isDue ? this.#completeChangeTo(this.#quorum.target, nowMs) : undefined;
   }
 
   /**
@@ -234,7 +279,7 @@ export class Leader<Waiter> {
     const counted = progress.acknowledge(ack);
     return counted === undefined
       ? []
-      : this.#pending.acknowledged(follower, counted, ack.watermark, ack.above);
+      : this.#pending.acknowledged(progress.lane, counted, ack.watermark, ack.above);
   }
 
   /** Returns the index at which this incarnation last replied, or -1. */
@@ -262,8 +307,8 @@ export class Leader<Waiter> {
   joined(follower: number, held: Held): void {
     const progress = this.#progress(follower);
     progress.join(held, this.#sequence);
-    if (!progress.synced && !progress.learner) {
-      this.#pending.forget(follower);
+    if (!progress.synced && progress.lane >= 0) {
+      this.#pending.forget(progress.lane);
     }
   }
 
@@ -275,11 +320,11 @@ export class Leader<Waiter> {
       return [];
     }
     let reachable = 0;
-    this.#followers.forEach((other, index) => {
+    for (const other of this.#followers) {
       if (other.connected && !other.learner) {
-        reachable |= 2 << index;
+        reachable |= 2 << other.lane;
       }
-    });
+    }
     return this.#pending.unreachable(reachable);
   }
 
@@ -342,19 +387,29 @@ export class Leader<Waiter> {
 
   /**
    * Returns how many nodes, including this one, have answered this heartbeat round or a later one.
-   * Only synced members count, because they remember their votes.
+   * Only synced voters count, because they remember their votes. In a joint configuration, the
+   * result is 0 until a write quorum of the previous voters has answered.
    */
   confirmations(round: number): number {
+    const outgoing = INJECTED_BUG === "read-by-one-half" ? undefined : this.#outgoing;
+    const hasAnswered = (index: number) => {
+      const follower = this.#progress(index);
+      return follower.connected && follower.synced && follower.round >= round;
+    };
+    if (outgoing && outgoing.followers.filter(hasAnswered).length < outgoing.required) {
+      return 0;
+    }
     return 1 + this.#followers.filter((each) => isPresent(each) && each.round >= round).length;
   }
 
   /**
    * How many nodes, including this one, must answer to prove that no other leader has been elected,
-   * or that none can have committed a write: min(C, R), or C if a controller assigns the members.
+   * or that none can have committed a write: min(C, R), or C if the members can change.
    */
   get confirmationsNeeded(): number {
     const { writes, elections } = this.#quorum;
-    if (this.assigned && INJECTED_BUG !== "read-by-min") {
+    const canChange = this.assigned || this.#quorum.membership !== undefined;
+    if (canChange && INJECTED_BUG !== "read-by-min") {
       return writes + 1;
     }
     const members = this.#followers.filter(({ learner }) => !learner).length;
@@ -378,11 +433,23 @@ export class Leader<Waiter> {
   }
 
   #acceptQuorum(quorum: QuorumState, nowMs: number): Entry {
+    const { membership } = this.#quorum;
+    // Only a forced change can meet a joint configuration, which it must be able to complete.
+    const outgoing = membership?.outgoing && {
+      ...membership.outgoing,
+      writeQuorum: Math.min(membership.outgoing.writeQuorum, quorum.writes),
+    };
+    const members = membership && { membership: { ...membership, outgoing, defaultQuorum: false } };
+    const entry = this.#acceptEntry({ ...quorum, ...members }, nowMs);
+    // A quorum that is enough for a new write is also enough for the earlier pending ones.
+    this.#pending.lower(quorum.writes);
+    return entry;
+  }
+
+  #acceptEntry(quorum: QuorumState, nowMs: number): Entry {
     this.#quorum = quorum;
     const value = quorumToValue(quorum);
     const entry = this.accept([{ key: QUORUM_KEY, value }], nowMs)[0] as Entry;
-    // A quorum that is enough for a new write is also enough for the earlier pending ones.
-    this.#pending.lower(quorum.writes);
     this.#quorumSequence = entry.sequence;
     return entry;
   }
@@ -410,11 +477,16 @@ export class Leader<Waiter> {
 
   /** Resets everything known about this follower. */
   #forget(follower: number): Progress {
-    const { learner } = this.#progress(follower);
-    const unknown = new Progress({ learner });
+    const { learner, outgoing, lane, removed } = this.#progress(follower);
+    const unknown = new Progress({ learner, lane });
+    unknown.outgoing = outgoing;
+    if (removed) {
+      // Its lane may belong to another follower by now.
+      return unknown;
+    }
     this.#followers[follower] = unknown;
-    if (!learner) {
-      this.#pending.forget(follower);
+    if (lane >= 0) {
+      this.#pending.forget(lane);
     }
     return unknown;
   }

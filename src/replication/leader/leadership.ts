@@ -5,6 +5,7 @@ import type { Waiter } from "../../api/proposer.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import type { Random } from "../../base/random.ts";
+import type { GroupMember } from "../../entries/membership.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
@@ -66,6 +67,7 @@ export interface LeaderHost {
   /** Reports that a follower has synced or was lost. */
   changed(): void;
   readonly tombstoneLimits: TombstoneLimits;
+  readonly roster: { readonly members: readonly GroupMember[] };
   /** The current disk error, if any. */
   readonly storageFailure: Error | undefined;
 }
@@ -103,6 +105,10 @@ export interface GroupLeaderOptions {
   readonly createEngine: CreateEngine;
   /** Called when a follower has voted in this higher epoch, which deposes the leader. */
   fenced(promised: number): void;
+  /** Commits the pending writes, asks the follower with this index to campaign, and steps down. */
+  handOverTo(follower: number): void;
+  /** Undefined if automatic failover is off. */
+  readonly failoverMs?: number | undefined;
 }
 
 /** The dependencies shared by all components of a leader. */

@@ -14,7 +14,8 @@
 import { SequenceWindow } from "./sequence-window.ts";
 
 /**
- * Holders are bits of a 32-bit integer: bit 0 is the leader's storage, and bit i + 1 is follower i.
+ * Holders are bits of a 32-bit integer: bit 0 is the leader's storage, and the others are
+ * followers. Leader gives each follower a *lane* from 0 to 29, and lane i is bit i + 1.
  */
 export const FOLLOWERS_MAX = 30;
 
@@ -42,6 +43,13 @@ export interface ReleasedWrite<Waiter> {
   readonly waiter: Waiter;
 }
 
+/** The previous voters of a joint configuration, apart from the leader. */
+export interface OutgoingVoters {
+  readonly followers: readonly number[];
+  /** How many of them must acknowledge a write. */
+  readonly required: number;
+}
+
 export class PendingWrites<Waiter> {
   /** In order of acceptance, which is also the order of sequence numbers and deadlines. */
   readonly #writes: SequenceWindow<PendingWrite<Waiter>>;
@@ -51,6 +59,10 @@ export class PendingWrites<Waiter> {
   #releasedUpTo: number;
   #persistedUpTo: number;
   #bytes = 0;
+  /** The bits of the followers that count toward `acks`. */
+  #voters = ~OWN_STORAGE;
+  /** In a joint configuration, the bits of the previous voters and how many of them are needed. */
+  #outgoing: { readonly voters: number; readonly required: number } | undefined;
   /** Writes committed by lowering the quorum, held until `persisted` returns them. */
   #lowered: PendingWrite<Waiter>[] = [];
 
@@ -117,6 +129,29 @@ export class PendingWrites<Waiter> {
   }
 
   /**
+   * Changes whose acknowledgements count, also for the pending writes. `persisted` returns the
+   * writes that this commits.
+   */
+  setVoters(
+    voters: readonly number[],
+    required: number,
+    outgoing: OutgoingVoters | undefined,
+  ): void {
+    const bitsOf = (lanes: readonly number[]) =>
+      lanes.reduce((bits, lane) => bits | (2 << lane), 0);
+    this.#voters = bitsOf(voters);
+    this.#outgoing = outgoing && {
+      voters: bitsOf(outgoing.followers),
+      required: outgoing.required,
+    };
+    for (const write of this.#writes.values()) {
+      write.required = required;
+      write.acks = countBits(write.holders & this.#voters);
+      this.#commitIfComplete(write, this.#lowered);
+    }
+  }
+
+  /**
    * Records that the leader has stored everything up to `sequence`. Returns the writes that this
    * commits.
    */
@@ -131,7 +166,7 @@ export class PendingWrites<Waiter> {
   }
 
   /**
-   * Records that the follower with this index has every sequence number in (after, upTo] and in
+   * Records that the follower in this lane has every sequence number in (after, upTo] and in
    * `above`. Returns the writes that this commits.
    */
   acknowledged(
@@ -160,10 +195,8 @@ export class PendingWrites<Waiter> {
   forget(follower: number): void {
     const bit = 2 << follower;
     for (const write of this.#writes.values()) {
-      if ((write.holders & bit) !== 0) {
-        write.holders &= ~bit;
-        write.acks -= 1;
-      }
+      write.holders &= ~bit;
+      write.acks = countBits(write.holders & this.#voters);
     }
   }
 
@@ -191,7 +224,7 @@ export class PendingWrites<Waiter> {
   unreachable(reachable: number): ReleasedWrite<Waiter>[] {
     const released: ReleasedWrite<Waiter>[] = [];
     for (const write of this.#writes.values()) {
-      if (countBits((write.holders | reachable) & ~OWN_STORAGE) < write.required) {
+      if (countBits((write.holders | reachable) & this.#voters) < write.required) {
         this.#release(write, released);
       }
     }
@@ -211,14 +244,18 @@ export class PendingWrites<Waiter> {
       return;
     }
     write.holders |= bit;
-    if (bit !== OWN_STORAGE) {
+    if ((bit & this.#voters) !== 0) {
       write.acks += 1;
     }
     this.#commitIfComplete(write, committed);
   }
 
   #commitIfComplete(write: PendingWrite<Waiter>, committed: PendingWrite<Waiter>[]): void {
-    if (write.acks >= write.required && (write.holders & OWN_STORAGE) !== 0) {
+    if (write.acks < write.required || (write.holders & OWN_STORAGE) === 0) {
+      return;
+    }
+    const outgoing = this.#outgoing;
+    if (outgoing === undefined || countBits(write.holders & outgoing.voters) >= outgoing.required) {
       this.#writes.delete(write.sequence);
       this.#bytes -= write.bytes;
       committed.push(write);

@@ -28,6 +28,11 @@ export class PositionReports {
     if (provenance !== undefined) this.#slots.set(incarnation, provenance.slot);
   }
 
+  /** The slot that this follower has claimed, if it has. */
+  slotOf(incarnation: string): number | undefined {
+    return this.#slots.get(incarnation);
+  }
+
   /** Stores and sends the positions if they have changed. */
   report(): void {
     const { group, host, leader, leadership, links } = this.#parts;

@@ -115,8 +115,12 @@ const REMOVED: State = { name: "removed" };
 const FALLS_MAX = 1;
 
 export class Progress {
-  /** A learner is catching up to become a member later. Its acknowledgements do not count. */
-  readonly learner: boolean;
+  /** A learner does not vote, and its acknowledgements do not count unless it is `outgoing`. */
+  learner: boolean;
+  /** Whether it is one of the previous voters of a joint configuration. */
+  outgoing = false;
+  /** See PendingWrites; -1 if it has none. */
+  readonly lane: number;
   /** The incarnation that the fields below describe; "" until a node has replied. */
   incarnation = "";
   /** The last watermark it reported; 0 if it came back empty. */
@@ -141,8 +145,16 @@ export class Progress {
   /** How many times it has fallen behind since it was last up to date. */
   #falls = 0;
 
-  constructor(options: { readonly learner: boolean }) {
+  constructor(options: { readonly learner: boolean; readonly lane?: number }) {
     this.learner = options.learner;
+    this.lane = options.lane ?? 0;
+  }
+
+  /** Changes its role. Its next acknowledgement is counted from the start. */
+  setRole({ learner, outgoing }: { readonly learner: boolean; readonly outgoing: boolean }): void {
+    this.learner = learner;
+    this.outgoing = outgoing;
+    this.#counted = 0;
   }
 
   /** Whether it has reported its state on the current connection. */
@@ -169,6 +181,13 @@ export class Progress {
   /** Purging the tombstones up to this sequence number does not disturb its catch-up. */
   get needsAbove(): number {
     return this.synced ? this.storedCommit : Math.max(this.watermark, this.#snapshotAt);
+  }
+
+  /** How far its catch-up has come, from 0 to 1, by sequence numbers. */
+  get share(): number {
+    const state = this.#state;
+    if (state.name !== "catching up") return state === STREAMING ? 1 : 0;
+    return Math.min(0.99, state.next / Math.max(1, state.until));
   }
 
   get removed(): boolean {
@@ -221,9 +240,11 @@ export class Progress {
     this.#state = { name: "catching up", next, until: newest, awaited: undefined, alone };
   }
 
-  /** Removes this learner permanently. */
+  /** Removes this follower permanently. */
   remove(): void {
     this.#state = REMOVED;
+    this.learner = true;
+    this.outgoing = false;
   }
 
   /**
@@ -242,7 +263,7 @@ export class Progress {
     }
     this.#replica = "synced";
     this.storedCommit = Math.max(this.storedCommit, ack.storedCommit ?? 0);
-    if (this.learner && INJECTED_BUG !== "learner-counts") {
+    if (this.lane < 0 || (this.learner && !this.outgoing && INJECTED_BUG !== "learner-counts")) {
       return undefined;
     }
     const counted = this.#counted;

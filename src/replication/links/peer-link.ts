@@ -228,6 +228,7 @@ function expectsAnswer(message: DialerMessage): boolean {
     case "heartbeat":
       return message.round > 0;
     case "barrier":
+    case "campaign":
     case "pause":
     case "positions":
     case "upgraded":

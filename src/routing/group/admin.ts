@@ -7,6 +7,7 @@ import { changedDelays } from "../lab-config.ts";
 import { invalid, stopping } from "../refusals.ts";
 import { countersOf, digestOf } from "../replicas.ts";
 import type { Admin } from "../service.ts";
+import { GroupMembers } from "./members.ts";
 import { readinessOf, statusOf } from "./status.ts";
 import type { GroupTopology } from "./topology.ts";
 
@@ -14,7 +15,7 @@ import type { GroupTopology } from "./topology.ts";
 export function groupAdmin(
   node: Node,
   topology: GroupTopology,
-): Admin & Required<Pick<KvService, "traceWrite">> {
+): Admin & Required<Pick<KvService, "traceWrite" | "members">> {
   const { group, lab, settings, journal } = node;
   // The quorum that a write needs right now may differ from the target during a change.
   const config = () => ({ ...lab, writeQuorum: group.quorum?.writes ?? settings.writeQuorum });
@@ -24,12 +25,13 @@ export function groupAdmin(
     counters: () => ({ ...countersOf(node), syncedEpoch: generationOf(group.record.synced) }),
     digest: () => digestOf(node),
     traceWrite: () => topology.leader().traceWrite(settings.nodeId),
+    members: new GroupMembers(node, topology),
     config,
 
     async configure(change, { force } = { force: false }) {
       const leader = topology.leader();
       const { writeQuorum } = { ...config(), ...change };
-      const followers = (group.record.identity?.members.length ?? 1) - 1;
+      const followers = Math.max(0, group.roster.voterAddresses.length - 1);
       if (!Number.isInteger(writeQuorum) || writeQuorum < 0 || writeQuorum > followers) {
         throw invalid(
           "writeQuorum",

@@ -83,7 +83,7 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
 
 /** Presents the other members as holders of one partition, with their URLs as IDs. */
 function mapOf({ group, settings }: Node): PullMap {
-  const addresses = group.record.identity?.members ?? [];
+  const addresses = group.roster.members.map(({ address }) => address);
   const others = addresses.filter((address) => address !== settings.address);
   const members = others.map((address) => ({ worker: address, address }));
   const assignments = new Map([[ONLY, { members, learners: [], retained: [] }]]);

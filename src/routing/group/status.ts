@@ -2,7 +2,9 @@
 import type { Readiness } from "../../api/service.ts";
 import type { NodeStatus } from "../../api/status.ts";
 import { generationOf } from "../../entries/epoch.ts";
+import { isVoter } from "../../entries/membership.ts";
 import { whyLeaderless } from "../../replication/follower/leaderless.ts";
+import { REMOVED } from "../../replication/membership/roster.ts";
 import type { Node } from "../../replication/node.ts";
 import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
 
@@ -13,8 +15,14 @@ export function statusOf(node: Node): NodeStatus {
   const { core } = group.follower;
   const followers =
     leader &&
-    links?.peers.map(({ peer, address, disk = null }, index) => {
-      return { node: peer?.node ?? address, address, disk, ...leader.followerView(index) };
+    group.roster.members.flatMap((member) => {
+      const index = links?.indexOf(member.slot) ?? -1;
+      const { address } = member;
+      const { peer, disk = null } = links?.peers[index] ?? {};
+      const { progress: _, ...view } = leader.followerView(index);
+      const name = peer?.node ?? (member.name || address);
+      const role = isVoter(member) ? {} : { learner: true };
+      return index < 0 ? [] : [{ node: name, address, disk, ...view, ...role }];
     });
   return {
     node: settings.nodeId,
@@ -32,8 +40,8 @@ export function statusOf(node: Node): NodeStatus {
     blank: group.blank,
     durable,
     promised: generationOf(record.promised),
-    members: record.identity?.members ?? [],
-    names: node.builds.namesOf(record.identity?.members ?? []),
+    members: group.roster.voterAddresses,
+    names: node.builds.namesOf(group.roster.members.map(({ address }) => address)),
     groupId: record.identity?.groupId ?? null,
     electionQuorum: group.quorum?.elections ?? null,
     ledLast: !group.blank && record.led === record.synced,
@@ -53,6 +61,7 @@ export function readinessOf(node: Node): Readiness {
   if (journal.failure !== undefined) {
     return { ready: false, reason: journal.failure.message, error: "storage_failed" };
   }
+  if (group.roster.removed) return { ready: false, reason: REMOVED, error: "recovering" };
   if (group.rolledBack) return { ready: false, reason: ROLLED_BACK, error: "recovering" };
   const { tooSlow } = node;
   if (tooSlow !== undefined) return { ready: false, reason: tooSlow, error: "overloaded" };

@@ -187,6 +187,7 @@ describe("the settings", () => {
       address: "http://127.0.0.1:5000",
       followers: [],
       writeQuorum: 0,
+      defaultQuorum: true,
       minDelayMs: 0,
       maxDelayMs: 0,
       replicationTimeoutMs: 2_000,

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type LogFields, silentLogger } from "../../../src/base/log.ts";
-import { ownSlot } from "../../../src/replication/members.ts";
+import { inPlace, ownSlot } from "../../../src/replication/members.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
@@ -137,6 +137,6 @@ describe("a member's slot", () => {
       1,
     ],
   ])("%s", (_, members, [address = "", dialer = ""], expected) => {
-    expect(ownSlot(members, 1, { address, dialer })).toBe(expected);
+    expect(ownSlot(inPlace(members), 1, { address, dialer })).toBe(expected);
   });
 });

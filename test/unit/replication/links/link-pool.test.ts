@@ -440,7 +440,13 @@ describe("a worker that answers at another worker's address", () => {
     const parts: LeaderParts = {
       leaderClock: undefined as never,
       ...{ group: 1, leadership, leader, links, lab: { minDelayMs: 0, maxDelayMs: 0 }, clock },
-      ...{ linkQueueBytes: 1_000, pendingBytes: 1_000, replicationTimeoutMs: 1_000, fenced() {} },
+      ...{
+        linkQueueBytes: 1_000,
+        pendingBytes: 1_000,
+        replicationTimeoutMs: 1_000,
+        fenced() {},
+        handOverTo() {},
+      },
       ...{ random: createSeededRandom(1), logger: silentLogger, pace: new Pace(clock, 1_000) },
       createEngine,
       disk: { status: { commitMs: 0, slow: false } },
@@ -450,6 +456,7 @@ describe("a worker that answers at another worker's address", () => {
         ...{ incarnationRecords: [], storageFailure: undefined, stored: () => Promise.resolve() },
         ...{ schedule() {}, gather() {}, recordIncarnation() {}, possibleLoss() {}, changed() {} },
         ...{ clock: { read: () => 0 }, committed() {}, foundForeignData() {} },
+        roster: { members: [] },
         tombstoneLimits: new TombstoneLimits({
           memory: { dataLimitBytes: 0 },
           replicaCount: () => 1,

@@ -1,0 +1,78 @@
+/** Checks that the node at an address can join a group, without changing anything there. */
+import { PROTOCOL } from "../../api/protocol.ts";
+import type { Clock } from "../../base/clock.ts";
+import { hasData } from "../election/vote-count.ts";
+import { protocolOf } from "../links/builds.ts";
+import type { Network } from "../links/network.ts";
+import type { HelloMessage, StateMessage } from "../messages.ts";
+import { cannotJoin } from "./refusals.ts";
+
+const TIMEOUT_MS = 2_500;
+const START_EMPTY = "restart it with an empty DATA_DIR and ROLE=follower";
+
+export interface ProbeParts {
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly hello: HelloMessage;
+}
+
+export interface Probed {
+  readonly hello: HelloMessage;
+  readonly state: StateMessage;
+}
+
+/** Asks the node for its state. Rejects with `cannot_join` if it does not report one. */
+export function probe(
+  address: string,
+  { network, clock, hello: own }: ProbeParts,
+): Promise<Probed> {
+  const { promise, resolve, reject } = Promise.withResolvers<Probed>();
+  let hello: HelloMessage | undefined;
+  const fail = (problem: string) => reject(cannotJoin(address, problem));
+  const unreachable = (reason: string) =>
+    fail(
+      `can't be reached from the leader (${reason}); start it, or check the URL and PEER_SECRET`,
+    );
+  const link = network.connect(address, {
+    opened: (opened) => opened.send(own),
+    message(message) {
+      if (message.type === "refuse") {
+        fail(`refuses the leader (${message.reason}); check the URL and its settings`);
+      } else if (message.type === "hello") {
+        hello = message;
+        link.send({ type: "preVote", group: 0, copy: 0, generation: 0 });
+      } else if (message.type === "state" && hello !== undefined) {
+        resolve({ hello, state: message });
+      }
+    },
+    closed: unreachable,
+  });
+  const cancel = clock.after(TIMEOUT_MS, () => {
+    if (hello === undefined) unreachable("no reply");
+    else fail("belongs to a partitioned cluster; check the URL");
+  });
+  return promise.finally(() => {
+    cancel();
+    link.close("the check of a new member has finished");
+  });
+}
+
+/** Returns why this node can't join the group of the leader of this epoch, if it can't. */
+export function obstacleOf(
+  { hello, state }: Probed,
+  group: { readonly groupId: string; readonly epoch: number },
+): string | undefined {
+  const isOurs = state.identity?.groupId === group.groupId;
+  if (protocolOf(hello) !== PROTOCOL) {
+    return "runs an earlier release; upgrade it first";
+  }
+  if (hasData(state.voteState)) {
+    const whose = isOurs ? "old data of this group" : "the data of another group";
+    return `holds ${whose}; check the URL, or ${START_EMPTY}`;
+  }
+  const isJoiningAnother = state.leader !== "" && state.leader !== hello.address && !isOurs;
+  if (isJoiningAnother || state.promised > group.epoch) {
+    return `is a member of another group; check the URL, or ${START_EMPTY}`;
+  }
+  return undefined;
+}
