@@ -248,10 +248,10 @@ export class Acceptor {
     state.update({ ...(blank ? known : see(known, epoch)), forcedEpoch });
     const successor = { epoch, history: message.history ?? [] };
     const { shared, last } = forkOf(state.lineage, successor);
-    // A comparison cannot find a lost delete whose tombstone is gone.
-    const hidesLoss = state.replica.horizon > last;
+    // The lost writes may include deletes without a tombstone, which only a full transfer undoes.
+    const hasLost = state.holding.commitWatermark > last;
     const isForced = follower.core.summary.synced < forcedEpoch;
-    const keeps = isForced || hidesLoss ? 0 : Math.min(message.vouched, shared);
+    const keeps = isForced || hasLost ? 0 : Math.min(message.vouched, shared);
     state.expect(successor);
     state.roster.led(message.membership);
     follower.follow({ link, epoch, address }, keeps);

@@ -104,7 +104,14 @@ export class LostWrites {
   }
 
   *#steps(rescue: Rescue): Steps {
-    if (!(yield* this.#lacksCommitted(rescue))) return;
+    const { old, fork } = rescue;
+    if (yield* this.#lacksCommitted(rescue)) yield* this.#saveOrGiveUp(rescue);
+    if (Math.min(old.replica.horizon, old.commitWatermark) > fork.last) {
+      this.#warn(rescue, "deletes", "They can't be saved, because their tombstones were purged.");
+    }
+  }
+
+  *#saveOrGiveUp(rescue: Rescue): Steps {
     const { durable, createFile, logger } = this.#state.options;
     for (;;) {
       try {

@@ -25,8 +25,7 @@ export function revealsRollback(state: GroupState, message: GroupMessage): boole
   if (state.kept.epoch > 0 && known.groupId !== state.record.identity?.groupId) return false;
   state.learnPositions(known);
   // While a snapshot is loaded, the entries that show how far this node got are not in memory.
-  if (state.blank || state.follower.core.loading || INJECTED_BUG === "rollback-unnoticed")
-    return false;
+  if (state.blank || state.follower.core.loading || isBlind()) return false;
   const { slot, incarnation, promised } = state.record;
   const { synced, sequence, watermark } = state.voteState;
   // The stored watermark trails the acknowledgements. The newest stored entry does not.
@@ -56,7 +55,16 @@ function wonUnchecked({ leader, record }: GroupState, { members }: KnownPosition
 export function isSuspect({ knownPositions }: GroupState, vote: VoteState): boolean {
   const voter = positionOf(vote, Number.POSITIVE_INFINITY);
   const isBehind = voter !== undefined && isRolledBack(voter, knownPositions?.members ?? []);
-  return isBehind && INJECTED_BUG !== "rollback-unnoticed";
+  return isBehind && !isBlind();
+}
+
+/** The check would also catch the injected bugs that confirm what is not stored, and mask them. */
+function isBlind(): boolean {
+  return (
+    INJECTED_BUG === "rollback-unnoticed" ||
+    INJECTED_BUG === "forget-promise" ||
+    INJECTED_BUG === "ack-before-commit"
+  );
 }
 
 function positionOf(reply: VoteState, promised: number): MemberPosition | undefined {

@@ -1,6 +1,7 @@
 /** Periodic checks that queues stay within their limits and counters never decrease. */
 import type { NodeStatus } from "../../../src/api/status.ts";
 import type { Parameters } from "../parameters.ts";
+import { isUnexpected } from "../rollback/warnings.ts";
 import type { Rule } from "./violation.ts";
 
 /** Values that must not decrease during the lifetime of a process. */
@@ -60,7 +61,9 @@ export class Bounds {
       );
     }
     this.#highest.set(name, { promised, epoch, commitWatermark });
-    const warnings = possibleLoss.filter((sentence) => !this.#ignored.has(sentence));
+    const warnings = possibleLoss
+      .filter(isUnexpected)
+      .filter((sentence) => !this.#ignored.has(sentence));
     if (warnings.length > 0) {
       this.#broken("loss", `${name} warns: ${warnings.join(" ")}`);
     }

@@ -202,8 +202,9 @@ export class Clients {
   }
 
   #seen({ machine }: WorkerProcess, items: readonly (Entry | undefined)[]): void {
-    const { log } = this.#world;
-    for (const item of items) {
+    const { log, restoring } = this.#world;
+    // A listing that is still running may find the keys that are written after the final checks.
+    for (const item of restoring ? [] : items) {
       if (item?.value === undefined) {
         continue;
       }

@@ -9,6 +9,7 @@
 import { createStream, pick } from "../draw.ts";
 import { judge, resultOf, type SimulatedRun } from "../result.ts";
 import { restoreDisks } from "../rollback/restores.ts";
+import { isUnexpected } from "../rollback/warnings.ts";
 import { Clients } from "./clients.ts";
 import { drawClusterParameters } from "./draw-parameters.ts";
 import { Faults } from "./faults/faults.ts";
@@ -104,7 +105,9 @@ function listenForLoss(world: ClusterWorld): () => void {
   const said = () =>
     world.processes.flatMap(({ name, worker }) =>
       [...worker.node.groups].flatMap(([partition, { possibleLoss }]) =>
-        possibleLoss.map((sentence) => `${name}, partition ${partition}: ${sentence}`),
+        possibleLoss
+          .filter(isUnexpected)
+          .map((sentence) => `${name}, partition ${partition}: ${sentence}`),
       ),
     );
   const past = new Set(said());

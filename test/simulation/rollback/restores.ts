@@ -124,7 +124,7 @@ class Restores<S extends Site> {
     this.#wait(logUniform(this.#random, 0.1, 1_000));
     const stillLeads = this.#leader() === leader;
     for (const site of [leader, ...holders]) site.kill("process");
-    const committed = leader.disk?.recordOf(0)?.commitWatermark ?? 0;
+    const { commitWatermark: committed = 0, horizon = 0 } = leader.disk?.recordOf(0) ?? {};
     for (const [site, disk] of copies) site.restoreDisk(disk);
     for (const site of others) site.start();
     this.#write(between(this.#random, 1, 30), 15_000);
@@ -139,7 +139,10 @@ class Restores<S extends Site> {
     // No node can tell a lost write from an uncommitted one unless it had stored the commit.
     const isKnown = writes.some(({ sequence }) => sequence <= committed);
     if (stillLeads && isKnown && this.#groupOf(leader)?.record.copy === copy) {
-      this.#check(writes, true);
+      const isPurged = ({ value, sequence }: Acknowledged) => !value && sequence <= horizon;
+      const warnings = this.#groupOf(leader)?.possibleLoss.join() ?? "";
+      const isReported = warnings.includes("tombstones were purged");
+      this.#check(isReported ? writes.filter((write) => !isPurged(write)) : writes, true);
     }
   }
 

@@ -260,6 +260,21 @@ describe("writes that the group has lost", () => {
     ]);
   });
 
+  test("are undone on their holder, including a delete whose tombstone is gone", async () => {
+    const { group, a, b, c, copy, promote, settle, untilEqual } = await startThree();
+    const restores = [copy(b), copy(c)];
+    await group.outcome(deleteAt(a.service, "old"));
+    await group.untilHolds(() => a.node.group.replica.tombstones === 0);
+    await settle();
+    a.stop();
+    for (const restore of restores) restore();
+    for (const member of [b, c]) member.start();
+    await promote(b);
+    a.start();
+    await untilEqual();
+    expect(valueAt(a, "old")).toBe("1");
+  });
+
   test("are kept until the file can be written", async () => {
     const { group, a, disk, errors, untilEqual } = await lose(async ({ a, put, settle }) => {
       await put(a, "lost");
