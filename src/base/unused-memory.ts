@@ -10,6 +10,8 @@ import { fullGC } from "bun:jsc";
 /** A collection must be expected to free this share of the data, and at least GAIN_MIN_BYTES. */
 const GAIN_SHARE = 1 / 8;
 const GAIN_MIN_BYTES = 8 * 1024 * 1024;
+/** A collection frees this much in about 15 ms, so a larger delete is collected in parts. */
+const GAIN_MAX_BYTES = 512 * 1024 * 1024;
 /** How many checks pass before the allocator has returned what a collection freed. */
 const RETURNED_AFTER_CHECKS = 3;
 
@@ -33,9 +35,13 @@ export class UnusedMemory {
     this.#collect = collect;
   }
 
-  /** Records the size of the data while a collection would come too early. */
+  /** Call this every second, also while the data is shrinking and `check` has to wait. */
   observe({ dataBytes, residentBytes }: Omit<MemoryReading, "isQuiet">): void {
     this.#peakBytes = Math.max(this.#peakBytes, dataBytes);
+    if (this.#peakBytes - dataBytes >= GAIN_MAX_BYTES) {
+      this.#collect();
+      this.#peakBytes = dataBytes;
+    }
     if (this.#checksToSkip === 0) {
       this.#overheadBytes = Math.min(this.#overheadBytes, residentBytes - dataBytes);
     }

@@ -31,3 +31,12 @@ test("a quiet process collects a dropped replica of the same size", () => {
 test("a quiet process does not collect again if that freed nothing", () => {
   expect(collectionsAt(true, [...repeat(400, 500), ...repeat(400, 900)])).toEqual([10]);
 });
+
+test("a mass delete of gigabytes is collected in parts while it lasts", () => {
+  let collections = 0;
+  const unused = new UnusedMemory(() => collections++);
+  for (let data = 4_096; data >= 0; data -= 64) {
+    unused.observe({ dataBytes: data * MIB, residentBytes: 4_200 * MIB });
+  }
+  expect(collections).toBe(8);
+});
