@@ -1,5 +1,5 @@
 /** The named processes of one system under test. They are killed when this process exits. */
-import { mkdirSync } from "node:fs";
+import { mkdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { BenchError } from "../runner/bench-error.ts";
 
@@ -24,6 +24,7 @@ export interface WaitOptions {
 export class Processes {
   readonly #logDirectory: string;
   readonly #running = new Map<string, NodeProcess>();
+  readonly #starts = new Map<string, number>();
   readonly [Symbol.asyncDispose] = () => this.stop();
   readonly #killAll = () => {
     for (const { process: child } of this.#running.values()) child.kill("SIGKILL");
@@ -38,6 +39,10 @@ export class Processes {
   start(name: string, command: readonly string[], environment = {}): void {
     mkdirSync(this.#logDirectory, { recursive: true });
     const log = join(this.#logDirectory, `${name}.log`);
+    const starts = this.#starts.get(name) ?? 0;
+    this.#starts.set(name, starts + 1);
+    // A restart must not overwrite the log of the previous process.
+    if (starts > 0) renameSync(log, `${log}.${starts}`);
     const child = Bun.spawn([...EXIT_WITH_PARENT, ...command], {
       env: { PATH: process.env.PATH ?? "", ...environment },
       stdin: "pipe",

@@ -262,6 +262,7 @@ async function load(session: Session, deployment: KvnodeDeployment, options: Run
   await group.synced();
   return {
     keys: options.keys,
+    usedBytes: (await group.findLeader()).memory?.usedBytes ?? Number.NaN,
     addedBytes: max(group.processIds.map(residentBytes)) - emptyBytes,
     diskBytes: max(SLOTS.map((each) => diskBytesOf(group.directoryOf(each)))),
   };

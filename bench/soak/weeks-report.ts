@@ -22,6 +22,8 @@ export type Timed = keyof typeof TIMED;
 /** The measurements of the long run at one size. Bytes refer to the largest node. */
 export interface RunRecord {
   readonly keys: number;
+  /** The leader's own estimate after loading, which it compares with MAX_MEMORY. */
+  readonly usedBytes: number;
   /** The resident memory that loading the keys added, and the disk use afterward. */
   readonly addedBytes: number;
   readonly diskBytes: number;
@@ -49,6 +51,7 @@ type Row = readonly [name: string, unit: string, digits: number, of: (run: RunRe
 
 const ROWS: readonly Row[] = [
   ["memory per key after loading", "bytes", 0, (run) => run.addedBytes / run.keys],
+  ["memory.usedBytes after loading", "MiB", 0, (run) => run.usedBytes / MEBIBYTE],
   ["peak memory of a node", "MiB", 0, (run) => peakOf(run, "peakBytes") / MEBIBYTE],
   ["disk per key after loading", "bytes", 0, (run) => run.diskBytes / run.keys],
   ["peak disk use of a node", "MiB", 0, (run) => peakOf(run, "diskBytes") / MEBIBYTE],
