@@ -28,8 +28,8 @@ const WARM_DAY = 20;
 const DAILY = 10;
 /** Queues are compacted in batches, so the count varies. One object for each request exceeds it. */
 const OBJECTS_ADDED_MAX = 1_500;
-/** Fewer than one a day. */
-const CONTAINERS_ADDED_MAX = 25;
+/** The count varies by about 120 with the nodes' roles. This is eight more for each day. */
+const CONTAINERS_ADDED_MAX = 250;
 const CONTAINERS = ["Array", "Map", "Set", "Function", "Promise", "Uint8Array"];
 
 interface Member {
