@@ -29,7 +29,12 @@ export async function passesCheck(path: string, signal: AbortSignal): Promise<bo
   const url = URL.createObjectURL(new Blob([PROGRAM], { type: "text/javascript" }));
   const thread = new Worker(url);
   const { promise, resolve, reject } = Promise.withResolvers<boolean>();
-  const abort = () => reject(signal.reason);
+  const abort = () => {
+    // The check can't be interrupted, and the runtime waits for its thread unless told to exit.
+    thread.unref();
+    process.once("beforeExit", (code) => process.exit(code));
+    reject(signal.reason);
+  };
   signal.addEventListener("abort", abort);
   thread.addEventListener("message", ({ data }) => resolve(data === true));
   thread.addEventListener("error", () => resolve(false));
@@ -38,7 +43,7 @@ export async function passesCheck(path: string, signal: AbortSignal): Promise<bo
     return await promise;
   } finally {
     signal.removeEventListener("abort", abort);
-    thread.terminate();
+    if (!signal.aborted) thread.terminate();
     URL.revokeObjectURL(url);
   }
 }
