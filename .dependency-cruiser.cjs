@@ -42,7 +42,8 @@ const PURE_REPLICATION =
   "^src/replication/(" +
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
   "clock/reports|membership/steps|" +
-  "follower/(follower|before|changes|incoming|room|sorted-staging|watermark|holding)|" +
+  "follower/(follower|before|changes|incoming|own-state|room|snapshot|sorted-staging)|" +
+  "follower/(watermark|holding)|" +
   "tombstone-(dropper|limits)|" +
   "rollback/(positions|history|missing-writes)|" +
   "election/(preference|vote-count|votes|state-merge))\\.ts$";

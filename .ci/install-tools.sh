@@ -2,7 +2,7 @@
 # Tests skip what cannot be installed: without apt-get, or without micromamba for Kubernetes.
 
 debian_packages=(
-  curl etcd-client etcd-server haproxy iproute2 nftables openssl prometheus
+  curl etcd-client etcd-server faketime haproxy iproute2 nftables openssl prometheus
   prometheus-redis-exporter python3-redis redis-server systemd zip zstd
 )
 # Ubuntu's chromium package is a snap, and hosted runners already have Chrome.

@@ -20,35 +20,28 @@
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Change } from "../../api/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
-import { METADATA_KEY } from "../../entries/group-metadata.ts";
-import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Acknowledgement, CatchUpPage } from "../leader/progress.ts";
 import type { Lookup } from "../rollback/missing-writes.ts";
 import { type Allowance, TombstoneDropper } from "../tombstone-dropper.ts";
-import { Before, type Shown } from "./before.ts";
+import type { Shown } from "./before.ts";
 import { Changes } from "./changes.ts";
 import type { Compared, Comparison, FollowerSummary, Holding, Target } from "./holding.ts";
-import { OverlayState, Snapshot } from "./incoming.ts";
+import { OverlayState } from "./incoming.ts";
+import { OwnState } from "./own-state.ts";
 import { AMPLE_ROOM, type Room } from "./room.ts";
-import { SortedStaging } from "./sorted-staging.ts";
-import { Watermark } from "./watermark.ts";
+import { Snapshot } from "./snapshot.ts";
+import type { SortedStaging } from "./sorted-staging.ts";
 
 export class Follower {
   readonly #createReplica: () => Replica;
   readonly #room: Room;
   readonly #changes = new Changes();
   readonly #dropper = new TombstoneDropper();
-  /** The state that serves reads and elections. */
-  #base: Target;
-  /** The state that will replace `#base`, while it is being built. */
+  readonly #own: OwnState;
+  /** The state that will replace `#own`, while it is being built. */
   #incoming: Snapshot | OverlayState | undefined;
-  /** What clients read while catch-up is incomplete. */
-  #before: Before | undefined;
-  /** The view from before the catch-up is lost, after a restart or for lack of memory. */
-  #half: boolean;
   #leaderSequence = 0;
-  #compactedTo = 0;
   #round = 0;
   #above: number[] = [];
   #ackDue = false;
@@ -65,29 +58,18 @@ export class Follower {
   constructor(createReplica: () => Replica, holding?: Holding, room = AMPLE_ROOM) {
     this.#createReplica = createReplica;
     this.#room = room;
-    this.#half = holding?.half ?? false;
-    this.#base = {
-      epoch: holding?.epoch ?? 0,
-      replica: holding?.replica ?? createReplica(),
-      watermark: new Watermark(holding?.watermark ?? 0),
-      since: 0,
-      pagedTo: holding?.watermark ?? 0,
-      commitWatermark: holding?.commitWatermark ?? 0,
-      jump: undefined,
-      jumped: true,
-    };
+    this.#own = new OwnState(createReplica, this.#changes, holding);
   }
 
   get replica(): Replica {
-    return this.#base.replica;
+    return this.#own.target.replica;
   }
 
   /** The memory of what is kept next to `replica` during a catch-up; see Replica.bytes. */
   get stagedBytes(): number {
-    const built = this.#incoming?.replica;
-    const unstaged = this.#unstaged?.replica;
-    const extraBytes = unstaged === undefined || unstaged === built ? 0 : unstaged.bytes;
-    return (built?.bytes ?? 0) + extraBytes + (this.#before?.bytes ?? 0);
+    const incoming = this.#incoming;
+    const built = incoming instanceof Snapshot ? incoming.bytes : incoming?.replica.bytes;
+    return (built ?? 0) + this.#own.viewBytes;
   }
 
   get #unstaged(): SortedStaging | undefined {
@@ -96,22 +78,22 @@ export class Follower {
 
   /** What clients read. It never contains a partial batch (before.ts). */
   get shown(): Shown {
-    return INJECTED_BUG === "shown-half-way" ? this.replica : (this.#before ?? this.replica);
+    return this.#own.shown;
   }
 
   /** Whether the state may contain a partial batch until catch-up is complete. */
   get showsHalf(): boolean {
-    return this.#half;
+    return this.#own.showsHalf;
   }
 
   /** Clients see everything up to this sequence number. */
   get shownUpTo(): number {
-    return this.#before?.watermark ?? this.#base.watermark.value;
+    return this.#own.shownUpTo;
   }
 
   /** Whether the follower is empty, that is, has never been synced. */
   get blank(): boolean {
-    return this.#base.epoch === 0;
+    return this.#own.target.epoch === 0;
   }
 
   get synced(): boolean {
@@ -120,7 +102,7 @@ export class Follower {
 
   /** Whether the leader is still sending entries that this follower missed. */
   get catchingUp(): boolean {
-    return !this.synced || this.#before !== undefined || this.#half;
+    return !this.synced || this.#own.catchingUp;
   }
 
   /** Whether the follower is receiving or loading a snapshot. */
@@ -143,14 +125,11 @@ export class Follower {
    * number cannot be reconstructed here.
    */
   get compactedTo(): number {
-    return this.#compactedTo;
+    return this.#own.compactedTo;
   }
 
   get holding(): Holding {
-    const { epoch, replica, watermark } = this.#base;
-    const { commitWatermark } = this;
-    const half = this.#half || this.#before?.differs === true;
-    return { epoch, replica, watermark: watermark.value, commitWatermark, half };
+    return this.#own.holding;
   }
 
   get summary(): FollowerSummary {
@@ -166,7 +145,7 @@ export class Follower {
 
   /** The commit watermark reported by the leader, limited to this follower's own watermark. */
   get commitWatermark(): number {
-    return Math.min(this.#base.commitWatermark, this.#base.watermark.value);
+    return this.#own.commitWatermark;
   }
 
   /** The highest sequence number that the leader has reported. */
@@ -187,18 +166,18 @@ export class Follower {
       if (this.rebuilding) {
         this.#changes.clearStaged();
       }
-      const base = { ...this.holding, commitWatermark: this.#base.commitWatermark };
+      const base = { ...this.holding, commitWatermark: this.#own.target.commitWatermark };
       this.#incoming =
-        this.blank || this.#base.epoch === epoch
+        this.blank || this.#own.target.epoch === epoch
           ? undefined
           : new OverlayState(epoch, this.#createReplica(), base, { keeps, ...this.#room });
     }
     this.#hasLeader = true;
     this.#incoming?.reconnected();
     if (this.synced) {
-      this.#keepShown();
+      this.#own.keepView();
     }
-    this.#above = (this.#incoming ?? this.#base).watermark.above();
+    this.#above = (this.#incoming ?? this.#own.target).watermark.above();
     this.#round = 0;
     this.#ackDue = false;
   }
@@ -235,25 +214,26 @@ export class Follower {
     }
     const bypasses =
       incoming instanceof OverlayState && incoming.replica.bytes > this.#room.overlayBytes;
-    if (target === this.#base && page.upTo > target.watermark.value) {
-      this.#keepShownFor(page);
-      this.#compactedTo = Math.max(this.#compactedTo, page.needs);
+    if (target === this.#own.target && page.upTo > target.watermark.value) {
+      this.#own.expectPage(page);
     } else if (bypasses) {
-      this.#keepShown();
-      this.#compactedTo = Number.POSITIVE_INFINITY;
+      this.#own.keepView();
+      this.#own.compactedTo = Number.POSITIVE_INFINITY;
     }
     for (const entry of page.entries) {
       // At or below the watermark, a late page could revive a key whose tombstone was dropped.
       if (entry.sequence > target.watermark.value) {
         const isOwn = bypasses && entry.sequence <= commitWatermark && incoming.mayBypass(entry);
-        this.#apply(isOwn ? this.#base : target, entry);
+        this.#apply(isOwn ? this.#own.target : target, entry);
       }
     }
     if (incoming !== undefined) {
       incoming.horizon = Math.max(incoming.horizon, horizon);
     }
     this.#makeRoom();
-    this.#deferStaging();
+    if (incoming instanceof Snapshot && this.#room.stagesOnDisk) {
+      incoming.deferStaging(this.#room.stagingBytes);
+    }
     target.commitWatermark = Math.max(target.commitWatermark, commitWatermark);
     target.pagedTo = Math.max(target.pagedTo, page.upTo);
     this.#leaderSequence = Math.max(this.#leaderSequence, page.needs);
@@ -314,7 +294,7 @@ export class Follower {
     }
     this.#leaderSequence = Math.max(this.#leaderSequence, heartbeat.sequence);
     target.commitWatermark = Math.max(target.commitWatermark, heartbeat.commitWatermark);
-    if (target === this.#base) {
+    if (target === this.#own.target) {
       // Stay at or below the own watermark: above it, an older entry for the key may still arrive.
       const stableWatermark = Math.min(heartbeat.stableWatermark, target.watermark.value);
       this.#dropper.allow({ ...heartbeat, stableWatermark });
@@ -347,8 +327,7 @@ export class Follower {
 
   /** Inserts an entry manually, with a version below all of the group's (see Version). */
   putManually(entry: Entry): void {
-    this.#before?.putManually(entry);
-    this.#apply(this.#base, entry);
+    this.#own.apply(entry);
   }
 
   /** Applies an entry of the snapshot that was read back from disk. */
@@ -370,7 +349,12 @@ export class Follower {
 
   /** Returns what must be stored before any reply is sent, or undefined if nothing changed. */
   takeChange(): Change | undefined {
-    this.#stageSorted();
+    const snapshot =
+      this.#hasLeader && this.#incoming instanceof Snapshot ? this.#incoming : undefined;
+    if (snapshot?.stageSorted(this.#room.stagingBytes, this.#changes)) {
+      this.#advance(snapshot);
+      this.#ackDue = true;
+    }
     if (this.#loaded && this.#incoming !== undefined) {
       this.#loaded = false;
       this.#changeOver(this.#incoming);
@@ -386,7 +370,7 @@ export class Follower {
       return undefined;
     }
     this.#ackDue = false;
-    const target = this.#incoming ?? this.#base;
+    const target = this.#incoming ?? this.#own.target;
     const { pagedTo } = target;
     const watermark = target.watermark.value;
     const synced = this.synced || INJECTED_BUG === "ack-unsynced";
@@ -399,31 +383,13 @@ export class Follower {
     return { synced, watermark, pagedTo, above, round: this.#round, storedCommit };
   }
 
-  /** A page that completes catch-up by itself needs no view, because no read can interleave. */
-  #keepShownFor({ last, upTo, needs }: CatchUpPage): void {
-    const isWhole = last && this.#base.watermark.wouldReach(upTo, needs);
-    if (isWhole && this.#before?.differs !== true) {
-      this.#before = undefined;
-    } else {
-      this.#keepShown();
-    }
-  }
-
-  /** Starts showing clients the current state until catch-up is complete. */
-  #keepShown(): void {
-    const { replica, watermark } = this.#base;
-    if (!this.#half) {
-      this.#before ??= new Before(replica, this.#createReplica(), watermark.value);
-    }
-  }
-
   #beginSnapshot(epoch: number, { needs }: CatchUpPage): void {
     this.#incoming = new Snapshot(epoch, this.#createReplica(), needs);
     this.#changes.clearStaged();
     this.#dropper.allow(undefined);
     this.#above = [];
     if (INJECTED_BUG === "stale-wiped") {
-      this.#base = { ...this.#base, replica: this.#createReplica() };
+      this.#own.target = { ...this.#own.target, replica: this.#createReplica() };
     }
   }
 
@@ -432,78 +398,21 @@ export class Follower {
     if (this.#room.fits(this.stagedBytes)) {
       return;
     }
-    if (this.#before?.differs === true) {
-      this.#before = undefined;
-      this.#half = true;
-    }
+    this.#own.dropView();
     const incoming = this.#incoming;
     const helps = this.#room.stagesOnDisk && this.replica.bytes > 0;
     if (helps && incoming instanceof Snapshot && incoming.place === "memory") {
-      incoming.place = "disk";
-      incoming.unstaged?.start();
-      incoming.replica = this.#createReplica();
+      incoming.leaveMemory(this.#createReplica());
     }
-  }
-
-  /** Stops staging a snapshot's entries as they arrive, once it has become large. */
-  #deferStaging(): void {
-    const snapshot = this.#incoming;
-    const { stagesOnDisk, stagingBytes } = this.#room;
-    const isInMemory = snapshot instanceof Snapshot && snapshot.place === "memory";
-    if (
-      stagesOnDisk &&
-      isInMemory &&
-      !snapshot.wasDeferred &&
-      snapshot.replica.bytes > stagingBytes
-    ) {
-      snapshot.wasDeferred = true;
-      snapshot.unstaged = new SortedStaging(snapshot.replica);
-    }
-  }
-
-  /** Stages the next deferred entries. After the last ones, the snapshot may be complete. */
-  #stageSorted(): void {
-    const snapshot = this.#incoming;
-    if (!this.#hasLeader || !(snapshot instanceof Snapshot) || snapshot.unstaged === undefined) {
-      return;
-    }
-    snapshot.unstaged.continue(this.#room.stagingBytes, (entry) => this.#changes.stage(entry));
-    if (snapshot.unstaged.done) {
-      snapshot.unstaged = undefined;
-      this.#advance(snapshot);
-      this.#ackDue = true;
-    }
-  }
-
-  /** Frees the old state's memory for the snapshot, except for what describes the group. */
-  #beginLoading(snapshot: Snapshot): void {
-    const old = this.replica;
-    const replica = this.#createReplica();
-    for (const entry of [old.get(QUORUM_KEY), old.get(METADATA_KEY), ...old.manualEntries()]) {
-      if (entry !== undefined) {
-        replica.apply(entry);
-      }
-    }
-    replica.raiseHorizon(old.horizon);
-    this.#base = { ...this.#base, replica };
-    this.#before = undefined;
-    snapshot.place = "loading";
   }
 
   #apply(target: Target, entry: Entry): void {
-    if (target === this.#base && entry.epoch > 0) {
-      this.#before?.keep(entry.key);
-    }
-    if (target === this.#base) {
-      if (target.replica.apply(entry)) {
-        this.#changes.put(entry);
-      }
-    } else if (!(target instanceof Snapshot)) {
+    if (target === this.#own.target) {
+      this.#own.apply(entry);
+    } else if (target instanceof Snapshot) {
+      target.apply(entry, this.#changes);
+    } else {
       target.replica.apply(entry);
-    } else if (target.place === "disk" || target.replica.apply(entry)) {
-      if (target.unstaged?.collecting !== true) {
-        this.#changes.stage(entry);
-      }
     }
   }
 
@@ -518,8 +427,8 @@ export class Follower {
         target.watermark.raiseTo(jump.to);
         target.jump = undefined;
         target.jumped = true;
-        if (target === this.#base) {
-          this.#isWhole();
+        if (target === this.#own.target) {
+          this.#own.caughtUp();
         }
       }
     }
@@ -538,43 +447,22 @@ export class Follower {
     if (incoming instanceof OverlayState || incoming.place === "memory") {
       this.#changeOver(incoming);
     } else {
-      this.#beginLoading(incoming);
+      this.#own.unload();
+      incoming.place = "loading";
     }
   }
 
   #changeOver(incoming: Snapshot | OverlayState): void {
-    const { replica } = this.#base;
     if (incoming instanceof Snapshot) {
-      // Manually inserted entries are kept, below all of the group's versions.
-      this.#changes.adopt(replica.manualEntries().filter((entry) => incoming.replica.apply(entry)));
-      this.#base = incoming;
-      incoming.replica.mayLack(Math.max(incoming.replica.newest, incoming.horizon));
+      this.#own.adopt(incoming);
     } else {
-      const { forgotten, entries } = incoming.layOver(replica);
-      if (forgotten.length > 0) {
-        replica.mayLack(replica.newest);
-      }
-      this.#changes.forget(forgotten);
-      for (const entry of entries) {
-        this.#changes.put(entry);
-      }
-      this.#base = incoming.over(replica);
-    }
-    if (INJECTED_BUG !== "horizon-forgotten") {
-      this.replica.raiseHorizon(incoming.horizon);
+      this.#own.layOver(incoming);
     }
     this.#incoming = undefined;
-    this.#compactedTo = 0;
-    this.#isWhole();
-  }
-
-  #isWhole(): void {
-    this.#before = undefined;
-    this.#half = false;
   }
 
   #targetOf(epoch: number): Target | undefined {
-    const target = this.#incoming ?? this.#base;
+    const target = this.#incoming ?? this.#own.target;
     return target.epoch === epoch && epoch > 0 ? target : undefined;
   }
 }

@@ -2,7 +2,7 @@
  * A new leader's state while it is being transferred to a follower. It is built next to the
  * follower's current state until it is complete.
  *
- * An empty or stale follower builds a *snapshot* from nothing. One with a state from an earlier
+ * An empty or stale follower builds a snapshot (snapshot.ts). One with a state from an earlier
  * epoch builds an *overlay* on it. That state is valid up to its commit watermark, because every
  * later leader has those writes. Above the commit watermark it may hold writes that no leader
  * knows. The follower therefore receives all of the leader's entries above that watermark and asks
@@ -15,54 +15,10 @@ import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Compared, Comparison, Holding, Jump, Target } from "./holding.ts";
 import type { Room } from "./room.ts";
-import type { SortedStaging } from "./sorted-staging.ts";
 import { Watermark } from "./watermark.ts";
 
 /** The number of keys per comparison, which limits the size of the request and the reply. */
 const KEYS_AT_ONCE = 500;
-
-/** The new state of an empty or stale follower. */
-export class Snapshot implements Target {
-  readonly epoch: number;
-  /** Unused while `place` is "disk". */
-  replica: Replica;
-  readonly watermark = new Watermark();
-  readonly since: number;
-  pagedTo = 0;
-  commitWatermark = 0;
-  jump: Jump | undefined;
-  jumped = false;
-  /** The highest horizon that the leader has reported. */
-  horizon = 0;
-  /**
-   * Where the entries are, apart from the staging state of a durable storage. If memory is short,
-   * they are only on disk, and are loaded once all have arrived.
-   */
-  place: "memory" | "disk" | "loading" = "memory";
-  /** Set while some of its entries are not staged on disk yet. */
-  unstaged: SortedStaging | undefined;
-  /** Staging is deferred only once, so that repeated catch-ups can't postpone the end forever. */
-  wasDeferred = false;
-
-  constructor(epoch: number, replica: Replica, since: number) {
-    this.epoch = epoch;
-    this.replica = replica;
-    this.since = since;
-  }
-
-  /** Whether all pages have arrived, as well as the new entries that replaced keys in them. */
-  get complete(): boolean {
-    return this.jumped;
-  }
-
-  reconnected(): void {}
-
-  takeComparison(): undefined {
-    return undefined;
-  }
-
-  takeCompared(_compared: Compared): void {}
-}
 
 interface OverlayLimits extends Pick<Room, "divergentBytes"> {
   /** See Follower.ledBy. */
