@@ -459,8 +459,8 @@ export class Leader<Waiter> {
    *
    * The numbers before the first one are not tracked individually, because there may be trillions:
    * a partition that restarts empty skips ahead (see `firstSequence`), and a follower that has just
-   * synced does not know yet that those numbers are committed. A follower's acknowledgements count
-   * only once it is synced, and it then holds all of them.
+   * synced over protocol 3 does not know yet that those numbers are committed. A follower's
+   * acknowledgements count only once it is synced, and it then holds all of them.
    */
   #inherit(committed: number, newest: number): PendingWrites<Waiter> {
     const [entry] = this.#replica.above(committed, newest, 1);

@@ -25,8 +25,11 @@ export class Purge {
   }
 
   get raisesHorizon(): boolean {
+    // The horizon would make up for each of these bugs.
     const isBroken =
-      INJECTED_BUG === "tombstone-at-quorum" || INJECTED_BUG === "tombstones-not-kept";
+      INJECTED_BUG === "tombstone-at-quorum" ||
+      INJECTED_BUG === "tombstones-not-kept" ||
+      INJECTED_BUG === "old-copy-kept";
     return this.#parts.links.builds.upgraded && !isBroken;
   }
 

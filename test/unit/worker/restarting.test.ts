@@ -263,7 +263,7 @@ describe("workers without disks", () => {
     expect(await lossesReportedBy(group)).toEqual(["began_anew"]);
   });
 
-  test("that start empty can take over before they learn the commit watermark", async () => {
+  test("that start empty can take over right after their snapshot", async () => {
     const { group, primary } = await written();
     for (const place of group.workers) place.stop();
     for (const place of group.workers) place.start();
@@ -273,9 +273,8 @@ describe("workers without disks", () => {
     primary.stop();
     const leader = () => replicas().find((replica) => replica?.leader !== undefined)?.leader;
     await group.untilHolds(() => leader() !== undefined);
-    expect(leader()?.commitWatermark).toBe(0);
     // With a real clock, one for each skipped sequence number would exhaust the memory.
-    expect(leader()?.pendingCount).toBe(1);
+    expect(leader()?.pendingCount).toBe(0);
     const { entry } = await group.outcome(putAt(others[0]!.service, "key", "2"));
     expect(leader()?.commitWatermark).toBe(entry.sequence);
   });

@@ -284,3 +284,16 @@ describe("a leader that inherits sequence numbers without entries", () => {
     expect(leader.commitWatermark).toBe(SKIPPED + 2);
   });
 });
+
+test("a leader does not track each of the sequence numbers that a partition has skipped", () => {
+  const skipped = 2e12;
+  const leader = new Leader<string>({
+    ...{ epoch: 2, replica: new Replica(), sequence: skipped, inherited: skipped },
+    ...{ followerCount: 1, quorum: stableQuorum(1), pageBudget: 100 },
+  });
+  expect([leader.commitWatermark, leader.pendingCount]).toEqual([0, 1]);
+  leader.joined(0, { usable: true, synced: true, watermark: skipped, pagedTo: skipped });
+  const ack = { synced: true, watermark: skipped, pagedTo: skipped, above: [], round: 0 };
+  leader.acknowledged(0, ack);
+  expect(leader.commitWatermark).toBe(skipped);
+});
