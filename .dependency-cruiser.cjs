@@ -203,6 +203,8 @@ module.exports = {
         inside("http", "engine/types", "compat", "security", "api", "entries", "base"),
         // The console's styles are served as they are, and its script as a bundle.
         "^src/ui/.+\\.(css|svg)$",
+        // The address of a new member is parsed like those in MEMBERS.
+        "^src/config/(address|setting)\\.ts$",
         ...OUTSIDE,
       ],
     }),

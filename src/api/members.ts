@@ -30,6 +30,8 @@ export interface MemberList {
 export interface MemberChange extends MemberList {
   /** False if the request had been made before, or there was nothing to do. */
   readonly changed: boolean;
+  /** The member's address, which may differ from the request's. Null if it was already removed. */
+  readonly address: string | null;
 }
 
 /** The changes must be made at the leader; other nodes throw `not_leader`. */

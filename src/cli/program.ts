@@ -24,6 +24,7 @@ import { addHealth } from "./health.ts";
 import { addImport } from "./import.ts";
 import { addList } from "./list.ts";
 import { addLock } from "./lock.ts";
+import { addMember } from "./member.ts";
 import { handleOutputErrors, printNote } from "./output.ts";
 import { addPromote } from "./promote.ts";
 import { forgetProxies } from "./proxies.ts";
@@ -86,6 +87,7 @@ export function createProgram(parts: ProgramParts): Command {
   parts.lab.addProve(program);
   addPromote(program);
   addQuorum(program);
+  addMember(program);
   addDrain(program);
   addHealth(program);
   addToken(program);

@@ -1,13 +1,16 @@
 /** Parses node addresses. They are always normalized to `http://host:port`, even with TLS. */
 import { isLoopback } from "../base/loopback.ts";
 import { withoutQuotes } from "./clean-value.ts";
-import { NotAllowed, quoteGiven } from "./setting.ts";
+import { NotAllowed, parseName, quoteGiven } from "./setting.ts";
 
 /** The most followers a leader may have. With more, a single leader could not respond quickly. */
 export const FOLLOWERS_MAX = 30;
 
 /** The most workers a cluster may have. Larger clusters are untested. */
 export const WORKERS_MAX = 1_000;
+
+/** The longest address that a group can store for a member. */
+const ADDRESS_MAX = 256;
 
 const ALLOWED =
   "expected host:port or http://host:port, such as follower1:5000 or http://127.0.0.1:5001";
@@ -32,7 +35,14 @@ export function parseAddress(text: string): string {
         `${ALLOWED.slice(ALLOWED.indexOf("such as"))}${alone}`,
     );
   }
-  return `http://${url.hostname}:${Number(port)}`;
+  const address = `http://${url.hostname}:${Number(port)}`;
+  if (address.length <= ADDRESS_MAX) return address;
+  throw new NotAllowed(`expected an address of at most ${ADDRESS_MAX} characters`);
+}
+
+/** Parses a member's name or address. A name has no colon or slash. Throws NotAllowed. */
+export function parseMember(text: string): string {
+  return /[:/]/.test(text) ? parseAddress(text) : parseName(text);
 }
 
 /**

@@ -4,6 +4,7 @@ import type { KvService } from "../api/service.ts";
 import { config } from "./admin/config.ts";
 import { health } from "./admin/health.ts";
 import { hold } from "./admin/hold.ts";
+import { MEMBERS_ELSEWHERE, members } from "./admin/members.ts";
 import { promote } from "./admin/promote.ts";
 import { root } from "./admin/root.ts";
 import { status } from "./admin/status.ts";
@@ -63,6 +64,7 @@ export function createApp(options: NodeAppOptions) {
     config(parts),
     writeTrace(parts),
     promote(parts),
+    ...(service.members ? [members(parts, service.members)] : []),
     contents(parts),
     backup(parts),
     health(parts),
@@ -87,10 +89,12 @@ export function createApp(options: NodeAppOptions) {
     features,
     around: (routed) => keysFirst(calls, logger, routed),
     requests: metrics,
+    elsewhere: partitioned === undefined ? [] : [MEMBERS_ELSEWHERE],
     docs: {
       version: options.version,
       description: "A replicated key-value store, and a lab for learning replication.",
       tags: TAGS,
+      templates: { "/members/*": "/members/{node}" },
     },
   });
   return { ...app, fetch: addStaleWarning(service, app.fetch) };
@@ -98,7 +102,7 @@ export function createApp(options: NodeAppOptions) {
 
 const TAGS = [
   { name: "keys", description: "Write, read, delete, list and watch keys." },
-  { name: "cluster", description: "Status, settings, failover and backups." },
+  { name: "cluster", description: "Status, settings, members, failover and backups." },
   { name: "operation", description: "Health and metrics." },
   ...Object.values(COMPAT_TAGS),
 ];

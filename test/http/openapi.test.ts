@@ -37,8 +37,8 @@ const NODES = {
   controller: () => cluster.controller.url,
 };
 
-/** Their examples would change the leader during the other tests. */
-const DISRUPTIVE = ["/admin/promote", "/admin/drain"];
+/** Their examples would change the leader or the members during the other tests. */
+const DISRUPTIVE = ["/admin/promote", "/admin/drain", "/members", "/members/{node}"];
 
 describe.each(Object.entries(NODES))("the document of a %s", (_, url) => {
   test("passes a validator, and its operation ids can be function names", async () => {

@@ -24,7 +24,11 @@ export const COMMAND_RULES: readonly CommandRule[] = [
     commands: ["put", "delete", "add", "batch", "settle", "lock", "import"],
   },
   { needs: "write", withPrefix: false, commands: ["prove"] },
-  { needs: "admin", withPrefix: false, commands: ["restore", "promote", "quorum", "drain"] },
+  {
+    needs: "admin",
+    withPrefix: false,
+    commands: ["restore", "promote", "quorum", "member", "drain"],
+  },
 ];
 
 /** Appends the required role to each command's help. */

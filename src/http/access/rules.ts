@@ -26,6 +26,7 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
   [
     { needs: "read", namesNodes: true },
     ...["GET /status", "GET /lab/write", "GET /map", "GET /workers", "GET /events"],
+    "GET /members",
   ],
   [
     { needs: "read" },
@@ -43,7 +44,7 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
   [
     { needs: "admin", audited: true, namesNodes: true },
     ...["PATCH /config", "POST /admin/set_quorum", "POST /admin/promote", "POST /admin/drain"],
-    ...["POST /restore", "POST /via/*"],
+    ...["POST /restore", "POST /via/*", "POST /members", "DELETE /members/*"],
   ],
   [{ needs: "admin or node" }, "POST /replicate", "POST /replicate/*", "POST /pull"],
   [

@@ -2,6 +2,7 @@
 
 import type { ControllerService } from "../../api/controller-service.ts";
 import { controllerHealth } from "../admin/health.ts";
+import { MEMBERS_ELSEWHERE } from "../admin/members.ts";
 import { controllerRoot } from "../admin/root.ts";
 import { controllerMetricsRoute } from "../metrics/metrics-route.ts";
 import { stories } from "../pages/stories.ts";
@@ -38,7 +39,7 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
     ...options,
     features,
     requests: metrics,
-    elsewhere: KEYS_ELSEWHERE,
+    elsewhere: [KEYS_ELSEWHERE, MEMBERS_ELSEWHERE],
     docs: {
       version: options.version,
       description: "The controller of a partitioned cluster. It assigns partitions to workers.",

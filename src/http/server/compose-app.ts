@@ -24,7 +24,7 @@ export interface ComposeOptions
   readonly around?: (routed: Fetch) => Fetch;
   readonly requests: RequestCounter;
   readonly docs: DocsOptions;
-  readonly elsewhere?: Elsewhere;
+  readonly elsewhere?: readonly Elsewhere[];
 }
 
 export interface App {

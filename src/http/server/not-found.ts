@@ -14,16 +14,17 @@ interface Route {
 export interface Elsewhere {
   readonly paths: readonly string[];
   readonly message: string;
+  readonly details?: Readonly<Record<string, unknown>>;
 }
 
 /** Creates the handler for requests that match no route. */
-export function createNoRoute(routes: readonly Route[], elsewhere?: Elsewhere) {
+export function createNoRoute(routes: readonly Route[], elsewhere: readonly Elsewhere[] = []) {
   return (path: string, method: string): Response => {
     const allow = allowedAt(routes, path);
     if (allow.length === 0) {
-      const isElsewhere = elsewhere?.paths.some((pattern) => fits(pattern, path)) === true;
-      const message = isElsewhere ? elsewhere.message : adviceFor(routes, path);
-      return errorAnswer(new KvError({ code: "not_found", message }));
+      const { message = adviceFor(routes, path), details = {} } =
+        elsewhere.find(({ paths }) => paths.some((pattern) => fits(pattern, path))) ?? {};
+      return errorAnswer(new KvError({ code: "not_found", message, details }));
     }
     if (method === "OPTIONS") return optionsAnswer(allow);
     return errorAnswer(

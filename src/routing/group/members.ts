@@ -43,7 +43,8 @@ export class GroupMembers implements MemberService {
   async add(address: string, { readOnly }: { readonly readOnly: boolean }): Promise<MemberChange> {
     const isAt = (member: GroupMember) => isSamePlace(member.address, address);
     let leader = await this.#settledLeader();
-    if (this.#isMember(this.#members().find(isAt), readOnly)) return this.#result(false);
+    const listed = this.#members().find(isAt);
+    if (listed !== undefined) return this.#addedBefore(listed, readOnly);
     leader.memberChanges.checkIdle();
     const probed = await this.#node.probe(address);
     leader = await this.#settledLeader();
@@ -53,7 +54,8 @@ export class GroupMembers implements MemberService {
       isAt(member) ||
       (member.slot === group.record.slot ? hello : group.links?.at(member.slot)?.peer)?.instance ===
         instance;
-    if (this.#isMember(this.#members().find(isSame), readOnly)) return this.#result(false);
+    const same = this.#members().find(isSame);
+    if (same !== undefined) return this.#addedBefore(same, readOnly);
     const obstacle = obstacleOf(probed, { ...leader.leadership.identity, epoch: leader.epoch });
     if (obstacle !== undefined) throw refusals.cannotJoin(address, obstacle);
     const role = readOnly ? "read-only" : "joining";
@@ -63,14 +65,14 @@ export class GroupMembers implements MemberService {
     if (leader.commitWatermark < sequence) {
       throw refusals.unconfirmed(group.leader === leader ? "quorum_timeout" : "leader_changed");
     }
-    return this.#result(true);
+    return this.#result(true, address);
   }
 
   async remove(node: string): Promise<MemberChange> {
     const leader = await this.#settledLeader();
     const { group, settings } = this.#node;
     const member = this.#find(node);
-    if (member === undefined) return this.#result(false);
+    if (member === undefined) return this.#result(false, null);
     const changed = member.role !== "leaving" && member.role !== "removing";
     if (changed) leader.memberChanges.remove(member);
     // This node may hand over in the meantime, and then sees the removal as a follower.
@@ -80,13 +82,14 @@ export class GroupMembers implements MemberService {
     if (!(await this.#until(isGone, settings.replicationTimeoutMs + REMOVAL_MS))) {
       throw refusals.unconfirmed(group.leader === leader ? "quorum_timeout" : "leader_changed");
     }
-    return this.#result(changed);
+    return this.#result(changed, member.address);
   }
 
   /** Returns undefined for a member that was removed before, and throws for any other stranger. */
   #find(node: string): GroupMember | undefined {
     const members = this.#members();
-    const isAt = (address: string) => isSamePlace(address, node) || address.endsWith(`//${node}`);
+    const isAt = (address: string) =>
+      [node, `http://${node}`].some((url) => isSamePlace(address, url));
     const named = members.filter(({ name }) => name === node);
     if (named.length > 1) throw refusals.ambiguousName(node, named);
     const found = named[0] ?? members.find(({ address }) => isAt(address));
@@ -97,15 +100,13 @@ export class GroupMembers implements MemberService {
     return found;
   }
 
-  /** Whether the request to add this member was made before. Throws if it conflicts with that. */
-  #isMember(member: GroupMember | undefined, readOnly: boolean): boolean {
-    if (member?.role === "leaving" || member?.role === "removing") {
+  /** Answers a request to add a member. Throws if it conflicts with the member's role. */
+  #addedBefore(member: GroupMember, readOnly: boolean): MemberChange {
+    if (member.role === "leaving" || member.role === "removing") {
       throw refusals.memberIsChanging(member);
     }
-    if (member !== undefined && (member.role === "read-only") !== readOnly) {
-      throw refusals.hasOtherRole(member);
-    }
-    return member !== undefined;
+    if ((member.role === "read-only") !== readOnly) throw refusals.hasOtherRole(member);
+    return this.#result(false, member.address);
   }
 
   /** Waits for the last steps of the previous change, which take a round trip or two. */
@@ -142,8 +143,8 @@ export class GroupMembers implements MemberService {
     });
   }
 
-  #result(changed: boolean): MemberChange {
-    return { ...this.list(), changed };
+  #result(changed: boolean, address: string | null): MemberChange {
+    return { ...this.list(), changed, address };
   }
 
   #statusOf(member: GroupMember, leader: GroupLeader | undefined): MemberStatus {

@@ -1,0 +1,108 @@
+/**
+ * Sends the requests of `kvnode member`. They are safe to repeat, so while the leader changes they
+ * are retried, at another member if the given node has stopped or was removed.
+ */
+import type { MemberChange, MemberList } from "../../api/members.ts";
+import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { isAccessError } from "../call-errors.ts";
+import { type ClientOptions, clientOf } from "../client-options.ts";
+import { type NodeClient, type NodeRequest, type Reply, refusal } from "../node-client.ts";
+import { clientForAddress } from "../reach.ts";
+
+const RETRY_MS = 100;
+/** A frozen node must not use up the time that the other members need. */
+const LIST_MS_MAX = 3_000;
+/** The errors that a change of leader can cause. */
+const TRANSIENT = new Set([
+  ...["not_leader", "leader_unreachable", "leader_changed", "forward_lost"],
+  ...["recovering", "stopping"],
+]);
+
+export class MemberClient {
+  readonly #entry: NodeClient;
+  #current: NodeClient;
+  /** The members' addresses in the last answer. */
+  #known: string[] = [];
+  #turn = 0;
+
+  constructor(options: ClientOptions) {
+    this.#entry = clientOf(options);
+    this.#current = this.#entry;
+  }
+
+  /** Returns the list of the given node, even if it has no leader. */
+  async listOnce(): Promise<MemberList> {
+    return this.#accept(await this.#entry.request({ path: "/members" }));
+  }
+
+  /** Returns the leader's list. Call `listOnce` first, which finds the other members. */
+  list(): Promise<MemberList> {
+    return this.#send({ path: "/members" });
+  }
+
+  add(address: string, readOnly: boolean): Promise<MemberChange> {
+    const body = JSON.stringify({ address, readOnly });
+    return this.#send({ method: "POST", path: "/members", body });
+  }
+
+  remove(node: string): Promise<MemberChange> {
+    return this.#send({ method: "DELETE", path: `/members/${encodeURIComponent(node)}` });
+  }
+
+  async #send<T extends MemberList>(request: NodeRequest): Promise<T> {
+    const deadlineMs = performance.now() + this.#entry.timeoutMs;
+    let inDoubt = false;
+    let failure: CommandError | undefined;
+    for (;;) {
+      const result = await this.#attempt<T>(request);
+      if (!(result instanceof CommandError)) return result;
+      inDoubt ||= result.exitCode === EXIT.indeterminate;
+      // What a member says explains more than the silence of another.
+      if (failure === undefined || result.exitCode !== EXIT.unreachable) failure = result;
+      if (performance.now() >= deadlineMs || this.#known.length === 0) {
+        throw inDoubt ? unconfirmed() : failure;
+      }
+      await Bun.sleep(RETRY_MS);
+      const address = this.#known[this.#turn++ % this.#known.length] ?? "";
+      this.#current = await clientForAddress(this.#entry, address).catch(() => this.#entry);
+    }
+  }
+
+  /** Returns an error that is worth retrying, and throws any other. */
+  async #attempt<T extends MemberList>(request: NodeRequest): Promise<T | CommandError> {
+    const isList = request.method === undefined;
+    const { timeoutMs } = this.#entry;
+    const client = this.#current.within(isList ? Math.min(timeoutMs, LIST_MS_MAX) : timeoutMs);
+    const reply = await client.request(request).catch((error: unknown) => {
+      if (error instanceof CommandError && !isAccessError(error)) return error;
+      throw error;
+    });
+    if (reply instanceof CommandError) return reply;
+    if (TRANSIENT.has(String(reply.body.error))) return refusal(reply);
+    const answer = this.#accept<T>(reply);
+    if (!isList || answer.members.every(({ state }) => state !== "unknown")) return answer;
+    return new CommandError("The group has no leader; see kvnode status.", EXIT.no);
+  }
+
+  #accept<T extends MemberList>(reply: Reply): T {
+    if (!reply.ok) throw errorOf(reply);
+    const answer = reply.body as unknown as T;
+    this.#known = answer.members.map(({ address }) => address);
+    return answer;
+  }
+}
+
+function errorOf(reply: Reply): CommandError {
+  const { error, message, partitioned } = reply.body;
+  if (partitioned === true) return new CommandError(String(message), EXIT.usage);
+  if (error !== "not_found") return refusal(reply);
+  return new CommandError("The node runs an earlier release; upgrade all members first.", EXIT.no);
+}
+
+function unconfirmed(): CommandError {
+  return new CommandError(
+    "The change is not confirmed and may still take effect; see kvnode status, and then repeat " +
+      "this command.",
+    EXIT.indeterminate,
+  );
+}
