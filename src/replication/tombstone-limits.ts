@@ -19,8 +19,8 @@ export interface TombstoneLimitsOptions extends TombstoneSettings {
   replicaCount(): number;
 }
 
-/** A follower that is connected and catching up may hold back this multiple of each limit. */
-export const CATCH_UP_FACTOR = 4;
+/** A follower that is catching up may hold back this multiple of the bytes, at any age. */
+const CATCH_UP_FACTOR = 4;
 /** The default for a small store, unless that is more than DATA_SHARE of what fits in memory. */
 const SMALL_STORE_BYTES = 16 * 1024 ** 2;
 /** A large store keeps more, because a restart takes longer and a snapshot costs more. */
@@ -38,7 +38,7 @@ interface Mark {
 export class TombstoneLimits {
   readonly #options: TombstoneLimitsOptions;
   readonly #maxAgeMs: number;
-  /** Oldest first; at most CATCH_UP_FACTOR / AGE_PRECISION + 2. */
+  /** Oldest first; at most 1 / AGE_PRECISION + 2. */
   readonly #marks: Mark[] = [];
   #nowMs = 0;
 
@@ -55,22 +55,30 @@ export class TombstoneLimits {
     if (nowMs - lastMs >= this.#maxAgeMs * AGE_PRECISION) {
       marks.push({ atMs: nowMs, commitWatermark });
     }
-    while ((marks[1]?.atMs ?? nowMs) < nowMs - CATCH_UP_FACTOR * this.#maxAgeMs) {
+    while ((marks[1]?.atMs ?? nowMs) < nowMs - this.#maxAgeMs) {
       marks.shift();
     }
   }
 
-  /** Returns the sequence number up to which tombstones exceed this multiple of a limit. */
-  exceededUpTo(replica: Replica, factor: number): number {
-    const bornByMs = this.#nowMs - factor * this.#maxAgeMs;
+  /**
+   * Returns the sequence number up to which tombstones exceed a limit. Those above `neededAbove`
+   * are needed by a catch-up, which would never end if it had to start again each time they aged.
+   */
+  exceededUpTo(replica: Replica, neededAbove: number): number {
+    const bornByMs = this.#nowMs - this.#maxAgeMs;
     const old = this.#marks.findLast(({ atMs }) => atMs <= bornByMs)?.commitWatermark ?? 0;
+    const exceeded = Math.max(old, this.#tooManyUpTo(replica, 1));
+    return Math.max(Math.min(exceeded, neededAbove), this.#tooManyUpTo(replica, CATCH_UP_FACTOR));
+  }
+
+  #tooManyUpTo(replica: Replica, factor: number): number {
     const { tombstones, tombstoneBytes } = replica;
     const excessBytes = tombstoneBytes - factor * this.#maxBytesOf(replica);
     if (excessBytes <= 0) {
-      return old;
+      return 0;
     }
     const excess = Math.ceil((tombstones * excessBytes) / tombstoneBytes);
-    return Math.max(old, replica.oldestTombstonesEnd(Math.min(excess, EXAMINED_MAX)));
+    return replica.oldestTombstonesEnd(Math.min(excess, EXAMINED_MAX));
   }
 
   #maxBytesOf({ bytes, tombstoneBytes }: Replica): number {

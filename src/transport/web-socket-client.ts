@@ -118,6 +118,8 @@ export class WebSocketClient implements Socket {
       this.#events.opened();
     } else if (head.startsWith("HTTP/1.1 401")) {
       this.#end("it requires a peer secret; give all nodes the same PEER_SECRET");
+    } else if (head.startsWith("HTTP/1.1 503")) {
+      this.#end("it is not available yet, and may be loading its data directory");
     } else {
       this.#end("the server at this address is not a kvnode node; check FOLLOWERS");
     }

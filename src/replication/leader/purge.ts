@@ -9,8 +9,10 @@
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { minOf } from "../../base/arrays.ts";
 import { TombstoneDropper } from "../tombstone-dropper.ts";
-import { CATCH_UP_FACTOR } from "../tombstone-limits.ts";
 import type { LeaderParts } from "./leadership.ts";
+
+/** How long a catch-up keeps its tombstones after its link has closed. */
+const RECONNECT_MS = 15_000;
 
 export class Purge {
   readonly dropper = new TombstoneDropper();
@@ -19,6 +21,8 @@ export class Purge {
   readonly #parts: LeaderParts;
   /** Tombstones up to this sequence number are dropped even if a member lacks them. */
   #forced = 0;
+  /** By index, what each follower needed when it was last seen catching up. */
+  readonly #catchingUp = new Map<number, { readonly needsAbove: number; readonly atMs: number }>();
 
   constructor(parts: LeaderParts) {
     this.#parts = parts;
@@ -61,15 +65,12 @@ export class Purge {
   tick(): void {
     const { leader, leadership, host } = this.#parts;
     const { replica } = leadership;
+    const needed = this.#neededAbove();
     if (!this.raisesHorizon || replica.tombstones === 0) {
       return;
     }
     const connected = leader.followers.filter(({ connected }) => connected);
-    const needed = minOf(connected.map(({ needsAbove }) => needsAbove));
-    const wanted = Math.max(
-      Math.min(host.tombstoneLimits.exceededUpTo(replica, 1), needed),
-      host.tombstoneLimits.exceededUpTo(replica, CATCH_UP_FACTOR),
-    );
+    const wanted = host.tombstoneLimits.exceededUpTo(replica, needed);
     // With fewer holders, the followers that the next write needs would all be stale.
     const stored = connected
       .filter(({ learner, synced }) => synced && !learner)
@@ -77,5 +78,20 @@ export class Purge {
       .sort((one, other) => other - one);
     const held = [leader.commitWatermark, ...stored][leader.writeQuorum] ?? 0;
     this.#forced = Math.max(this.#forced, Math.min(wanted, held, leader.commitWatermark));
+  }
+
+  /** The followers that are connected, or will probably resume a catch-up, need all above this. */
+  #neededAbove(): number {
+    const { leader, clock } = this.#parts;
+    const nowMs = clock.nowMs();
+    const needs = leader.followers.map(({ connected, streaming, needsAbove }, index) => {
+      if (connected && !streaming) this.#catchingUp.set(index, { needsAbove, atMs: nowMs });
+      const last = this.#catchingUp.get(index);
+      if (last !== undefined && (streaming || nowMs - last.atMs > RECONNECT_MS)) {
+        this.#catchingUp.delete(index);
+      }
+      return connected ? needsAbove : this.#catchingUp.get(index)?.needsAbove;
+    });
+    return minOf(needs.filter((need) => need !== undefined));
   }
 }

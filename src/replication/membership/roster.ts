@@ -4,7 +4,6 @@
  */
 import type { GroupRecord, KnownPositions } from "../../api/group-record.ts";
 import type { Logger } from "../../base/log.ts";
-import type { QuorumState } from "../../entries/quorum-entry.ts";
 import { isSamePlace } from "../../base/loopback.ts";
 import {
   type GroupMember,
@@ -13,6 +12,7 @@ import {
   type Membership,
   memberAt,
 } from "../../entries/membership.ts";
+import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { VoteState } from "../election/vote-count.ts";
 import type { Member } from "../members.ts";
 import type { AnnounceMessage } from "../messages.ts";

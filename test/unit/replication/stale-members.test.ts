@@ -154,6 +154,18 @@ describe("a member that returns", () => {
     expect(successor.service.status().possibleLoss).toEqual([]);
   });
 
+  test("and is stale finishes a rebuild that outlasts the tombstones' age", async () => {
+    const { cluster, events, away, remove } = await replaceAllKeys({ tombstoneMaxAgeMs: 500 });
+    const { core } = away.node.group.follower;
+    await cluster.untilHolds(() => core.stagedBytes > 1_000_000);
+    cluster.stall(1);
+    await remove("new", 5);
+    await cluster.clock.advance(4_000);
+    cluster.resume(1);
+    await cluster.untilEqual();
+    expect(events.filter((event) => event === "follower.stale")).toHaveLength(1);
+  });
+
   test("to a new leader does not hold the missed writes twice", async () => {
     const { cluster, events, away, put } = await startGroup({});
     away.stop();
