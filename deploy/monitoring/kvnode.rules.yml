@@ -30,8 +30,9 @@ groups:
       - alert: KvnodeWritesRefused
         expr: |
           (kvnode_ready == 0 and kvnode_leader == 1)
-          or sum without (follower, address) (kvnode_follower_connected * kvnode_follower_synced)
-            < kvnode_write_quorum
+          or sum without (follower, address) (
+            kvnode_follower_connected * kvnode_follower_synced unless kvnode_follower_learner == 1
+          ) < kvnode_write_quorum
         for: 30s
         labels: { severity: page }
         annotations:

@@ -38,3 +38,10 @@ export function quorumRisk(setup: QuorumSetup): string | undefined {
 export function safestQuorum({ nodes, automaticFailover }: QuorumSetup): number | undefined {
   return automaticFailover && nodes < 3 ? undefined : Math.floor(nodes / 2);
 }
+
+/** The followers that count toward the write quorum. */
+export function votingFollowers<Follower extends { readonly learner?: boolean }>(status: {
+  readonly followers: readonly Follower[];
+}): Follower[] {
+  return status.followers.filter(({ learner }) => !learner);
+}

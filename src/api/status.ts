@@ -33,8 +33,14 @@ export interface NodeStatus extends ReplicaUpkeep {
   readonly durable: boolean;
   /** The highest epoch that it has voted for or followed. */
   readonly promised: number;
-  /** The URLs of all members. Empty until the node has joined a group. */
+  /** The URLs of the voters. Empty until the node has joined a group. */
   readonly members: readonly string[];
+  /** The URLs of the members that are joining or read-only. Absent like `groupId`. */
+  readonly learners?: readonly string[];
+  /** The URLs of the read-only members among them. Absent like `groupId`. */
+  readonly readOnly?: readonly string[];
+  /** It was removed from its group, and serves no keys. Absent like `groupId`. */
+  readonly removed?: boolean;
   /** By URL, the names of the other members that it has talked to. Absent like `groupId`. */
   readonly names?: Readonly<Record<string, string>>;
   /** Null until the node has joined a group. Absent on workers and on earlier releases. */

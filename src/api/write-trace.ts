@@ -17,7 +17,7 @@ export interface WriteTrace {
   readonly answeredMs: number | undefined;
   /** The node whose acknowledgement completed the write, or the leader if its disk was last. */
   readonly releasedBy: string | undefined;
-  /** One for each follower, in the order of the leader's list. */
+  /** One for each voting follower, in the order of the leader's list. */
   readonly copies: readonly ReplicaTrace[];
 }
 

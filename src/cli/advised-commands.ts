@@ -17,6 +17,16 @@ export function quorumCommand(target: Target, quorum: number, force: boolean): s
   return [`kvnode quorum ${quorum}`, ...flagsOf(target), ...(force ? ["--force"] : [])].join(" ");
 }
 
+/** A `kvnode member add` command. */
+export function memberAddCommand(target: Target, url: string): string {
+  return [`kvnode member add ${shellWord(url)}`, ...flagsOf(target)].join(" ");
+}
+
+/** A `kvnode member remove` command. */
+export function memberRemoveCommand(target: Target, url: string): string {
+  return [`kvnode member remove ${shellWord(url)}`, ...flagsOf(target)].join(" ");
+}
+
 function flagsOf(target: Target): string[] {
   return (["node", "ca", "cert", "key"] as const).flatMap((name) => {
     const value = target[name];

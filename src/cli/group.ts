@@ -42,6 +42,8 @@ export interface Group {
   readonly leader: Member | undefined;
   /** The leader's address according to the first node; null if that node knows no leader. */
   readonly reportedLeader: string | null;
+  /** The first node, if it was removed from the group. It is not among `members`. */
+  readonly removed?: Member | undefined;
 }
 
 /** The most nodes to query. No group is larger, and a foreign server could list nodes endlessly. */
@@ -51,7 +53,7 @@ const MEMBERS_MAX = 64;
 export async function findGroup(node: string, timeoutMs: number): Promise<Group> {
   const client = new NodeClient(node, timeoutMs);
   const entryNode = toMember(node, client, await client.get("/status?data=false"));
-  const members = await queryAll(entryNode, client);
+  const members = withoutRemoved(await queryAll(entryNode, client));
   const leader = leaderOf(members);
   const views = new Map(leader?.status?.followers.map((view) => [view.address, view]));
   const names = new Map(members.flatMap(({ status }) => Object.entries(status?.names ?? {})));
@@ -64,7 +66,16 @@ export async function findGroup(node: string, timeoutMs: number): Promise<Group>
     members: leader === undefined ? others : [leader, ...others],
     leader,
     reportedLeader: entryNode.status?.leader ?? null,
+    removed: entryNode.status?.removed ? entryNode : undefined,
   };
+}
+
+/** Drops removed nodes, and the silent ones that only they still list. */
+function withoutRemoved(nodes: readonly Member[]): readonly Member[] {
+  const current = nodes.filter(({ status }) => !status?.removed);
+  const listed = new Set(current.flatMap(addressesOf));
+  if (listed.size === 0) return current;
+  return current.filter(({ address, status }) => status !== undefined || listed.has(address));
 }
 
 /**
@@ -105,7 +116,8 @@ async function queryAll(entryNode: Member, client: NodeClient): Promise<readonly
 function addressesOf({ status }: Member): readonly string[] {
   if (status === undefined) return [];
   const leader = status.leader === null ? [] : [status.leader];
-  return [...status.members, ...leader, ...status.followers.map(({ address }) => address)];
+  const followers = status.followers.map(({ address }) => address);
+  return [...status.members, ...leader, ...followers, ...(status.learners ?? [])];
 }
 
 function leaderOf(members: readonly Member[]): Member | undefined {

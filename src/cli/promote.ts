@@ -1,6 +1,7 @@
 /** `kvnode promote`: makes a node the leader of its group. */
 
 import type { Command } from "commander";
+import { votingFollowers } from "../api/quorum-risk.ts";
 import type { StatusAnswer } from "../api/status.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { quorumCommand } from "./advised-commands.ts";
@@ -97,8 +98,9 @@ async function waitUntilReady(options: PromoteOptions): Promise<Readiness> {
  * Advice for permanently lost followers. It includes `force`, because lowering the quorum would
  * otherwise be refused too.
  */
-function lowerQuorum(options: PromoteOptions, { followers, writeQuorum }: StatusAnswer): string {
-  const connectedCount = followers.filter(({ connected }) => connected).length;
+function lowerQuorum(options: PromoteOptions, status: StatusAnswer): string {
+  const { writeQuorum } = status;
+  const connectedCount = votingFollowers(status).filter(({ connected }) => connected).length;
   if (writeQuorum === null || connectedCount >= writeQuorum) return "";
   const command = quorumCommand(options, connectedCount, true);
   return ` If they are permanently lost, lower the write quorum to ${connectedCount}: ${command}`;

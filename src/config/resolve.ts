@@ -3,7 +3,7 @@
 import { join, resolve } from "node:path";
 import { DEFAULT_WRITE_QUORUM, defaultWriteQuorum } from "../base/default-quorum.ts";
 import { formatDuration } from "../base/duration.ts";
-import { isSamePlace } from "../base/loopback.ts";
+import { isLoopback, isSamePlace } from "../base/loopback.ts";
 import { defaultAddress } from "./address.ts";
 import { PENDING_BYTES, resolveMemory } from "./max-memory.ts";
 import { resolveSecurity } from "./security.ts";
@@ -36,7 +36,7 @@ interface Quorum<T> {
 /** Builds a node's settings. Throws SettingError if they conflict. */
 export function resolveSettings(parsed: Parsed, terminal: boolean): Resolved<Settings> {
   const role = parsed.ROLE ?? (parsed.CONTROLLER === undefined ? "leader" : "worker");
-  if (bootstrapsFromMembers(role, parsed)) return resolveFromMembers(parsed, terminal);
+  if (startsFromMembers(role, parsed)) return resolveFromMembers(parsed, terminal);
   const common = resolveCommon(role, parsed, terminal);
   if (role === "controller") return resolveController(common, parsed);
   if (role === "worker") return resolveWorker(common, parsed);
@@ -93,28 +93,39 @@ function resolveGroupNode(
 
 /**
  * With automatic failover, all nodes can share one environment: MEMBERS lists them all, and the
- * first one bootstraps the group.
+ * first one bootstraps the group. Without it, only FOLLOWERS does that, and a node that has just
+ * MEMBERS must not create a group of its own next to theirs.
  */
-function bootstrapsFromMembers(role: Role, parsed: Parsed): boolean {
-  const grouped = role === "leader" || role === "follower";
-  return grouped && parsed.FAILOVER_TIMEOUT !== undefined && parsed.MEMBERS !== undefined;
+function startsFromMembers(role: Role, parsed: Parsed): boolean {
+  const { MEMBERS: members, FOLLOWERS: followers = [], FAILOVER_TIMEOUT: failoverMs } = parsed;
+  if (members === undefined || (role !== "leader" && role !== "follower")) return false;
+  if (failoverMs !== undefined) return true;
+  const { address } = resolveCommon(role, parsed, false);
+  const namesOthers = members.some((member) => !isSamePlace(member, address));
+  return role === "leader" && followers.length === 0 && namesOthers;
 }
 
+/** A node that MEMBERS does not list waits as a follower until it is added. */
 function resolveFromMembers(parsed: Parsed, terminal: boolean): Resolved<GroupNodeSettings> {
-  const { MEMBERS: members = [] } = parsed;
+  const { MEMBERS: members = [], FAILOVER_TIMEOUT: failoverMs } = parsed;
   const { address } = resolveCommon("leader", parsed, terminal);
   const slot = members.findIndex((member) => isSamePlace(member, address));
-  if (slot < 0) {
+  if (slot < 0 && failoverMs !== undefined && isLoopback(address) && !members.some(isLoopback)) {
     throw new SettingError(
-      `MEMBERS="${members.join(",")}" is not allowed: with FAILOVER_TIMEOUT it must list ` +
-        `every node of the group, but this node's ADDRESS, ${address}, is missing.`,
+      `MEMBERS="${members.join(",")}" is not allowed: these nodes can't reach this node's ` +
+        `ADDRESS, ${address}; set ADDRESS to the URL at which they can.`,
     );
   }
-  const role = slot === 0 ? "leader" : "follower";
-  const named = { NODE_ID: `node${slot + 1}`, ...parsed };
+  const role = slot === 0 && failoverMs !== undefined ? "leader" : "follower";
+  const named = { NODE_ID: slot < 0 ? nameAfter(address) : `node${slot + 1}`, ...parsed };
   const common = { ...resolveCommon(role, named, terminal), address: members[slot] ?? address };
   const others = members.filter((_, at) => at !== slot);
   return resolveGroupNode(role, common, { ...parsed, FOLLOWERS: others });
+}
+
+/** `http://db4:5000` → `db4-5000`, which differs from the names of other new nodes. */
+function nameAfter(address: string): string {
+  return address.slice("http://".length).replace(/[^\w.-]+/g, "-").slice(-64);
 }
 
 /** The cluster parameters apply only if this is the first worker and the controller sets none. */

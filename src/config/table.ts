@@ -112,7 +112,7 @@ export const SETTINGS = {
   NODE_ID: setting({
     aliases: ["ID"],
     placeholder: "name",
-    defaultText: "the role; node1, node2, … with MEMBERS and FAILOVER_TIMEOUT",
+    defaultText: "the role; with MEMBERS, node1, node2, … or host-port",
     meaning: "The node's name in responses, logs and tables.",
     parse: parseName,
   }),
@@ -164,8 +164,9 @@ export const SETTINGS = {
     defaultText: "the stored addresses",
     meaning:
       "Every node's address, in the same order on each node (the order that /status shows). " +
-      "With FAILOVER_TIMEOUT, it bootstraps a new group. Later, change an entry in place to " +
-      "move or replace that node.",
+      "With FAILOVER_TIMEOUT, it bootstraps a new group. If it names a running group, an empty " +
+      "node waits for kvnode member add. The stored members win at a restart, but changing an " +
+      "entry in place moves that member.",
     roles: GROUP_ROLES,
     parse: parseAddressList(FOLLOWERS_MAX + 1),
   }),
@@ -175,8 +176,9 @@ export const SETTINGS = {
     meaning:
       "How many followers must acknowledge a write before it succeeds, from 0 to the number " +
       "of followers. With FAILOVER_TIMEOUT the default is half the nodes, rounded down; " +
-      "otherwise it is 3, or all followers if there are fewer. It applies when the group is " +
-      "created; change it later with PATCH /config. In a partitioned cluster it counts " +
+      "otherwise it is 3, or all followers if there are fewer. The default follows the number of " +
+      "voters. A value applies when the group is created; change it later with kvnode quorum. " +
+      "In a partitioned cluster it counts " +
       "replicas including the primary, ranges from 1 to REPLICAS, and can't be changed.",
     parse: parseWhole(0, FOLLOWERS_MAX),
   }),

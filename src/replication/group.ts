@@ -333,7 +333,9 @@ export class Group implements Participant {
     this.roster.tick();
     this.#roles.tick();
     this.#contact.check();
-    if (this.cutOff) {
+    if (this.roster.removed) {
+      this.#feed?.end();
+    } else if (this.cutOff) {
       this.#feed?.cutOff();
     }
   }

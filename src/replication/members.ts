@@ -83,11 +83,6 @@ export function howToMove(members: readonly string[]): string {
   return `start each node of the group once with MEMBERS=${members.join(",")}`;
 }
 
-/** Returns the command that adds the node at this address to the group of these members. */
-export function howToJoin(members: readonly string[], address: string): string {
-  return `kvnode member add ${address} --node ${members[0]}`;
-}
-
 /** The settings of a group, either configured on a node or stored in the group. */
 export interface GroupSettings {
   /** The members' URLs. */
@@ -115,9 +110,8 @@ export function settingsThatDiffer(
     const orMove = moved === undefined ? "" : `, or, if they have moved, ${howToMove(moved)}`;
     sentences.push(
       `ADDRESS and FOLLOWERS ${differences.join(" and ")}. This is ignored, because a group ` +
-        `keeps its original members: ${group.members.join(", ")}. Start its nodes at these ` +
-        `addresses${orMove}; to create a group with other members, start all of them with ` +
-        "new, empty directories.",
+        `keeps its stored members: ${group.members.join(", ")}. Start its nodes at these ` +
+        `addresses${orMove}; to add or remove one, use kvnode member.`,
     );
   }
   if (configured.writeQuorum !== group.writeQuorum) {

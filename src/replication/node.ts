@@ -206,10 +206,16 @@ export class Node {
     return this.builds.upgraded;
   }
 
+  /** Whether its group has dropped this node. Every request asks, so the cheap checks come first. */
+  get removed(): boolean {
+    if (this.settings.role === "worker") return false;
+    const { leader, follower, roster } = this.group;
+    return leader === undefined && follower.leadership === undefined && roster.removed;
+  }
+
   /** Why this follower's data may be stale, if it may be. */
   get warning(): string | undefined {
-    const isRemoved = this.settings.role !== "worker" && this.group.roster.removed;
-    return isRemoved ? REMOVED : (this.notMember ?? this.#leaderless.warning);
+    return this.removed ? REMOVED : (this.notMember ?? this.#leaderless.warning);
   }
 
   /**

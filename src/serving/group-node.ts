@@ -6,7 +6,7 @@ import type { GroupNodeSettings } from "../config/settings.ts";
 import { createEngine } from "../engine/engine.ts";
 import { MembershipCheck } from "../replication/follower/membership-check.ts";
 import { Node } from "../replication/node.ts";
-import { createForwardingService } from "../routing/group/service.ts";
+import { createForwardingService, createRedirectingService } from "../routing/group/service.ts";
 import { createForward, FORWARD_MARGIN_MS } from "./forward.ts";
 import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
@@ -37,11 +37,12 @@ export function serveGroupNode(
       });
       const forward = createForward(node, parts.network);
       const anyKey = createForwardingService(node, { forward, clock: systemClock });
-      const membership = new MembershipCheck({ ...parts, node, clock: systemClock, logger });
+      const overTls = configured.security.tls.TLS_CERT !== undefined;
+      const membership = new MembershipCheck({ ...parts, node, clock: systemClock, logger, overTls });
       return {
         node,
         here: anyKey.here,
-        service: autoFailover ? anyKey : anyKey.here,
+        service: autoFailover ? anyKey : createRedirectingService(node, anyKey),
         anyKey,
         start: () => {
           node.start();

@@ -6,7 +6,7 @@ import { DATABASE_FILE } from "./data-directory.ts";
 import { recordFromJson } from "./record-json.ts";
 
 /**
- * Returns the member URLs that a leader or follower has stored. Returns undefined if there is no
+ * Returns the URLs of the members that the group was created with. Returns undefined if there is no
  * group yet or the file is unreadable; the node itself reports why when it starts.
  */
 export function storedMembers(directory: string): readonly string[] | undefined {

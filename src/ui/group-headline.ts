@@ -1,4 +1,5 @@
 /** The one-line summary of a group's health, as one of its nodes sees it. */
+import { votingFollowers } from "../api/quorum-risk.ts";
 import { count, list } from "../base/words.ts";
 import type { Headline } from "./cluster-headline.ts";
 import { type NodeStatus, riskOf } from "./node-status.ts";
@@ -27,6 +28,7 @@ export function groupHeadline(status: NodeStatus): Headline {
 /** Chooses only the title and tone, because the node's status supplies the reason. */
 function notReady(status: NodeStatus): Pick<Headline, "tone" | "title"> {
   const { role, synced, controllerState } = status;
+  if (status.removed) return { tone: "bad", title: "Not a member." };
   if (role === "leader") return { tone: "bad", title: "Writes are refused." };
   if (role === "candidate") return { tone: "warn", title: "This node is not the leader yet." };
   if (controllerState === "refused") {
@@ -37,7 +39,7 @@ function notReady(status: NodeStatus): Pick<Headline, "tone" | "title"> {
 
 function leaderHeadline({ followers, writeQuorum }: NodeStatus): Headline {
   const missing = followers.filter(({ connected, synced }) => !(connected && synced));
-  const all = count(followers.length, "follower");
+  const all = count(votingFollowers({ followers }).length, "follower");
   const sentence = `A write waits for ${writeQuorum ?? 0} of ${all}.`;
   if (missing.length === 0) return { tone: "ok", title: "Healthy.", sentence };
   const [verb, names] = [missing.length === 1 ? "is" : "are", missing.map(({ node }) => node)];

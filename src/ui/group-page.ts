@@ -161,7 +161,10 @@ export class GroupPage implements Page {
   #seeing(status: NodeStatus): Tree[] {
     const changes = changesCard(this.#changes);
     if (status.role === "worker") return [workerCard(status), changes];
-    if (status.role !== "leader") return [followerCard(status, this.#promotion()), changes];
+    const mayLead = !status.removed && !status.learners?.includes(status.address ?? "");
+    if (status.role !== "leader") {
+      return [followerCard(status, mayLead && this.#promotion()), changes];
+    }
     return [
       labCard(this.#lab, status, this.#width),
       writeTraceCard(this.#tracer, this.#width),

@@ -19,21 +19,22 @@ export function followersCard(status: NodeStatus): TreeElement {
           { class: "followers" },
           h("caption", { class: "unseen" }, "Followers"),
           ["Follower", "State", "Applied up to", "Lag", "Send queue"],
-          followers.map(followerRow),
+          followers.map((follower) => followerRow(follower, status)),
         ),
   );
 }
 
-function followerRow(follower: FollowerStatus): TreeElement {
+function followerRow(follower: FollowerStatus, { readOnly = [] }: NodeStatus): TreeElement {
   const { node, address, connected, synced, watermark, lagEntries, lagMs, queueBytes } = follower;
   const behind =
     lagEntries === 0 ? "0" : `${count(lagEntries, "entry", "entries")}, ${duration(lagMs)}`;
+  const role = readOnly.includes(address) ? " (read-only)" : follower.learner && " (learner)";
   // The leader does not know the current state of a disconnected follower.
   const ifThere = (text: string) => (connected ? text : "unknown");
   return h(
     "tr",
     { key: address },
-    h("th", { scope: "row" }, h("a", { href: address }, node)),
+    h("th", { scope: "row" }, h("a", { href: address }, node), role),
     cell("State", stateOf(connected, synced)),
     cell("Applied up to", ifThere(watermark.toLocaleString("en"))),
     cell("Lag", ifThere(behind)),
@@ -58,6 +59,7 @@ export function followerCard(status: NodeStatus, more: Child): TreeElement {
     {},
     nodeFacts(status),
     leader !== null &&
+      !status.removed &&
       h(
         "p",
         {},

@@ -1,5 +1,6 @@
 /** Renders the Quorum and Latency card on a leader's page. Its logic is in lab.ts. */
 
+import { votingFollowers } from "../api/quorum-risk.ts";
 import { duration } from "../base/words.ts";
 import { type Lab, network } from "./lab.ts";
 import { latencyChart } from "./latency-chart.ts";
@@ -27,7 +28,7 @@ export function labCard(lab: Lab, status: NodeStatus, width: number): TreeElemen
       { class: "buttons" },
       button("burst", "Write 40 times", { class: "strong", disabled: lab.busy }),
       button("sweep", "Try every quorum", {
-        disabled: lab.busy || status.followers.length === 0,
+        disabled: lab.busy || votingFollowers(status).length === 0,
       }),
       lab.busy
         ? button("stop", "Stop", { key: "stop" })
@@ -47,7 +48,9 @@ export function labCard(lab: Lab, status: NodeStatus, width: number): TreeElemen
   );
 }
 
-function quorumControl({ writeQuorum, followers }: NodeStatus): TreeElement {
+function quorumControl(status: NodeStatus): TreeElement {
+  const { writeQuorum } = status;
+  const followers = votingFollowers(status);
   const choices = Array.from({ length: followers.length + 1 }, (_, quorum) => quorum);
   return h(
     "fieldset",

@@ -2,6 +2,7 @@
  * The logic of the Quorum and Latency card: sets the write quorum and the simulated delay, sends
  * writes, and records their latency. lab-view.ts renders it.
  */
+import { votingFollowers } from "../api/quorum-risk.ts";
 import { count } from "../base/words.ts";
 import type { NodeStatus } from "./node-status.ts";
 import type { Fields } from "./page.ts";
@@ -93,7 +94,8 @@ export class Lab {
 
   /** Measures each quorum from 1 to all followers, then restores the original one. */
   async #sweep(): Promise<void> {
-    const { writeQuorum, followers } = this.#parts.status();
+    const { writeQuorum } = this.#parts.status();
+    const followers = votingFollowers(this.#parts.status());
     this.samples = [];
     for (let quorum = 1; quorum <= followers.length && !this.#stopAsked; quorum++) {
       const updated = await this.#update({ writeQuorum: quorum });

@@ -251,6 +251,13 @@ describe("a worker's own endpoints", () => {
     expect([answer.status, answer.body.error]).toEqual([409, "unsafe"]);
   });
 
+  test("workers and the controller say how a partitioned cluster is resized", async () => {
+    for (const { url } of [cluster.workers[0]!, cluster.controller]) {
+      const { status, body } = await call("DELETE", `${url}/members/w1`);
+      expect([status, body.message]).toEqual([404, expect.stringContaining("kvnode drain")]);
+    }
+  });
+
   test("every endpoint is documented", async () => {
     const { url, routes } = cluster.workers[0]!;
     await expectDescribed(url, routes);

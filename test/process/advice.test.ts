@@ -52,6 +52,7 @@ test("a node that adds itself to MEMBERS reports that it is not a member", async
     const notes = await notesOf(outsider);
     expect(notes).toContain("is not a member of the group");
     expect(notes).not.toContain("no leader");
+    expect(notes).toContain(`\n  kvnode member add ${outsider.url} --node ${leader.url} --ca `);
     const { body } = await nodes.ask(outsider, "GET /kv/a", { as: "read" });
     expect(body.message).toContain("is not a member");
     outsider.kill("SIGKILL");

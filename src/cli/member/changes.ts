@@ -3,8 +3,9 @@ import type { MemberChange, MemberList, MemberStatus } from "../../api/members.t
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { isSamePlace, withoutHttps } from "../../base/loopback.ts";
 import { count } from "../../base/words.ts";
+import { memberRemoveCommand } from "../advised-commands.ts";
 import type { ClientOptions } from "../client-options.ts";
-import { printJson, printLine, printNote, shellWord } from "../output.ts";
+import { printJson, printLine, printNote } from "../output.ts";
 import { awaitCatchUp, labelOf } from "./catch-up.ts";
 import { MemberClient } from "./member-client.ts";
 
@@ -16,22 +17,21 @@ export interface AddOptions extends ClientOptions {
 
 export async function add(url: string, options: AddOptions): Promise<void> {
   const client = new MemberClient(options);
-  await client.listOnce();
+  await client.connect();
   const added = await join(client, url, options);
   report(added, describeAdded(added), options);
 }
 
 export async function remove(node: string, options: ClientOptions): Promise<void> {
   const client = new MemberClient(options);
-  // A removed node lists no members, but it can confirm its own removal.
-  const before = await client.listOnce().catch(() => undefined);
+  const before = await client.connect();
   const removed = await client.remove(node);
   report(removed, describeRemoved(node, removed, before), options);
 }
 
 export async function replace(node: string, url: string, options: AddOptions): Promise<void> {
   const client = new MemberClient(options);
-  await client.listOnce();
+  await client.connect();
   const before = await client.list();
   const named = before.members.filter((member) => member.name === node || isAt(member, node));
   // The new node may have the old one's name, or its address.
@@ -54,10 +54,10 @@ export async function replace(node: string, url: string, options: AddOptions): P
 
 /** Adds the node and waits until it has caught up. */
 async function join(client: MemberClient, url: string, options: AddOptions): Promise<MemberChange> {
-  const { readOnly = false, wait: waitMs, node } = options;
+  const { readOnly = false, wait: waitMs } = options;
   const change = await client.add(url, readOnly);
   const address = change.address ?? url;
-  const cancel = `kvnode member remove ${shellWord(address)} --node ${shellWord(node)}`;
+  const cancel = memberRemoveCommand(options, address);
   const advice = `repeat this command to keep waiting, or cancel with ${cancel}`;
   if (change.changed) printNote(`${address} has joined and is copying the data.`);
   return { ...change, ...(await awaitCatchUp(client, { address, waitMs, advice })) };
@@ -73,8 +73,8 @@ function describeAdded({ members, address, changed }: MemberChange): string {
   return `${member ? labelOf(member) : address} is ${changed ? "now" : "already"} ${role}.`;
 }
 
-function describeRemoved(node: string, change: MemberChange, before?: MemberList): string {
-  const member = before?.members.find(({ address }) => address === change.address);
+function describeRemoved(node: string, change: MemberChange, before: MemberList): string {
+  const member = before.members.find(({ address }) => address === change.address);
   if (member === undefined && !change.changed) return `${node} was already removed.`;
   return `${member ? labelOf(member) : node} was removed and can be stopped.`;
 }

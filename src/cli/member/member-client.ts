@@ -35,7 +35,16 @@ export class MemberClient {
     return this.#accept(await this.#entry.request({ path: "/members" }));
   }
 
-  /** Returns the leader's list. Call `listOnce` first, which finds the other members. */
+  /** Finds the members. A removed node names its former group, so a command can be repeated there. */
+  async connect(): Promise<MemberList> {
+    const reply = await this.#entry.request({ path: "/members" });
+    const { members } = reply.body;
+    if (reply.ok || !Array.isArray(members)) return this.#accept(reply);
+    this.#known = members.map(String);
+    return this.list();
+  }
+
+  /** Returns the leader's list. Call `connect` first. */
   list(): Promise<MemberList> {
     return this.#send({ path: "/members" });
   }

@@ -1,8 +1,8 @@
 /** The advice of `kvnode status` for a group. Every command in it succeeds as printed. */
-import { quorumRisk, safestQuorum } from "../../api/quorum-risk.ts";
+import { quorumRisk, safestQuorum, votingFollowers } from "../../api/quorum-risk.ts";
 import { anyOf, list } from "../../base/words.ts";
 import type { TlsFlags } from "../access/credentials.ts";
-import { promoteCommand, quorumCommand } from "../advised-commands.ts";
+import { memberAddCommand, promoteCommand, quorumCommand } from "../advised-commands.ts";
 import type { Group } from "../group.ts";
 import { type Note, note } from "./notes.ts";
 import { type Answering, planRecovery, type Recovery, rolledBackOf, votersOf } from "./recovery.ts";
@@ -122,7 +122,7 @@ function bringBack({ leader, silent }: Recovery, needed: number): string {
 /** A warning if the leader's quorum rules out a safe failover, with a fix if one would work now. */
 export function quorumWarning({ leader }: Group, flags: TlsFlags): Note | undefined {
   if (leader?.status === undefined) return undefined;
-  const { members, followers, writeQuorum, automaticFailover = false, ready } = leader.status;
+  const { members, writeQuorum, automaticFailover = false, ready } = leader.status;
   const setup = { nodes: members.length, writeQuorum: writeQuorum ?? 0, automaticFailover };
   const risk = quorumRisk(setup);
   if (risk === undefined) return undefined;
@@ -131,7 +131,7 @@ export function quorumWarning({ leader }: Group, flags: TlsFlags): Note | undefi
     return note(`warning: ${risk} Automatic failover needs a group of at least three nodes.`);
   }
   // A higher quorum would stop writes, and a lower one would be refused.
-  const synced = followers.filter((one) => one.connected && one.synced).length;
+  const synced = votingFollowers(leader.status).filter((one) => one.connected && one.synced).length;
   if (synced < Math.max(safest, setup.writeQuorum) || ready === false) {
     return note(`warning: ${risk} Change it to ${safest} when enough followers are back.`);
   }
@@ -152,6 +152,15 @@ export function slowLeaderAdvice({ leader, members }: Group, flags: TlsFlags): N
     "Every write waits for the leader's slow disk. To move leadership to a faster one:",
     promoteCommand({ ...flags, node: faster.url }, false),
   );
+}
+
+/** Moves the command that a waiting node suggests to a line of its own, and adds the TLS flags. */
+export function withJoinCommand(report: Note, flags: TlsFlags): Note {
+  const suggestion = / To join it, run: kvnode member add (\S+) --node (\S+)/;
+  const [found, url = "", node = ""] = suggestion.exec(report.message) ?? [];
+  if (found === undefined) return report;
+  const message = `${report.message.replace(found, "")} To add it:`;
+  return note(message, memberAddCommand({ ...flags, node }, url));
 }
 
 /** Names the members that an incomplete upgrade waits for. Earlier releases omit `upgraded`. */

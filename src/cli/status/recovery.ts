@@ -2,6 +2,7 @@
  * Works out what it takes for a group to accept writes again. It counts nodes as elections
  * (vote-count.ts) and admissions (admission.ts) do, so that the advised commands succeed.
  */
+import { votingFollowers } from "../../api/quorum-risk.ts";
 import type { StatusAnswer } from "../../api/status.ts";
 import { minOf } from "../../base/arrays.ts";
 import type { Member } from "../group.ts";
@@ -61,7 +62,7 @@ export function planRecovery(members: readonly Member[], leader: Answering): Rec
   const allReply = 1 + others.length === addresses.length;
   const areAdmitted = allReply || withData >= writeQuorum || empty > writeQuorum;
   // The leader may reach followers that are unreachable from here.
-  const connected = leader.status.followers.filter((follower) => follower.connected).length;
+  const connected = votingFollowers(leader.status).filter((follower) => follower.connected).length;
   const followers = Math.max(connected, withData + (areAdmitted ? empty : 0));
   // If all nodes have no disks or were restored from copies, no better data can turn up.
   const isAllThere = allReply && (!durable || rolledBackOf(listed).length >= votesLacking);

@@ -1,10 +1,11 @@
 /** The output of `kvnode status` for a group. */
+import { votingFollowers } from "../../api/quorum-risk.ts";
 import type { FollowerStatus, StatusAnswer } from "../../api/status.ts";
 import { duration } from "../../base/words.ts";
 import type { ClientOptions } from "../client-options.ts";
 import { type Group, type Member, nameOf } from "../group.ts";
 import { colors, printJson, printLine, printTable } from "../output.ts";
-import { quorumWarning, recoveryAdvice, slowLeaderAdvice, upgradeNote } from "./advice.ts";
+import { quorumWarning, recoveryAdvice, slowLeaderAdvice, upgradeNote, withJoinCommand } from "./advice.ts";
 import { type Note, notReady, printNotes, reportsOf } from "./notes.ts";
 import { votersOf } from "./recovery.ts";
 import { printResources, resourcesJson, resourceWarnings } from "./resources.ts";
@@ -14,22 +15,23 @@ const HEADINGS = ["NODE", "ADDRESS", "ROLE", "EPOCH", "KEYS", "WATERMARK", "LAG"
 /** Prints the members, and then what needs attention. */
 export function showGroup(group: Group, options: ClientOptions): void {
   const notes = notesOf(group, options);
+  const shown = [...group.members, ...(group.removed ? [group.removed] : [])];
   if (options.json) {
     const leader = group.leader?.address ?? group.reportedLeader;
-    printJson({ leader, nodes: group.members.map((member) => toJson(member, group)), notes });
+    printJson({ leader, nodes: shown.map((member) => toJson(member, group)), notes });
     return;
   }
   const leader = group.leader?.status;
   if (leader) {
     printLine(
-      `write quorum ${leader.writeQuorum} of ${leader.followers.length}, ` +
+      `write quorum ${leader.writeQuorum} of ${votingFollowers(leader).length}, ` +
         `delay ${asDelay(leader.minDelay)}–${asDelay(leader.maxDelay)}, ` +
         `epoch ${leader.epoch}, committed up to ${leader.commitWatermark}\n`,
     );
   }
   printTable(
     HEADINGS,
-    group.members.map((member) => rowOf(member, group)),
+    shown.map((member) => rowOf(member, group)),
   );
   printResources(group.members.flatMap(({ status }) => status ?? []));
   printNotes(notes);
@@ -38,8 +40,11 @@ export function showGroup(group: Group, options: ClientOptions): void {
 /** The next step comes last, where the eye ends up. */
 function notesOf(group: Group, options: ClientOptions): Note[] {
   const nodes = group.members.flatMap(({ status }) => status ?? []);
+  const removed = group.removed?.status;
   return [
-    ...reportsOf(nodes, notReady),
+    ...reportsOf([...nodes, ...(removed ? [removed] : [])], notReady).map((each) =>
+      withJoinCommand(each, options),
+    ),
     upgradeNote(group),
     ...resourceWarnings(nodes),
     ...reportsOf(nodes, ({ possibleLoss }) => possibleLoss.map((loss) => `warning: ${loss}`)),
@@ -53,12 +58,21 @@ function rowOf(member: Member, group: Group): string[] {
   const { address, status: own, follower } = member;
   const known = lastLeaderEpoch(member, group);
   const isLeaderKnown = (group.leader ?? witnessOf(group)) !== undefined;
-  const role = own?.role ?? (known !== undefined ? "leader" : isLeaderKnown ? "follower" : "?");
+  const assumed = known !== undefined ? "leader" : isLeaderKnown ? "follower" : "?";
+  const role = nonVoterRole(member, group) ?? own?.role ?? assumed;
   const watermark = own?.watermark ?? (follower?.connected ? follower.watermark : "");
   const lag = follower === undefined ? "" : lagOf(follower);
   const state = own === undefined ? stateByLeader(member) : stateOf(member, own, group);
   const texts = [role, own?.epoch ?? known ?? "", own?.keys ?? "", watermark].map(String);
   return [nameOf(member), address, ...texts, lag, state];
+}
+
+/** Why the member does not vote, according to the leader or the most up-to-date node. */
+function nonVoterRole({ address, status }: Member, group: Group) {
+  if (status?.removed) return "removed";
+  const { readOnly, learners } = group.leader?.status ?? witnessOf(group) ?? status ?? {};
+  if (readOnly?.includes(address)) return "read-only";
+  return learners?.includes(address) ? "learner" : undefined;
 }
 
 /** If the member is unreachable and was the last leader, returns the epoch that it led. */
@@ -90,6 +104,7 @@ function stateByLeader({ follower, isHostUnknown, isLoading }: Member): string {
 
 function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
   const { follower } = member;
+  if (own.removed) return colors.red("not a member");
   if (own.storageFailed) return colors.red("disk failed");
   if (member === leader) {
     return own.ready === false ? colors.red("rejects writes") : colors.green("leading");
@@ -127,6 +142,7 @@ function toJson(member: Member, group: Group): unknown {
     reachable: own !== undefined,
     loading: member.isLoading,
     role: own?.role ?? (follower ? "follower" : null),
+    membership: nonVoterRole(member, group) ?? (own?.members.length === 0 ? null : "voter"),
     ...Object.fromEntries(JSON_FIELDS.map((field) => [field, own?.[field] ?? null])),
     ...resourcesJson(own),
     possibleLoss: own?.possibleLoss ?? [],

@@ -86,7 +86,7 @@ function docOf(extra: StatusExtra) {
       "follower. For each follower, `lagEntries` is the number of writes it has not " +
       "acknowledged, `lagMs` the age of the oldest one, and `queueBytes` the data in " +
       "flight; these may be out of date if it is not `connected`. `members` lists the " +
-      "group's addresses as known to this node. A `blank` node has never been synced or has " +
+      "voters as known to this node. A `blank` node has never been synced or has " +
       "lost its data, and `rolledBack` is true if it was started from an outdated copy. " +
       "`possibleLoss` describes any writes that may have been lost, and is " +
       "normally empty. `node_type`, `data_count`, `data` and `data_truncated` are " +
@@ -162,6 +162,9 @@ const EXAMPLE = {
   durable: true,
   promised: 1,
   members: ["http://127.0.0.1:5000", "http://127.0.0.1:5001"],
+  learners: [],
+  readOnly: [],
+  removed: false,
   names: { "http://127.0.0.1:5001": "follower1" },
   groupId: "5f0c1d2e3a4b5c6d",
   electionQuorum: 3,
@@ -189,6 +192,13 @@ const FIELDS = {
   },
   leader: { nullable: true },
   writeQuorum: { nullable: true },
+  learners: {
+    description:
+      "The members that do not vote, because they are joining or read-only. In `followers`, " +
+      "they have `learner: true`.",
+  },
+  readOnly: { description: "The read-only members." },
+  removed: { description: "Whether the node was removed from its group." },
   names: { description: "The names of the other members, by address, if known." },
   groupId: { nullable: true },
   electionQuorum: {

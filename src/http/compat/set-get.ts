@@ -147,9 +147,10 @@ export function statusData(service: KvService): StatusExtra {
   };
 }
 
-/** A node that has no data yet can't list keys, but must still report its status. */
+/** A node that is empty or was removed can't list keys, but must still report its status. */
 function readableItems(service: KvService) {
-  if (service.status().keys === 0) return [];
+  const { keys, removed } = service.status();
+  if (keys === 0 || removed) return [];
   const page = (service.here ?? service).list({ prefix: "", after: null, limit: STATUS_KEYS });
   // Only a worker lists keys asynchronously, and workers have their own status route.
   return page instanceof Promise ? [] : page.items;

@@ -49,7 +49,7 @@ export function defineState(registry: Registry, limits: Limits) {
   );
   const keys = gauge("kvnode_keys", "Live keys.");
   const quorum = gauge("kvnode_write_quorum", "Followers that must acknowledge a write.");
-  const members = gauge("kvnode_members", "Group members known to this node.");
+  const members = gauge("kvnode_members", "Voting members known to this node.");
   const loss = gauge("kvnode_possible_losses", "Events that may have lost acknowledged writes.");
   const followers = defineFollowers(registry);
   const setCounters = defineTable(registry, COUNTERS);
@@ -95,6 +95,10 @@ function defineFollowers(registry: Registry) {
     "kvnode_follower_synced",
     "1 if the follower is connected and synced.",
   );
+  const learner = perFollower(
+    "kvnode_follower_learner",
+    "1 if the follower is joining or read-only, and does not count toward the write quorum.",
+  );
   const lagEntries = perFollower(
     "kvnode_follower_lag_entries",
     "Entries the follower has not acknowledged.",
@@ -109,12 +113,13 @@ function defineFollowers(registry: Registry) {
   );
   return {
     set({ followers }: NodeStatus): void {
-      for (const each of [connected, synced, lagEntries, lag, queue]) each.reset();
+      for (const each of [connected, synced, learner, lagEntries, lag, queue]) each.reset();
       for (const follower of followers) {
         // Two followers can have the same name, so the address is a label too.
         const labels = { follower: follower.node, address: follower.address };
         connected.set(labels, follower.connected ? 1 : 0);
         synced.set(labels, follower.connected && follower.synced ? 1 : 0);
+        learner.set(labels, follower.learner ? 1 : 0);
         lagEntries.set(labels, follower.lagEntries);
         lag.set(labels, follower.lagMs / 1000);
         queue.set(labels, follower.queueBytes);

@@ -248,7 +248,9 @@ async function whyNotReady({ address }: NodePlan): Promise<string | undefined> {
     const signal = AbortSignal.timeout(ASK_TIMEOUT_MS);
     const reply = await transport().send(`${address}/ready`, { signal });
     if (reply.ok) return undefined;
-    return String(((await reply.json()) as { reason?: unknown }).reason ?? reply.status);
+    const reason = String(((await reply.json()) as { reason?: unknown }).reason ?? reply.status);
+    // A removed node never becomes ready, and has said so in its log.
+    return reason.startsWith("This node was removed") ? undefined : reason;
   } catch (error) {
     return error instanceof UntrustedError ? error.message : "it is not responding";
   }

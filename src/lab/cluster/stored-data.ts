@@ -8,8 +8,8 @@ import type { NodePlan } from "./node-plan.ts";
 export type StoredMembers = (directory: string) => readonly string[] | undefined;
 
 /**
- * The number of followers that the stored group was created with, which can't change. Undefined if
- * these directories hold no group.
+ * The number of followers that the stored group was created with, each of which has a directory
+ * here. Members that were added later run elsewhere. Undefined if these directories hold no group.
  */
 export function storedFollowers(
   nodes: readonly NodePlan[],

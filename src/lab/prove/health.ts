@@ -1,4 +1,5 @@
 /** Checks whether all nodes are up to date, and whether the cluster can tolerate killing one. */
+import { votingFollowers } from "../../api/quorum-risk.ts";
 import type { StatusAnswer, WorkerStatus } from "../../api/status.ts";
 import { CommandError } from "../../base/exit-code.ts";
 import { list } from "../../base/words.ts";
@@ -37,7 +38,7 @@ async function lateNodes({ all }: TestedNodes): Promise<readonly string[]> {
     const view = views[index];
     return view === undefined || !view.synced || view.blank || view.epoch !== leader.epoch;
   });
-  const behind = leader.followers.filter(({ connected, synced }) => !connected || !synced);
+  const behind = votingFollowers(leader).filter(({ connected, synced }) => !connected || !synced);
   return [...new Set([...late.map(({ id }) => id), ...behind.map(({ node }) => node)])];
 }
 

@@ -2,7 +2,7 @@
 
 import { type ErrorCode, KvError } from "../../base/errors.ts";
 import { anyOf, list } from "../../base/words.ts";
-import { howToJoin, howToMove } from "../members.ts";
+import { howToMove } from "../members.ts";
 
 /** This node has no replies from the other members yet. `required` is the write quorum. */
 export function lookingForLeader(required: number): KvError {
@@ -140,7 +140,7 @@ export function notMember(members: readonly string[], address: string): KvError 
   return refused(
     "recovering",
     `This node is empty, and the other nodes hold data of the group ${members.join(", ")}, ` +
-      `to which ${address} does not belong. To join it, run: ${howToJoin(members, address)}`,
+      `to which ${address} does not belong. It waits to be added with kvnode member add.`,
     { members },
   );
 }

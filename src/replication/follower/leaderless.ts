@@ -71,7 +71,7 @@ export function whyLeaderless({ address, leaderAddress, record }: Follower): str
   if (record.identity === undefined) {
     return (
       "No leader has contacted this node. Start the leader; if the group is already running, " +
-      "check that this node is one of its members, and see the leader's log."
+      "check that this node is one of its members, or add it with kvnode member add."
     );
   }
   const leader =

@@ -7,11 +7,10 @@
  */
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
-import { isLoopback, isSamePlace } from "../../base/loopback.ts";
+import { isLoopback, isSamePlace, withHttps } from "../../base/loopback.ts";
 import { memberAt } from "../../entries/membership.ts";
 import { addressesIn } from "../election/pre-vote.ts";
 import type { Link, Network } from "../links/network.ts";
-import { howToJoin } from "../members.ts";
 import type { StateMessage } from "../messages.ts";
 import type { Node } from "../node.ts";
 
@@ -28,6 +27,8 @@ export interface MembershipCheckParts {
   readonly network: Network;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Whether the nodes use TLS, so that the printed command must too. */
+  readonly overTls?: boolean;
 }
 
 interface Peer {
@@ -86,7 +87,7 @@ export class MembershipCheck {
         if (message.type === "state") {
           node.group.overheard(message);
           announceMove(link, message, node);
-          peer.verdict = whyNotMember(message, node);
+          peer.verdict = whyNotMember(message, this.#parts);
           this.#report();
         }
       },
@@ -145,7 +146,8 @@ function announceMove(link: Link, reply: StateMessage, { group, settings }: Node
 /**
  * Returns undefined if this node is a member, or if the peer has no leader and may be out of date.
  */
-function whyNotMember(reply: StateMessage, node: Node): string | undefined {
+function whyNotMember(reply: StateMessage, parts: MembershipCheckParts): string | undefined {
+  const { node, overTls = false } = parts;
   const { identity, leader } = reply;
   const { record, roster } = node.group;
   const { address } = node.settings;
@@ -160,5 +162,9 @@ function whyNotMember(reply: StateMessage, node: Node): string | undefined {
   }
   const own = ownAddresses(node);
   if (members.some((member) => own.some((one) => isSamePlace(one, member)))) return undefined;
-  return `${verdict}. To join it, run: ${howToJoin([leader], address)}`;
+  if (isLoopback(address) && !isLoopback(leader)) {
+    return `${verdict}. To join it, first set ADDRESS to the URL at which they can reach it.`;
+  }
+  const command = `kvnode member add ${address} --node ${leader}`;
+  return `${verdict}. To join it, run: ${overTls ? withHttps(command) : command}`;
 }

@@ -188,8 +188,9 @@ export class GroupLeader {
   traceWrite(nodeId: string): WriteTrace | undefined {
     const { tracer } = this.#sender;
     tracer.arm();
-    const followers = this.#options.links.peers.map(({ peer, address, roundTripMs }) => {
-      return { node: peer?.node ?? address, roundTripMs };
+    const followers = this.#options.links.peers.map(({ peer, address, roundTripMs }, index) => {
+      const { learner, removed } = this.#leader.followers[index] ?? {};
+      return { node: peer?.node ?? address, roundTripMs, counts: !learner && !removed };
     });
     return tracer.look(nodeId, followers);
   }

@@ -40,6 +40,8 @@ export interface TracedFollower {
   readonly node: string;
   /** The fastest recent round trip of its link; undefined if none was measured. */
   readonly roundTripMs: number | undefined;
+  /** False if it does not count toward the write quorum. The trace then leaves it out. */
+  readonly counts?: boolean;
 }
 
 /** The index that represents the leader's own storage. */
@@ -129,7 +131,8 @@ export class WriteTracer {
       storedMs: since(traced.storedAtMs),
       answeredMs: since(traced.answeredAtMs),
       releasedBy: releaser,
-      copies: followers.map((follower, index) => {
+      copies: followers.flatMap((follower, index) => {
+        if (follower.counts === false) return [];
         const { delayMs, leftAtMs, confirmedAtMs } = traced.copies[index] ?? {};
         const seen = { leftMs: since(leftAtMs), confirmedMs: since(confirmedAtMs) };
         return { node: follower.node, delayMs, ...seen, ...estimate(seen, follower.roundTripMs) };

@@ -42,6 +42,8 @@ export interface StoredMarker {
 export class Builds {
   /** By address, the `hello` of the node that last replied there or advertised it. */
   readonly #known = new Map<string, HelloMessage>();
+  /** By address, the name of the node that was there before. */
+  readonly #formerNames = new Map<string, string>();
   #metOld = false;
   readonly #marker: StoredMarker | undefined;
   #upgraded: boolean;
@@ -76,8 +78,15 @@ export class Builds {
 
   /** Records the `hello` of the node at this address. */
   met(address: string, hello: HelloMessage): void {
+    const name = this.#known.get(address)?.node ?? hello.node;
+    if (name !== hello.node) this.#formerNames.set(address, name);
     this.#known.set(address, hello);
     this.#metOld ||= this.isOld(address);
+  }
+
+  /** The name of the node that another one has replaced at this address, if any. */
+  formerNameAt(address: string): string | undefined {
+    return this.#formerNames.get(address);
   }
 
   /** By address, the names of those of these nodes that have connected. */

@@ -13,6 +13,7 @@ import type { GroupTopology } from "./topology.ts";
 const CHECK_EVERY_MS = 5;
 /** A removal may include a handover and an election, on top of its own entries. */
 const REMOVAL_MS = 10_000;
+const NO_GROUP = "This node has not joined a group yet; ask one of the members.";
 
 export class GroupMembers implements MemberService {
   readonly #node: Node;
@@ -24,10 +25,15 @@ export class GroupMembers implements MemberService {
   }
 
   list(): MemberList {
+    this.#topology.checkMember();
+    return this.#list();
+  }
+
+  #list(): MemberList {
     const { roster, quorum, leader } = this.#node.group;
     const { unmoved } = roster;
     if (unmoved === undefined || quorum === undefined) {
-      throw refusal("recovering", "This node has not joined a group yet; ask one of the members.");
+      throw refusal("recovering", this.#node.notMember ?? NO_GROUP);
     }
     const members = this.#members();
     const changing = members.find(({ slot }) => slot === changingMember(unmoved)?.slot);
@@ -69,8 +75,10 @@ export class GroupMembers implements MemberService {
   }
 
   async remove(node: string): Promise<MemberChange> {
+    const { group, settings, removed } = this.#node;
+    const isOwn = node === settings.nodeId || isSamePlace(node, settings.address);
+    if (removed && isOwn) return this.#result(false, null);
     const leader = await this.#settledLeader();
-    const { group, settings } = this.#node;
     const member = this.#find(node);
     if (member === undefined) return this.#result(false, null);
     const changed = member.role !== "leaving" && member.role !== "removing";
@@ -94,9 +102,11 @@ export class GroupMembers implements MemberService {
     if (named.length > 1) throw refusals.ambiguousName(node, named);
     const found = named[0] ?? members.find(({ address }) => isAt(address));
     const { formerAddresses = [], formerNames = [] } = this.#node.group.roster.unmoved ?? {};
-    if (found === undefined && !formerAddresses.some(isAt) && !formerNames.includes(node)) {
-      throw refusals.unknownMember(node, members);
-    }
+    const wasMember =
+      formerAddresses.some(isAt) ||
+      formerNames.includes(node) ||
+      members.some(({ address }) => this.#node.builds.formerNameAt(address) === node);
+    if (found === undefined && !wasMember) throw refusals.unknownMember(node, members);
     return found;
   }
 
@@ -144,7 +154,7 @@ export class GroupMembers implements MemberService {
   }
 
   #result(changed: boolean, address: string | null): MemberChange {
-    return { ...this.list(), changed, address };
+    return { ...this.#list(), changed, address };
   }
 
   #statusOf(member: GroupMember, leader: GroupLeader | undefined): MemberStatus {

@@ -61,6 +61,25 @@ export function createForwardingService(
   return Object.assign(new Service(node, topology, router), { ...shared, ...forwarding });
 }
 
+/**
+ * The service without automatic failover. Followers name their leader instead of forwarding writes,
+ * except for a read-only member, whose clients may be unable to reach any other.
+ */
+export function createRedirectingService(
+  node: Node,
+  forwarding: KvService & { readonly here: KvService },
+): KvService {
+  const { group } = node;
+  const forWrites = () =>
+    group.leader === undefined && group.roster.own?.role === "read-only"
+      ? forwarding
+      : forwarding.here;
+  return Object.assign(createGroupService(node), {
+    execute: (transaction) => forWrites().execute(transaction),
+    settle: (request) => forWrites().settle(request),
+  } satisfies Partial<KvService>);
+}
+
 function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
   function watch(options: WatchOptions) {
     topology.checkReadable();

@@ -2,7 +2,7 @@
 import type { Readiness } from "../../api/service.ts";
 import type { NodeStatus } from "../../api/status.ts";
 import { generationOf } from "../../entries/epoch.ts";
-import { isVoter } from "../../entries/membership.ts";
+import { type GroupMember, isVoter } from "../../entries/membership.ts";
 import { whyLeaderless } from "../../replication/follower/leaderless.ts";
 import { REMOVED } from "../../replication/membership/roster.ts";
 import type { Node } from "../../replication/node.ts";
@@ -13,9 +13,10 @@ export function statusOf(node: Node): NodeStatus {
   const { settings, lab, durable, group, journal, upgraded } = node;
   const { leader, record, links } = group;
   const { core } = group.follower;
+  const { members } = group.roster;
   const followers =
     leader &&
-    group.roster.members.flatMap((member) => {
+    members.flatMap((member) => {
       const index = links?.indexOf(member.slot) ?? -1;
       const { address } = member;
       const { peer, disk = null } = links?.peers[index] ?? {};
@@ -41,7 +42,10 @@ export function statusOf(node: Node): NodeStatus {
     durable,
     promised: generationOf(record.promised),
     members: group.roster.voterAddresses,
-    names: node.builds.namesOf(group.roster.members.map(({ address }) => address)),
+    learners: addressesOf(members.filter((member) => !isVoter(member))),
+    readOnly: addressesOf(members.filter(({ role }) => role === "read-only")),
+    removed: group.roster.removed,
+    names: node.builds.namesOf(addressesOf(members)),
     groupId: record.identity?.groupId ?? null,
     electionQuorum: group.quorum?.elections ?? null,
     ledLast: !group.blank && record.led === record.synced,
@@ -52,6 +56,10 @@ export function statusOf(node: Node): NodeStatus {
     upgraded,
     memory: node.memory.status,
   };
+}
+
+function addressesOf(members: readonly GroupMember[]): string[] {
+  return members.map(({ address }) => address);
 }
 
 /** A leader is ready if it accepts writes, and a follower if it has caught up with its leader. */

@@ -3,6 +3,7 @@ import { KvError, refusal } from "../../base/errors.ts";
 import { isSamePlace } from "../../base/loopback.ts";
 import type { Group } from "../../replication/group.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
+import { REMOVED } from "../../replication/membership/roster.ts";
 import type { Node } from "../../replication/node.ts";
 import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
 import { stopping } from "../refusals.ts";
@@ -22,11 +23,19 @@ export class GroupTopology implements Topology {
   }
 
   partitionOf(): number {
+    this.checkMember();
     return ONLY;
   }
 
   partitionToWrite(): number {
-    return ONLY;
+    return this.partitionOf();
+  }
+
+  /** A removed node's data is frozen. The code makes clients try another node. */
+  checkMember(): void {
+    if (!this.#node.removed) return;
+    const members = this.#group.roster.newest?.members.map(({ address }) => address) ?? [];
+    throw refusal("recovering", REMOVED, { members });
   }
 
   /** Uses only a connected leader. One that is merely remembered may be frozen. */
@@ -42,6 +51,7 @@ export class GroupTopology implements Topology {
   }
 
   checkReadable(): void {
+    this.checkMember();
     const { journal, notMember } = this.#node;
     if (journal.failure !== undefined) {
       // Memory may be ahead of the disk, and a crash would lose entries that clients have read.
@@ -63,15 +73,16 @@ export class GroupTopology implements Topology {
   /** This node's leadership. Throws if it does not lead. */
   leader(): GroupLeader {
     const { leader } = this.#group;
-    if (leader === undefined) throw this.notLeader();
-    return leader;
+    if (leader !== undefined) return leader;
+    this.checkMember();
+    throw this.notLeader();
   }
 
   notLeader(): KvError {
     const { leaderAddress: leader, waitsFor, follower } = this.#group;
     const { notMember, settings } = this.#node;
-    if (waitsFor !== undefined) return waitsFor;
     if (notMember !== undefined) return refusal("not_leader", notMember);
+    if (waitsFor !== undefined) return waitsFor;
     if (leader === null) return refusal("not_leader", NO_LEADER_YET);
     if (isSamePlace(leader, settings.address)) {
       return refusal(

@@ -55,6 +55,14 @@ test("nothing is forced while a node is loading its data", () => {
   });
 });
 
+test("a read-only member does not count when the quorum must be lowered", () => {
+  const followers = [{ connected: false }, { connected: true, learner: true }];
+  const status = { members: ADDRESSES.slice(0, 2), writeQuorum: 1, durable: true, followers };
+  const leader = { address: "http://a", url: "http://a", status } as unknown as Member;
+  const advice = recoveryAdvice({ members: [leader], leader, reportedLeader: "http://a" }, {});
+  expect(advice?.commands).toEqual(["kvnode quorum 0 --node http://a --force"]);
+});
+
 test("nothing is advised if no node has data", () => {
   expect(adviceFor({ blank: true }, DOWN, {}, {})).toBeUndefined();
 });

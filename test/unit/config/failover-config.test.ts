@@ -18,10 +18,18 @@ describe("nodes that share one environment", () => {
     ]);
   });
 
-  test("must each be in the list", () => {
-    expect(() => read({ PORT: "6203", MEMBERS, FAILOVER_TIMEOUT: "2s" })).toThrow(
-      "this node's ADDRESS, http://127.0.0.1:6203, is missing",
+  test("need an ADDRESS that the others can reach", () => {
+    expect(() => read({ MEMBERS: "db1:5000,db2:5000", FAILOVER_TIMEOUT: "2s" })).toThrow(
+      "these nodes can't reach this node's ADDRESS, http://127.0.0.1:5000; set ADDRESS",
     );
+  });
+
+  test.each([
+    [{ PORT: "6203", FAILOVER_TIMEOUT: "2s" }, "127.0.0.1-6203"],
+    [{ PORT: "6203", WRITE_QUORUM: "9" }, "127.0.0.1-6203"],
+    [{ PORT: "6200", WRITE_QUORUM: "0" }, "node1"],
+  ])("wait as followers instead of creating a group with %j", (env, nodeId) => {
+    expect(read({ MEMBERS, ...env })).toMatchObject({ role: "follower", nodeId });
   });
 });
 

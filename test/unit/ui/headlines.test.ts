@@ -80,6 +80,10 @@ describe("the headline of a node in a group", () => {
       "warn: f2 is down or catching up. A write waits for 1 of 2 followers.",
     ],
     [
+      { role: "leader", writeQuorum: 1, followers: followers(READY, { ...READY, learner: true }) },
+      "ok: Healthy. A write waits for 1 of 1 follower.",
+    ],
+    [
       { role: "follower", leader: "http://l", synced: true },
       "ok: Healthy. This node is following its leader.",
     ],

@@ -1,0 +1,174 @@
+/** `kvnode member`, and what new and removed nodes say, on real processes. */
+import { afterAll, describe, expect, test } from "bun:test";
+import type { MemberList } from "../../src/api/members.ts";
+import { OK, Wire } from "../redis/wire.ts";
+import { call } from "../support/call.ts";
+import { Credentials } from "../support/credentials.ts";
+import { freePort, freePorts } from "../support/free-port.ts";
+import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { type GroupNode, runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { runShell } from "../support/shell.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
+import { FULL_SUITE } from "../support/tier.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+const makeDirectory = temporaryDirectories(FAST_ROOT);
+const credentials = new Credentials(makeDirectory());
+const nodes = new GuardedNodes(credentials);
+const env = { KVNODE_TOKEN: credentials.tokens.admin, KVNODE_CA: credentials.tls.TLS_CA };
+afterAll(() => nodes[Symbol.asyncDispose]());
+
+function kvnode({ url }: GroupNode, ...args: string[]) {
+  return runKvnode([...args, "--node", url], { env });
+}
+
+async function rolesAt(node: GroupNode): Promise<string[]> {
+  const { members }: MemberList = (await nodes.ask(node, "GET /members", { as: "read" })).body;
+  return members.map(({ name, role }) => `${name} ${role}`);
+}
+
+/** Runs the command in a waiting node's log, exactly as printed. */
+async function runPrinted(node: GroupNode, flags = "") {
+  await untilLogged(node, "To join it, run: ");
+  const [, command] = /To join it, run: ([^"]+)/.exec(node.stdout()) ?? [];
+  return runShell(`${command} ${flags}`, { env });
+}
+
+test("a waiting node replaces the leader, with TLS, tokens and a peer secret", async () => {
+  const shared = { ...credentials.env, FAILOVER_TIMEOUT: "2s" };
+  const [first, second] = await nodes.group(shared);
+  const fresh = nodes.start({ ...shared, NODE_ID: "node4", MEMBERS: first.env.MEMBERS! });
+  expect(await runPrinted(fresh)).toMatchObject({
+    code: 0,
+    stdout: `node4 (${fresh.url}) is now a voter. The group has 4 voters, and writes need 2 followers.\n`,
+  });
+  expect((await kvnode(second, "member", "replace", "node1", fresh.url)).code).toBe(0);
+  const audit = { who: "admin", what: expect.stringMatching(/^DELETE \/members\//) };
+  for (const node of [first, second]) {
+    await untilLogged(node, "DELETE /members/");
+    expect(logged(node, "audit").at(-1)).toMatchObject({ ...audit, outcome: "done" });
+  }
+
+  await untilLogged(first, "member.removed");
+  const [again, status, check] = await Promise.all([
+    kvnode(first, "member", "replace", "node1", fresh.url),
+    kvnode(first, "status"),
+    kvnode(first, "check"),
+  ]);
+  expect([again.code, again.stdout]).toEqual([0, expect.stringContaining("already a voter")]);
+  expect(status.stdout).toMatch(/^node1 .* removed .* not a member$/m);
+  expect(status.stderr).toContain("This node was removed");
+  expect(check.stdout).toContain("All 3 nodes are equal");
+});
+
+describe("without automatic failover", () => {
+  async function startAlone(settings: Record<string, string> = {}): Promise<GroupNode> {
+    const leader = nodes.start({ WRITE_QUORUM: "0", ...settings });
+    await nodes.ready(leader);
+    return leader;
+  }
+
+  async function startEmpty(NODE_ID: string, settings: Record<string, string> = {}) {
+    const node = nodes.start({ ROLE: "follower", NODE_ID, ...settings });
+    await waitUntil(() => fetch(`${node.url}/health`), { what: `${NODE_ID} to listen` });
+    return node;
+  }
+
+  test("a read-only member forwards writes, and refuses everything once it is removed", async () => {
+    const redisPort = freePort();
+    const [leader, distant] = await Promise.all([
+      startAlone(),
+      startEmpty("distant", { REDIS_PORT: String(redisPort) }),
+    ]);
+    const added = await kvnode(leader, "member", "add", distant.url, "--read-only");
+    expect(added.stdout).toContain("is now a read-only member. The group has 1 voter");
+    expect((await call("PUT", `${distant.url}/kv/a`, { value: "1" })).body.node).toBe("leader");
+    using redis = new Wire(redisPort);
+    const replies = await redis.oneByOne(["SET a 2", "GET a", "WAIT 1 20"]);
+    expect(replies).toEqual([OK, "$1\r\n2\r\n", ":0\r\n"]);
+    const [list, status] = await Promise.all([
+      kvnode(distant, "member", "list"),
+      kvnode(distant, "status"),
+    ]);
+    expect(list.stdout).toMatch(/^distant +http\S+ +read-only +up +0$/m);
+    expect(status.stdout).toMatch(/^write quorum 0 of 0.*^distant +\S+ +read-only/ms);
+
+    await call("DELETE", `${distant.url}/members/distant`);
+    await untilLogged(distant, "member.removed");
+    for (const reply of await redis.oneByOne(["GET a", "SET a 3", "DBSIZE", "SCAN 0"])) {
+      expect(reply).toStartWith("-TRYAGAIN This node was removed");
+    }
+    expect((await call("PUT", `${distant.url}/kv/a`, { value: 3 })).body).toMatchObject({
+      outcome: "refused",
+      message: expect.stringContaining("was removed"),
+    });
+  });
+
+  test.if(FULL_SUITE)("a new node waits, whatever its MEMBERS and WRITE_QUORUM", async () => {
+    const leader = await startAlone();
+    const shapes = ["OLD", "NEW,OLD", "OLD,NEW"].flatMap((shape) => [
+      { MEMBERS: shape },
+      { MEMBERS: shape, FAILOVER_TIMEOUT: "5s" },
+    ]);
+    const waiting = freePorts(shapes.length).map((port, index) => {
+      const shape = shapes[index]!;
+      const MEMBERS = shape.MEMBERS.replace("OLD", leader.url).replace("NEW", `127.0.0.1:${port}`);
+      return nodes.start({ ...shape, MEMBERS, PORT: String(port), WRITE_QUORUM: "0" });
+    });
+    for (const node of waiting) {
+      expect((await runPrinted(node)).code).toBe(0);
+      expect(logged(node, "group.founded")).toEqual([]);
+    }
+    expect(await rolesAt(leader)).toHaveLength(7);
+    for (const node of [leader, ...waiting]) node.kill("SIGKILL");
+  });
+
+  test.if(FULL_SUITE)("add says how to resume or cancel if the node stalls", async () => {
+    // The simulated delay keeps the learner from catching up before it is killed.
+    const [leader, stalled, next] = await Promise.all([
+      startAlone({ MIN_DELAY: "1s" }),
+      startEmpty("stalled"),
+      startEmpty("next"),
+    ]);
+    await call("POST", `${leader.url}/members`, { address: stalled.url });
+    stalled.kill("SIGKILL");
+    const cancel = `cancel with kvnode member remove ${stalled.url} --node ${leader.url}.`;
+    const gaveUp = await kvnode(leader, "member", "add", stalled.url, "--wait", "100ms");
+    expect([gaveUp.code, gaveUp.stderr]).toEqual([4, expect.stringContaining(cancel)]);
+
+    const waiting = startKvnode(["member", "add", stalled.url, "--node", leader.url]);
+    await waitUntil(() => waiting.stderr().includes("not connected"), { what: "its progress" });
+    waiting.kill("SIGINT");
+    const interrupted = await waiting.finished;
+    expect([interrupted.code, interrupted.stderr]).toEqual([130, expect.stringContaining(cancel)]);
+
+    const second = await kvnode(leader, "member", "add", next.url);
+    expect([second.code, second.stderr]).toEqual([1, expect.stringContaining("still being added")]);
+    expect((await kvnode(leader, "member", "remove", stalled.url)).code).toBe(0);
+    expect(await rolesAt(leader)).toEqual(["leader leader"]);
+  });
+
+  test.if(FULL_SUITE)("replace checks the old member first, and accepts its address", async () => {
+    const [leader, old, twin] = await Promise.all([
+      startAlone({ DATA_DIR: makeDirectory() }),
+      startEmpty("old"),
+      startEmpty("old"),
+    ]);
+    const replace = (node: string, url: string) => kvnode(leader, "member", "replace", node, url);
+    const typo = await replace("odl", old.url);
+    expect([typo.code, typo.stderr]).toEqual([1, expect.stringContaining("odl is not a member")]);
+    expect(await rolesAt(leader)).toEqual(["leader leader"]);
+
+    await kvnode(leader, "member", "add", old.url, "--read-only");
+    // The new node has the old one's name, so the second run must not remove it.
+    for (let run = 0; run < 2; run++) {
+      expect((await replace("old", twin.url)).code).toBe(0);
+      expect(await rolesAt(leader)).toEqual(["leader leader", "old read-only"]);
+    }
+    twin.kill("SIGKILL");
+    await twin.finished;
+    await nodes.ready(nodes.start({ ...twin.env, NODE_ID: "renamed" }));
+    expect((await replace("old", twin.url)).code).toBe(0);
+    expect(await rolesAt(leader)).toEqual(["leader leader", "renamed read-only"]);
+  });
+});
